@@ -16,7 +16,7 @@ export const layers: readonly (readonly string[])[] = [
   ["storage"],
   ["net", "assignment"],
   ["config", "observe"],
-  ["sim"],
+  ["security", "sim"],
   ["protocol"],
   ["env"],
   ["base"],

@@ -70,7 +70,7 @@ export function forwarding(options: ForwardingOptions): Forwarding {
         {
           requestData: request,
           requestPrincipal: null,
-          clientHostAddress: addressBytes(connection.remoteAddress),
+          clientHostAddress: addressBytes(connection.identity.address),
           requestId,
         },
         { timeoutMs },

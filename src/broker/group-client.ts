@@ -4,7 +4,7 @@ import type { RequestContext } from "./services.js"
 
 export const groupClient = ({ clientId, connection, version }: RequestContext): ClientInfo => ({
   clientId: clientId ?? "",
-  clientHost: clientHost(connection.remoteAddress),
+  clientHost: clientHost(connection.identity.address),
   version,
 })
 

@@ -88,6 +88,8 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     let kept = false
     const sent: (() => void)[] = []
     const context: RequestContext = {
+      api: entry.api,
+      identity: connection.identity,
       version: apiVersion,
       clientId: header.clientId,
       connection,

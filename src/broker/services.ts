@@ -23,6 +23,8 @@ import type { MetadataController } from "../controller/metadata-controller.js"
 import type { ProducerIds } from "./producer-ids.js"
 import type { TopicCreation } from "./topic-creation.js"
 import type { TransactionConfirmations } from "./transaction-confirmations.js"
+import type { Audit } from "../security/audit.js"
+import type { Identity } from "../security/identity.js"
 
 /** Present on every node. */
 export interface NodeServices {
@@ -31,6 +33,7 @@ export interface NodeServices {
   readonly clusterId: string
   readonly limits: Limits
   readonly configs: ConfigView
+  readonly audit: Audit
   /** The committed metadata. */
   image(): MetadataImage
   /** `kraft.version` of the quorum, as this node knows it. */
@@ -73,10 +76,13 @@ export interface Limits {
 }
 
 /** The part of a connection that a handler can use. */
-export type RequestConnection = Pick<ServerConnection, "state" | "onClosed" | "remoteAddress"> &
+export type RequestConnection = Pick<ServerConnection, "state" | "onClosed" | "identity"> &
   Partial<Pick<ServerConnection, "listenerName">>
 
 export interface RequestContext {
+  readonly api: Api
+  /** The sender. For a forwarded request: the client, not the broker. */
+  readonly identity: Identity
   readonly version: number
   readonly clientId: string | null
   readonly connection: RequestConnection

@@ -147,7 +147,7 @@ export class MetadataController {
   }
 
   /** For requests whose items fail separately: a refusal is the result of each. */
-  async #submitEach<T>(
+  async submitEach<T>(
     count: number,
     decide: (image: MetadataImage) => { records: MetadataRecord[]; results: Outcome<T>[] },
     validateOnly = false,
@@ -162,10 +162,10 @@ export class MetadataController {
   }
 
   /**
-   * Like `#submitEach`, in as many batches as necessary, with other work in between. `decide` returns the results of
+   * Like `submitEach`, in as many batches as necessary, with other work in between. `decide` returns the results of
    * the next items from `from` on, and is called until all have one.
    */
-  async #submitSteps<T>(
+  async submitSteps<T>(
     count: number,
     decide: (image: MetadataImage, from: number) => { records: MetadataRecord[]; results: Outcome<T>[] },
     validateOnly = false,
@@ -201,7 +201,7 @@ export class MetadataController {
     { validateOnly, requestId }: { validateOnly: boolean; requestId?: Uuid },
   ): Promise<Outcome<CreatedTopic>[]> {
     const creations = new TopicCreations(topics, requestId)
-    return this.#submitSteps(
+    return this.submitSteps(
       topics.length,
       (image) => creations.decide(image, this.options.topicDefaults(), recordsPerStep),
       validateOnly,
@@ -209,7 +209,7 @@ export class MetadataController {
   }
 
   deleteTopics(topicIds: readonly Uuid[]): Promise<Outcome<TopicImage>[]> {
-    return this.#submitSteps(topicIds.length, (image, from) => {
+    return this.submitSteps(topicIds.length, (image, from) => {
       // The cost of a deletion is the work of all brokers with its partitions.
       const partitionsOf = (topicId: Uuid) => topicById(image, topicId)?.partitions.length ?? 0
       return deleteTopics(image, nextStep(topicIds, from, partitionsOf))
@@ -222,7 +222,7 @@ export class MetadataController {
   ): Promise<Outcome<void>[]> {
     // A repeated name is an error, so the decision must see all of them.
     const isPlain = new Set(topics.map(({ name }) => name)).size === topics.length
-    return this.#submitSteps(
+    return this.submitSteps(
       topics.length,
       (image, from) => {
         const next = isPlain ? nextStep(topics, from, ({ count }) => count) : topics
@@ -238,7 +238,7 @@ export class MetadataController {
     })[],
     { validateOnly }: { validateOnly: boolean },
   ): Promise<Outcome<void>[]> {
-    return this.#submitEach(
+    return this.submitEach(
       resources.length,
       (image) => alterConfigs(image, resources, this.options.configRules),
       validateOnly,
@@ -249,7 +249,7 @@ export class MetadataController {
     resources: readonly (ConfigResource & { readonly configs: readonly ConfigChange[] })[],
     { validateOnly }: { validateOnly: boolean },
   ): Promise<Outcome<void>[]> {
-    return this.#submitEach(
+    return this.submitEach(
       resources.length,
       (image) => incrementalAlterConfigs(image, resources, this.options.configRules),
       validateOnly,

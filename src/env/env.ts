@@ -7,6 +7,7 @@
  * is true when it resolves. After a simulated crash, calls of that process never resolve or reject.
  */
 import type { Uuid } from "../base/ids.js"
+import type { Tls } from "./tls.js"
 
 export interface Env {
   readonly clock: Clock
@@ -15,6 +16,10 @@ export interface Env {
   readonly network: Network
   readonly random: Random
   readonly log: Logger
+  /** Undefined in the simulator. */
+  readonly tls?: Tls
+  /** Undefined in the simulator. */
+  readonly web?: Web
   /** Only in the simulator: a point at which other work may run. Undefined in production. */
   readonly interleave?: (site: string) => Promise<void>
   /**
@@ -190,6 +195,21 @@ export interface Network {
    */
   listen(address: { host: string; port: number }, accept: (connection: Connection) => void): Promise<Listener>
   connect(address: { host: string; port: number }): Promise<Connection>
+}
+
+export interface WebRequest {
+  readonly headers?: Readonly<Record<string, string>>
+  /** Present: POST. Absent: GET. */
+  readonly body?: string
+  readonly timeoutMs: number
+  /** Largest size of the response. */
+  readonly bytesMax: number
+}
+
+/** HTTP requests to other services, such as an identity provider. */
+export interface Web {
+  /** Does not follow redirects. Rejects with `NetworkError`. */
+  request(url: string, request: WebRequest): Promise<{ readonly status: number; readonly body: Buffer }>
 }
 
 export class NetworkError extends Error {

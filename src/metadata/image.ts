@@ -6,7 +6,7 @@
  */
 import { zeroUuid, type BrokerId, type LeaderEpoch, type Offset, type ProducerId, type Uuid } from "../base/ids.js"
 import { PersistentMap } from "../base/persistent-map.js"
-import type { MetadataRecord } from "./records.js"
+import type { MetadataRecord, ValueOf } from "./records.js"
 
 export interface Endpoint {
   readonly name: string
@@ -88,11 +88,15 @@ export interface MetadataImage {
   /** By `configKey`. */
   readonly configs: PersistentMap<ConfigOverrides>
   readonly nextProducerId: ProducerId
-  /**
-   * Records that this version does not use (ACLs, quotas, credentials, tokens, controllers). They are kept, so that a
-   * snapshot includes them.
-   */
-  readonly carried: PersistentMap<MetadataRecord>
+  readonly controllers: ReadonlyMap<BrokerId, ValueOf<"RegisterControllerRecord">>
+  /** By id. */
+  readonly acls: PersistentMap<ValueOf<"AccessControlEntryRecord">>
+  /** By `quotaKey`. */
+  readonly quotas: PersistentMap<ValueOf<"ClientQuotaRecord">>
+  /** By `credentialKey`. */
+  readonly credentials: PersistentMap<ValueOf<"UserScramCredentialRecord">>
+  /** Delegation tokens by id. */
+  readonly tokens: PersistentMap<ValueOf<"DelegationTokenRecord">>
   /** Records since BeginTransactionRecord. They take effect at EndTransactionRecord. */
   readonly openTransaction: readonly MetadataRecord[] | undefined
 }
@@ -106,11 +110,21 @@ export const emptyImage: MetadataImage = {
   topicNames: PersistentMap.empty(),
   configs: PersistentMap.empty(),
   nextProducerId: 0,
-  carried: PersistentMap.empty(),
+  controllers: new Map(),
+  acls: PersistentMap.empty(),
+  quotas: PersistentMap.empty(),
+  credentials: PersistentMap.empty(),
+  tokens: PersistentMap.empty(),
   openTransaction: undefined,
 }
 
 export const configKey = (resourceType: number, resourceName: string): string => `${resourceType}:${resourceName}`
+
+export const credentialKey = (mechanism: number, user: string): string => `${mechanism}:${user}`
+
+/** The order of the entity's parts does not matter. */
+export const quotaKey = (entity: ValueOf<"ClientQuotaRecord">["entity"], key: string): string =>
+  `${JSON.stringify(entity.map(({ entityType, entityName }) => [entityType, entityName]).sort())}:${key}`
 
 export const topicById = (image: MetadataImage, topicId: Uuid): TopicImage | undefined => {
   const name = topicId === zeroUuid ? undefined : image.topicNames.get(topicId)

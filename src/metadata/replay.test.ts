@@ -68,7 +68,10 @@ const comparable = (image: MetadataImage) => ({
   topics: new Map(image.topics),
   topicNames: new Map(image.topicNames),
   configs: new Map(image.configs),
-  carried: new Map(image.carried),
+  acls: new Map(image.acls),
+  quotas: new Map(image.quotas),
+  credentials: new Map(image.credentials),
+  tokens: new Map(image.tokens),
 })
 
 test("a snapshot of an image replays to the same image", () => {

@@ -1,8 +1,8 @@
 /**
  * Applies metadata records to an image. This is the only way to change an image.
  *
- * It accepts every record that a log of Apache Kafka may have. Unused data, such as ACLs, is kept. Source: Kafka's
- * image deltas and the `replay` methods of its controller managers.
+ * It accepts every record that a log of Apache Kafka may have. Source: Kafka's image deltas and the `replay` methods
+ * of its controller managers.
  */
 import type { Offset } from "../base/ids.js"
 import { invariant } from "../base/assert.js"
@@ -10,6 +10,8 @@ import {
   type BrokerRegistration,
   configKey,
   configOverrides,
+  credentialKey,
+  quotaKey,
   type MetadataImage,
   type PartitionImage,
   type TopicImage,
@@ -130,49 +132,34 @@ function apply(image: MetadataImage, record: MetadataRecord): MetadataImage {
     case "EndTransactionRecord":
     case "AbortTransactionRecord":
       return image
-    default: {
-      const { key, removes } = carriedKey(record)
-      return { ...image, carried: removes ? image.carried.delete(key) : image.carried.set(key, record) }
-    }
-  }
-}
-
-type Carried = Extract<
-  MetadataRecord,
-  {
-    type:
-      | "AccessControlEntryRecord"
-      | "RemoveAccessControlEntryRecord"
-      | "ClientQuotaRecord"
-      | "DelegationTokenRecord"
-      | "RemoveDelegationTokenRecord"
-      | "UserScramCredentialRecord"
-      | "RemoveUserScramCredentialRecord"
-      | "RegisterControllerRecord"
-  }
->
-
-/** The identity of a record that is only kept. A later record with the same identity replaces or removes it. */
-function carriedKey(record: Carried): { key: string; removes: boolean } {
-  switch (record.type) {
+    case "RegisterControllerRecord":
+      return { ...image, controllers: new Map(image.controllers).set(record.value.controllerId, record.value) }
     case "AccessControlEntryRecord":
+      return { ...image, acls: image.acls.set(record.value.id, record.value) }
     case "RemoveAccessControlEntryRecord":
-      return { key: `acl:${record.value.id}`, removes: record.type === "RemoveAccessControlEntryRecord" }
+      return { ...image, acls: image.acls.delete(record.value.id) }
     case "ClientQuotaRecord": {
-      const entity = record.value.entity.map(({ entityType, entityName }) => [entityType, entityName]).sort()
-      return { key: `quota:${JSON.stringify(entity)}:${record.value.key}`, removes: record.value.remove }
+      const key = quotaKey(record.value.entity, record.value.key)
+      return { ...image, quotas: record.value.remove ? image.quotas.delete(key) : image.quotas.set(key, record.value) }
     }
-    case "DelegationTokenRecord":
-    case "RemoveDelegationTokenRecord":
-      return { key: `token:${record.value.tokenId}`, removes: record.type === "RemoveDelegationTokenRecord" }
-    case "UserScramCredentialRecord":
+    case "UserScramCredentialRecord": {
+      const { mechanism, name, salt, storedKey, serverKey } = record.value
+      // The decoded bytes are views of a request or a response, whose memory is reused.
+      const keys = { salt: Buffer.from(salt), storedKey: Buffer.from(storedKey), serverKey: Buffer.from(serverKey) }
+      return {
+        ...image,
+        credentials: image.credentials.set(credentialKey(mechanism, name), { ...record.value, ...keys }),
+      }
+    }
     case "RemoveUserScramCredentialRecord":
       return {
-        key: `scram:${record.value.mechanism}:${record.value.name}`,
-        removes: record.type === "RemoveUserScramCredentialRecord",
+        ...image,
+        credentials: image.credentials.delete(credentialKey(record.value.mechanism, record.value.name)),
       }
-    case "RegisterControllerRecord":
-      return { key: `controller:${record.value.controllerId}`, removes: false }
+    case "DelegationTokenRecord":
+      return { ...image, tokens: image.tokens.set(record.value.tokenId, record.value) }
+    case "RemoveDelegationTokenRecord":
+      return { ...image, tokens: image.tokens.delete(record.value.tokenId) }
   }
 }
 

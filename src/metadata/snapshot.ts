@@ -1,7 +1,7 @@
 /**
  * Converts an image to records that create an equal image when they are replayed.
  *
- * The features come first, records that Ottla only keeps last.
+ * The features come first.
  */
 import type { MetadataImage } from "./image.js"
 import type { MetadataRecord } from "./records.js"
@@ -56,7 +56,11 @@ export function* snapshotRecords(image: MetadataImage): IterableIterator<Metadat
   if (image.nextProducerId > 0) {
     yield { type: "ProducerIdsRecord", value: { brokerId: -1, brokerEpoch: -1, nextProducerId: image.nextProducerId } }
   }
-  yield* image.carried.values()
+  for (const value of image.controllers.values()) yield { type: "RegisterControllerRecord", value }
+  for (const value of image.acls.values()) yield { type: "AccessControlEntryRecord", value }
+  for (const value of image.quotas.values()) yield { type: "ClientQuotaRecord", value }
+  for (const value of image.credentials.values()) yield { type: "UserScramCredentialRecord", value }
+  for (const value of image.tokens.values()) yield { type: "DelegationTokenRecord", value }
 }
 
 /** metadata.version comes first, because it determines how the later records are read. */

@@ -25,6 +25,7 @@ import { waitsAfterAnswer } from "../protocol/throttling.js"
 import type { FramePool } from "./frame-pool.js"
 import { type FrameConsumer, FrameReader, type SharedReceiveBuffer } from "./frame-reader.js"
 import { type PeerAddress, type PeerAnswer, PeerError, type PeerErrorCode, type PeerRequest } from "./peer.js"
+import type { ConnectionSecurity } from "../security/connection-security.js"
 
 /** A longer response closes the connection. A fetch or snapshot response with one oversize batch fits. */
 export const answerBytesMax = 512 * 1024 * 1024
@@ -38,6 +39,8 @@ export interface ConnectionOptions {
   readonly clientId: string
   readonly shared: SharedReceiveBuffer
   readonly pool: FramePool
+  /** Absent: no TLS and no login. */
+  readonly security?: ConnectionSecurity | undefined
 }
 
 type Versions = ReadonlyMap<number, { readonly min: number; readonly max: number }>

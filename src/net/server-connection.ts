@@ -9,6 +9,7 @@ import type { Connection, NetworkError, Payload, Receiver } from "../env/env.js"
 import type { FramePool } from "./frame-pool.js"
 import { type FrameConsumer, FrameReader, type SharedReceiveBuffer } from "./frame-reader.js"
 import type { RequestMemory } from "./request-memory.js"
+import { anonymous, type Identity } from "../security/identity.js"
 
 /** The reply to a request: bytes, no reply (acks=0), or closing the connection. */
 export type Reply = { readonly payloads: readonly Payload[]; readonly sent?: () => void } | "none" | "close"
@@ -49,8 +50,10 @@ export interface ConnectionLimits {
 }
 
 export class ServerConnection implements Receiver, FrameConsumer {
-  /** For the handler: data about this client, such as software name, principal and sessions. */
+  /** For the handler: data about this client, such as software name and sessions. */
   readonly state: Record<string, unknown> = {}
+  /** Anonymous until the client has authenticated. */
+  identity: Identity
   /**
    * Monotonic time of the last received bytes, and the time since when a frame is incomplete (0: none is). Used to
    * close idle connections.
@@ -81,6 +84,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
     readonly listenerName = "",
   ) {
     this.#connection = connection
+    this.identity = { principal: anonymous, address: connection.remoteAddress }
     this.lastActiveMs = nowMs()
     this.#reader = new FrameReader(shared, pool, limits.frameBytesMax, this)
     connection.receive(this)

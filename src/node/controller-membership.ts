@@ -120,8 +120,7 @@ export class ControllerMembership {
   async #register(): Promise<string | undefined> {
     const { env, nodeId, incarnationId, image, endpoints } = this.options
     if ((image().features.get("metadata.version") ?? 0) < registrationMetadataVersion) return undefined
-    const known = image().carried.get(`controller:${nodeId}`)
-    if (known?.type === "RegisterControllerRecord" && known.value.incarnationId === incarnationId) return undefined
+    if (image().controllers.get(nodeId)?.incarnationId === incarnationId) return undefined
     // Another process has registered after this one: a late request of an earlier process, or a second process with
     // this id.
     if (this.#registrations > 0 && env.clock.monotonicMs() < this.#registeredMs + this.#pauseMs(this.#registrations))

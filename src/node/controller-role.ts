@@ -22,6 +22,7 @@ import { MetadataController } from "../controller/metadata-controller.js"
 import type { RequestCounts } from "../broker/request-counts.js"
 import { type RequestDispatch, requestDispatch } from "../broker/request-dispatch.js"
 import type { ControllerServices, NodeServices, RequestConnection, RequestContext } from "../broker/services.js"
+import { anonymous } from "../security/identity.js"
 
 export interface ControllerRoleOptions {
   readonly config: ServerConfig
@@ -49,7 +50,11 @@ export const handOverStallMs = 1500
 export const demotionMs = 30_000
 
 /** Requests of this node to itself use no connection. */
-const ownConnection: RequestConnection = { state: {}, remoteAddress: "127.0.0.1", onClosed: () => () => {} }
+const ownConnection: RequestConnection = {
+  state: {},
+  identity: { principal: anonymous, address: "127.0.0.1", isNode: true },
+  onClosed: () => () => {},
+}
 
 export class ControllerRole {
   readonly controller: MetadataController
@@ -165,6 +170,8 @@ export class ControllerRole {
 
 function ownContext(env: Env, api: Api): RequestContext {
   return {
+    api,
+    identity: ownConnection.identity,
     version: api.maxVersion,
     clientId: null,
     connection: ownConnection,

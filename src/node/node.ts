@@ -42,6 +42,7 @@ import { appliedWaitMs, atMost } from "../broker/published-metadata.js"
 import { RequestCounts } from "../broker/request-counts.js"
 import type { NodeServices, RequestConnection } from "../broker/services.js"
 import { checkListeners, startError } from "./start-checks.js"
+import { noAudit } from "../security/audit.js"
 
 export { StartError } from "./start-checks.js"
 
@@ -154,6 +155,7 @@ export class Node {
         deleteTopicEnable: config.bool("delete.topic.enable"),
       },
       configs: this.#configs,
+      audit: noAudit,
       image: () => this.#machine.committed,
       kraftVersion: () => metadataLog.kraftVersion,
     }

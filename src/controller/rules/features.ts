@@ -106,7 +106,7 @@ function problem(
 }
 
 function unsupportedBy(
-  { brokers, carried }: MetadataImage,
+  { brokers, controllers }: MetadataImage,
   feature: string,
   level: number,
   { nodeId, supported }: FeatureRules,
@@ -126,9 +126,9 @@ function unsupportedBy(
     const found = reason(`Broker ${broker.brokerId}`, broker.features)
     if (found !== undefined) return found
   }
-  for (const record of carried.values()) {
-    if (record.type !== "RegisterControllerRecord" || record.value.controllerId === nodeId) continue
-    const found = reason(`Controller ${record.value.controllerId}`, record.value.features)
+  for (const { controllerId, features } of controllers.values()) {
+    if (controllerId === nodeId) continue
+    const found = reason(`Controller ${controllerId}`, features)
     if (found !== undefined) return found
   }
   return undefined

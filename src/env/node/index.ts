@@ -7,6 +7,7 @@ import { loadNative } from "./native.js"
 import { NodeNetwork } from "./network.js"
 import { nodeRandom } from "./random.js"
 import { NodeTimers } from "./timers.js"
+import { nodeWeb } from "./web.js"
 
 export interface NodeEnvOptions extends LoggerOptions {
   /** False: does not use the foreign-function package, even if it is installed. */
@@ -27,5 +28,6 @@ export function createNodeEnv(options: NodeEnvOptions = {}): Env {
     network: new NodeNetwork(native, log, options.sendfileOnLoopback === true),
     random: nodeRandom,
     log,
+    web: nodeWeb,
   }
 }

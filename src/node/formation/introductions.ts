@@ -17,6 +17,7 @@ import { ConfigView } from "../../broker/config-view.js"
 import { requestDispatch } from "../../broker/request-dispatch.js"
 import { type ApiHandler, nodeHandler, type NodeServices } from "../../broker/services.js"
 import type { Introduction } from "./formation-decision.js"
+import { noAudit } from "../../security/audit.js"
 
 const limits = {
   frameBytesMax: 64 * 1024,
@@ -41,6 +42,7 @@ export async function serveIntroductions(
     clusterId: "",
     limits: { fetchBytesMax: 0, describedPartitionsMax: 0, autoCreateTopicsEnable: false, deleteTopicEnable: false },
     configs: new ConfigView(config.nodeId, config.values, () => emptyImage),
+    audit: noAudit,
     image: () => emptyImage,
     kraftVersion: () => 0,
   }

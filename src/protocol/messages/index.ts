@@ -73,6 +73,18 @@ import { shareAcknowledge } from "./share-acknowledge.js"
 import { shareFetch } from "./share-fetch.js"
 import { txnOffsetCommit } from "./txn-offset-commit.js"
 import { writeTxnMarkers } from "./write-txn-markers.js"
+import { describeAcls } from "./describe-acls.js"
+import { createAcls } from "./create-acls.js"
+import { deleteAcls } from "./delete-acls.js"
+import { createDelegationToken } from "./create-delegation-token.js"
+import { renewDelegationToken } from "./renew-delegation-token.js"
+import { expireDelegationToken } from "./expire-delegation-token.js"
+import { describeDelegationToken } from "./describe-delegation-token.js"
+import { describeClientQuotas } from "./describe-client-quotas.js"
+import { alterClientQuotas } from "./alter-client-quotas.js"
+import { describeUserScramCredentials } from "./describe-user-scram-credentials.js"
+import { alterUserScramCredentials } from "./alter-user-scram-credentials.js"
+import { relayClient } from "./relay-client.js"
 
 const declared: readonly Api[] = [
   produce,
@@ -135,16 +147,35 @@ const declared: readonly Api[] = [
   txnOffsetCommit,
   describeTransactions,
   listTransactions,
+  saslHandshake,
+  saslAuthenticate,
+  describeAcls,
+  createAcls,
+  deleteAcls,
+  createDelegationToken,
+  renewDelegationToken,
+  expireDelegationToken,
+  describeDelegationToken,
+  describeClientQuotas,
+  alterClientQuotas,
+  describeUserScramCredentials,
+  alterUserScramCredentials,
 ]
 
 /** In ascending order of the keys. */
 export const apis: readonly Api[] = [...declared].sort((a, b) => a.key - b.key)
 
 /** APIs of Kafka that Ottla's brokers do not support. For programs that read the traffic of other brokers. */
-export const foreignApis: readonly Api[] = [saslHandshake, saslAuthenticate, shareFetch, shareAcknowledge]
+export const foreignApis: readonly Api[] = [shareFetch, shareAcknowledge]
 
 /** APIs that only Ottla has. ApiVersions does not return them to Kafka's clients. */
-export const ottlaApis: readonly Api[] = [explainGroup, introduceNode, readClusterMetadata, describeReplicaLogs]
+export const ottlaApis: readonly Api[] = [
+  explainGroup,
+  introduceNode,
+  readClusterMetadata,
+  describeReplicaLogs,
+  relayClient,
+]
 
 const byKey = new Map([...apis, ...ottlaApis].map((api) => [api.key, api]))
 

@@ -7,6 +7,7 @@ import { apis, foreignApis, ottlaApis } from "../messages/index.js"
 import { metadataRecords } from "../messages/metadata-records.js"
 import { producerSnapshot } from "../messages/producer-snapshot.js"
 import { transactionLogKey, transactionLogValue } from "../messages/transaction-records.js"
+import { defaultPrincipalData } from "../messages/default-principal-data.js"
 
 /** All declared messages of any kind that Kafka has too. */
 export const kafkaMessages: readonly Message[] = [
@@ -17,6 +18,7 @@ export const kafkaMessages: readonly Message[] = [
   consumerProtocolSubscription,
   consumerProtocolAssignment,
   producerSnapshot,
+  defaultPrincipalData,
   transactionLogKey,
   transactionLogValue,
   requestHeader,

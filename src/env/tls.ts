@@ -1,0 +1,57 @@
+/**
+ * Defines the interface that encrypts a `Connection` with TLS 1.2 or 1.3.
+ *
+ * Errors are `NetworkError`. The code is `tlsErrorCode` if TLS itself has failed, and the message then names the cause.
+ */
+import type { Connection } from "./env.js"
+
+export const tlsErrorCode = "ETLS"
+
+export type TlsVersion = "TLSv1.2" | "TLSv1.3"
+
+type Pem = string | Uint8Array
+
+/** Keys and certificates of one side. The names are those of Node's `tls.createSecureContext`. */
+export interface TlsMaterial {
+  /** Trusted certificates. Absent: the public authorities that Node.js trusts. */
+  readonly ca?: Pem | readonly Pem[] | undefined
+  /** The own certificate, followed by its chain. */
+  readonly cert?: Pem | undefined
+  readonly key?: Pem | undefined
+  /** Key and certificates as PKCS12. */
+  readonly pfx?: Uint8Array | undefined
+  /** Of `key` or `pfx`. */
+  readonly passphrase?: string | undefined
+  readonly minVersion?: TlsVersion | undefined
+  readonly maxVersion?: TlsVersion | undefined
+  /** OpenSSL's names, separated by colons. Absent: all suites with forward secrecy and AEAD. */
+  readonly ciphers?: string | undefined
+}
+
+export type ClientAuth = "none" | "requested" | "required"
+
+export interface ServerCheck {
+  /** The name or address that the certificate must have. A name is also sent to the server (SNI). */
+  readonly host: string
+  /** `host`: the chain and the host. `chain`: only the chain. */
+  readonly verify: "host" | "chain" | "none"
+}
+
+export interface SecureConnection extends Connection {
+  /** The verified certificate of the other side in DER format. Undefined: it has sent none. */
+  readonly peerCertificate: Buffer | undefined
+}
+
+/**
+ * Both methods take a connection on which `receive` was not called, and resolve after the handshake. They close the
+ * connection if they fail. They have no time limit: `destroy` of the given connection rejects them.
+ */
+export interface TlsContext {
+  accept(connection: Connection, clientAuth: ClientAuth): Promise<SecureConnection>
+  connect(connection: Connection, check: ServerCheck): Promise<SecureConnection>
+}
+
+export interface Tls {
+  /** Rejects if the material is damaged, the password is wrong, or the key does not belong to the certificate. */
+  context(material: TlsMaterial): Promise<TlsContext>
+}
