@@ -945,6 +945,12 @@ export const brokerConfigs: readonly ConfigEntry[] = [
     updateMode: "cluster-wide",
     dynamicOnly: true,
   }),
+  // Kafka's authorizer reads these two itself, so they are not in Kafka's table.
+  define("allow.everyone.if.no.acl.found", "boolean", "false", { updateMode: "read-only" }),
+  define("super.users", "string", "", { updateMode: "read-only" }),
+  define("ottla.audit.log.bytes", "long", "134217728", { valid: "[65536,...] or 0", updateMode: "read-only" }),
+  define("ottla.audit.log.dir", "string", null, { updateMode: "read-only" }),
+  define("ottla.initial.users", "password", null, { updateMode: "read-only" }),
   define("ottla.flush.policy", "string", "flush", {
     valid: "[flush, replicated, memory]",
     importance: "high",

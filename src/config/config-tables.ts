@@ -27,4 +27,22 @@ const tablesByName: Readonly<Record<ConfigScope, ReadonlyMap<string, ConfigEntry
   "client-metrics": byName(clientMetricsConfigs),
 }
 
-export const configEntry = (scope: ConfigScope, name: string): ConfigEntry | undefined => tablesByName[scope].get(name)
+export const listenerPrefix = "listener.name."
+
+/** The broker setting in `listener.name.LISTENER.SETTING` or `listener.name.LISTENER.MECHANISM.SETTING`. */
+export function withoutListener(name: string): string | undefined {
+  if (!name.startsWith(listenerPrefix)) return undefined
+  for (let dot = name.indexOf(".", listenerPrefix.length); dot >= 0; dot = name.indexOf(".", dot + 1))
+    if (tablesByName.broker.has(name.slice(dot + 1))) return name.slice(dot + 1)
+  return undefined
+}
+
+/** Of the settings of a listener, only its keys and certificates can change while the node runs. */
+const isKeySetting = (name: string): boolean => /^ssl\.(key|keystore|truststore)\./.test(name)
+
+export function configEntry(scope: ConfigScope, name: string): ConfigEntry | undefined {
+  const entry = tablesByName[scope].get(name)
+  const general = entry === undefined && scope === "broker" ? withoutListener(name) : undefined
+  if (general === undefined) return entry
+  return { ...tablesByName.broker.get(general)!, name, updateMode: isKeySetting(general) ? "per-broker" : "read-only" }
+}

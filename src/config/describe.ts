@@ -14,7 +14,7 @@ import {
   configSources,
   topicConfigText,
 } from "./config-layers.js"
-import { type ConfigScope, configEntry, configTables } from "./config-tables.js"
+import { type ConfigScope, configEntry, configTables, withoutListener } from "./config-tables.js"
 import { configDescriptions } from "./descriptions.js"
 
 /** Codes of DescribeConfigs. */
@@ -59,7 +59,7 @@ function described(
     isSensitive,
     source: synonyms[0]?.source ?? configSources.default,
     type: configTypeCodes[entry.type],
-    documentation: configDescriptions[scope][entry.name]!,
+    documentation: configDescriptions[scope][withoutListener(entry.name) ?? entry.name]!,
     synonyms: isSensitive ? synonyms.map((synonym) => ({ ...synonym, value: null })) : synonyms,
   }
 }
@@ -88,7 +88,10 @@ export function describeTopic(
 export function describeBroker(layers: BrokerLayers, names: readonly string[] | null = null): DescribedConfig[] {
   const isSet = (name: string) =>
     layers.dynamicBroker.has(name) || layers.dynamicDefaultBroker.has(name) || layers.static.has(name)
-  return configTables.broker
+  const ofListeners = [...new Set([...layers.static.keys(), ...layers.dynamicBroker.keys()])]
+    .filter((name) => withoutListener(name) !== undefined)
+    .map((name) => configEntry("broker", name)!)
+  return [...configTables.broker, ...ofListeners]
     .filter((entry) => (names === null || names.includes(entry.name)) && (!isHidden(entry) || isSet(entry.name)))
     .map((entry) =>
       described(

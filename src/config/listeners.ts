@@ -23,6 +23,8 @@ export interface Listeners {
   readonly advertisedControllers: readonly ListenerEndpoint[]
   readonly controllerListenerNames: readonly string[]
   readonly interBrokerListenerName: string
+  /** By listener name, also for listeners that only other nodes have. */
+  readonly protocols: ReadonlyMap<string, SecurityProtocol>
 }
 
 export interface ListenerSettings {
@@ -91,6 +93,7 @@ export function resolveListeners(settings: ListenerSettings, errors: string[]): 
     advertisedControllers: configured.filter(isControllers),
     controllerListenerNames: controllerNames,
     interBrokerListenerName,
+    protocols: protocolOf,
   }
 }
 

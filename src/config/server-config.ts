@@ -16,7 +16,8 @@ import { parseConfig } from "./parse.js"
 import { parseProperties } from "./properties.js"
 import { type QuorumConfig, resolveQuorum } from "./quorum.js"
 import { timingErrors } from "./timing-checks.js"
-import { supportedConfigs } from "./supported-configs.js"
+import { isSupported } from "./supported-configs.js"
+import { resolveSecurity, type SecurityConfig } from "./security.js"
 
 /** Used where Kafka has no default, or one that does not fit a single machine. */
 export const ottlaDefaults: Readonly<Record<string, string>> = {
@@ -40,6 +41,7 @@ export interface ServerConfig {
   readonly logDirs: readonly string[]
   readonly listeners: Listeners
   readonly quorum: QuorumConfig
+  readonly security: SecurityConfig
   /** Listeners of the HTTP API. Empty: it is disabled. */
   readonly httpListeners: readonly HttpListener[]
   /** Explicit values and Ottla's own defaults, as DescribeConfigs returns them. The static layer of `BrokerLayers`. */
@@ -104,7 +106,7 @@ export function loadServerConfig(input: {
       const parsed = parseConfig(entry, value)
       if (!parsed.ok) errors.push(parsed.message)
       else {
-        if (!supportedConfigs.has(name)) warnings.push(notYet(name))
+        if (!isSupported(name)) warnings.push(notYet(name))
         values.set(name, parsed.text ?? "")
       }
     }
@@ -143,6 +145,8 @@ export function loadServerConfig(input: {
     },
     errors,
   )
+  const hasPeers = quorum.voters.some(({ id }) => id !== nodeId) || quorum.bootstrapServers.length > 0
+  const security = resolveSecurity({ values, listeners, isBroker: roles.includes("broker"), hasPeers, errors, warnings })
   if (errors.length > 0) return { config: undefined, warnings, errors }
   return {
     config: Object.assign(config, {
@@ -153,6 +157,7 @@ export function loadServerConfig(input: {
       logDirs,
       listeners,
       quorum,
+      security,
       httpListeners,
     }),
     warnings,

@@ -1,8 +1,12 @@
 /**
  * The broker settings that have an effect in a settings file. Others need valid values too, but only cause a warning.
  */
+import { withoutListener } from "./config-tables.js"
+
 export const supportedConfigs: ReadonlySet<string> = new Set([
   "advertised.listeners",
+  "allow.everyone.if.no.acl.found",
+  "authorizer.class.name",
   "auto.create.topics.enable",
   "auto.leader.rebalance.enable",
   "broker.heartbeat.interval.ms",
@@ -12,7 +16,9 @@ export const supportedConfigs: ReadonlySet<string> = new Set([
   "compression.gzip.level",
   "compression.type",
   "compression.zstd.level",
+  "connection.failed.authentication.delay.ms",
   "connections.max.idle.ms",
+  "connections.max.reauth.ms",
   "controller.listener.names",
   "controller.quorum.auto.join.enable",
   "controller.quorum.bootstrap.servers",
@@ -24,6 +30,10 @@ export const supportedConfigs: ReadonlySet<string> = new Set([
   "controller.quorum.voters",
   "controller.socket.timeout.ms",
   "default.replication.factor",
+  "delegation.token.expiry.check.interval.ms",
+  "delegation.token.expiry.time.ms",
+  "delegation.token.max.lifetime.ms",
+  "delegation.token.secret.key",
   "delete.topic.enable",
   "fetch.max.bytes",
   "group.consumer.assignment.interval.ms",
@@ -102,11 +112,14 @@ export const supportedConfigs: ReadonlySet<string> = new Set([
   "offsets.topic.num.partitions",
   "offsets.topic.replication.factor",
   "offsets.topic.segment.bytes",
+  "ottla.audit.log.bytes",
+  "ottla.audit.log.dir",
   "ottla.flush.policy",
   "ottla.frame.buffer.pool.bytes",
   "ottla.hot.cache.bytes",
   "ottla.http.body.bytes.max",
   "ottla.http.listeners",
+  "ottla.initial.users",
   "ottla.machine.id",
   "process.roles",
   "producer.id.expiration.check.interval.ms",
@@ -120,8 +133,29 @@ export const supportedConfigs: ReadonlySet<string> = new Set([
   "replica.lag.time.max.ms",
   "replica.selector.class",
   "replica.socket.timeout.ms",
+  "sasl.enabled.mechanisms",
+  "sasl.jaas.config",
+  "sasl.mechanism.controller.protocol",
+  "sasl.mechanism.inter.broker.protocol",
+  "sasl.oauthbearer.client.credentials.client.id",
+  "sasl.oauthbearer.client.credentials.client.secret",
+  "sasl.oauthbearer.clock.skew.seconds",
+  "sasl.oauthbearer.expected.audience",
+  "sasl.oauthbearer.expected.issuer",
+  "sasl.oauthbearer.jwks.endpoint.refresh.ms",
+  "sasl.oauthbearer.jwks.endpoint.url",
+  "sasl.oauthbearer.scope",
+  "sasl.oauthbearer.sub.claim.name",
+  "sasl.oauthbearer.token.endpoint.url",
+  "sasl.server.callback.handler.class",
+  "sasl.server.max.receive.size",
+  "security.inter.broker.protocol",
   "socket.listen.backlog.size",
   "socket.request.max.bytes",
+  "ssl.client.auth",
+  "ssl.endpoint.identification.algorithm",
+  "ssl.principal.mapping.rules",
+  "super.users",
   "transaction.max.timeout.ms",
   "transaction.remove.expired.transaction.cleanup.interval.ms",
   "transaction.state.log.min.isr",
@@ -132,3 +166,11 @@ export const supportedConfigs: ReadonlySet<string> = new Set([
   "unclean.leader.election.enable",
   "unclean.leader.election.interval.ms",
 ])
+
+/** Settings that a listener can have for itself. */
+const ofListeners = /^(ssl\.|sasl\.|connections\.max\.reauth\.ms$)/
+
+export function isSupported(name: string): boolean {
+  const general = withoutListener(name)
+  return general === undefined ? supportedConfigs.has(name) : ofListeners.test(general) && supportedConfigs.has(general)
+}

@@ -13,6 +13,7 @@ const directAfterBytes = 16384
 /** First size of a larger frame's own memory. Usual produce requests fit, so their bytes are not moved again. */
 const ownBufferBytes = 4 * 1024 * 1024
 const growthFactor = 8
+export const headerBytesMin = 8
 
 export interface FrameConsumer {
   /**
@@ -30,6 +31,7 @@ export class SharedReceiveBuffer {
 }
 
 export class FrameReader {
+  frameBytesMin = headerBytesMin
   #partial: Buffer | undefined
   /**
    * Number of received bytes of the incomplete frame in `#partial`, and its total size (0: not known). Both include the
@@ -43,7 +45,7 @@ export class FrameReader {
   constructor(
     private readonly shared: SharedReceiveBuffer,
     private readonly pool: FramePool,
-    private readonly frameBytesMax: number,
+    public frameBytesMax: number,
     private readonly consumer: FrameConsumer,
   ) {}
 
@@ -101,7 +103,7 @@ export class FrameReader {
   }
 
   #isAcceptable(length: number): boolean {
-    if (length >= 8 && length <= this.frameBytesMax) return true
+    if (length >= this.frameBytesMin && length <= this.frameBytesMax) return true
     this.stop()
     this.consumer.invalid(length)
     return false

@@ -85,10 +85,11 @@ function connected(
       inFlightBytesMax: limits.inFlightBytesMax ?? 100_000,
       queuedReplyBytesMax: 100_000,
     },
-    () => 0,
+    { clock: { monotonicMs: () => 0, wallMs: () => 0 }, timers: { after: () => ({ cancel() {} }), soon() {} } },
     handle,
     () => {},
   )
+  connection.start()
   const answer = async (text: string, reply?: Reply) => {
     answers.get(text)!(reply ?? { payloads: [Buffer.from(text)], sent: () => released.push(text) })
     await new Promise<void>((resolve) => setImmediate(resolve))

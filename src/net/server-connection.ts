@@ -5,14 +5,14 @@
  * order they are ready.
  */
 import { Bag } from "../base/bag.js"
-import type { Connection, NetworkError, Payload, Receiver } from "../env/env.js"
+import type { Connection, Env, NetworkError, Payload, Receiver, Timer } from "../env/env.js"
 import type { FramePool } from "./frame-pool.js"
-import { type FrameConsumer, FrameReader, type SharedReceiveBuffer } from "./frame-reader.js"
+import { type FrameConsumer, FrameReader, headerBytesMin, type SharedReceiveBuffer } from "./frame-reader.js"
 import type { RequestMemory } from "./request-memory.js"
 import { anonymous, type Identity } from "../security/identity.js"
 
-/** The reply to a request: bytes, no reply (acks=0), or closing the connection. */
-export type Reply = { readonly payloads: readonly Payload[]; readonly sent?: () => void } | "none" | "close"
+/** The reply to a request: bytes, no reply (acks=0), or closing the connection, with `isLast` after the bytes. */
+export type Reply = { readonly payloads: readonly Payload[]; readonly sent?: () => void; readonly isLast?: boolean } | "none" | "close"
 
 export interface HandledRequest {
   readonly reply: Reply | Promise<Reply>
@@ -60,12 +60,15 @@ export class ServerConnection implements Receiver, FrameConsumer {
    */
   lastActiveMs: number
   frameSinceMs = 0
+  /** The length field for which the connection was closed. */
+  invalidLength: number | undefined
   readonly #connection: Connection
   readonly #reader: FrameReader
   readonly #frames: { memory: Buffer; frame: Buffer; pooled: boolean }[] = []
   readonly #replies: { reply: Reply | undefined; bytes: number }[] = []
   #inFlightBytes = 0
   #busy = false
+  #muted: { readonly untilMs: number; readonly timer: Timer } | undefined
   #paused = false
   #isClosed = false
   #endWhenAnswered = false
@@ -77,7 +80,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
     private readonly pool: FramePool,
     private readonly memory: RequestMemory,
     private readonly limits: ConnectionLimits,
-    private readonly nowMs: () => number,
+    private readonly env: Pick<Env, "clock" | "timers">,
     private readonly handle: (frame: InboundFrame, connection: ServerConnection) => HandledRequest,
     private readonly gone: (connection: ServerConnection) => void,
     /** The port does not determine it: an IPv4 and an IPv6 listener may have the same port. */
@@ -85,9 +88,13 @@ export class ServerConnection implements Receiver, FrameConsumer {
   ) {
     this.#connection = connection
     this.identity = { principal: anonymous, address: connection.remoteAddress }
-    this.lastActiveMs = nowMs()
+    this.lastActiveMs = env.clock.monotonicMs()
     this.#reader = new FrameReader(shared, pool, limits.frameBytesMax, this)
-    connection.receive(this)
+  }
+
+  /** Starts to read requests. */
+  start(): void {
+    if (!this.#isClosed) this.#connection.receive(this)
   }
 
   get remoteAddress(): string {
@@ -112,6 +119,34 @@ export class ServerConnection implements Receiver, FrameConsumer {
     return () => this.#onClosed.remove(entry)
   }
 
+  get isMuted(): boolean {
+    return this.#muted !== undefined
+  }
+
+  /** Starts and reads no further request for this time. Responses are still sent. */
+  mute(ms: number): void {
+    const { clock, timers } = this.env
+    const untilMs = clock.monotonicMs() + ms
+    if (this.#isClosed || ms <= 0 || untilMs <= (this.#muted?.untilMs ?? 0)) return
+    this.#muted?.timer.cancel()
+    const timer = timers.after(ms, () => {
+      this.#muted = undefined
+      // The client could not send in this time, so its time limits start again.
+      this.lastActiveMs = clock.monotonicMs()
+      if (this.frameSinceMs > 0) this.frameSinceMs = this.lastActiveMs
+      this.#advance()
+      this.#regulate()
+    })
+    this.#muted = { untilMs, timer }
+    this.#regulate()
+  }
+
+  /** Sets the allowed sizes of later frames. Without arguments: those of ordinary requests. */
+  limitFrames(bytesMin = headerBytesMin, bytesMax = this.limits.frameBytesMax): void {
+    this.#reader.frameBytesMin = bytesMin
+    this.#reader.frameBytesMax = bytesMax
+  }
+
   destroy(): void {
     this.#connection.destroy()
     this.closed()
@@ -122,7 +157,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
   }
 
   received(count: number): void {
-    this.lastActiveMs = this.nowMs()
+    this.lastActiveMs = this.env.clock.monotonicMs()
     this.#reader.received(count)
     if (!this.#reader.isPartial) this.frameSinceMs = 0
     else if (this.frameSinceMs === 0) this.frameSinceMs = this.lastActiveMs
@@ -137,7 +172,8 @@ export class ServerConnection implements Receiver, FrameConsumer {
     this.#advance()
   }
 
-  invalid(): void {
+  invalid(length: number): void {
+    this.invalidLength = length
     this.destroy()
   }
 
@@ -149,6 +185,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
   closed(_error?: NetworkError): void {
     if (this.#isClosed) return
     this.#isClosed = true
+    this.#muted?.timer.cancel()
     this.memory.stopWaiting(this)
     this.memory.release(this.#inFlightBytes)
     this.#inFlightBytes = 0
@@ -167,7 +204,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
 
   /** Starts waiting requests in order, as far as the requests before them allow it. */
   #advance(): void {
-    while (!this.#busy && !this.#isClosed && this.#frames.length > 0) {
+    while (!this.#busy && this.#muted === undefined && !this.#isClosed && this.#frames.length > 0) {
       const { memory, frame, pooled } = this.#frames.shift()!
       const slot: { reply: Reply | undefined; bytes: number } = { reply: undefined, bytes: frame.length }
       this.#replies.push(slot)
@@ -215,12 +252,12 @@ export class ServerConnection implements Receiver, FrameConsumer {
       const slot = this.#replies.shift()!
       const { reply } = slot
       this.#uncount(slot)
-      if (reply === "close") {
+      if (typeof reply === "object") this.#connection.send(reply.payloads, () => this.#sent(reply.sent))
+      if (reply === "close" || (typeof reply === "object" && reply.isLast === true)) {
         this.#connection.end()
         this.closed()
         return
       }
-      if (reply !== "none" && reply !== undefined) this.#connection.send(reply.payloads, () => this.#sent(reply.sent))
     }
     if (this.#isClosed) return
     if (this.#endWhenAnswered && this.pendingRequests === 0) this.#connection.end()
@@ -236,6 +273,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
   #regulate(): void {
     if (this.#isClosed) return
     const full =
+      this.#muted !== undefined ||
       this.pendingRequests >= this.limits.pipelinedRequestsMax ||
       this.#inFlightBytes >= this.limits.inFlightBytesMax ||
       this.#connection.queuedBytes >= this.limits.queuedReplyBytesMax

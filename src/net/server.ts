@@ -2,11 +2,12 @@
  * Listens for connections and limits their number. Closes connections that are idle, and those whose current frame does
  * not arrive completely in time.
  */
-import type { Env, Listener, Timer } from "../env/env.js"
+import type { Connection, Env, Listener, Timer } from "../env/env.js"
 import type { FramePool } from "./frame-pool.js"
 import { SharedReceiveBuffer } from "./frame-reader.js"
 import type { RequestMemory } from "./request-memory.js"
 import { type ConnectionLimits, type HandledRequest, type InboundFrame, ServerConnection } from "./server-connection.js"
+import type { SecureConnection } from "../env/tls.js"
 
 export interface ServerLimits extends ConnectionLimits {
   /** `max.connections`. Above this number, new connections are closed immediately. */
@@ -17,10 +18,22 @@ export interface ServerLimits extends ConnectionLimits {
   readonly frameMs: number
 }
 
+/** The steps before the first request of a connection, in this order. */
+export interface ServerHooks {
+  /** False closes the connection. `openFromAddress` does not include it. */
+  admit?(address: string, listenerName: string, openFromAddress: number): boolean | Promise<boolean>
+  /** Undefined: the listener has no TLS. Resolves with undefined if the handshake has failed. */
+  encrypt?(connection: Connection, listenerName: string): Promise<SecureConnection | undefined> | undefined
+  opened?(connection: ServerConnection, certificate: Buffer | undefined): void
+}
+
 const sweepIntervalMs = 1000
 
 export class Server {
   readonly #connections = new Set<ServerConnection>()
+  /** Accepted connections that wait for a hook. */
+  readonly #opening = new Set<Connection>()
+  readonly #countsByAddress = new Map<string, number>()
   readonly #shared = new SharedReceiveBuffer()
   readonly #listeners: Listener[] = []
   #sweep: Timer | undefined
@@ -32,6 +45,7 @@ export class Server {
     private readonly memory: RequestMemory,
     private readonly limits: ServerLimits,
     private readonly handle: (frame: InboundFrame, connection: ServerConnection) => HandledRequest,
+    private readonly hooks: ServerHooks = {},
   ) {}
 
   /** Number of open connections. */
@@ -44,25 +58,44 @@ export class Server {
    * `NetworkError`.
    */
   async listen(address: { host: string; port: number }, listenerName = ""): Promise<{ host: string; port: number }> {
-    const listener = await this.env.network.listen(address, (connection) => {
-      if (this.#closed || this.#connections.size >= this.limits.connectionsMax) return connection.destroy()
-      this.#connections.add(
-        new ServerConnection(
-          connection,
-          this.#shared,
-          this.pool,
-          this.memory,
-          this.limits,
-          () => this.env.clock.monotonicMs(),
-          this.handle,
-          (gone) => this.#connections.delete(gone),
-          listenerName,
-        ),
-      )
-    })
+    const listener = await this.env.network.listen(address, (connection) => void this.#accept(connection, listenerName))
     this.#listeners.push(listener)
     this.#sweep ??= this.env.timers.after(sweepIntervalMs, () => this.#sweepIdle())
     return { host: listener.host, port: listener.port }
+  }
+
+  /** Runs to its end at once, unless a hook has to wait. */
+  async #accept(plain: Connection, listenerName: string): Promise<void> {
+    const { env, pool, memory, limits, handle, hooks } = this
+    if (this.#closed || this.#connections.size + this.#opening.size >= limits.connectionsMax) return plain.destroy()
+    const address = plain.remoteAddress
+    const admission = hooks.admit?.(address, listenerName, this.#countsByAddress.get(address) ?? 0) ?? true
+    this.#count(address, 1)
+    this.#opening.add(plain)
+    const isAdmitted = typeof admission === "boolean" ? admission : await admission
+    const handshake = isAdmitted && !this.#closed ? hooks.encrypt?.(plain, listenerName) : undefined
+    const secure = handshake && (await handshake)
+    this.#opening.delete(plain)
+    // A failed handshake closes its connection itself, after it has sent the reason.
+    if (handshake !== undefined && secure === undefined) return this.#count(address, -1)
+    if (!isAdmitted || this.#closed) {
+      this.#count(address, -1)
+      return (secure ?? plain).destroy()
+    }
+    const gone = (connection: ServerConnection) => {
+      this.#connections.delete(connection)
+      this.#count(address, -1)
+    }
+    const connection = new ServerConnection(secure ?? plain, this.#shared, pool, memory, limits, env, handle, gone, listenerName)
+    this.#connections.add(connection)
+    hooks.opened?.(connection, secure?.peerCertificate)
+    connection.start()
+  }
+
+  #count(address: string, change: number): void {
+    const count = (this.#countsByAddress.get(address) ?? 0) + change
+    if (count > 0) this.#countsByAddress.set(address, count)
+    else this.#countsByAddress.delete(address)
   }
 
   #sweepIdle(): void {
@@ -70,7 +103,7 @@ export class Server {
     for (const connection of this.#connections) {
       const idle = connection.pendingRequests === 0 && nowMs - connection.lastActiveMs > this.limits.idleMs
       const stuck = connection.frameSinceMs > 0 && nowMs - connection.frameSinceMs > this.limits.frameMs
-      if (idle || stuck) connection.destroy()
+      if ((idle || stuck) && !connection.isMuted) connection.destroy()
     }
     if (!this.#closed) this.#sweep = this.env.timers.after(sweepIntervalMs, () => this.#sweepIdle())
   }
@@ -84,6 +117,6 @@ export class Server {
     this.#closed = true
     this.#sweep?.cancel()
     await this.stopAccepting()
-    for (const connection of [...this.#connections]) connection.destroy()
+    for (const connection of [...this.#connections, ...this.#opening]) connection.destroy()
   }
 }
