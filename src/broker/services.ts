@@ -13,6 +13,7 @@ import type { InboundFrame, ServerConnection } from "../net/server-connection.js
 import type { Api, RequestOf, ResponseInputOf } from "../protocol/message.js"
 import type { MetadataLog } from "../raft/metadata-log.js"
 import type { ReplicaManager } from "../replication/replica-manager.js"
+import type { Authorizer } from "./access/authorizer.js"
 import type { ConfigView } from "./config-view.js"
 import type { ControllerChannel } from "./controller-channel.js"
 import type { LargeBatches } from "./large-batches.js"
@@ -34,6 +35,7 @@ export interface NodeServices {
   readonly limits: Limits
   readonly configs: ConfigView
   readonly audit: Audit
+  readonly authorizer: Authorizer
   /** The committed metadata. */
   image(): MetadataImage
   /** `kraft.version` of the quorum, as this node knows it. */

@@ -7,6 +7,7 @@
  * end. Also writes the metadata snapshots.
  */
 import type { BrokerId, Uuid } from "../base/ids.js"
+import { Authorizer } from "../broker/access/authorizer.js"
 import type { ListenerEndpoint } from "../config/listeners.js"
 import type { ServerConfig } from "../config/server-config.js"
 import { DiskError, type Env } from "../env/env.js"
@@ -85,6 +86,7 @@ const securityProtocolCodes: Readonly<Record<ListenerEndpoint["protocol"], numbe
 
 export class Node {
   readonly #configs: ConfigView
+  readonly #authorizer: Authorizer
   readonly #machine: StateMachine<MetadataImage, MetadataRecord>
   readonly #controller: ControllerRole | undefined
   readonly #membership: ControllerMembership | undefined
@@ -144,8 +146,13 @@ export class Node {
       },
     )
     this.#configs = new ConfigView(config.nodeId, values, () => this.#machine.committed)
+    this.#authorizer = new Authorizer(
+      { isEnforced: false, isConfigured: false, superUsers: new Set(), allowsWithoutAcl: false },
+      () => this.#machine.committed,
+    )
     const node: NodeServices = {
       env,
+      authorizer: this.#authorizer,
       nodeId: config.nodeId,
       clusterId: logs.clusterId,
       limits: {
@@ -445,11 +452,16 @@ export class Node {
   #joinQuorum(): Promise<void> {
     // In the order of the log, because a controller needs a state that includes its whole log before it decides.
     const events = this.#metadataEvents
+    let hasCommitted = false
     return this.metadataLog.start({
       onAppended: (...batch) => this.#replicatedInSteps(...batch),
       onTruncated: (endOffset) => events.add(0, () => this.#machine.truncatedTo(endOffset)),
       onSnapshot: (values, id) => this.#replaceBySnapshot(values, id),
-      onCommitted: (highWatermark) => this.#machine.committedTo(highWatermark),
+      onCommitted: (highWatermark) => {
+        this.#machine.committedTo(highWatermark)
+        if (!hasCommitted) events.add(0, () => this.#authorizer.onLoaded())
+        hasCommitted = true
+      },
       onLeadership: (epoch, silent) => events.add(0, () => this.#controller?.onLeadership(epoch, silent)),
       onResigned: () =>
         events.add(0, () => {
@@ -499,6 +511,7 @@ export class Node {
   #onCommitted(image: MetadataImage): void {
     this.env.work?.("acted on", Math.max(0, image.offset - this.#actedOnOffset))
     this.#actedOnOffset = image.offset
+    this.#authorizer.updatedIndex()
     if (this.#logsAreOpen) this.#broker?.onMetadata(image)
     this.#logOverruledSettings()
     if (this.metadataLog.bytesSinceSnapshot > this.config.long("metadata.log.max.record.bytes.between.snapshots"))

@@ -4,6 +4,7 @@
  * Listens on the controller listeners, and answers only ApiVersions and IntroduceNode requests. The sockets are closed
  * when the cluster is known, and the node then opens its normal listeners.
  */
+import { Authorizer } from "../../broker/access/authorizer.js"
 import type { ServerConfig } from "../../config/server-config.js"
 import type { Env } from "../../env/env.js"
 import { emptyImage } from "../../metadata/image.js"
@@ -38,6 +39,10 @@ export async function serveIntroductions(
 ): Promise<{ close(): Promise<void> }> {
   const services: NodeServices = {
     env,
+    authorizer: new Authorizer(
+      { isEnforced: false, isConfigured: false, superUsers: new Set(), allowsWithoutAcl: false },
+      () => emptyImage,
+    ),
     nodeId: config.nodeId,
     clusterId: "",
     limits: { fetchBytesMax: 0, describedPartitionsMax: 0, autoCreateTopicsEnable: false, deleteTopicEnable: false },
