@@ -378,6 +378,8 @@ export function describeError({ code, message }: PeerError, { host, port }: Peer
       return `${place}: nothing listens there`
     case "closed":
       return `${place}: the connection was closed before a response arrived. The address may belong to a TLS listener, or not to a Kafka broker`
+    case "denied":
+      return message
     case "malformed":
       return `${place}: the server there is not a Kafka broker: ${what}`
     default:

@@ -20,10 +20,7 @@ const places: Readonly<Record<string, readonly [accept: ((connection: Connection
     says("HTTP/1.1 400 Bad Request\r\n\r\n"),
     /ADDRESS: the server there is not a Kafka broker: it speaks HTTP/,
   ],
-  "a TLS listener listens": [
-    says("\x15\x03\x03\x00\x02\x02\x50"),
-    /ADDRESS: the server there is not a Kafka broker: it speaks TLS/,
-  ],
+  "a TLS listener listens": [says("\x15\x03\x03\x00\x02\x02\x50"), /ADDRESS requires TLS, but TLS is not configured/],
   "a listener closes the connection": [closes, /ADDRESS: the connection was closed before a response .* TLS listener/],
   "a listener does not respond": [
     says(""),

@@ -20,6 +20,14 @@ export interface Env {
   readonly tls?: Tls
   /** Undefined in the simulator. */
   readonly web?: Web
+  /** Derives a key from a password outside the event loop. Undefined in the simulator. */
+  readonly pbkdf2?: (
+    password: string,
+    salt: Uint8Array,
+    iterations: number,
+    bytes: number,
+    hash: string,
+  ) => Promise<Buffer>
   /** Only in the simulator: a point at which other work may run. Undefined in production. */
   readonly interleave?: (site: string) => Promise<void>
   /**

@@ -1,7 +1,8 @@
 /**
  * One open connection to another node: sends requests and matches the responses to them.
  *
- * Negotiates the API versions of the connection. TLS and SASL are not supported; they would have to be added here.
+ * Starts TLS, negotiates the API versions and logs in. The first request near the end of a session, and those after it,
+ * wait for a new login (KIP-368).
  * Large responses are read directly into recycled memory. After a throttled response nothing is sent until the throttle
  * time is over (KIP-219).
  * Invariant: every request ends once, with a response or a PeerError.
@@ -16,6 +17,7 @@ import {
   type Timer,
   type Timers,
 } from "../env/env.js"
+import { tlsErrorCode } from "../env/tls.js"
 import { EncodeError } from "../protocol/codec.js"
 import { Errors } from "../protocol/errors.js"
 import type { Api, RequestInputOf } from "../protocol/message.js"
@@ -24,8 +26,9 @@ import { decodeResponseHeader, encodeRequest } from "../protocol/request-header.
 import { waitsAfterAnswer } from "../protocol/throttling.js"
 import type { FramePool } from "./frame-pool.js"
 import { type FrameConsumer, FrameReader, type SharedReceiveBuffer } from "./frame-reader.js"
+import { checkNoLoginIsNeeded, type LoginChannel, logIn, relayTo } from "./login.js"
 import { type PeerAddress, type PeerAnswer, PeerError, type PeerErrorCode, type PeerRequest } from "./peer.js"
-import type { ConnectionSecurity } from "../security/connection-security.js"
+import type { ConnectionSecurity, SaslLogin } from "../security/connection-security.js"
 
 /** A longer response closes the connection. A fetch or snapshot response with one oversize batch fits. */
 export const answerBytesMax = 512 * 1024 * 1024
@@ -33,6 +36,11 @@ export const answerBytesMax = 512 * 1024 * 1024
 export const peerRequestsMax = 1000
 /** The version of ApiVersions requests. Brokers have it since Apache Kafka 2.4. */
 const versionsVersion = 3
+/** A session is renewed after this part of its lifetime. It is random, so that connections do not log in together. */
+const renewalPercentMin = 80
+const renewalPercentMax = 90
+/** Apache Kafka refuses more frequent logins on one connection. */
+const renewalPauseMsMin = 1000
 
 export interface ConnectionOptions {
   readonly env: Env
@@ -59,7 +67,15 @@ interface PeerFrame {
 export class OpenConnection implements Receiver, FrameConsumer {
   isClosed = false
   quietUntilMs = 0
-  /** Requests that wait until `quietUntilMs`, in order. */
+  /** The peer has closed the connection at the first request, as a broker does that wants a login. */
+  mayNeedLogin = false
+  /** A request other than those of the handshakes has got a response. */
+  #isProven = false
+  /** Undefined: the session has no end. `atMs` is monotonic time. */
+  #renewal: { readonly atMs: number; readonly login: SaslLogin } | undefined
+  /** Rejects the handshake that is running. */
+  #failHandshake: ((error: PeerError) => void) | undefined
+  /** Requests that wait for `quietUntilMs` or for a login, in order. */
   readonly #held: (() => void)[] = []
   #quietTimer: Timer | undefined
   /** No byte has been received yet. */
@@ -77,7 +93,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
   static async open(address: PeerAddress, options: ConnectionOptions): Promise<OpenConnection> {
     try {
       const connection = await options.env.network.connect(address)
-      return new OpenConnection(connection, `${address.host}:${address.port}`, options)
+      return new OpenConnection(connection, address, options)
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error
       throw new PeerError(error.code === "ECONNREFUSED" ? "refused" : "unreachable", error.message)
@@ -85,16 +101,102 @@ export class OpenConnection implements Receiver, FrameConsumer {
   }
 
   private constructor(
-    private readonly connection: Connection,
-    private readonly name: string,
+    private connection: Connection,
+    private readonly address: PeerAddress,
     private readonly options: ConnectionOptions,
   ) {
     this.#reader = new FrameReader(options.shared, options.pool, answerBytesMax, this)
-    connection.receive(this)
+    if (options.security?.encrypt === undefined) connection.receive(this)
   }
 
-  /** Asks the peer for the API versions that it supports. Rejects with PeerError. */
-  async negotiate(timeoutMs: number): Promise<void> {
+  private get name(): string {
+    return `${this.address.host}:${this.address.port}`
+  }
+
+  /**
+   * Starts TLS, asks the peer for its API versions and logs in. `mayNeedLogin` is that of the previous connection.
+   * Rejects with PeerError.
+   */
+  async negotiate(timeoutMs: number, mayNeedLogin = false): Promise<void> {
+    const { encrypt, login, relay } = this.options.security ?? {}
+    if (encrypt !== undefined) await this.#handshake("the TLS handshake", timeoutMs, () => this.#encrypt(encrypt))
+    await this.#askVersions(timeoutMs)
+    if (login !== undefined || relay !== undefined || mayNeedLogin)
+      await this.#handshake("the login", timeoutMs, async (channel) => {
+        await this.#logIn(channel, login)
+        if (relay !== undefined) {
+          await relayTo(channel, relay)
+          await this.#logIn(channel, relay.login)
+        }
+        if (mayNeedLogin && (relay ? relay.login : login) === undefined) await checkNoLoginIsNeeded(channel)
+      })
+    this.#isProven = false
+  }
+
+  /** Runs `steps` while other requests wait. If they fail or take too long, the connection is closed. */
+  async #handshake(what: string, timeoutMs: number, steps: (channel: LoginChannel) => Promise<void>): Promise<void> {
+    if (this.#end !== undefined) throw this.#end
+    const timer = this.#deadline(timeoutMs, () =>
+      this.end("timed out", `did not complete ${what} within ${Math.round(timeoutMs)} ms`),
+    )
+    const channel: LoginChannel = {
+      address: this.address,
+      offers: (api) => this.#versions.has(api.key),
+      // The memory is not released, because the mechanism reads it later.
+      ask: (api, request) =>
+        new Promise((resolve, reject) =>
+          this.#ask(api, request, timeoutMs, ({ response }) => resolve(response), reject),
+        ),
+    }
+    try {
+      await new Promise<void>((resolve, reject) => {
+        this.#failHandshake = reject
+        steps(channel).then(resolve, reject)
+      })
+    } catch (error) {
+      this.#endWith(error as PeerError)
+      throw error
+    } finally {
+      timer.cancel()
+      this.#failHandshake = undefined
+      this.#sendHeld()
+    }
+  }
+
+  async #encrypt(encrypt: NonNullable<ConnectionSecurity["encrypt"]>): Promise<void> {
+    try {
+      this.connection = await encrypt(this.connection, this.address.host)
+    } catch (error) {
+      const isLost = error instanceof NetworkError && error.code !== tlsErrorCode
+      const message = `${this.name} did not complete the TLS handshake: ${(error as Error).message}`
+      throw new PeerError(isLost ? "unreachable" : "denied", message)
+    }
+    if (this.isClosed) this.connection.destroy()
+    else this.connection.receive(this)
+  }
+
+  async #logIn(channel: LoginChannel, login: SaslLogin | undefined): Promise<void> {
+    const pauseMs = this.#renewal?.login === login ? renewalPauseMsMin : 0
+    this.#renewal = undefined
+    if (login === undefined) return
+    const lifetimeMs = await logIn(channel, login)
+    if (lifetimeMs <= 0) return
+    const { clock, random } = this.options.env
+    const percent = renewalPercentMin + random.int(renewalPercentMax - renewalPercentMin)
+    this.#renewal = { atMs: clock.monotonicMs() + Math.max(pauseMs, (lifetimeMs * percent) / 100), login }
+  }
+
+  /** Starts a login if the session is near its end. Returns whether a login is running. */
+  #maybeRenew(timeoutMs: number): boolean {
+    const renewal = this.#renewal
+    if (this.isClosed) return false
+    if (renewal !== undefined && renewal.atMs <= this.options.env.clock.monotonicMs())
+      // The requests that wait get the error.
+      this.#handshake("the login", timeoutMs, (channel) => this.#logIn(channel, renewal.login)).catch(() => {})
+    return this.#failHandshake !== undefined
+  }
+
+  async #askVersions(timeoutMs: number): Promise<void> {
     const { response, release } = await this.request(
       apiVersions,
       { clientSoftwareName: "ottla", clientSoftwareVersion: "1" },
@@ -112,7 +214,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
 
   request<A extends Api>(api: A, request: PeerRequest<A>, timeoutMs: number): Promise<PeerAnswer<A>> {
     return new Promise((resolve, reject) =>
-      this.#whenHeard(() => this.#ask(api, request, timeoutMs, resolve, reject), reject),
+      this.#whenHeard(() => this.#ask(api, request, timeoutMs, resolve, reject), reject, timeoutMs),
     )
   }
 
@@ -134,6 +236,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
         const reader = new Reader(bytes)
         decodeResponseHeader(reader, api, version)
         const response = api.response.decode(reader, version) as PeerAnswer<A>["response"]
+        this.#isProven = true
         this.#keepQuiet(api, version, response)
         resolve({ response, version, release })
       },
@@ -155,21 +258,27 @@ export class OpenConnection implements Receiver, FrameConsumer {
     const goOn = (): void => {
       const leftMs = this.isClosed ? 0 : this.quietUntilMs - clock.monotonicMs()
       if (leftMs > 0) this.#quietTimer = timers.after(leftMs, goOn)
-      else for (const send of this.#held.splice(0)) send()
+      else this.#sendHeld()
     }
     goOn()
   }
 
-  /** Sends now, or when the throttle time of the peer is over. */
-  #whenHeard(send: () => void, failed: (error: PeerError) => void): void {
+  #sendHeld(): void {
+    for (const send of this.#held.splice(0)) send()
+  }
+
+  /** Sends now, or when the throttle time of the peer and a login are over. */
+  #whenHeard(send: () => void, failed: (error: PeerError) => void, timeoutMs: number): void {
     const isHeard = this.quietUntilMs === 0 || this.quietUntilMs <= this.options.env.clock.monotonicMs()
-    if (this.isClosed || (isHeard && this.#held.length === 0)) {
+    if (this.isClosed || (isHeard && this.#held.length === 0 && !this.#maybeRenew(timeoutMs))) {
       send()
       return
     }
+    if (this.#held.length >= peerRequestsMax)
+      throw unsent(new PeerError("timed out", `${peerRequestsMax} requests to ${this.name} are waiting`))
     this.#held.push(() => {
       try {
-        send()
+        this.#whenHeard(send, failed, timeoutMs)
       } catch (error) {
         failed(error as PeerError)
       }
@@ -193,6 +302,13 @@ export class OpenConnection implements Receiver, FrameConsumer {
   }
 
   post<A extends Api>(api: A, request: PeerRequest<A>, timeoutMs: number, ended: () => void): Promise<void> {
+    if (!this.#maybeRenew(timeoutMs) && this.#held.length === 0) return this.#post(api, request, timeoutMs, ended)
+    return new Promise((resolve, reject) =>
+      this.#whenHeard(() => resolve(this.#post(api, request, timeoutMs, ended)), reject, timeoutMs),
+    )
+  }
+
+  #post<A extends Api>(api: A, request: PeerRequest<A>, timeoutMs: number, ended: () => void): Promise<void> {
     return new Promise((resolve, reject) => {
       const { frame } = this.#encoded(api, request)
       const { timers } = this.options.env
@@ -223,6 +339,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
   }
 
   #encode<A extends Api>(api: A, request: PeerRequest<A>) {
+    if (this.#end?.code === "denied") throw new PeerError("denied", this.#end.message)
     if (this.isClosed) throw new PeerError("closed", `the connection to ${this.name} is closed`)
     const offered =
       this.#versions.get(api.key) ?? (api.isUnlisted ? { min: api.minVersion, max: api.maxVersion } : undefined)
@@ -255,18 +372,23 @@ export class OpenConnection implements Receiver, FrameConsumer {
 
   /** Closes the connection and rejects all requests in flight with this reason. */
   end(code: PeerErrorCode, what: string): void {
+    this.#endWith(new PeerError(code, `${this.name} ${what}`))
+  }
+
+  #endWith(error: PeerError): void {
     if (this.isClosed) return
-    this.#gone(code, what)
+    this.#gone(error)
     this.connection.destroy()
   }
 
-  #gone(code: PeerErrorCode, what: string): void {
+  #gone({ code, message }: PeerError): void {
     this.isClosed = true
-    this.#end = new PeerError(code, `${this.name} ${what}`)
+    this.#end = new PeerError(code, message)
     this.#reader.stop()
     this.#quietTimer?.cancel()
-    for (const send of this.#held.splice(0)) send()
-    for (const { fail } of this.#waiting.splice(0)) fail(new PeerError(code, `${this.name} ${what}`))
+    this.#failHandshake?.(new PeerError(code, message))
+    this.#sendHeld()
+    for (const { fail } of this.#waiting.splice(0)) fail(new PeerError(code, message))
     this.#postsEnded?.()
   }
 
@@ -279,7 +401,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
       this.#isSilent = false
       const other = otherProtocol(this.options.shared.bytes.subarray(0, count))
       if (other !== undefined) {
-        this.end("malformed", `speaks ${other}`)
+        this.end(...other)
         return
       }
     }
@@ -287,11 +409,17 @@ export class OpenConnection implements Receiver, FrameConsumer {
   }
 
   ended(): void {
+    this.mayNeedLogin = !this.#isProven && this.#waiting.length > 0
     this.end("closed", "ended the connection")
   }
 
   closed(error?: NetworkError): void {
-    if (!this.isClosed) this.#gone("closed", error === undefined ? "closed the connection" : error.message)
+    if (this.isClosed) return
+    this.mayNeedLogin = !this.#isProven && this.#waiting.length > 0
+    // With TLS 1.3, the refusal of a client certificate arrives after the handshake.
+    if (this.#isSilent && error?.code === tlsErrorCode)
+      this.#gone(new PeerError("denied", `${this.name} did not complete the TLS handshake: ${error.message}`))
+    else this.#gone(new PeerError("closed", `${this.name} ${error?.message ?? "closed the connection"}`))
   }
 
   frame(memory: Buffer, frame: Buffer, pooled: boolean): void {
@@ -343,9 +471,9 @@ export function afterInput(timers: Timers, delayMs: number, run: () => void): Ti
  * Recognises the first bytes of a web server or of a TLS alert, which would be read as the length of a very long
  * response.
  */
-function otherProtocol(bytes: Buffer): string | undefined {
-  if (bytes.toString("latin1", 0, 4) === "HTTP") return "HTTP"
-  return bytes[0] === 0x15 && bytes[1] === 0x03 ? "TLS, which is not supported" : undefined
+function otherProtocol(bytes: Buffer): [PeerErrorCode, string] | undefined {
+  if (bytes.toString("latin1", 0, 4) === "HTTP") return ["malformed", "speaks HTTP"]
+  return bytes[0] === 0x15 && bytes[1] === 0x03 ? ["denied", "requires TLS, but TLS is not configured"] : undefined
 }
 
 /** Marks an error of a request that was not sent. */

@@ -12,7 +12,7 @@ import { type Peer, type PeerAddress, type PeerAnswer, PeerError, type PeerReque
 export class PeerConnection implements Peer {
   #open: OpenConnection | undefined
   #opening: Promise<OpenConnection> | undefined
-  /** The peer has accepted it, and its API versions are not known yet. */
+  /** The peer has accepted it, and the handshakes are not complete. */
   #coming: OpenConnection | undefined
   /** Reject the requests that wait for a connection. */
   readonly #connecting = new Set<(code: "closed" | "timed out") => void>()
@@ -156,7 +156,11 @@ export class PeerConnection implements Peer {
     if (this.#isClosed || !isWanted()) open.close()
     else this.#coming = open
     try {
-      await open.negotiate(timeoutMs)
+      await open.negotiate(timeoutMs, this.#open?.mayNeedLogin)
+    } catch (error) {
+      // The question about a login may itself be the reason, so it is repeated only if the peer has said yes.
+      if (isWanted() && (error as PeerError).code !== "denied") this.#open = undefined
+      throw error
     } finally {
       if (this.#coming === open) this.#coming = undefined
     }

@@ -15,9 +15,9 @@ export interface PeerAddress {
  * reason. `closed`: the connection was closed before the response. The process may have ended; another request shows
  * this. `timed out`: there was no response in time, and the peer may have carried out the request. `unsupported`: the
  * peer does not support this API, or only versions that cannot contain this request. `malformed`: the response is
- * invalid.
+ * invalid. `denied`: TLS or the login has failed, and another attempt with the same settings will fail too.
  */
-export type PeerErrorCode = "refused" | "unreachable" | "closed" | "timed out" | "unsupported" | "malformed"
+export type PeerErrorCode = "refused" | "unreachable" | "closed" | "timed out" | "unsupported" | "malformed" | "denied"
 
 export class PeerError extends Error {
   override name = "PeerError"

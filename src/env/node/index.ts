@@ -1,4 +1,6 @@
 /** Creates the `Env` (`env.ts`) of a real process, from the implementations in this folder. */
+import { pbkdf2 } from "node:crypto"
+import { promisify } from "node:util"
 import type { Env } from "../env.js"
 import { nodeClock } from "./clock.js"
 import { NodeDisk } from "./disk.js"
@@ -29,5 +31,6 @@ export function createNodeEnv(options: NodeEnvOptions = {}): Env {
     random: nodeRandom,
     log,
     web: nodeWeb,
+    pbkdf2: promisify(pbkdf2),
   }
 }

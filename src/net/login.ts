@@ -1,0 +1,85 @@
+/**
+ * Logs in on an outgoing connection with SaslHandshake and SaslAuthenticate (KIP-152), and explains a refusal.
+ *
+ * The mechanisms are in `security/sasl/`. `open-connection.ts` decides when to log in, and limits the time.
+ */
+import { NetworkError } from "../env/env.js"
+import { Errors } from "../protocol/errors.js"
+import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
+import { relayClient } from "../protocol/messages/relay-client.js"
+import { saslAuthenticate } from "../protocol/messages/sasl-authenticate.js"
+import { saslHandshake } from "../protocol/messages/sasl-handshake.js"
+import type { ConnectionSecurity, SaslLogin } from "../security/connection-security.js"
+import { type PeerAddress, PeerError } from "./peer.js"
+
+/** Messages of one login. SCRAM has two. */
+const messagesMax = 16
+
+export interface LoginChannel {
+  readonly address: PeerAddress
+  offers(api: Api): boolean
+  /** Rejects with PeerError. */
+  ask<A extends Api>(api: A, request: RequestInputOf<A>): Promise<ResponseOf<A>>
+}
+
+const nameOf = ({ address }: LoginChannel): string => `${address.host}:${address.port}`
+
+/** `what` may contain text from the peer. */
+const denied = (channel: LoginChannel, what: string): PeerError =>
+  new PeerError("denied", `${nameOf(channel)} ${what.replace(/\p{Cc}+/gu, " ")}`)
+
+/** Resolves with the lifetime of the session in milliseconds, or 0 if it has no limit. Rejects with PeerError. */
+export async function logIn(channel: LoginChannel, login: SaslLogin): Promise<number> {
+  await chooseMechanism(channel, login.mechanism)
+  try {
+    return await exchangeMessages(channel, login)
+  } catch (error) {
+    if (error instanceof PeerError) throw error
+    const what = `needs a login, but ${login.mechanism} has failed: ${error instanceof Error ? error.message : error}`
+    // The identity provider may be available again soon.
+    if (error instanceof NetworkError) throw new PeerError("unreachable", `${nameOf(channel)} ${what}`)
+    throw denied(channel, what)
+  }
+}
+
+async function chooseMechanism(channel: LoginChannel, mechanism: string): Promise<void> {
+  const response = channel.offers(saslAuthenticate) ? await channel.ask(saslHandshake, { mechanism }) : undefined
+  if (response === undefined || response.errorCode === Errors.ILLEGAL_SASL_STATE)
+    throw denied(channel, "does not use SASL on this port, but a login is configured")
+  if (response.errorCode !== Errors.NONE)
+    throw denied(channel, `has not enabled the mechanism ${mechanism}; it offers ${response.mechanisms.join(", ")}`)
+}
+
+async function exchangeMessages(channel: LoginChannel, login: SaslLogin): Promise<number> {
+  const exchange = login.begin(channel.address)
+  let last: ResponseOf<typeof saslAuthenticate> | undefined
+  for (let sent = 0; sent <= messagesMax; sent++) {
+    const authBytes = await exchange.next(last && Buffer.from(last.authBytes))
+    if (authBytes === undefined) return Number(last?.sessionLifetimeMs ?? 0)
+    last = await channel.ask(saslAuthenticate, { authBytes })
+    if (last.errorCode !== Errors.NONE)
+      throw denied(channel, `refused the ${login.mechanism} login: ${last.errorMessage || `error ${last.errorCode}`}`)
+  }
+  throw new Error(`the login is not complete after ${messagesMax} messages`)
+}
+
+/** Passes the connection to a client of the HTTP API. Rejects with PeerError. */
+export async function relayTo(
+  channel: LoginChannel,
+  { listenerName, clientAddress }: NonNullable<ConnectionSecurity["relay"]>,
+): Promise<void> {
+  const { errorCode } = await channel.ask(relayClient, { listenerName, clientAddress })
+  if (errorCode === Errors.LISTENER_NOT_FOUND) throw denied(channel, `has no listener ${listenerName} for this client`)
+  if (errorCode !== Errors.NONE) throw denied(channel, "does not accept this process as a node of the cluster")
+}
+
+/**
+ * Rejects with PeerError if the peer wants a login. Such a broker closes the connection at the first request and gives
+ * no reason. But it lists its mechanisms when it is asked for an unknown one.
+ */
+export async function checkNoLoginIsNeeded(channel: LoginChannel): Promise<void> {
+  if (!channel.offers(saslHandshake)) return
+  const { errorCode, mechanisms } = await channel.ask(saslHandshake, { mechanism: "NONE" })
+  if (errorCode === Errors.UNSUPPORTED_SASL_MECHANISM && mechanisms.length > 0)
+    throw denied(channel, `requires a SASL login (${mechanisms.join(", ")}), but none is configured`)
+}
