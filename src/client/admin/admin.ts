@@ -17,6 +17,7 @@ import * as clusters from "./cluster.js"
 import * as configs from "./configs.js"
 import * as groupOffsets from "./group-offsets.js"
 import * as groups from "./groups.js"
+import * as quotas from "./quotas.js"
 import * as records from "./records.js"
 import * as recovery from "./recovery.js"
 import * as replicas from "./replicas.js"
@@ -76,6 +77,15 @@ export class Admin {
   readonly incrementalAlterConfigs = this.#method(configs.incrementalAlterConfigs)
   /** Returns the resources of these types. Default: all types. */
   readonly listConfigResources = this.#method(configs.listConfigResources)
+
+  // Quotas
+
+  /** Returns the quotas of users, client ids and IP addresses. Default: all. */
+  readonly describeQuotas = this.#method(quotas.describeQuotas)
+  /** Sets and removes quotas. Applies either all changes of an entity or none. */
+  readonly alterQuotas = this.#method(quotas.alterQuotas)
+  /** Returns the clients that each broker has throttled in the last ten seconds. Only Ottla's brokers support this. */
+  readonly listThrottledClients = this.#method(quotas.listThrottledClients)
 
   // Groups
 

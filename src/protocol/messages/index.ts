@@ -50,6 +50,7 @@ import { listConfigResources } from "./list-config-resources.js"
 import { listGroups } from "./list-groups.js"
 import { listOffsets } from "./list-offsets.js"
 import { listPartitionReassignments } from "./list-partition-reassignments.js"
+import { listThrottledClients } from "./list-throttled-clients.js"
 import { listTransactions } from "./list-transactions.js"
 import { metadata } from "./metadata.js"
 import { offsetCommit } from "./offset-commit.js"
@@ -175,6 +176,7 @@ export const ottlaApis: readonly Api[] = [
   readClusterMetadata,
   describeReplicaLogs,
   relayClient,
+  listThrottledClients,
 ]
 
 const byKey = new Map([...apis, ...ottlaApis].map((api) => [api.key, api]))
