@@ -9,11 +9,28 @@ export const tlsErrorCode = "ETLS"
 
 export type TlsVersion = "TLSv1.2" | "TLSv1.3"
 
+/** The suites with forward secrecy and AEAD, in the order of preference. */
+export const cipherSuites: readonly { java: string; openssl: string; version: TlsVersion }[] = [
+  { java: "TLS_AES_128_GCM_SHA256", openssl: "TLS_AES_128_GCM_SHA256", version: "TLSv1.3" },
+  { java: "TLS_AES_256_GCM_SHA384", openssl: "TLS_AES_256_GCM_SHA384", version: "TLSv1.3" },
+  { java: "TLS_CHACHA20_POLY1305_SHA256", openssl: "TLS_CHACHA20_POLY1305_SHA256", version: "TLSv1.3" },
+  { java: "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", openssl: "ECDHE-ECDSA-AES128-GCM-SHA256", version: "TLSv1.2" },
+  { java: "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", openssl: "ECDHE-RSA-AES128-GCM-SHA256", version: "TLSv1.2" },
+  { java: "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", openssl: "ECDHE-ECDSA-AES256-GCM-SHA384", version: "TLSv1.2" },
+  { java: "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", openssl: "ECDHE-RSA-AES256-GCM-SHA384", version: "TLSv1.2" },
+  {
+    java: "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256",
+    openssl: "ECDHE-ECDSA-CHACHA20-POLY1305",
+    version: "TLSv1.2",
+  },
+  { java: "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256", openssl: "ECDHE-RSA-CHACHA20-POLY1305", version: "TLSv1.2" },
+]
+
 type Pem = string | Uint8Array
 
 /** Keys and certificates of one side. The names are those of Node's `tls.createSecureContext`. */
 export interface TlsMaterial {
-  /** Trusted certificates. Absent: the public authorities that Node.js trusts. */
+  /** Trusted certificates. Absent: a client trusts the public authorities of Node.js, and a server trusts nobody. */
   readonly ca?: Pem | readonly Pem[] | undefined
   /** The own certificate, followed by its chain. */
   readonly cert?: Pem | undefined
@@ -24,7 +41,7 @@ export interface TlsMaterial {
   readonly passphrase?: string | undefined
   readonly minVersion?: TlsVersion | undefined
   readonly maxVersion?: TlsVersion | undefined
-  /** OpenSSL's names, separated by colons. Absent: all suites with forward secrecy and AEAD. */
+  /** OpenSSL's names, separated by colons. Absent: all `cipherSuites`. */
   readonly ciphers?: string | undefined
 }
 

@@ -44,6 +44,8 @@ interface Queued {
 export const networkError = (error: NodeJS.ErrnoException): NetworkError =>
   new NetworkError(error.code ?? "EIO", error.message)
 
+type Addresses = Pick<net.Socket, "remoteAddress" | "remotePort" | "localPort">
+
 export class NodeConnection implements Connection {
   readonly remoteAddress: string
   readonly remotePort: number
@@ -63,18 +65,23 @@ export class NodeConnection implements Connection {
   readonly #regions: RegionBuffers
 
   /** `socket` is connected and was paused before it read anything. */
-  constructor(socket: net.Socket, native: Native | undefined, regions: RegionBuffers) {
+  constructor(socket: net.Socket, native: Native | undefined, regions: RegionBuffers, addresses: Addresses = socket) {
     this.#socket = socket
     this.#native = native
     this.#regions = regions
-    this.remoteAddress = plainAddress(socket.remoteAddress ?? "")
-    this.remotePort = socket.remotePort ?? 0
-    this.localPort = socket.localPort ?? 0
+    this.remoteAddress = plainAddress(addresses.remoteAddress ?? "")
+    this.remotePort = addresses.remotePort ?? 0
+    this.localPort = addresses.localPort ?? 0
     this.#watch(socket)
   }
 
   get queuedBytes(): number {
     return this.#queuedBytes
+  }
+
+  /** For TLS, which takes over the socket before `receive`. */
+  get parts(): { readonly socket: net.Socket; readonly regions: RegionBuffers } {
+    return { socket: this.#socket, regions: this.#regions }
   }
 
   #watch(socket: net.Socket): void {
@@ -92,6 +99,11 @@ export class NodeConnection implements Connection {
       process.nextTick(() => receiver.closed(this.#error))
       return
     }
+    this.startReading(receiver)
+    this.#pump()
+  }
+
+  protected startReading(receiver: Receiver): void {
     // Only a socket that is created with `onread` reads into our memory. So a new socket takes over the handle.
     const first = this.#socket
     const handle = raw(first)._handle
@@ -120,7 +132,6 @@ export class NodeConnection implements Connection {
       this.end()
     })
     this.#setReading(!this.#paused)
-    this.#pump()
   }
 
   pause(): void {
@@ -183,7 +194,7 @@ export class NodeConnection implements Connection {
     this.#receiver?.closed(this.#error)
   }
 
-  #fail(code: string, message: string): void {
+  protected fail(code: string, message: string): void {
     this.#error ??= new NetworkError(code, message)
     this.#socket.destroy()
   }
@@ -292,7 +303,7 @@ export class NodeConnection implements Connection {
         }
         if (read === 0) {
           giveBack()
-          this.#fail("EIO", `${region.file.path} is shorter than the part that must be sent`)
+          this.fail("EIO", `${region.file.path} is shorter than the part that must be sent`)
           return
         }
         this.#socket.write(bytes.subarray(0, read), () => {
@@ -303,7 +314,7 @@ export class NodeConnection implements Connection {
       },
       (error: unknown) => {
         giveBack()
-        this.#fail("EIO", `cannot read the data to send: ${String(error)}`)
+        this.fail("EIO", `cannot read the data to send: ${String(error)}`)
       },
     )
   }

@@ -9,6 +9,7 @@ import { loadNative } from "./native.js"
 import { NodeNetwork } from "./network.js"
 import { nodeRandom } from "./random.js"
 import { NodeTimers } from "./timers.js"
+import { nodeTls } from "./tls.js"
 import { nodeWeb } from "./web.js"
 
 export interface NodeEnvOptions extends LoggerOptions {
@@ -30,6 +31,7 @@ export function createNodeEnv(options: NodeEnvOptions = {}): Env {
     network: new NodeNetwork(native, log, options.sendfileOnLoopback === true),
     random: nodeRandom,
     log,
+    tls: nodeTls,
     web: nodeWeb,
     pbkdf2: promisify(pbkdf2),
   }
