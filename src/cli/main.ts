@@ -19,6 +19,7 @@ import { CommandError, exitCodes, UsageError } from "./errors.js"
 import { bootstrapServer } from "./flags.js"
 import { groupRoutes } from "./group/commands.js"
 import { catCommand, consumeCommand, produceCommand, tailCommand } from "./records/commands.js"
+import { securityRoutes } from "./secure/commands.js"
 import { tapCommand } from "./tap/commands.js"
 import { transactionRoutes } from "./transaction/commands.js"
 import { topicRoutes } from "./topic/commands.js"
@@ -207,6 +208,7 @@ const routes = buildRouteMap({
     config: configRoutes,
     gateway: gatewayStart,
     cluster: clusterRoutes,
+    security: securityRoutes,
     bench: benchRoutes,
     tap: tapCommand,
     kafka: kafkaCommand,

@@ -1,5 +1,6 @@
 /** Reads Kafka's `ssl.*` settings of a broker or client, and their files. Errors are `SecuritySettingError`. */
 import { createPrivateKey, type KeyObject, type X509Certificate } from "node:crypto"
+import { isAbsolute } from "node:path"
 import type { Disk, DiskError } from "../../env/env.js"
 import { cipherSuites, type TlsMaterial, type TlsVersion } from "../../env/tls.js"
 import { SecuritySettingError, type Settings } from "../settings.js"
@@ -54,7 +55,8 @@ export async function readTlsSources(disk: Disk, settings: Settings): Promise<Tl
     if (path.includes("-----BEGIN"))
       throw storeError({ setting }, `this must be a path; use ${alternative} for PEM text`)
     const bytes = await disk.readFile(path, storeBytesMax).catch(({ code }: DiskError) => {
-      throw storeError({ setting, path }, readProblems[code] ?? `cannot read the file (${code})`)
+      const where = code === "ENOENT" && !isAbsolute(path) ? " (a relative path starts at the working directory)" : ""
+      throw storeError({ setting, path }, (readProblems[code] ?? `cannot read the file (${code})`) + where)
     })
     return { setting, path, bytes }
   }

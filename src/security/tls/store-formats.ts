@@ -5,6 +5,7 @@
  * files named `*.jks`.
  */
 import { type PrivateKeyInput, X509Certificate } from "node:crypto"
+import { shellWord } from "../../base/shell-word.js"
 import { decodeText } from "../../base/text-encoding.js"
 import { SecuritySettingError } from "../settings.js"
 import { Der, tags } from "./der.js"
@@ -50,9 +51,8 @@ export function readStore(source: StoreSource, password: string | undefined): St
 }
 
 function conversion({ path = "" }: StoreSource): string {
-  const quoted = (text: string): string => (/^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`)
   const target = `${path.replace(/\.jks$/i, "")}.p12`
-  const command = `keytool -importkeystore -srckeystore ${quoted(path)} -destkeystore ${quoted(target)} -deststoretype PKCS12`
+  const command = `keytool -importkeystore -srckeystore ${shellWord(path)} -destkeystore ${shellWord(target)} -deststoretype PKCS12`
   return `Convert it and use the new file: ${command}`
 }
 

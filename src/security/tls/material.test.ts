@@ -1,0 +1,123 @@
+import assert from "node:assert/strict"
+import { execSync, spawnSync } from "node:child_process"
+import { createPrivateKey } from "node:crypto"
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { after, test } from "node:test"
+import { createNodeEnv } from "../../env/node/index.js"
+import { createAuthority, issueCertificate } from "./issue-certificates.js"
+import { readTlsMaterial } from "./material.js"
+
+const { disk } = createNodeEnv()
+const cwd = mkdtempSync(join(tmpdir(), "ottla-material-"))
+after(() => rmSync(cwd, { recursive: true }))
+const request = { name: "node", hosts: ["localhost"], nowMs: Date.now(), days: 1 }
+const authority = await createAuthority({ ...request, name: "ca", days: 20_000 })
+const { key, cert } = await issueCertificate(authority, request)
+
+function file(name: string, content?: string | Buffer): string {
+  if (content !== undefined) writeFileSync(join(cwd, name), content)
+  return join(cwd, name)
+}
+file("ca.pem", authority.cert)
+file("own.pem", key + cert)
+
+const read = (settings: Record<string, string>) => readTlsMaterial(disk, (name) => settings[name.replace("ssl.", "")])
+const shell = (line: string): Buffer => execSync(line, { cwd, stdio: "pipe" })
+const needs = (program: string) => ({ skip: spawnSync(program, ["-help"]).error && `${program} is missing` })
+
+test("a PEM file can have any order, comments, CRLF, a byte-order mark and UTF-16", async () => {
+  const text = `\ufeffBag Attributes\n${authority.cert}\n\n${cert}# key\n${key}`.replaceAll("\n", "\r\n")
+  for (const encoding of ["utf8", "utf16le"] as const) {
+    const material = await read({ "keystore.location": file("any.pem", Buffer.from(text, encoding)) })
+    assert.deepEqual([material.key, material.cert, material.ca], [key, cert + authority.cert, undefined])
+  }
+})
+
+test("PEM in settings needs no line breaks, and its key can be encrypted", async () => {
+  const encrypted = createPrivateKey(key).export({
+    type: "pkcs8",
+    format: "pem",
+    cipher: "aes-256-cbc",
+    passphrase: "sécret",
+  })
+  const settings = {
+    "keystore.key": String(encrypted).replaceAll("\n", " "),
+    "keystore.certificate.chain": cert.replaceAll("\n", ""),
+    "truststore.certificates": (authority.cert + cert).replaceAll("\n", " "),
+  }
+  const material = await read({ ...settings, "key.password": "sécret" })
+  assert.deepEqual([material.key, material.cert, material.ca], [key, cert, [authority.cert, cert]])
+  await assert.rejects(read(settings), { message: "ssl.keystore.key: ssl.key.password is missing" })
+  await assert.rejects(read({ ...settings, "key.password": "x" }), {
+    message: "ssl.keystore.key: ssl.key.password is wrong",
+  })
+})
+
+test("a half-written PEM file is refused", async () => {
+  const text = authority.cert + cert
+  for (let length = authority.cert.length + 1; length < text.length - 1; length += 7)
+    await assert.rejects(
+      read({ "truststore.location": file("half.pem", text.slice(0, length)) }),
+      /half.pem: .*incomplete/,
+    )
+  await assert.rejects(read({ "truststore.location": file("half.pem", "") }), /no certificate/)
+  await assert.rejects(read({ "keystore.location": file("half.pem", key) }), /no certificate/)
+})
+
+test("an error names the setting and the cause, and does not show a key", async () => {
+  await assert.rejects(read({ "keystore.location": "none.pem" }), /location=none.pem: .*not exist.*working directory/)
+  await assert.rejects(read({ "keystore.location": file("ca.pem") }), /no private key/)
+  await assert.rejects(read({ "keystore.location": file("mixed.pem", authority.key + cert) }), /does not belong/)
+  await assert.rejects(read({ "keystore.location": key }), /location: this must be a path; use ssl.keystore.key/)
+  await assert.rejects(read({ "keystore.key": key }), /together/)
+  await assert.rejects(read({ "truststore.location": "a", "truststore.certificates": cert }), /not both/)
+})
+
+test("old versions and weak suites are left out", async () => {
+  const weak = "TLS_RSA_WITH_AES_128_CBC_SHA"
+  assert.deepEqual(await read({ "cipher.suites": `${weak}, TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384` }), {
+    minVersion: "TLSv1.2",
+    maxVersion: "TLSv1.2",
+    ciphers: "ECDHE-RSA-AES256-GCM-SHA384",
+  })
+  assert.equal((await read({ "enabled.protocols": "TLSv1.3,TLSv1" })).minVersion, "TLSv1.3")
+  await assert.rejects(read({ "enabled.protocols": "TLSv1.1" }), /must contain TLSv1.2/)
+  await assert.rejects(read({ "cipher.suites": weak }), /must contain one of TLS_AES/)
+})
+
+test("issued certificates pass the strict check of openssl", needs("openssl"), () => {
+  for (const purpose of ["sslserver", "sslclient"])
+    shell(`openssl verify -x509_strict -purpose ${purpose} -CAfile ca.pem own.pem`)
+})
+
+test("PKCS12 files of openssl are read, and their authorities are not trusted", needs("openssl"), async () => {
+  const variants = [
+    ["", "-certpbe AES-256-CBC"],
+    ["sécret", "-certpbe AES-256-CBC"],
+    ["sécret", "-certpbe PBE-SHA1-3DES -keypbe PBE-SHA1-3DES -macalg sha1"],
+    ["secret", "-certpbe NONE -keypbe NONE -macalg sha512"],
+    ["secret", "-nomac -certpbe AES-128-CBC"],
+  ] as const
+  for (const [password, options] of variants) {
+    shell(`openssl pkcs12 -export -in own.pem -certfile ca.pem -out own.p12 -passout pass:${password} ${options}`)
+    const settings = { "keystore.location": file("own.p12"), "keystore.password": password }
+    const material = await read(settings)
+    assert.deepEqual([material.key, material.cert, material.ca], [key, cert + authority.cert, undefined], options)
+    await assert.rejects(read({ ...settings, "keystore.password": "x" }), /ssl.keystore.password is wrong/)
+    file("own.p12", readFileSync(file("own.p12")).subarray(0, 500))
+    await assert.rejects(read(settings), /incomplete/)
+  }
+})
+
+test("stores of keytool are read, and the error for JKS has a command that converts it", needs("keytool"), async () => {
+  shell("keytool -genkeypair -keyalg RSA -dname CN=a -keystore keys.jks -storepass secret")
+  assert.ok((await read({ "keystore.location": file("keys.jks"), "keystore.password": "secret" })).key)
+  shell("keytool -importcert -noprompt -file ca.pem -keystore 'my trust.jks' -storetype JKS -storepass secret")
+  const message = await read({ "truststore.location": file("my trust.jks") }).then(String, String)
+  shell(`${/keytool .*/.exec(message)![0]} -srcstorepass secret -deststorepass secret`)
+  const settings = { "truststore.location": file("my trust.p12") }
+  assert.deepEqual((await read({ ...settings, "truststore.password": "secret" })).ca, [authority.cert])
+  await assert.rejects(read(settings), /ssl.truststore.password is missing/)
+})
