@@ -368,7 +368,7 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "socket.send.buffer.bytes": "Send buffer of connections.",
     "ssl.allow.dn.changes": "Allows a new certificate with another subject.",
     "ssl.allow.san.changes": "Allows a new certificate with other alternative names.",
-    "ssl.cipher.suites": "TLS cipher suites; empty allows all.",
+    "ssl.cipher.suites": "TLS cipher suites; empty allows all with forward secrecy and AEAD.",
     "ssl.client.auth": "Whether clients need a certificate: `required`, `requested` or `none`.",
     "ssl.enabled.protocols": "TLS versions that clients may use.",
     "ssl.endpoint.identification.algorithm":
@@ -380,7 +380,7 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "ssl.keystore.key": "Private key in PEM format.",
     "ssl.keystore.location": "File with the node's certificate and private key.",
     "ssl.keystore.password": "Password of the file with the certificate and private key.",
-    "ssl.keystore.type": "Format of the file with the certificate and private key: `JKS`, `PKCS12` or `PEM`.",
+    "ssl.keystore.type": "Not needed: the content shows whether the key store is PKCS12 or PEM.",
     "ssl.principal.mapping.rules": "Rules that convert the subject of a client's certificate to a user name.",
     "ssl.protocol": "TLS version that is used by default.",
     "ssl.provider": "Java security provider for TLS.",
@@ -389,7 +389,7 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "ssl.truststore.certificates": "Trusted certificates in PEM format.",
     "ssl.truststore.location": "File with the trusted certificates.",
     "ssl.truststore.password": "Password of the file with the trusted certificates.",
-    "ssl.truststore.type": "Format of the file with the trusted certificates: `JKS`, `PKCS12` or `PEM`.",
+    "ssl.truststore.type": "Not needed: the content shows whether the trust store is PKCS12 or PEM.",
     "telemetry.max.bytes": "Largest size of metrics that a client sends.",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms":
       "Time between checks for transactions that have exceeded their time limit.",
