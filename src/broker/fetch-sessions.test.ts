@@ -29,7 +29,10 @@ test("a partition that is added while a request waits is returned by the request
   const sessions = new FetchSessions(10, () => 7)
   const owner = { kind: "follower", replicaId: 2 } as const
   const open = (sessionId: number, sessionEpoch: number, partitions: readonly FetchPartition[]) =>
-    sessions.open({ sessionId, sessionEpoch, usesTopicIds: true, partitions, forgotten: [], owner }, 0)
+    sessions.open(
+      { sessionId, sessionEpoch, usesTopicIds: true, partitions, forgotten: [], owner, principal: "User:node" },
+      0,
+    )
   const id = open(0, 0, [named(0)]).begin([committed(0)])
   const waiting = open(id, 1, [])
   const next = open(id, 2, [named(1)])

@@ -112,10 +112,12 @@ export class FetchSession {
   epoch = nextSessionEpoch(initialSessionEpoch)
   /** Number of requests that have continued the session. */
   requests = 0
+  #acls: object | undefined
 
   constructor(
     readonly id: number,
     readonly owner: SessionOwner,
+    readonly principal: string,
     readonly usesTopicIds: boolean,
     readonly createdMs: number,
     public lastUsedMs: number,
@@ -145,6 +147,13 @@ export class FetchSession {
     const key = partitionKey(this.usesTopicIds, named)
     this.partitions.get(key)?.forget()
     this.partitions.delete(key)
+  }
+
+  /** After a change of the ACLs all partitions are checked, because the reader may have lost its permission. */
+  followAcls(acls: object): void {
+    if (acls === this.#acls) return
+    this.#acls = acls
+    for (const partition of this.partitions.values()) this.stir(partition)
   }
 
   stir(partition: SessionPartition): void {
@@ -250,22 +259,25 @@ export class FetchSessions {
       readonly partitions: readonly FetchPartition[]
       readonly forgotten: readonly Pick<FetchPartition, "topic" | "topicId" | "partition">[]
       readonly owner: SessionOwner
+      readonly principal: string
     },
     nowMs: number,
   ): FetchContext {
-    const { sessionId, sessionEpoch, usesTopicIds, partitions } = request
+    const { sessionId, sessionEpoch, usesTopicIds, partitions, principal } = request
+    // A session contains names of topics, so other principals can neither continue nor end it.
+    const found = this.#sessions.get(sessionId)
+    const session = found?.principal === principal ? found : undefined
     if (sessionEpoch === initialSessionEpoch || sessionEpoch === finalSessionEpoch) {
-      if (sessionId !== sessionlessId) this.#end(sessionId)
+      if (session !== undefined) this.#end(sessionId)
       if (sessionEpoch === finalSessionEpoch) return sessionless(partitions)
       return {
         errorCode: Errors.NONE,
         session: undefined,
         number: 0,
         partitions,
-        begin: (results) => this.#begin(partitions, results, usesTopicIds, request.owner, nowMs),
+        begin: (results) => this.#begin(partitions, results, usesTopicIds, request.owner, principal, nowMs),
       }
     }
-    const session = this.#sessions.get(sessionId)
     if (session === undefined) return failed(Errors.FETCH_SESSION_ID_NOT_FOUND)
     if (session.epoch !== sessionEpoch) return failed(Errors.INVALID_FETCH_SESSION_EPOCH)
     if (session.usesTopicIds !== usesTopicIds) return failed(Errors.FETCH_SESSION_TOPIC_ID_ERROR)
@@ -286,10 +298,11 @@ export class FetchSessions {
     results: readonly FetchedPartition[],
     usesTopicIds: boolean,
     owner: SessionOwner,
+    principal: string,
     nowMs: number,
   ): number {
     if (partitions.length === 0 || !this.#makeRoom(partitions.length, owner, nowMs)) return sessionlessId
-    const session = new FetchSession(this.#newId(), owner, usesTopicIds, nowMs, nowMs)
+    const session = new FetchSession(this.#newId(), owner, principal, usesTopicIds, nowMs, nowMs)
     partitions.forEach((request, index) => {
       const { errorCode, highWatermark, logStartOffset } = results[index]!
       const partition = session.put(request)

@@ -12,8 +12,10 @@ import { Errors } from "../protocol/errors.js"
 import { addRaftVoter } from "../protocol/messages/add-raft-voter.js"
 import { alterConfigs } from "../protocol/messages/alter-configs.js"
 import { alterPartitionReassignments } from "../protocol/messages/alter-partition-reassignments.js"
+import { createAcls } from "../protocol/messages/create-acls.js"
 import { createPartitions } from "../protocol/messages/create-partitions.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
+import { deleteAcls } from "../protocol/messages/delete-acls.js"
 import { deleteTopics } from "../protocol/messages/delete-topics.js"
 import { describeQuorum } from "../protocol/messages/describe-quorum.js"
 import { electLeaders } from "../protocol/messages/elect-leaders.js"
@@ -25,6 +27,7 @@ import { unregisterBroker } from "../protocol/messages/unregister-broker.js"
 import { updateFeatures } from "../protocol/messages/update-features.js"
 import type { ControllerChannel } from "./controller-channel.js"
 import { checkConfigRequest } from "./config-request-check.js"
+import { encodeSender } from "./envelope-sender.js"
 import type { PublishedMetadata } from "./published-metadata.js"
 import type { ForwardedRequest, Forwarding } from "./request-dispatch.js"
 import type { RequestConnection } from "./services.js"
@@ -32,6 +35,8 @@ import type { RequestConnection } from "./services.js"
 export const forwardedApis = [
   createTopics,
   deleteTopics,
+  createAcls,
+  deleteAcls,
   alterConfigs,
   createPartitions,
   electLeaders,
@@ -69,12 +74,13 @@ export function forwarding(options: ForwardingOptions): Forwarding {
         envelope,
         {
           requestData: request,
-          requestPrincipal: null,
-          clientHostAddress: addressBytes(connection.identity.address),
+          ...encodeSender(connection.identity),
           requestId,
         },
         { timeoutMs },
       )
+      if (errorCode === Errors.CLUSTER_AUTHORIZATION_FAILED)
+        env.log.log("warn", "the controller refuses forwarded requests; the principal of this node needs ClusterAction")
       if (errorCode !== Errors.NONE || responseData === null) return undefined
       // R7: a confirmed change is visible in every later request to this broker.
       await metadata.until((image) => image.offset >= metadataOffset, metadataWaitMs)
@@ -105,12 +111,4 @@ function checkRequest(request: ForwardedRequest, nodeId: BrokerId): ReturnType<t
     if (!(error instanceof MalformedError)) throw error
     return undefined
   }
-}
-
-/** The bytes of an IPv4 address; other addresses are sent as text. */
-function addressBytes(address: string): Buffer {
-  const parts = address.split(".").map(Number)
-  return parts.length === 4 && parts.every((part) => part >= 0 && part < 256)
-    ? Buffer.from(parts)
-    : Buffer.from(address)
 }

@@ -4,12 +4,17 @@
  * Waits until this broker has the result, so that its next response about these topics is correct. Source: Kafka's
  * AutoTopicCreationManager.
  */
+import { Reader } from "../base/reader.js"
 import { PeerError } from "../net/peer.js"
 import { Errors, type ErrorCode } from "../protocol/errors.js"
-import type { RequestInputOf } from "../protocol/message.js"
+import type { RequestInputOf, ResponseOf } from "../protocol/message.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
+import { envelope } from "../protocol/messages/envelope.js"
+import { decodeResponseHeader, encodeRequest } from "../protocol/request-header.js"
 import type { ControllerChannel } from "./controller-channel.js"
+import { encodeSender } from "./envelope-sender.js"
 import type { PublishedMetadata } from "./published-metadata.js"
+import type { RequestContext } from "./services.js"
 
 export interface TopicCreationOptions {
   readonly channel: Pick<ControllerChannel, "request">
@@ -19,6 +24,8 @@ export interface TopicCreationOptions {
 }
 
 export type TopicToCreate = RequestInputOf<typeof createTopics>["topics"][number]
+
+type Client = Pick<RequestContext, "identity" | "clientId">
 
 export interface CreationFailure {
   readonly errorCode: ErrorCode
@@ -31,16 +38,15 @@ export const topicCreationTimeoutMs = 10_000
 export class TopicCreation {
   constructor(private readonly options: TopicCreationOptions) {}
 
-  /** Resolves with the errors of names that could not be created. A topic that exists already is not an error. */
-  async create(topics: readonly TopicToCreate[]): Promise<Map<string, CreationFailure>> {
-    const { channel, metadata, applied } = this.options
+  /**
+   * Resolves with the errors of names that could not be created. A topic that exists already is not an error. With
+   * `client`, the controller applies the permissions of that client instead of those of this node.
+   */
+  async create(topics: readonly TopicToCreate[], client?: Client): Promise<Map<string, CreationFailure>> {
+    const { metadata, applied } = this.options
     const failures = new Map<string, CreationFailure>()
     try {
-      const response = await channel.request(
-        createTopics,
-        { topics: [...topics], timeoutMs: topicCreationTimeoutMs, validateOnly: false },
-        { timeoutMs: topicCreationTimeoutMs },
-      )
+      const response = await this.#ask(topics, client)
       for (const { name, errorCode, errorMessage } of response.topics)
         if (errorCode !== Errors.NONE && errorCode !== Errors.TOPIC_ALREADY_EXISTS)
           failures.set(name, { errorCode: errorCode as ErrorCode, errorMessage })
@@ -53,5 +59,21 @@ export class TopicCreation {
     await metadata.until((image) => made.every(({ name }) => image.topics.has(name)), topicCreationTimeoutMs)
     await applied()
     return failures
+  }
+
+  async #ask(topics: readonly TopicToCreate[], client: Client | undefined): Promise<ResponseOf<typeof createTopics>> {
+    const { channel } = this.options
+    const limit = { timeoutMs: topicCreationTimeoutMs }
+    const request = { topics, ...limit, validateOnly: false }
+    if (client === undefined) return channel.request(createTopics, request, limit)
+    const version = createTopics.maxVersion
+    const frame = Buffer.concat(encodeRequest(createTopics, version, 0, client.clientId, request) as Buffer[])
+    const forwarded = { requestData: frame.subarray(4), ...encodeSender(client.identity) }
+    const { errorCode, responseData } = await channel.request(envelope, forwarded, limit)
+    if (responseData === null)
+      throw new PeerError("unreachable", `the controller has responded with error ${errorCode}`)
+    const reader = new Reader(responseData)
+    decodeResponseHeader(reader, createTopics, version)
+    return createTopics.response.read(reader, version)
   }
 }

@@ -146,10 +146,7 @@ export class Node {
       },
     )
     this.#configs = new ConfigView(config.nodeId, values, () => this.#machine.committed)
-    this.#authorizer = new Authorizer(
-      { isEnforced: false, isConfigured: false, superUsers: new Set(), allowsWithoutAcl: false },
-      () => this.#machine.committed,
-    )
+    this.#authorizer = new Authorizer(config.security.policy, () => this.#machine.committed)
     const node: NodeServices = {
       env,
       authorizer: this.#authorizer,

@@ -38,9 +38,13 @@ export class Authorizer {
     this.#isLoaded = true
   }
 
-  /** Returns the index of the current ACLs. A call after each change keeps the work of one call small. */
-  updatedIndex(): AclIndex {
-    return this.#index.update(this.image().acls)
+  get isLoaded(): boolean {
+    return this.#isLoaded
+  }
+
+  /** The result is valid until the next call. A call after each change keeps the work of one call small. */
+  updatedIndex({ acls } = this.image()): AclIndex {
+    return this.#index.update(acls)
   }
 
   isUnrestricted({ principal }: Identity): boolean {

@@ -10,6 +10,7 @@ import type { TopicPartitions } from "../../coordinator/transaction/transaction.
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { addPartitionsToTxn } from "../../protocol/messages/add-partitions-to-txn.js"
+import { accessOf } from "../access/access.js"
 import { isInternalTopic } from "../internal-topics.js"
 import { handler, type Services } from "../services.js"
 
@@ -22,7 +23,9 @@ type TopicResults = NonNullable<
 /** From this version on, only brokers send the request. */
 const brokersSince = 4
 
-export const addPartitionsToTxnHandler = handler(addPartitionsToTxn, async (services, request, { version }) => {
+export const addPartitionsToTxnHandler = handler(addPartitionsToTxn, async (services, request, context) => {
+  const { version } = context
+  const access = accessOf(services, context)
   if (version >= brokersSince) {
     const resultsByTransaction = await Promise.all(
       request.transactions.map(async (transaction) => ({
@@ -39,7 +42,12 @@ export const addPartitionsToTxnHandler = handler(addPartitionsToTxn, async (serv
     verifyOnly: false,
     topics: request.v3AndBelowTopics,
   }
-  const resultsByTopicV3AndBelow = await addOrVerify(services, transaction, version)
+  const resultsByTopicV3AndBelow = await addOrVerify(
+    services,
+    transaction,
+    version,
+    (topic) => !isInternalTopic(topic) && access.may("write", "topic", topic),
+  )
   return { throttleTimeMs: 0, errorCode: Errors.NONE, resultsByTransaction: [], resultsByTopicV3AndBelow }
 })
 
@@ -48,11 +56,13 @@ export async function addOrVerify(
   services: Pick<Services, "image" | "transactions">,
   { transactionalId, producerId, producerEpoch, verifyOnly, topics }: Transaction,
   version: number,
+  mayAdd: (topic: string) => boolean = () => true,
 ): Promise<TopicResults> {
   if (transactionalId === "") return results(topics, () => Errors.INVALID_REQUEST)
   const { image, transactions } = services
+  const forbidden = new Set(topics.map(({ name }) => name).filter((name) => !mayAdd(name)))
   const refusal = (topic: string, partition: number): ErrorCode => {
-    if (version < brokersSince && isInternalTopic(topic)) return Errors.TOPIC_AUTHORIZATION_FAILED
+    if (forbidden.has(topic)) return Errors.TOPIC_AUTHORIZATION_FAILED
     const exists = image().topics.get(topic)?.partitions[partition] !== undefined
     return exists ? Errors.NONE : Errors.UNKNOWN_TOPIC_OR_PARTITION
   }

@@ -7,11 +7,16 @@
  *            changes. After a successful response a change is committed, and effective on the broker that the client
  *            uses (`forwarding.ts`).
  */
+import type { ConfigResource } from "../../controller/rules/configs.js"
 import type { Outcome } from "../../controller/rules/outcome.js"
 import { Errors } from "../../protocol/errors.js"
 import { alterConfigs } from "../../protocol/messages/alter-configs.js"
 import { incrementalAlterConfigs } from "../../protocol/messages/incremental-alter-configs.js"
+import { type Access, accessOf } from "../access/access.js"
+import { configRefusal, unlessRefused } from "../access/refusals.js"
 import { controllerHandler } from "../services.js"
+
+const refusalBy = (access: Access) => (resource: ConfigResource) => configRefusal(access, "alterConfigs", resource)
 
 const answers = (
   resources: readonly { resourceType: number; resourceName: string }[],
@@ -29,21 +34,28 @@ const answers = (
   }),
 })
 
-export const alterConfigsHandler = controllerHandler(alterConfigs, async (services, request) =>
+export const alterConfigsHandler = controllerHandler(alterConfigs, async (services, request, context) =>
   answers(
     request.resources,
-    await services.controller.alterConfigs(request.resources, { validateOnly: request.validateOnly }),
+    await unlessRefused(request.resources, refusalBy(accessOf(services, context)), (allowed) =>
+      services.controller.alterConfigs(allowed, { validateOnly: request.validateOnly }),
+    ),
   ),
 )
 
-export const incrementalAlterConfigsHandler = controllerHandler(incrementalAlterConfigs, async (services, request) => {
-  const resources = request.resources.map(({ resourceType, resourceName, configs }) => ({
-    resourceType,
-    resourceName,
-    configs: configs.map(({ name, configOperation, value }) => ({ name, operation: configOperation, value })),
-  }))
-  return answers(
-    request.resources,
-    await services.controller.incrementalAlterConfigs(resources, { validateOnly: request.validateOnly }),
-  )
-})
+export const incrementalAlterConfigsHandler = controllerHandler(
+  incrementalAlterConfigs,
+  async (services, request, context) => {
+    const resources = request.resources.map(({ resourceType, resourceName, configs }) => ({
+      resourceType,
+      resourceName,
+      configs: configs.map(({ name, configOperation, value }) => ({ name, operation: configOperation, value })),
+    }))
+    return answers(
+      request.resources,
+      await unlessRefused(resources, refusalBy(accessOf(services, context)), (allowed) =>
+        services.controller.incrementalAlterConfigs(allowed, { validateOnly: request.validateOnly }),
+      ),
+    )
+  },
+)

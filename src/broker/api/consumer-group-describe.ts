@@ -7,26 +7,34 @@
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
 import { consumerGroupDescribe } from "../../protocol/messages/consumer-group-describe.js"
-import { groupOperations } from "../operations.js"
+import { type Access, accessOf } from "../access/access.js"
 import { handler, type Services } from "../services.js"
 
 type Answer = ResponseInputOf<typeof consumerGroupDescribe>["groups"][number]
 
-export const consumerGroupDescribeHandler = handler(consumerGroupDescribe, async (services, request) => {
-  const { includeAuthorizedOperations } = request
-  const authorizedOperations = includeAuthorizedOperations ? { authorizedOperations: groupOperations } : {}
+export const consumerGroupDescribeHandler = handler(consumerGroupDescribe, async (services, request, context) => {
+  const access = accessOf(services, context)
   return {
     groups: await Promise.all(
       [...new Set(request.groupIds)].map(async (groupId): Promise<Answer> => {
+        if (!access.may("describe", "group", groupId)) return failed(groupId, Errors.GROUP_AUTHORIZATION_FAILED, null)
         if (groupId === "") return failed(groupId, Errors.INVALID_GROUP_ID, null)
         const found = await services.groups.describeConsumerGroup(groupId)
-        return typeof found === "number"
-          ? failed(groupId, found, await reason(services, groupId, found))
-          : { ...found, ...authorizedOperations }
+        if (typeof found === "number") return failed(groupId, found, await reason(services, groupId, found))
+        if (hasHiddenTopic(access, found)) return failed(groupId, Errors.TOPIC_AUTHORIZATION_FAILED, hiddenTopicMessage)
+        if (!request.includeAuthorizedOperations) return found
+        return { ...found, authorizedOperations: access.authorizedOperations("group", groupId) }
       }),
     ),
   }
 })
+
+const hiddenTopicMessage = "The group has described topic(s) that the client is not authorized to describe."
+
+const hasHiddenTopic = (access: Access, { members }: Answer): boolean =>
+  members
+    .flatMap(({ assignment, targetAssignment }) => [...assignment.topicPartitions, ...targetAssignment.topicPartitions])
+    .some(({ topicName }) => !access.may("describe", "topic", topicName))
 
 async function reason(services: Services, groupId: string, errorCode: ErrorCode): Promise<string | null> {
   if (errorCode !== Errors.GROUP_ID_NOT_FOUND) return null

@@ -6,9 +6,14 @@
  *            (KIP-1082).
  */
 import { consumerGroupHeartbeat } from "../../protocol/messages/consumer-group-heartbeat.js"
+import { accessOf } from "../access/access.js"
 import { groupClient } from "../group-client.js"
 import { handler } from "../services.js"
 
-export const consumerGroupHeartbeatHandler = handler(consumerGroupHeartbeat, (services, request, context) =>
-  services.groups.consumerGroupHeartbeat(request, groupClient(context)),
-)
+export const consumerGroupHeartbeatHandler = handler(consumerGroupHeartbeat, (services, request, context) => {
+  // The group keeps this function, so it must not refer to the memory of the request.
+  const { identity, api, clientId } = context
+  const access = accessOf(services, { identity, api, clientId })
+  const seesTopic = (name: string) => access.allows("describe", "topic", name)
+  return services.groups.consumerGroupHeartbeat(request, { ...groupClient(context), seesTopic })
+})

@@ -6,10 +6,17 @@
  */
 import { Errors } from "../../protocol/errors.js"
 import { createPartitions } from "../../protocol/messages/create-partitions.js"
+import { accessOf } from "../access/access.js"
+import { refusals, unlessRefused } from "../access/refusals.js"
 import { controllerHandler } from "../services.js"
 
-export const createPartitionsHandler = controllerHandler(createPartitions, async (services, request) => {
-  const results = await services.controller.createPartitions(request.topics, { validateOnly: request.validateOnly })
+export const createPartitionsHandler = controllerHandler(createPartitions, async (services, request, context) => {
+  const access = accessOf(services, context)
+  const results = await unlessRefused(
+    request.topics,
+    ({ name }) => (access.may("alter", "topic", name) ? undefined : { ...refusals.topic, errorMessage: null }),
+    (allowed) => services.controller.createPartitions(allowed, { validateOnly: request.validateOnly }),
+  )
   // A repeated name has one result, because the name is the key of the response.
   const answers = new Map(
     request.topics.map(({ name }, index) => {

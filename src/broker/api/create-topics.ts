@@ -14,6 +14,9 @@ import { resourceTypes } from "../../metadata/image.js"
 import { Errors } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
 import { createTopics } from "../../protocol/messages/create-topics.js"
+import { type Access, accessOf } from "../access/access.js"
+import { refusals, unlessRefused } from "../access/refusals.js"
+import { isInternalTopic } from "../internal-topics.js"
 import { controllerHandler, type ControllerServices } from "../services.js"
 
 type TopicAnswer = ResponseInputOf<typeof createTopics>["topics"][number]
@@ -21,10 +24,20 @@ type TopicAnswer = ResponseInputOf<typeof createTopics>["topics"][number]
 export const createTopicsHandler = controllerHandler(createTopics, async (services, request, context) => {
   // The client's id is the same if it repeats the request at another broker.
   const requestId = request.requestId === zeroUuid ? (context.requestId ?? zeroUuid) : request.requestId
-  const results = await services.controller.createTopics(request.topics, {
-    validateOnly: request.validateOnly,
-    ...(requestId !== zeroUuid && { requestId }),
-  })
+  const access = accessOf(services, context)
+  const mayCreate = (name: string) =>
+    access.allowsCluster("create") ||
+    (context.identity.isNode && isInternalTopic(name)) ||
+    access.may("create", "topic", name)
+  const results = await unlessRefused(
+    request.topics,
+    ({ name }) => (mayCreate(name) ? undefined : { ...refusals.topic, errorMessage: "Authorization failed." }),
+    (allowed) =>
+      services.controller.createTopics(allowed, {
+        validateOnly: request.validateOnly,
+        ...(requestId !== zeroUuid && { requestId }),
+      }),
+  )
   // Topics of a request often have the same settings, and describing them takes longer than the rest of the response.
   const described = new Map<string, TopicAnswer["configs"]>()
   const configsOf = (requested: readonly RequestedConfig[]) => {
@@ -35,7 +48,10 @@ export const createTopicsHandler = controllerHandler(createTopics, async (servic
   }
   // A repeated name has one result, because the name is the key of the response.
   const answers = new Map(
-    request.topics.map(({ name, configs }, index) => [name, answer(name, () => configsOf(configs), results[index]!)]),
+    request.topics.map(({ name, configs }, index) => [
+      name,
+      answer(access, name, () => configsOf(configs), results[index]!),
+    ]),
   )
   return { topics: [...answers.values()] }
 })
@@ -45,26 +61,37 @@ interface RequestedConfig {
   readonly value: string | null
 }
 
-function answer(name: string, configs: () => TopicAnswer["configs"], result: Outcome<CreatedTopic>): TopicAnswer {
+function answer(
+  access: Access,
+  name: string,
+  configs: () => TopicAnswer["configs"],
+  result: Outcome<CreatedTopic>,
+): TopicAnswer {
   if ("failure" in result) {
     return {
       name,
       topicId: zeroUuid,
       errorCode: result.failure.errorCode,
-      errorMessage: result.failure.errorMessage,
+      errorMessage: withoutHiddenTopic(access, result.failure.errorMessage),
       configs: [],
     }
   }
+  const created = { name, topicId: result.ok.topicId, errorCode: Errors.NONE, errorMessage: null }
+  if (!access.allows("describeConfigs", "topic", name))
+    return { ...created, topicConfigErrorCode: Errors.TOPIC_AUTHORIZATION_FAILED, configs: [] }
   return {
-    name,
-    topicId: result.ok.topicId,
-    errorCode: Errors.NONE,
-    errorMessage: null,
+    ...created,
     numPartitions: result.ok.numPartitions,
     replicationFactor: result.ok.replicationFactor,
     configs: configs(),
   }
 }
+
+/** The error of a name that differs from another one only in `.` and `_` contains the other name. */
+const withoutHiddenTopic = (access: Access, message: string | null): string | null =>
+  message?.replace(/(?<=collides with )existing topic: (\S+)$/, (text, name: string) =>
+    access.allows("describe", "topic", name) ? text : "an existing topic.",
+  ) ?? null
 
 /** The effective settings of the new topic. */
 function describe(services: ControllerServices, requested: readonly RequestedConfig[]): TopicAnswer["configs"] {

@@ -10,25 +10,31 @@
  */
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import { deleteRecords } from "../../protocol/messages/delete-records.js"
+import { accessOf } from "../access/access.js"
 import { isInternalTopic } from "../internal-topics.js"
 import type { Partition } from "../../replication/partition.js"
 import { handler, type Services } from "../services.js"
 
 const highWatermark = -1
 
-export const deleteRecordsHandler = handler(deleteRecords, async (services, request) => ({
-  topics: await Promise.all(
-    request.topics.map(async ({ name, partitions }) => ({
-      name,
-      partitions: await Promise.all(
-        partitions.map(async ({ partitionIndex, offset }) => ({
-          partitionIndex,
-          ...(await moveStart(services, name, partitionIndex, offset, request.timeoutMs)),
-        })),
-      ),
-    })),
-  ),
-}))
+export const deleteRecordsHandler = handler(deleteRecords, async (services, request, context) => {
+  const access = accessOf(services, context)
+  return {
+    topics: await Promise.all(
+      request.topics.map(async ({ name, partitions }) => ({
+        name,
+        partitions: await Promise.all(
+          partitions.map(async ({ partitionIndex, offset }) => ({
+            partitionIndex,
+            ...(access.may("delete", "topic", name)
+              ? await moveStart(services, name, partitionIndex, offset, request.timeoutMs)
+              : { lowWatermark: -1, errorCode: Errors.TOPIC_AUTHORIZATION_FAILED }),
+          })),
+        ),
+      })),
+    ),
+  }
+})
 
 async function moveStart(
   services: Services,

@@ -10,6 +10,8 @@ import { type Uuid, zeroUuid } from "../../base/ids.js"
 import { topicById } from "../../metadata/image.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import { deleteTopics } from "../../protocol/messages/delete-topics.js"
+import { accessOf } from "../access/access.js"
+import { refusals } from "../access/refusals.js"
 import { controllerHandler } from "../services.js"
 
 interface Wanted {
@@ -19,7 +21,9 @@ interface Wanted {
   readonly message?: string
 }
 
-export const deleteTopicsHandler = controllerHandler(deleteTopics, async (services, request, { version }) => {
+export const deleteTopicsHandler = controllerHandler(deleteTopics, async (services, request, context) => {
+  const { version } = context
+  const access = accessOf(services, context)
   const named: { name: string | null; topicId: Uuid }[] =
     version >= 6 ? request.topics : request.topicNames.map((name) => ({ name, topicId: zeroUuid }))
   const enabled = services.limits.deleteTopicEnable
@@ -27,8 +31,16 @@ export const deleteTopicsHandler = controllerHandler(deleteTopics, async (servic
   const counts = new Map<string, number>()
   for (const { name, topicId } of named) counts.set(name ?? topicId, (counts.get(name ?? topicId) ?? 0) + 1)
   const givenIds = new Set(named.flatMap(({ name, topicId }) => (name === null ? [topicId] : [])))
+  const deletesAll = access.allowsCluster("delete")
+  const allows = (operation: "describe" | "delete", name: string) =>
+    deletesAll || access.allows(operation, "topic", name)
+  const may = (operation: "describe" | "delete", name: string) => deletesAll || access.may(operation, "topic", name)
   const idsOfNames = new Set(
-    named.flatMap(({ name }) => (name === null ? [] : (image.topics.get(name)?.topicId ?? []))),
+    named.flatMap(({ name }) =>
+      name === null || !allows("describe", name) || !allows("delete", name)
+        ? []
+        : (image.topics.get(name)?.topicId ?? []),
+    ),
   )
   // A repeated topic has one result. If it is given by name and by id, this is the one with the name.
   const wanted = [...new Map(named.map((each) => [each.name ?? each.topicId, each])).values()]
@@ -55,6 +67,10 @@ export const deleteTopicsHandler = controllerHandler(deleteTopics, async (servic
         return { name, topicId, error: Errors.INVALID_REQUEST, message }
       }
       const topic = name === null ? topicById(image, topicId) : image.topics.get(name)
+      const refused = { name, topicId, error: refusals.topic.errorCode, message: refusals.topic.errorMessage }
+      if (name !== null && !may("describe", name)) return refused
+      if (topic !== undefined && !may("delete", topic.name))
+        return allows("describe", topic.name) ? { ...refused, name: topic.name } : refused
       if (name !== null && topic !== undefined && givenIds.has(topic.topicId)) {
         const message = "The provided topic name maps to an ID that was already supplied."
         return { name, topicId: topic.topicId, error: Errors.INVALID_REQUEST, message }

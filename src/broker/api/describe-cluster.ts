@@ -9,17 +9,20 @@ import type { MetadataImage } from "../../metadata/image.js"
 import { Errors } from "../../protocol/errors.js"
 import type { RequestOf } from "../../protocol/message.js"
 import { describeCluster } from "../../protocol/messages/describe-cluster.js"
-import { clusterOperations } from "../operations.js"
+import { type Access, accessOf } from "../access/access.js"
 import { controllerHandler, endpointFor, handler } from "../services.js"
 
 const endpointTypes = { broker: 1, controller: 2 } as const
 
 type EndpointType = keyof typeof endpointTypes
 
-const authorized = (request: RequestOf<typeof describeCluster>) =>
-  request.includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: clusterOperations } : {}
+const authorized = (access: Access, request: RequestOf<typeof describeCluster>) =>
+  request.includeClusterAuthorizedOperations
+    ? { clusterAuthorizedOperations: access.clusterAuthorizedOperations() }
+    : {}
 
-export const describeBrokersHandler = handler(describeCluster, (services, request, { version, listenerName }) => {
+export const describeBrokersHandler = handler(describeCluster, (services, request, context) => {
+  const { version, listenerName } = context
   const base = { clusterId: services.clusterId, controllerId: services.nodeId, brokers: [] }
   const mismatch = wrongType("broker", version, request.endpointType)
   if (mismatch !== undefined) return { ...base, controllerId: -1, ...mismatch }
@@ -27,13 +30,13 @@ export const describeBrokersHandler = handler(describeCluster, (services, reques
     ...base,
     errorCode: Errors.NONE,
     brokers: brokersOf(services.image(), listenerName, version >= 2 && request.includeFencedBrokers),
-    ...authorized(request),
+    ...authorized(accessOf(services, context), request),
   }
 })
 
-export const describeControllersHandler = controllerHandler(describeCluster, (services, request, { version }) => {
+export const describeControllersHandler = controllerHandler(describeCluster, (services, request, context) => {
   const base = { clusterId: services.clusterId, controllerId: -1, brokers: [] }
-  const mismatch = wrongType("controller", version, request.endpointType)
+  const mismatch = wrongType("controller", context.version, request.endpointType)
   if (mismatch !== undefined) return { ...base, ...mismatch }
   const { leaderId, voters } = services.quorum.describe()
   return {
@@ -42,7 +45,7 @@ export const describeControllersHandler = controllerHandler(describeCluster, (se
     endpointType: endpointTypes.controller,
     controllerId: leaderId,
     brokers: voters.map(({ id, host, port }) => ({ brokerId: id, host, port, rack: null, isFenced: false })),
-    ...authorized(request),
+    ...authorized(accessOf(services, context), request),
   }
 })
 

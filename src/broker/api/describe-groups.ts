@@ -8,17 +8,27 @@
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
 import { describeGroups } from "../../protocol/messages/describe-groups.js"
-import { groupOperations } from "../operations.js"
+import { accessOf } from "../access/access.js"
 import { handler, type Services } from "../services.js"
 
 type Answer = ResponseInputOf<typeof describeGroups>["groups"][number]
 
-export const describeGroupsHandler = handler(describeGroups, async (services, request, { version }) => {
-  const groups = await Promise.all([...new Set(request.groups)].map((groupId) => describe(services, groupId, version)))
+export const describeGroupsHandler = handler(describeGroups, async (services, request, context) => {
+  const { version } = context
+  const access = accessOf(services, context)
+  const groups = await Promise.all(
+    [...new Set(request.groups)].map((groupId) =>
+      access.may("describe", "group", groupId)
+        ? describe(services, groupId, version)
+        : without(groupId, Errors.GROUP_AUTHORIZATION_FAILED, ""),
+    ),
+  )
   return {
     groups: request.includeAuthorizedOperations
       ? groups.map((group) =>
-          group.errorCode === Errors.NONE ? { ...group, authorizedOperations: groupOperations } : group,
+          group.errorCode === Errors.NONE
+            ? { ...group, authorizedOperations: access.authorizedOperations("group", group.groupId) }
+            : group,
         )
       : groups,
   }

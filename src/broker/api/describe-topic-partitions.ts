@@ -11,13 +11,14 @@ import { isAlive, type MetadataImage, type PartitionImage } from "../../metadata
 import { Errors } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
 import { describeTopicPartitions } from "../../protocol/messages/describe-topic-partitions.js"
+import { accessOf } from "../access/access.js"
 import { isInternalTopic } from "../internal-topics.js"
-import { topicOperations } from "../operations.js"
 import { handler } from "../services.js"
 
 type Answer = ResponseInputOf<typeof describeTopicPartitions>
 
-export const describeTopicPartitionsHandler = handler(describeTopicPartitions, (services, request) => {
+export const describeTopicPartitionsHandler = handler(describeTopicPartitions, (services, request, context) => {
+  const access = accessOf(services, context)
   const image = services.image()
   const all = request.topics.length === 0
   const { cursor } = request
@@ -37,8 +38,10 @@ export const describeTopicPartitionsHandler = handler(describeTopicPartitions, (
   const topics: Answer["topics"][number][] = []
   let nextCursor: Answer["nextCursor"] = null
   let left = limit
-  for (const name of names) {
-    if (cursor !== null && name < cursor.topicName) continue
+  const remaining = names.filter((name) => cursor === null || name >= cursor.topicName)
+  const refused = all ? [] : remaining.filter((name) => !access.may("describe", "topic", name))
+  for (const name of remaining) {
+    if (!access.allows("describe", "topic", name)) continue
     const topic = image.topics.get(name)
     if (topic === undefined) {
       const errorCode = isValidTopicName(name) ? Errors.UNKNOWN_TOPIC_OR_PARTITION : Errors.INVALID_TOPIC_EXCEPTION
@@ -47,7 +50,7 @@ export const describeTopicPartitionsHandler = handler(describeTopicPartitions, (
         name,
         topicId: zeroUuid,
         partitions: [],
-        topicAuthorizedOperations: topicOperations,
+        topicAuthorizedOperations: access.authorizedOperations("topic", name),
       })
       continue
     }
@@ -65,7 +68,7 @@ export const describeTopicPartitionsHandler = handler(describeTopicPartitions, (
       partitions: topic.partitions
         .slice(first, last)
         .map((partition, index) => describe(image, partition, first + index)),
-      topicAuthorizedOperations: topicOperations,
+      topicAuthorizedOperations: access.authorizedOperations("topic", name),
     })
     left -= last - first
     if (last < topic.partitions.length) {
@@ -73,6 +76,8 @@ export const describeTopicPartitionsHandler = handler(describeTopicPartitions, (
       break
     }
   }
+  for (const name of refused)
+    topics.push({ errorCode: Errors.TOPIC_AUTHORIZATION_FAILED, name, topicId: zeroUuid, partitions: [] })
   return { topics, nextCursor }
 })
 

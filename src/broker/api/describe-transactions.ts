@@ -2,13 +2,19 @@
 import { statusNames } from "../../coordinator/transaction/transaction.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import { describeTransactions } from "../../protocol/messages/describe-transactions.js"
+import { type Access, accessOf } from "../access/access.js"
 import { handler, type Services } from "../services.js"
 
-export const describeTransactionsHandler = handler(describeTransactions, async (services, request) => ({
-  transactionStates: await Promise.all(request.transactionalIds.map((id) => describe(services, id))),
-}))
+export const describeTransactionsHandler = handler(describeTransactions, async (services, request, context) => {
+  const access = accessOf(services, context)
+  return {
+    transactionStates: await Promise.all(request.transactionalIds.map((id) => describe(services, access, id))),
+  }
+})
 
-async function describe(services: Services, transactionalId: string) {
+async function describe(services: Services, access: Access, transactionalId: string) {
+  if (!access.may("describe", "transactionalId", transactionalId))
+    return { ...nothing, errorCode: Errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, transactionalId }
   const found = transactionalId === "" ? Errors.INVALID_REQUEST : await services.transactions.describe(transactionalId)
   if (typeof found === "number") return { ...nothing, errorCode: found as ErrorCode, transactionalId }
   return {
@@ -19,7 +25,9 @@ async function describe(services: Services, transactionalId: string) {
     transactionStartTimeMs: found.transactionStartTimestampMs,
     producerId: found.producerId,
     producerEpoch: found.producerEpoch,
-    topics: (found.transactionPartitions ?? []).map(({ topic, partitionIds }) => ({ topic, partitions: partitionIds })),
+    topics: (found.transactionPartitions ?? [])
+      .filter(({ topic }) => access.allows("describe", "topic", topic))
+      .map(({ topic, partitionIds }) => ({ topic, partitions: partitionIds })),
   }
 }
 

@@ -48,6 +48,12 @@ function requests(name: string, topicId: string): Request[] {
       return [{}]
     case "DescribeReplicaLogs":
       return places.map((each) => ({ topics: [{ name: each.topic, partitions: [each.partition] }] }))
+    case "CreateAcls":
+      return [{ creations: [{}] }]
+    case "DeleteAcls":
+      return [{ filters: [{}] }]
+    case "DescribeAcls":
+      return [{}]
     case "ListOffsets":
       return places.flatMap((each) =>
         [-6, -5, -4, -3, -2, -1, 0, -99].map((timestamp) => ({

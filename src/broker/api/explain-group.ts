@@ -2,18 +2,21 @@
  * ExplainGroup: returns the state of a group, its lag and its latest events. An API of Ottla.
  *
  * Behaviour: the group's coordinator responds. It knows the events since it became the coordinator, and the lag of
- *            partitions that it also leads.
+ *            partitions that it also leads. Topics that the sender may not describe are omitted.
  */
 import type { GroupExplanation } from "../../coordinator/group/group-shard.js"
+import type { MetadataImage } from "../../metadata/image.js"
 import { Errors } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
 import { explainGroup, notAwaited } from "../../protocol/messages/explain-group.js"
+import { type Access, accessOf } from "../access/access.js"
 import { lagOf } from "../group-lag.js"
+import { isInternalTopic } from "../internal-topics.js"
 import { handler, type Services } from "../services.js"
 
 type Answer = ResponseInputOf<typeof explainGroup>
 
-export const explainGroupHandler = handler(explainGroup, async (services, { groupId }, { nowMs }) => {
+export const explainGroupHandler = handler(explainGroup, async (services, { groupId }, context) => {
   const explained = await services.groups.explainGroup(groupId)
   if (typeof explained === "number")
     return {
@@ -26,8 +29,32 @@ export const explainGroupHandler = handler(explainGroup, async (services, { grou
       events: [],
       topics: [],
     }
-  return answer(explained, await topicsOf(services, explained, nowMs))
+  const access = accessOf(services, context)
+  const visible = access.isUnrestricted ? explained : visiblePart(explained, access, services.image())
+  return answer(visible, await topicsOf(services, visible, context.nowMs))
 })
+
+/** The parts of a reason that come from a client: its own reason or its regular expression. They can name any topic. */
+const textOfClient =
+  / \(reason given: .*|(?<=^the member left the group): .*|(?<=^the topics that match the expression) .*(?= have changed$)/s
+
+function visiblePart(explained: GroupExplanation, access: Access, image: MetadataImage): GroupExplanation {
+  const sees = (topic: string) => access.allows("describe", "topic", topic)
+  const seesAll = [...image.topics.keys()].every((topic) => isInternalTopic(topic) || sees(topic))
+  return {
+    ...explained,
+    members: explained.members.map((member) => ({
+      ...member,
+      partitions: member.partitions.filter(({ topic }) => sees(topic)),
+    })),
+    events: explained.events
+      .filter(({ topic }) => topic === undefined || sees(topic))
+      .map((event) =>
+        seesAll || event.reason === undefined ? event : { ...event, reason: event.reason.replace(textOfClient, "") },
+      ),
+    offsets: new Map([...explained.offsets].filter(([topic]) => sees(topic))),
+  }
+}
 
 function answer(explained: GroupExplanation, topics: Answer["topics"]): Answer {
   return {

@@ -22,6 +22,7 @@ import { fetch } from "../../protocol/messages/fetch.js"
 import type { Partition } from "../../replication/partition.js"
 import { failedRead, type PartitionRead } from "../../replication/partition-reads.js"
 import type { AdvanceListener, ReaderKind } from "../../replication/waiters.js"
+import { type Access, accessOf } from "../access/access.js"
 import type {
   FetchContext,
   FetchedPartition,
@@ -51,6 +52,7 @@ export const fetchHandler = handler(fetch, (services, request, context) => {
       sessionId: request.sessionId,
       sessionEpoch: request.sessionEpoch,
       usesTopicIds,
+      principal: context.identity.principal,
       // Followers have their own sessions, and only brokers can be followers.
       owner:
         follower >= 0 && services.image().brokers.has(follower) ? { kind: "follower", replicaId: follower } : consumer,
@@ -107,6 +109,8 @@ class FetchRound implements AdvanceListener {
   #looked: readonly SessionPartition[] = []
   readonly #isolation: Isolation
   readonly #kind: ReaderKind
+  /** Undefined: the sender may read all topics. `request-rules.ts` has checked a follower. */
+  readonly #access: Access | undefined
   readonly #maxBytes: number
   readonly #minBytes: number
   #reads: PartitionRead[] = []
@@ -126,6 +130,8 @@ class FetchRound implements AdvanceListener {
   ) {
     this.#isolation = request.isolationLevel === 1 ? "read_committed" : "read_uncommitted"
     this.#kind = replicaId < 0 ? "consumer" : "follower"
+    const access = accessOf(services, context)
+    this.#access = replicaId >= 0 || access.isUnrestricted ? undefined : access
     this.#maxBytes = Math.min(request.maxBytes, services.limits.fetchBytesMax)
     this.#minBytes = Math.min(request.minBytes, this.#maxBytes)
   }
@@ -136,6 +142,7 @@ class FetchRound implements AdvanceListener {
       this.#targets = partitions.map((each) => this.#target(each, this.#targets.length === 0))
       return
     }
+    if (this.#access !== undefined) session.followAcls(this.services.image().acls)
     this.#looked = session.takeChanged(number)
     this.#targets = this.#looked.map((each) => {
       const target = this.#target(each.request, each.isNamed)
@@ -149,6 +156,9 @@ class FetchRound implements AdvanceListener {
     const byId = this.context.version >= 13
     const image = this.services.image()
     const topic = byId ? topicById(image, request.topicId) : image.topics.get(request.topic)
+    const knownName = byId ? topic?.name : request.topic
+    if (knownName !== undefined && this.#access?.may("read", "topic", knownName) === false)
+      return { request, partition: undefined, errorCode: Errors.TOPIC_AUTHORIZATION_FAILED, isNamed }
     if (topic === undefined) {
       return {
         request,

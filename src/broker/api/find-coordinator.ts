@@ -12,6 +12,8 @@ import { transactionStateTopic } from "../../coordinator/transaction/transaction
 import { isAlive } from "../../metadata/image.js"
 import { errorByCode, Errors, type ErrorCode } from "../../protocol/errors.js"
 import { findCoordinator } from "../../protocol/messages/find-coordinator.js"
+import { type Access, accessOf } from "../access/access.js"
+import { refusals } from "../access/refusals.js"
 import { endpointFor, handler, type RequestContext, type Services } from "../services.js"
 
 const keyTypes = { group: 0, transaction: 1, share: 2 } as const
@@ -37,8 +39,11 @@ export const findCoordinatorHandler = handler(findCoordinator, async (services, 
   const keys = version < 4 ? [request.key] : request.coordinatorKeys
   const isKnownType = Object.values<number>(keyTypes).includes(keyType)
   const topic = topics.get(keyType)
-  if (topic !== undefined && keys.length > 0) await services.internalTopics.ensure(topic)
-  const find = (key: string): Found =>
+  const access = accessOf(services, context)
+  const refused = new Map(keys.map((key) => [key, refusalOf(access, keyType, key, version)]))
+  if (topic !== undefined && [...refused.values()].includes(undefined)) await services.internalTopics.ensure(topic)
+  const find = (key: string): Found => refused.get(key) ?? locate(key)
+  const locate = (key: string): Found =>
     topic !== undefined
       ? coordinatorOf(services, context, topic, key)
       : nowhere(
@@ -61,7 +66,18 @@ export const findCoordinatorHandler = handler(findCoordinator, async (services, 
   return { errorCode: Errors.NONE, errorMessage: null, nodeId: 0, host: "", port: 0, coordinators }
 })
 
-const meaning = (errorCode: ErrorCode): string => errorByCode(errorCode)?.message ?? ""
+function refusalOf(access: Access, keyType: number, key: string, version: number): Found | undefined {
+  if (keyType === keyTypes.share && version >= shareKeysSince)
+    return access.mayCluster("clusterAction") ? undefined : nowhere(refusals.cluster.errorCode)
+  if (!topics.has(keyType)) return undefined
+  const type = keyType === keyTypes.group ? "group" : "transactionalId"
+  return access.may("describe", type, key) ? undefined : nowhere(refusals[type].errorCode)
+}
+
+const meaning = (errorCode: ErrorCode): string =>
+  Object.values(refusals).find((each) => each.errorCode === errorCode)?.errorMessage ??
+  errorByCode(errorCode)?.message ??
+  ""
 
 /** "groupId:topicId:partition" */
 const isShareKey = (key: string): boolean => /^.+:[A-Za-z0-9_-]{22}:\d+$/.test(key)

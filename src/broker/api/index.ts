@@ -3,10 +3,13 @@
  * controller.
  *
  * A broker also forwards some APIs to the controller (`forwardedApis`). A request of any other API closes the
- * connection. The ApiVersions response of a broker omits the APIs that only Ottla has.
+ * connection. The ApiVersions response of a broker omits the APIs that only Ottla has. Each API needs an entry in
+ * `access/request-rules.ts`.
  */
 import { apis } from "../../protocol/messages/index.js"
 import type { Api } from "../../protocol/message.js"
+import { guarded } from "../access/guard.js"
+import { brokerRules, controllerRules } from "../access/request-rules.js"
 import { forwardedApis } from "../forwarding.js"
 import type { ApiHandler, ControllerServices } from "../services.js"
 import { envelopeHandler } from "./envelope.js"
@@ -25,11 +28,14 @@ import { brokerRegistrationHandler } from "./broker-registration.js"
 import { consumerGroupDescribeHandler } from "./consumer-group-describe.js"
 import { consumerGroupHeartbeatHandler } from "./consumer-group-heartbeat.js"
 import { controllerRegistrationHandler } from "./controller-registration.js"
+import { createAclsHandler } from "./create-acls.js"
 import { createPartitionsHandler } from "./create-partitions.js"
 import { createTopicsHandler } from "./create-topics.js"
+import { deleteAclsHandler } from "./delete-acls.js"
 import { deleteGroupsHandler } from "./delete-groups.js"
 import { deleteRecordsHandler } from "./delete-records.js"
 import { deleteTopicsHandler } from "./delete-topics.js"
+import { describeAclsHandler } from "./describe-acls.js"
 import { describeBrokersHandler, describeControllersHandler } from "./describe-cluster.js"
 import { describeConfigsHandler } from "./describe-configs.js"
 import { describeGroupsHandler } from "./describe-groups.js"
@@ -89,6 +95,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     describeConfigsHandler,
     alterReplicaLogDirsHandler,
     describeLogDirsHandler,
+    describeAclsHandler,
     deleteGroupsHandler,
     offsetDeleteHandler,
     describeBrokersHandler,
@@ -108,7 +115,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     readClusterMetadataHandler,
     describeReplicaLogsHandler,
   ]
-  return handlers
+  return guarded(handlers, brokerRules)
 }
 
 /** APIs that clients can send to any broker. */
@@ -125,6 +132,9 @@ export function controllerHandlers(): readonly ApiHandler<Api, ControllerService
     alterConfigsHandler,
     createPartitionsHandler,
     electLeadersHandler,
+    describeAclsHandler,
+    createAclsHandler,
+    deleteAclsHandler,
     incrementalAlterConfigsHandler,
     describeControllersHandler,
     listConfigResourcesHandler,
@@ -141,5 +151,5 @@ export function controllerHandlers(): readonly ApiHandler<Api, ControllerService
     updateFeaturesHandler,
     introduceNodeHandler,
   ]
-  return handlers
+  return guarded(handlers, controllerRules)
 }

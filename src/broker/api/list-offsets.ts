@@ -14,6 +14,7 @@ import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import { listOffsets } from "../../protocol/messages/list-offsets.js"
 import type { Partition } from "../../replication/partition.js"
 import type { Isolation } from "../../replication/partition-reads.js"
+import { accessOf } from "../access/access.js"
 import { handler, type Services } from "../services.js"
 
 type Answer = { partitionIndex: number; errorCode: ErrorCode; timestamp: number; offset: number; leaderEpoch: number }
@@ -34,7 +35,9 @@ const sinceVersion = new Map([
   [earliestPendingUpload, 11],
 ])
 
-export const listOffsetsHandler = handler(listOffsets, async (services, request, { version }) => {
+export const listOffsetsHandler = handler(listOffsets, async (services, request, context) => {
+  const { version } = context
+  const access = accessOf(services, context)
   const seen = new Set<string>()
   const doubled = new Set<string>()
   for (const { name, partitions } of request.topics) {
@@ -47,9 +50,12 @@ export const listOffsetsHandler = handler(listOffsets, async (services, request,
   const topics: { name: string; partitions: Answer[] }[] = []
   for (const { name, partitions } of request.topics) {
     const answers: Answer[] = []
+    const isAllowed = access.may("describe", "topic", name)
     for (const { partitionIndex, currentLeaderEpoch, timestamp } of partitions) {
       const key = `${partitionIndex}:${name}`
-      if (doubled.has(key)) {
+      if (!isAllowed) {
+        answers.push(failed(partitionIndex, Errors.TOPIC_AUTHORIZATION_FAILED))
+      } else if (doubled.has(key)) {
         // The repeated partition has one result.
         if (seen.delete(key)) answers.push(failed(partitionIndex, Errors.INVALID_REQUEST))
       } else if (timestamp < 0 && version < (sinceVersion.get(timestamp) ?? Number.POSITIVE_INFINITY)) {

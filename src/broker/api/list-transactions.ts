@@ -3,9 +3,11 @@ import { compileRegex } from "../../coordinator/group/consumer/regular-expressio
 import { statusNames } from "../../coordinator/transaction/transaction.js"
 import { Errors } from "../../protocol/errors.js"
 import { listTransactions } from "../../protocol/messages/list-transactions.js"
+import { accessOf } from "../access/access.js"
 import { handler } from "../services.js"
 
-export const listTransactionsHandler = handler(listTransactions, async (services, request) => {
+export const listTransactionsHandler = handler(listTransactions, async (services, request, context) => {
+  const access = accessOf(services, context)
   const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern } = request
   const isKnown = (name: string) => (statusNames as readonly string[]).includes(name)
   const unknownStateFilters = stateFilters.filter((name) => !isKnown(name))
@@ -15,7 +17,8 @@ export const listTransactionsHandler = handler(listTransactions, async (services
   if (typeof pattern === "string") return { ...answer(Errors.INVALID_REGULAR_EXPRESSION), unknownStateFilters: [] }
   // Only unknown states: no transaction can match.
   if (states.length === 0 && stateFilters.length > 0) return answer(Errors.NONE)
-  const matches = (transactionalId: string) => pattern?.matches(transactionalId) ?? true
+  const matches = (transactionalId: string) =>
+    access.allows("describe", "transactionalId", transactionalId) && (pattern?.matches(transactionalId) ?? true)
   const filter = { states, producerIds: producerIdFilters, durationMs: durationFilter, matches }
   const transactionStates = await services.transactions.list(filter)
   if (typeof transactionStates === "number") return answer(transactionStates)

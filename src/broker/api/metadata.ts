@@ -13,21 +13,30 @@ import { isAlive, type MetadataImage, type TopicImage, topicById } from "../../m
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
 import { metadata } from "../../protocol/messages/metadata.js"
+import { accessOf } from "../access/access.js"
 import { clusterMetadataTopic, isInternalTopic } from "../internal-topics.js"
-import { clusterOperations, topicOperations } from "../operations.js"
 import { endpointFor, handler, type Services } from "../services.js"
 
 type TopicAnswer = ResponseInputOf<typeof metadata>["topics"][number]
 
-export const metadataHandler = handler(metadata, (services, request, { version, listenerName }) => {
+export const metadataHandler = handler(metadata, (services, request, context) => {
+  const { version, listenerName } = context
+  const access = accessOf(services, context)
+  const sees = (name: string) => access.allows("describe", "topic", name)
   const all = request.topics === null || (version === 0 && request.topics.length === 0)
   const answer = (failures: ReadonlyMap<string, ErrorCode>): ResponseInputOf<typeof metadata> => {
     const image = services.image()
     const topics = all
-      ? [...image.topics.values()].map((topic) => describe(services, image, topic, listenerName))
+      ? [...image.topics.values()]
+          .filter(({ name }) => sees(name))
+          .map((topic) => describe(services, image, topic, listenerName))
       : withoutDoubles(request.topics!).map(({ name, topicId }) => {
           const byId = name === null || (version >= 10 && topicId !== zeroUuid)
           const topic = byId ? topicById(image, topicId) : image.topics.get(name)
+          const knownName = byId ? topic?.name : name
+          // The response repeats only what the request has: the name or the id.
+          if (knownName !== undefined && !access.may("describe", "topic", knownName))
+            return missing(Errors.TOPIC_AUTHORIZATION_FAILED, byId && version >= 12 ? null : (name ?? ""), topicId)
           if (topic !== undefined) return describe(services, image, topic, listenerName)
           // Before version 12 topics are requested by name only, so the response needs a name.
           if (byId)
@@ -37,7 +46,9 @@ export const metadataHandler = handler(metadata, (services, request, { version, 
           return missing(failures.get(name) ?? unknownTopic(name), name, zeroUuid)
         })
     if (request.includeTopicAuthorizedOperations) {
-      for (const topic of topics) topic.topicAuthorizedOperations = topicOperations
+      for (const topic of topics)
+        if (topic.name !== null && topic.errorCode !== Errors.TOPIC_AUTHORIZATION_FAILED)
+          topic.topicAuthorizedOperations = access.authorizedOperations("topic", topic.name)
     }
     return {
       brokers: [...image.brokers.values()]
@@ -51,24 +62,33 @@ export const metadataHandler = handler(metadata, (services, request, { version, 
       clusterId: services.clusterId,
       controllerId: services.nodeId,
       topics,
-      ...(request.includeClusterAuthorizedOperations && { clusterAuthorizedOperations: clusterOperations }),
+      ...(request.includeClusterAuthorizedOperations && {
+        clusterAuthorizedOperations: access.clusterAuthorizedOperations(),
+      }),
       errorCode: Errors.NONE,
     }
   }
   const complete = (): ResponseInputOf<typeof metadata> | Promise<ResponseInputOf<typeof metadata>> => {
     if (all || !request.allowAutoTopicCreation || !services.limits.autoCreateTopicsEnable) return answer(new Map())
     const image = services.image()
-    const wanted = new Set(
-      request.topics!.flatMap(({ name }) =>
-        // The owner of an internal topic creates it with the settings that it needs.
-        name !== null && isValidTopicName(name) && !isReserved(name) && !image.topics.has(name) ? [name] : [],
-      ),
-    )
-    if (wanted.size === 0) return answer(new Map())
+    const failures = new Map<string, ErrorCode>()
+    const wanted = new Set<string>()
+    for (const { name } of request.topics!) {
+      if (name === null || image.topics.has(name) || !sees(name)) continue
+      if (!access.allowsCluster("create") && !access.may("create", "topic", name))
+        failures.set(name, Errors.TOPIC_AUTHORIZATION_FAILED)
+      // The owner of an internal topic creates it with the settings that it needs.
+      else if (isValidTopicName(name) && !isReserved(name)) wanted.add(name)
+    }
+    if (wanted.size === 0) return answer(failures)
     const byDefaults = { numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] }
-    return services.topics
-      .create([...wanted].map((name) => ({ name, ...byDefaults })))
-      .then((failures) => answer(new Map([...failures].map(([name, { errorCode }]) => [name, errorCode]))))
+    const topics = [...wanted].map((name) => ({ name, ...byDefaults }))
+    return services.topics.create(topics, context).then((failed) => {
+      // Clients do not expect the error of a quota here. They ask again for a topic that is unknown.
+      for (const [name, { errorCode }] of failed)
+        if (errorCode !== Errors.THROTTLING_QUOTA_EXCEEDED) failures.set(name, errorCode)
+      return answer(failures)
+    })
   }
   const asked = () => {
     const image = services.image()

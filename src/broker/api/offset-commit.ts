@@ -11,6 +11,7 @@ import { topicById, type TopicImage } from "../../metadata/image.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { offsetCommit } from "../../protocol/messages/offset-commit.js"
+import { accessOf } from "../access/access.js"
 import { handler } from "../services.js"
 
 type Topic = RequestOf<typeof offsetCommit>["topics"][number]
@@ -18,12 +19,19 @@ type Answer = ResponseInputOf<typeof offsetCommit>["topics"][number]
 
 const topicIdsSince = 10
 
-export const offsetCommitHandler = handler(offsetCommit, (services, request, { version }) => {
+export const offsetCommitHandler = handler(offsetCommit, (services, request, context) => {
+  const { version } = context
+  const access = accessOf(services, context)
   const image = services.image()
   const known: Topic[] = []
   const refused: Answer[] = []
   for (const topic of request.topics) {
     const found = version >= topicIdsSince ? topicById(image, topic.topicId) : image.topics.get(topic.name)
+    const name = version >= topicIdsSince ? found?.name : topic.name
+    if (name !== undefined && !access.may("read", "topic", name)) {
+      refused.push(refusal(topic, topic.partitions, Errors.TOPIC_AUTHORIZATION_FAILED))
+      continue
+    }
     const missing = partitionsMissing(topic, found)
     if (missing.length > 0) {
       const isUnknownId = found === undefined && version >= topicIdsSince

@@ -7,11 +7,13 @@
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
 import { offsetDelete } from "../../protocol/messages/offset-delete.js"
+import { accessOf } from "../access/access.js"
 import { handler } from "../services.js"
 
 type Partitions = ResponseInputOf<typeof offsetDelete>["topics"][number]["partitions"]
 
-export const offsetDeleteHandler = handler(offsetDelete, async (services, request) => {
+export const offsetDeleteHandler = handler(offsetDelete, async (services, request, context) => {
+  const access = accessOf(services, context)
   const { groupId } = request
   if (groupId === "") return { errorCode: Errors.INVALID_GROUP_ID, topics: [] }
   const image = services.image()
@@ -22,6 +24,13 @@ export const offsetDeleteHandler = handler(offsetDelete, async (services, reques
     else before.push(...partitions)
   }
   const known = request.topics.flatMap(({ name, partitions }) => {
+    if (!access.may("read", "topic", name)) {
+      answer(
+        name,
+        partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: Errors.TOPIC_AUTHORIZATION_FAILED })),
+      )
+      return []
+    }
     const exists = ({ partitionIndex }: { partitionIndex: number }) =>
       image.topics.get(name)?.partitions[partitionIndex] !== undefined
     const missing = partitions.filter((each) => !exists(each))

@@ -12,6 +12,7 @@ import { type MetadataImage, topicById } from "../../metadata/image.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { offsetFetch } from "../../protocol/messages/offset-fetch.js"
+import { type Access, accessOf } from "../access/access.js"
 import { handler, type Services } from "../services.js"
 
 type Group = RequestOf<typeof offsetFetch>["groups"][number]
@@ -21,10 +22,12 @@ type TopicAnswer = GroupAnswer["topics"][number]
 
 const topicIdsSince = 10
 
-export const offsetFetchHandler = handler(offsetFetch, async (services, request, { version }) => {
+export const offsetFetchHandler = handler(offsetFetch, async (services, request, context) => {
+  const { version } = context
+  const access = accessOf(services, context)
   if (version >= 8) {
     const groups = await Promise.all(
-      request.groups.map((group) => fetchGroup(services, group, version, request.requireStable)),
+      request.groups.map((group) => fetchGroup(services, access, group, version, request.requireStable)),
     )
     return { topics: [], groups }
   }
@@ -34,7 +37,7 @@ export const offsetFetchHandler = handler(offsetFetch, async (services, request,
     memberEpoch: -1,
     topics: request.topics?.map((topic) => ({ ...topic, topicId: zeroUuid })) ?? null,
   }
-  const { errorCode = Errors.NONE, topics } = await fetchGroup(services, group, version, request.requireStable)
+  const { errorCode = Errors.NONE, topics } = await fetchGroup(services, access, group, version, request.requireStable)
   const hasGroupError = version >= 2 || errorCode === Errors.NONE
   return {
     topics: (hasGroupError ? topics : (group.topics ?? []).map((topic) => failed(topic, errorCode as ErrorCode))).map(
@@ -47,26 +50,34 @@ export const offsetFetchHandler = handler(offsetFetch, async (services, request,
 
 async function fetchGroup(
   services: Services,
+  access: Access,
   group: Group,
   version: number,
   requireStable: boolean,
 ): Promise<GroupAnswer> {
+  if (!access.may("describe", "group", group.groupId))
+    return { groupId: group.groupId, errorCode: Errors.GROUP_AUTHORIZATION_FAILED, topics: [] }
   const byId = version >= topicIdsSince
   if (group.topics === null) {
     const response = await services.groups.fetchOffsets(group, requireStable)
-    return byId ? { ...response, topics: response.topics.filter(({ topicId }) => topicId !== zeroUuid) } : response
+    const topics = response.topics.filter(
+      ({ name = "", topicId }) => (!byId || topicId !== zeroUuid) && access.allows("describe", "topic", name),
+    )
+    return { ...response, topics }
   }
   const image = services.image()
   const known: Topic[] = []
-  const unknown: TopicAnswer[] = []
+  const refused: TopicAnswer[] = []
   for (const topic of group.topics) {
     const named = byId ? nameOf(image, topic) : { ...topic, topicId: image.topics.get(topic.name)?.topicId ?? zeroUuid }
-    if (named === undefined) unknown.push(failed(topic, Errors.UNKNOWN_TOPIC_ID))
+    if (named === undefined) refused.push(failed(topic, Errors.UNKNOWN_TOPIC_ID))
+    else if (!access.may("describe", "topic", named.name))
+      refused.push(failed(topic, Errors.TOPIC_AUTHORIZATION_FAILED))
     else known.push(named)
   }
   const response = await services.groups.fetchOffsets({ ...group, topics: known }, requireStable)
-  return response.errorCode === Errors.NONE && unknown.length > 0
-    ? { ...response, topics: [...response.topics, ...unknown] }
+  return response.errorCode === Errors.NONE && refused.length > 0
+    ? { ...response, topics: [...response.topics, ...refused] }
     : response
 }
 

@@ -31,6 +31,7 @@ import { hasSequence } from "../../protocol/sequences.js"
 import type { Partition } from "../../replication/partition.js"
 import type { Confirmation } from "../../replication/partition-transactions.js"
 import { RefusedBatches } from "../../storage/refused-batches.js"
+import { accessOf } from "../access/access.js"
 import { isInternalTopic } from "../internal-topics.js"
 import {
   endpointFor,
@@ -79,11 +80,13 @@ function produceInTransaction(
   const { transactionalId, topicData } = request
   const waiting = new Map<Partition, Confirmation>()
   let producer: ProducerIdentity | undefined
+  const access = accessOf(services, context)
   if (transactionalId !== null)
     for (const { name, topicId, partitionData } of topicData) {
       const topic = context.version >= 13 ? topicById(services.image(), topicId) : services.image().topics.get(name)
-      for (const { index, records } of topic === undefined ? [] : partitionData) {
-        const partition = services.replicas.partition(topic!.name, index)
+      if (topic === undefined || !access.allows("write", "topic", topic.name)) continue
+      for (const { index, records } of partitionData) {
+        const partition = services.replicas.partition(topic.name, index)
         if (partition?.isLeader !== true || !hasSequence(records)) continue
         if (!isTransactionalBatch(records) || !partition.transactions.needsConfirmation(producerOf(records))) continue
         producer ??= producerOf(records)
@@ -169,11 +172,15 @@ function handleProduce(
 ): Handled<typeof produce> {
   const lease = new FrameLease(context)
   const refusedBatches = RefusedBatches.of(context.connection.state, services.replicas.absentPartitions)
+  const access = accessOf(services, context)
   let isSerial = false
   const answers = request.topicData.map(({ name, topicId, partitionData }) => {
     const byId = context.version >= 13
     const find = () => (byId ? topicById(services.image(), topicId) : services.image().topics.get(name))
     let topic = find()
+    const knownName = byId ? topic?.name : name
+    if (knownName !== undefined && !access.may("write", "topic", knownName))
+      return partitionData.map(({ index }) => failed(index, { errorCode: Errors.TOPIC_AUTHORIZATION_FAILED }))
     const said = byId ? topicId : name
     const attempt = (
       partition: Partition | undefined,

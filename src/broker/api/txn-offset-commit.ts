@@ -15,6 +15,7 @@ import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { txnOffsetCommit } from "../../protocol/messages/txn-offset-commit.js"
 import type { Confirmation, PartitionTransactions } from "../../replication/partition-transactions.js"
+import { accessOf } from "../access/access.js"
 import { handler, type Services } from "../services.js"
 
 type Request = RequestOf<typeof txnOffsetCommit>
@@ -25,12 +26,17 @@ const addsGroupSince = 5
 /** From this version on, clients know the error TRANSACTION_ABORTABLE. */
 const abortableSince = 4
 
-export const txnOffsetCommitHandler = handler(txnOffsetCommit, async (services, request, { version }) => {
+export const txnOffsetCommitHandler = handler(txnOffsetCommit, async (services, request, context) => {
+  const { version } = context
+  const access = accessOf(services, context)
   const { topics } = services.image()
   const exists = (name: string, index: number) => topics.get(name)?.partitions[index] !== undefined
+  const forbidden = new Set(request.topics.map(({ name }) => name).filter((name) => !access.may("read", "topic", name)))
   const known = request.topics.flatMap(({ name, partitions }) => {
     const found = partitions.filter(({ partitionIndex }) => exists(name, partitionIndex))
-    return found.length === 0 ? [] : { name, topicId: topics.get(name)!.topicId ?? zeroUuid, partitions: found }
+    return found.length === 0 || forbidden.has(name)
+      ? []
+      : { name, topicId: topics.get(name)!.topicId ?? zeroUuid, partitions: found }
   })
   const errors = known.length === 0 ? new Map<string, number>() : await commit(services, request, known, version)
   const errorOf = (name: string, index: number) =>
@@ -39,7 +45,7 @@ export const txnOffsetCommitHandler = handler(txnOffsetCommit, async (services, 
     name,
     partitions: partitions.map(({ partitionIndex }) => ({
       partitionIndex,
-      errorCode: errorOf(name, partitionIndex),
+      errorCode: forbidden.has(name) ? Errors.TOPIC_AUTHORIZATION_FAILED : errorOf(name, partitionIndex),
     })),
   }))
   return { throttleTimeMs: 0, topics: answered }

@@ -66,6 +66,8 @@ export interface ClientInfo {
   readonly clientHost: string
   /** Version of the request. */
   readonly version: number
+  /** Whether the client may describe a topic. Absent: it may describe all. */
+  readonly seesTopic?: (name: string) => boolean
 }
 
 export type GroupEventType =
@@ -98,6 +100,8 @@ export interface GroupEvent {
   readonly generation?: number
   /** The cause of the event, as a sentence without a full stop. */
   readonly reason?: string
+  /** The topic that `reason` names. Only clients that may describe it get the event. */
+  readonly topic?: string
   /** How long after the deadline the event happened. */
   readonly lateByMs?: number
   readonly deadline?: "session" | "rebalance" | "sync" | "join" | "revocation"

@@ -250,7 +250,7 @@ export class GroupShard implements ShardState<GroupRecord> {
           for (const partition of partitions.keys()) records.push(offsetTombstone(groupId, topic, partition))
           this.#note(
             groupId,
-            { type: "offsets-deleted", partitions: partitions.size, reason: `topic ${topic} was deleted` },
+            { type: "offsets-deleted", partitions: partitions.size, topic, reason: `topic ${topic} was deleted` },
             now,
           )
         }

@@ -5,6 +5,8 @@
  * when the cluster is known, and the node then opens its normal listeners.
  */
 import { Authorizer } from "../../broker/access/authorizer.js"
+import { guarded } from "../../broker/access/guard.js"
+import { controllerRules } from "../../broker/access/request-rules.js"
 import type { ServerConfig } from "../../config/server-config.js"
 import type { Env } from "../../env/env.js"
 import { emptyImage } from "../../metadata/image.js"
@@ -39,10 +41,7 @@ export async function serveIntroductions(
 ): Promise<{ close(): Promise<void> }> {
   const services: NodeServices = {
     env,
-    authorizer: new Authorizer(
-      { isEnforced: false, isConfigured: false, superUsers: new Set(), allowsWithoutAcl: false },
-      () => emptyImage,
-    ),
+    authorizer: new Authorizer(config.security.policy, () => emptyImage),
     nodeId: config.nodeId,
     clusterId: "",
     limits: { fetchBytesMax: 0, describedPartitionsMax: 0, autoCreateTopicsEnable: false, deleteTopicEnable: false },
@@ -56,7 +55,7 @@ export async function serveIntroductions(
     nodeHandler(introduceNode, () => introduction()),
   ]
   const dispatch = requestDispatch(services, {
-    handlers,
+    handlers: guarded(handlers, controllerRules),
     listenerName: () => "",
     onInvariantBroken: (error) => {
       throw error

@@ -6,7 +6,7 @@
  * function that raises the epoch also makes sure that the target is computed. Manages all timers of these groups.
  */
 import { type ErrorCode, Errors } from "../../../protocol/errors.js"
-import type { GroupEvent, Groups, Now, GroupOutcome, ShardContext } from "../contract.js"
+import type { ClientInfo, GroupEvent, Groups, Now, GroupOutcome, ShardContext } from "../contract.js"
 import type { ConsumerGroup } from "./consumer-group.js"
 import { type ConsumerMember, memberStates } from "./consumer-member.js"
 import { GroupDraft } from "./group-draft.js"
@@ -269,7 +269,6 @@ export class GroupChanges {
     const { groupId, groupEpoch: generation } = group
     this.note(groupId, { type: "group-loaded", generation, members: group.members.size }, now)
     if (group.isEmpty) return { records: [] }
-    if (group.regexSubscribers.size > 0) this.refreshRegexes(group, now)
     return this.#refreshMetadata(group, now)
   }
 
@@ -300,6 +299,17 @@ export class GroupChanges {
   }
 
   /**
+   * A member with an expression has sent a heartbeat. As in Kafka, expressions match only topics that this member may
+   * describe. So they are resolved again after a change of the ACLs, and at the first heartbeat of a loaded group.
+   */
+  onRegexSubscriber(group: ConsumerGroup, client: ClientInfo, now: Now): void {
+    const live = this.live.group(group.groupId)
+    const { acls } = this.context.image()
+    if (live.subscriber?.acls !== acls && group.regexSubscribers.size > 0) this.refreshRegexes(group, now)
+    live.subscriber = { client, acls }
+  }
+
+  /**
    * Schedules a new resolution of all regular expressions of the group, with a minimum interval between two
    * resolutions.
    */
@@ -317,7 +327,9 @@ export class GroupChanges {
       const group = this.find(groupId)
       if (group === undefined || group.regexSubscribers.size === 0) return { records: [] }
       const live = this.live.group(groupId)
-      live.resolution ??= new RegexResolution(group.regexSubscribers.keys(), this.context.image())
+      if (live.subscriber === undefined) return { records: [] }
+      const { seesTopic } = live.subscriber.client
+      live.resolution ??= new RegexResolution(group.regexSubscribers.keys(), this.context.image(), seesTopic)
       const { resolution } = live
       if (!resolution.advance()) {
         this.resolveRegexes(group, 0)
@@ -344,7 +356,8 @@ export class GroupChanges {
     // created.
     for (const regex of group.regexSubscribers.keys())
       if (!resolution.topics.has(regex) && !group.regexes.has(regex)) this.resolveRegexes(group, 0)
-    if (this.context.image().topics !== resolution.image.topics) this.refreshRegexes(group, now)
+    const { topics, acls } = this.context.image()
+    if (topics !== resolution.image.topics || acls !== resolution.image.acls) this.refreshRegexes(group, now)
     this.updateEpoch(draft, reason, now)
     this.updateTarget(draft, now)
     return { records: draft.records, onWritten: ifRefused(() => this.resolveRegexes(group, refusedRetryMs)) }

@@ -147,6 +147,7 @@ export class Heartbeats {
     this.#noteJoin(group, found, updated, now)
     if (found.how === "replaces") draft.replaceMember(group.staticMember(request.instanceId!)!, updated)
     else if (updated !== member || found.how === "joins") draft.describeMember(updated)
+    if (regex !== undefined) this.changes.onRegexSubscriber(group, client, now)
     const reason = this.#changeOf(draft, member, updated, hasNewRegex, now)
     const hasSubscriptionChanged = reason !== undefined && found.how !== "joins"
     if (reason !== undefined) this.changes.updateEpoch(draft, reason, now)
@@ -232,12 +233,13 @@ export class Heartbeats {
    */
   #resolve(draft: GroupDraft, regex: string, now: Now): boolean {
     if (draft.resolved(regex) !== undefined) return true
-    const resolution = new RegexResolution([regex], this.changes.context.image())
+    const live = this.changes.live.group(draft.groupId)
+    const resolution = new RegexResolution([regex], this.changes.context.image(), live.subscriber!.client.seesTopic)
     if (!resolution.advance()) {
       this.changes.resolveRegexes(draft.group, 0)
       return false
     }
-    this.changes.live.group(draft.groupId).regexesResolvedMs = now.monotonicMs
+    live.regexesResolvedMs = now.monotonicMs
     const topics = resolution.topics.get(regex)!
     draft.setResolved(regex, { topics, version: resolution.version, timestampMs: now.wallMs })
     return topics.size > 0

@@ -5,7 +5,7 @@
  * All of it starts again when a group is loaded. Times are those of the monotonic clock. Nothing is kept for a group
  * without members.
  */
-import type { Now, GroupOutcome } from "../contract.js"
+import type { ClientInfo, Now, GroupOutcome } from "../contract.js"
 import type { RegexResolution } from "./regular-expressions.js"
 
 export interface LiveMember {
@@ -24,6 +24,8 @@ export interface LiveGroup {
   /** Time of the last resolution of all regular expressions. */
   regexesResolvedMs: number
   resolution: RegexResolution | undefined
+  /** The last member with an expression that has sent a heartbeat, and the ACLs at that time. */
+  subscriber: { readonly client: ClientInfo; readonly acls: object } | undefined
   /**
    * The member that was last reported as fenced in the timeline. A client that keeps retrying is reported only once.
    */
@@ -48,6 +50,7 @@ export class LiveGroups {
         members: new Map(),
         regexesResolvedMs: Number.NEGATIVE_INFINITY,
         resolution: undefined,
+        subscriber: undefined,
         lastFencedMemberId: undefined,
       }
       this.#groups.set(groupId, group)

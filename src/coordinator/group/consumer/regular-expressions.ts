@@ -127,7 +127,7 @@ function endOfClass(regex: string, at: number): number {
   return Math.min(end, regex.length - 1)
 }
 
-/** Matches expressions against all topics of one metadata image, in steps. */
+/** Matches expressions against the topics of one metadata image that a member may describe, in steps. */
 export class RegexResolution {
   readonly topics = new Map<string, Set<string>>()
   readonly version: number
@@ -137,6 +137,7 @@ export class RegexResolution {
   constructor(
     regexes: Iterable<string>,
     readonly image: MetadataImage,
+    private readonly seesTopic: (name: string) => boolean = () => true,
   ) {
     this.version = image.offset
     this.#names = image.topics.keys()
@@ -158,7 +159,7 @@ export class RegexResolution {
       if (internalTopics.has(name)) continue
       for (const each of this.#compiled) {
         cost += name.length * each.compiled.cost
-        if (each.compiled.matches(name)) each.topics.add(name)
+        if (each.compiled.matches(name) && this.seesTopic(name)) each.topics.add(name)
       }
     }
     return false

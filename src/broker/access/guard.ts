@@ -1,0 +1,32 @@
+/**
+ * Puts the rule of an API (`request-rules.ts`) in front of its handler.
+ *
+ * An API without a rule is served only to super users, so a new handler is never open by mistake.
+ */
+import type { Api, RequestOf } from "../../protocol/message.js"
+import type { ApiHandler, NodeServices, RequestContext, ResponseOrEnd } from "../services.js"
+import { type Access, accessOf } from "./access.js"
+
+/** Returns the response if the whole request is refused. */
+export type RequestRule<A extends Api = Api> = (
+  access: Access,
+  request: RequestOf<A>,
+  context: RequestContext,
+) => ResponseOrEnd<A> | undefined
+
+export function guarded<S extends NodeServices>(
+  handlers: readonly ApiHandler<Api, S>[],
+  rules: ReadonlyMap<Api, RequestRule>,
+): ApiHandler<Api, S>[] {
+  return handlers.map((handler) => {
+    const rule: RequestRule = rules.get(handler.api) ?? (() => "close")
+    return {
+      ...handler,
+      handle: (services, request, context) => {
+        const access = accessOf(services, context)
+        const refusal = access.isUnrestricted ? undefined : rule(access, request, context)
+        return refusal ?? handler.handle(services, request, context)
+      },
+    }
+  })
+}

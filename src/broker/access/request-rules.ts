@@ -1,0 +1,367 @@
+/**
+ * Lists for each API the permission that a whole request needs, and the response without it.
+ *
+ * Handlers check the resources that succeed or fail separately, such as the topics of a request.
+ * Source: Kafka's KafkaApis and ControllerApis.
+ */
+import type { Failure } from "../../controller/rules/outcome.js"
+import { batchHeaderBytes, isTransactionalBatch } from "../../protocol/batch-header.js"
+import { Errors } from "../../protocol/errors.js"
+import type { Api, RequestOf, ResponseInputOf } from "../../protocol/message.js"
+import { addOffsetsToTxn } from "../../protocol/messages/add-offsets-to-txn.js"
+import { addPartitionsToTxn } from "../../protocol/messages/add-partitions-to-txn.js"
+import { addRaftVoter } from "../../protocol/messages/add-raft-voter.js"
+import { allocateProducerIds } from "../../protocol/messages/allocate-producer-ids.js"
+import { alterClientQuotas } from "../../protocol/messages/alter-client-quotas.js"
+import { alterConfigs } from "../../protocol/messages/alter-configs.js"
+import { alterPartitionReassignments } from "../../protocol/messages/alter-partition-reassignments.js"
+import { alterPartition } from "../../protocol/messages/alter-partition.js"
+import { alterReplicaLogDirs } from "../../protocol/messages/alter-replica-log-dirs.js"
+import { alterUserScramCredentials } from "../../protocol/messages/alter-user-scram-credentials.js"
+import { apiVersions } from "../../protocol/messages/api-versions.js"
+import { assignReplicasToDirs } from "../../protocol/messages/assign-replicas-to-dirs.js"
+import { beginQuorumEpoch } from "../../protocol/messages/begin-quorum-epoch.js"
+import { brokerHeartbeat } from "../../protocol/messages/broker-heartbeat.js"
+import { brokerRegistration } from "../../protocol/messages/broker-registration.js"
+import { consumerGroupDescribe } from "../../protocol/messages/consumer-group-describe.js"
+import { consumerGroupHeartbeat } from "../../protocol/messages/consumer-group-heartbeat.js"
+import { controllerRegistration } from "../../protocol/messages/controller-registration.js"
+import { createAcls } from "../../protocol/messages/create-acls.js"
+import { createDelegationToken } from "../../protocol/messages/create-delegation-token.js"
+import { createPartitions } from "../../protocol/messages/create-partitions.js"
+import { createTopics } from "../../protocol/messages/create-topics.js"
+import { deleteAcls } from "../../protocol/messages/delete-acls.js"
+import { deleteGroups } from "../../protocol/messages/delete-groups.js"
+import { deleteRecords } from "../../protocol/messages/delete-records.js"
+import { deleteTopics } from "../../protocol/messages/delete-topics.js"
+import { describeAcls } from "../../protocol/messages/describe-acls.js"
+import { describeClientQuotas } from "../../protocol/messages/describe-client-quotas.js"
+import { describeCluster } from "../../protocol/messages/describe-cluster.js"
+import { describeConfigs } from "../../protocol/messages/describe-configs.js"
+import { describeDelegationToken } from "../../protocol/messages/describe-delegation-token.js"
+import { describeGroups } from "../../protocol/messages/describe-groups.js"
+import { describeLogDirs } from "../../protocol/messages/describe-log-dirs.js"
+import { describeProducers } from "../../protocol/messages/describe-producers.js"
+import { describeQuorum } from "../../protocol/messages/describe-quorum.js"
+import { describeReplicaLogs } from "../../protocol/messages/describe-replica-logs.js"
+import { describeTopicPartitions } from "../../protocol/messages/describe-topic-partitions.js"
+import { describeTransactions } from "../../protocol/messages/describe-transactions.js"
+import { describeUserScramCredentials } from "../../protocol/messages/describe-user-scram-credentials.js"
+import { electLeaders } from "../../protocol/messages/elect-leaders.js"
+import { endQuorumEpoch } from "../../protocol/messages/end-quorum-epoch.js"
+import { endTxn } from "../../protocol/messages/end-txn.js"
+import { envelope } from "../../protocol/messages/envelope.js"
+import { expireDelegationToken } from "../../protocol/messages/expire-delegation-token.js"
+import { explainGroup } from "../../protocol/messages/explain-group.js"
+import { fetchSnapshot } from "../../protocol/messages/fetch-snapshot.js"
+import { fetch } from "../../protocol/messages/fetch.js"
+import { findCoordinator } from "../../protocol/messages/find-coordinator.js"
+import { heartbeat } from "../../protocol/messages/heartbeat.js"
+import { incrementalAlterConfigs } from "../../protocol/messages/incremental-alter-configs.js"
+import { initProducerId } from "../../protocol/messages/init-producer-id.js"
+import { introduceNode } from "../../protocol/messages/introduce-node.js"
+import { joinGroup } from "../../protocol/messages/join-group.js"
+import { leaveGroup } from "../../protocol/messages/leave-group.js"
+import { listConfigResources } from "../../protocol/messages/list-config-resources.js"
+import { listGroups } from "../../protocol/messages/list-groups.js"
+import { listOffsets } from "../../protocol/messages/list-offsets.js"
+import { listPartitionReassignments } from "../../protocol/messages/list-partition-reassignments.js"
+import { listThrottledClients } from "../../protocol/messages/list-throttled-clients.js"
+import { listTransactions } from "../../protocol/messages/list-transactions.js"
+import { metadata } from "../../protocol/messages/metadata.js"
+import { offsetCommit } from "../../protocol/messages/offset-commit.js"
+import { offsetDelete } from "../../protocol/messages/offset-delete.js"
+import { offsetFetch } from "../../protocol/messages/offset-fetch.js"
+import { offsetForLeaderEpoch } from "../../protocol/messages/offset-for-leader-epoch.js"
+import { produce } from "../../protocol/messages/produce.js"
+import { readClusterMetadata } from "../../protocol/messages/read-cluster-metadata.js"
+import { relayClient } from "../../protocol/messages/relay-client.js"
+import { removeRaftVoter } from "../../protocol/messages/remove-raft-voter.js"
+import { renewDelegationToken } from "../../protocol/messages/renew-delegation-token.js"
+import { saslAuthenticate } from "../../protocol/messages/sasl-authenticate.js"
+import { saslHandshake } from "../../protocol/messages/sasl-handshake.js"
+import { syncGroup } from "../../protocol/messages/sync-group.js"
+import { txnOffsetCommit } from "../../protocol/messages/txn-offset-commit.js"
+import { unregisterBroker } from "../../protocol/messages/unregister-broker.js"
+import { updateFeatures } from "../../protocol/messages/update-features.js"
+import { updateRaftVoter } from "../../protocol/messages/update-raft-voter.js"
+import { vote } from "../../protocol/messages/vote.js"
+import { writeTxnMarkers } from "../../protocol/messages/write-txn-markers.js"
+import type { OperationName } from "../../security/acl.js"
+import type { RequestContext } from "../services.js"
+import type { Access } from "./access.js"
+import type { RequestRule } from "./guard.js"
+import { refusals } from "./refusals.js"
+
+/** Returns the error if the sender lacks a permission. */
+type Need<Request = unknown> = (access: Access, request: Request, context: RequestContext) => Failure | undefined
+type Entry = readonly [Api, RequestRule]
+
+/** `respond` returns the fields of the refusal that differ from their defaults. Without it, the error is at the top. */
+function rule<A extends Api>(
+  api: A,
+  need: Need<RequestOf<A>>,
+  respond?: (request: RequestOf<A>, failure: Failure, version: number) => Partial<ResponseInputOf<A>> | "close",
+): Entry {
+  const check: RequestRule = (access, request, context) => {
+    const failure = need(access, request as RequestOf<A>, context)
+    if (failure === undefined) return undefined
+    const fields = respond?.(request as RequestOf<A>, failure, context.version) ?? failure
+    return fields === "close" ? "close" : api.response.create(fields as object)
+  }
+  return [api, check]
+}
+
+const rules = (apis: readonly Api[], need: Need): Entry[] => apis.map((api) => rule(api, need))
+
+const nothing: Need = () => undefined
+
+const cluster =
+  (operation: OperationName): Need =>
+  (access, _, { api }) => {
+    if (access.mayCluster(operation)) return undefined
+    const permission = operation.replace(/[A-Z]/g, "_$&").toUpperCase()
+    return { ...refusals.cluster, errorMessage: `Request ${api.name} needs ${permission} permission.` }
+  }
+
+const clusterAction = cluster("clusterAction")
+
+/** For requests that nodes send to join the quorum or to restore the metadata. */
+const nodeOr =
+  (need: Need): Need =>
+  (access, request, context) =>
+    context.identity.isNode ? undefined : need(access, request, context)
+
+const group =
+  (operation: OperationName): Need<{ groupId: string }> =>
+  (access, { groupId }) =>
+    access.may(operation, "group", groupId) ? undefined : refusals.group
+
+const transaction = (access: Access, { transactionalId }: { transactionalId: string | null }): Failure | undefined =>
+  transactionalId !== null && access.may("write", "transactionalId", transactionalId)
+    ? undefined
+    : refusals.transactionalId
+
+const transactionAndGroup: Need<{ transactionalId: string; groupId: string }> = (access, request, context) =>
+  transaction(access, request) ?? group("read")(access, request, context)
+
+const hasTransactionalRecords = ({ topicData }: RequestOf<typeof produce>): boolean =>
+  topicData.some(({ partitionData }) =>
+    partitionData.some(
+      ({ records }) => records !== null && records.length >= batchHeaderBytes && isTransactionalBatch(records),
+    ),
+  )
+
+const onlyCode = (_: unknown, { errorCode }: Failure) => ({ errorCode })
+
+const failedCommit = <Topic extends { partitions: readonly { partitionIndex: number }[] }>(
+  { topics }: { topics: readonly Topic[] },
+  { errorCode }: Failure,
+) => ({
+  topics: topics.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
+  })),
+})
+
+const failedFetch = ({ topics }: RequestOf<typeof fetch>, errorCode: number) =>
+  topics.map(({ topic, topicId, partitions }) => ({
+    topic,
+    topicId,
+    partitions: partitions.map(({ partition }) => ({
+      partitionIndex: partition,
+      errorCode,
+      highWatermark: -1,
+      abortedTransactions: [],
+      records: Buffer.alloc(0),
+    })),
+  }))
+
+/** Their handlers check every resource of the request, or return only what the sender may see. */
+const checkedByHandler: readonly Api[] = [
+  alterClientQuotas,
+  alterConfigs,
+  alterUserScramCredentials,
+  consumerGroupDescribe,
+  createDelegationToken,
+  createPartitions,
+  createTopics,
+  deleteGroups,
+  deleteRecords,
+  deleteTopics,
+  describeClientQuotas,
+  describeConfigs,
+  describeDelegationToken,
+  describeGroups,
+  describeProducers,
+  describeTopicPartitions,
+  describeTransactions,
+  describeUserScramCredentials,
+  expireDelegationToken,
+  findCoordinator,
+  incrementalAlterConfigs,
+  listGroups,
+  listOffsets,
+  listThrottledClients,
+  listTransactions,
+  metadata,
+  offsetFetch,
+  offsetForLeaderEpoch,
+  relayClient,
+  renewDelegationToken,
+]
+
+const commonRules: readonly Entry[] = [
+  ...rules([apiVersions, saslHandshake, saslAuthenticate, ...checkedByHandler], nothing),
+  rule(describeAcls, cluster("describe")),
+  rule(listConfigResources, cluster("describeConfigs")),
+]
+
+export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
+  ...commonRules,
+  rule(describeCluster, nothing),
+  rule(
+    produce,
+    (access, request) => (hasTransactionalRecords(request) ? transaction(access, request) : undefined),
+    ({ acks, topicData }, { errorCode }) =>
+      acks === 0
+        ? "close"
+        : {
+            responses: topicData.map(({ name, topicId, partitionData }) => ({
+              name,
+              topicId,
+              partitionResponses: partitionData.map(({ index }) => ({
+                index,
+                errorCode,
+                baseOffset: -1,
+                recordErrors: [],
+              })),
+            })),
+          },
+  ),
+  rule(
+    fetch,
+    (access, request, context) =>
+      request.replicaId >= 0 || request.replicaState.replicaId >= 0
+        ? clusterAction(access, request, context)
+        : undefined,
+    // A follower with a session names its partitions in the next request, and then gets their errors.
+    (request) =>
+      request.sessionEpoch > 0
+        ? { errorCode: Errors.FETCH_SESSION_ID_NOT_FOUND }
+        : { responses: failedFetch(request, Errors.TOPIC_AUTHORIZATION_FAILED) },
+  ),
+
+  rule(joinGroup, group("read"), (_, { errorCode }, version) => ({
+    errorCode,
+    protocolName: version >= 7 ? null : "",
+  })),
+  rule(syncGroup, group("read")),
+  rule(heartbeat, group("read")),
+  rule(leaveGroup, group("read")),
+  rule(
+    consumerGroupHeartbeat,
+    (access, request, context) =>
+      group("read")(access, request, context) ??
+      (request.subscribedTopicNames?.some((name) => !access.may("describe", "topic", name))
+        ? refusals.topic
+        : undefined),
+    onlyCode,
+  ),
+  rule(offsetCommit, group("read"), failedCommit),
+  rule(offsetDelete, group("delete")),
+  rule(explainGroup, group("describe")),
+
+  rule(
+    initProducerId,
+    (access, request, context) => {
+      if (request.transactionalId !== null) return transaction(access, request)
+      return access.allowsAnyTopicWrite() ? undefined : cluster("idempotentWrite")(access, request, context)
+    },
+    (_, { errorCode }) => ({ errorCode, producerEpoch: -1 }),
+  ),
+  rule(
+    addPartitionsToTxn,
+    (access, request, context) =>
+      context.version >= 4
+        ? clusterAction(access, request, context)
+        : transaction(access, { transactionalId: request.v3AndBelowTransactionalId }),
+    ({ v3AndBelowTopics }, { errorCode }) => ({
+      errorCode,
+      resultsByTopicV3AndBelow: v3AndBelowTopics.map(({ name, partitions }) => ({
+        name,
+        resultsByPartition: partitions.map((partitionIndex) => ({ partitionIndex, partitionErrorCode: errorCode })),
+      })),
+    }),
+  ),
+  rule(addOffsetsToTxn, transactionAndGroup),
+  rule(txnOffsetCommit, transactionAndGroup, failedCommit),
+  rule(endTxn, transaction),
+  rule(
+    writeTxnMarkers,
+    (access, request, context) => (access.allowsCluster("alter") ? undefined : clusterAction(access, request, context)),
+    ({ markers }, { errorCode }) => ({
+      markers: markers.map(({ producerId, topics }) => ({
+        producerId,
+        topics: topics.map(({ name, partitionIndexes }) => ({
+          name,
+          partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, errorCode })),
+        })),
+      })),
+    }),
+  ),
+
+  rule(describeLogDirs, cluster("describe")),
+  rule(alterReplicaLogDirs, cluster("alter"), ({ dirs }, { errorCode }) => ({
+    results: dirs
+      .flatMap(({ topics }) => topics)
+      .map(({ name, partitions }) => ({
+        topicName: name,
+        partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode })),
+      })),
+  })),
+  rule(describeReplicaLogs, cluster("describe"), ({ topics }, { errorCode }) => ({
+    topics: topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode, lastEpoch: -1, endOffset: -1 })),
+    })),
+  })),
+  // The metadata contains the keys of SCRAM users.
+  rule(readClusterMetadata, clusterAction),
+])
+
+export const controllerRules: ReadonlyMap<Api, RequestRule> = new Map([
+  ...commonRules,
+  ...rules([vote, beginQuorumEpoch, endQuorumEpoch, fetchSnapshot, updateRaftVoter], clusterAction),
+  ...rules([brokerRegistration, brokerHeartbeat, controllerRegistration], clusterAction),
+  ...rules([envelope, alterPartition, allocateProducerIds, assignReplicasToDirs], clusterAction),
+  rule(fetch, clusterAction, (request, { errorCode }, version) => ({
+    errorCode,
+    responses: version < 13 ? failedFetch(request, errorCode) : [],
+  })),
+  // The response has no error code.
+  rule(introduceNode, clusterAction, () => "close"),
+  ...rules([addRaftVoter, removeRaftVoter], nodeOr(cluster("alter"))),
+  rule(describeQuorum, nodeOr(cluster("describe"))),
+
+  ...rules([describeCluster, unregisterBroker, updateFeatures], cluster("alter")),
+  rule(createAcls, cluster("alter"), ({ creations }, failure) => ({ results: creations.map(() => failure) })),
+  rule(deleteAcls, cluster("alter"), ({ filters }, failure) => ({
+    filterResults: filters.map(() => ({ ...failure, matchingAcls: [] })),
+  })),
+  rule(electLeaders, cluster("alter"), ({ topicPartitions }, failure, version) => ({
+    errorCode: version >= 1 ? failure.errorCode : Errors.NONE,
+    replicaElectionResults: (topicPartitions ?? []).map(({ topic, partitions }) => ({
+      topic,
+      partitionResult: partitions.map((partitionId) => ({ partitionId, ...failure })),
+    })),
+  })),
+  rule(alterPartitionReassignments, cluster("alter"), ({ topics }, failure) => ({
+    ...failure,
+    responses: topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...failure })),
+    })),
+  })),
+  rule(listPartitionReassignments, cluster("describe")),
+])
