@@ -16,6 +16,10 @@ import { createAcls } from "../protocol/messages/create-acls.js"
 import { createPartitions } from "../protocol/messages/create-partitions.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
 import { deleteAcls } from "../protocol/messages/delete-acls.js"
+import { createDelegationToken } from "../protocol/messages/create-delegation-token.js"
+import { renewDelegationToken } from "../protocol/messages/renew-delegation-token.js"
+import { expireDelegationToken } from "../protocol/messages/expire-delegation-token.js"
+import { alterUserScramCredentials } from "../protocol/messages/alter-user-scram-credentials.js"
 import { deleteTopics } from "../protocol/messages/delete-topics.js"
 import { describeQuorum } from "../protocol/messages/describe-quorum.js"
 import { electLeaders } from "../protocol/messages/elect-leaders.js"
@@ -39,6 +43,10 @@ export const forwardedApis = [
   deleteAcls,
   alterConfigs,
   createPartitions,
+  createDelegationToken,
+  renewDelegationToken,
+  expireDelegationToken,
+  alterUserScramCredentials,
   electLeaders,
   incrementalAlterConfigs,
   alterPartitionReassignments,

@@ -26,6 +26,8 @@ import type { TopicCreation } from "./topic-creation.js"
 import type { TransactionConfirmations } from "./transaction-confirmations.js"
 import type { Audit } from "../security/audit.js"
 import type { Identity } from "../security/identity.js"
+import type { TokenRules } from "../controller/rules/delegation-tokens.js"
+import type { Authenticator } from "./authentication/authenticator.js"
 
 /** Present on every node. */
 export interface NodeServices {
@@ -34,6 +36,9 @@ export interface NodeServices {
   readonly clusterId: string
   readonly limits: Limits
   readonly configs: ConfigView
+  readonly authenticator: Authenticator
+  /** Undefined: delegation tokens are disabled. */
+  readonly tokens: TokenRules | undefined
   readonly audit: Audit
   readonly authorizer: Authorizer
   /** The committed metadata. */

@@ -13,12 +13,15 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
       "Number of samples kept for the quota on moves between log directories.",
     "alter.log.dirs.replication.quota.window.size.seconds":
       "Length of a sample of the quota on moves between log directories.",
-    "authorizer.class.name": "Kafka's `StandardAuthorizer`: ACLs apply to all clients. Not set: to all except anonymous ones. Empty: to none.",
+    "authorizer.class.name":
+      "Kafka's `StandardAuthorizer`: ACLs apply to all clients. Not set: to all except anonymous ones. Empty: to none.",
     "allow.everyone.if.no.acl.found": "Allows every operation on a resource that has no ACL.",
     "super.users": "Principals that may do everything, separated by semicolons.",
     "ottla.audit.log.bytes": "Largest size of all files of the audit log; 0 disables it.",
-    "ottla.audit.log.dir": "Folder of the audit log; by default the first log directory, if the node has security settings.",
-    "ottla.initial.users": "SCRAM users of a new cluster, written as for `kafka-storage.sh --add-scram` and separated by semicolons.",
+    "ottla.audit.log.dir":
+      "Folder of the audit log; by default that of the metadata log, if the node has security settings.",
+    "ottla.initial.users":
+      "SCRAM users of a new cluster, written as for `kafka-storage.sh --add-scram` and separated by semicolons.",
     "auto.create.topics.enable": "Creates a topic when a client first uses it.",
     "auto.leader.rebalance.enable": "Returns partitions to their preferred leaders regularly.",
     "background.threads": "Number of threads for background tasks.",

@@ -57,7 +57,11 @@ export const listenerSetting = (listenerName: string, mechanism: string | undefi
   `${listenerPrefix}${listenerName}.${mechanism === undefined ? "" : `${mechanism}.`}`.toLowerCase() + name
 
 /** Classes that decide who a client is. Ottla has the behaviour of Kafka's own ones and cannot run others. */
-const classSettings = ["principal.builder.class", "sasl.server.callback.handler.class", "sasl.oauthbearer.jwt.validator.class"]
+const classSettings = [
+  "principal.builder.class",
+  "sasl.server.callback.handler.class",
+  "sasl.oauthbearer.jwt.validator.class",
+]
 
 interface Input {
   readonly values: ConfigValues
@@ -81,20 +85,37 @@ export function resolveSecurity(input: Input): SecurityConfig {
   const { values, listeners, isBroker, hasPeers, errors, warnings } = input
   const own = new Map(listeners.listeners.map(({ name, protocol }) => [name, listenerSecurity(input, name, protocol)]))
   const links = {
-    broker: linkSecurity(input, listeners.interBrokerListenerName, "sasl.mechanism.inter.broker.protocol", hasPeers && isBroker),
-    controller: linkSecurity(input, listeners.controllerListenerNames[0] ?? "CONTROLLER", "sasl.mechanism.controller.protocol", hasPeers),
+    broker: linkSecurity(
+      input,
+      listeners.interBrokerListenerName,
+      "sasl.mechanism.inter.broker.protocol",
+      hasPeers && isBroker,
+    ),
+    controller: linkSecurity(
+      input,
+      listeners.controllerListenerNames[0] ?? "CONTROLLER",
+      "sasl.mechanism.controller.protocol",
+      hasPeers,
+    ),
   }
   const ownPrincipals = new Set(Object.values(links).flatMap((link) => loginPrincipal(input, link) ?? []))
-  const named = (values.get("super.users") ?? "").split(";").map((each) => each.trim()).filter((each) => each !== "")
+  const named = (values.get("super.users") ?? "")
+    .split(";")
+    .map((each) => each.trim())
+    .filter((each) => each !== "")
   for (const principal of named) {
-    if (!principal.includes(":")) errors.push(`super.users: ${principal} is not TYPE:NAME, for example User:${principal}`)
-    if (/,\s*User:/.test(principal)) warnings.push(`super.users: ${principal} is one principal; separate several with ;`)
+    if (!principal.includes(":"))
+      errors.push(`super.users: ${principal} is not TYPE:NAME, for example User:${principal}`)
+    if (/,\s*User:/.test(principal))
+      warnings.push(`super.users: ${principal} is one principal; separate several with ;`)
   }
   const identifies = [...own.values()].some(({ authenticates, clientAuth }) => authenticates || clientAuth !== "none")
   const authorizer = values.get("authorizer.class.name")
   const isStandard = authorizer === standardAuthorizer
   if (authorizer && !isStandard)
-    (identifies ? errors : warnings).push(`authorizer.class.name: ${authorizer} is not available; use ${standardAuthorizer}`)
+    (identifies ? errors : warnings).push(
+      `authorizer.class.name: ${authorizer} is not available; use ${standardAuthorizer}`,
+    )
   const isImplied = authorizer === undefined
   const assumedNodes = !isImplied ? "none" : named.length === 0 && hasPeers ? "all" : "own"
   if (isImplied && identifies && named.length === 0)
@@ -116,21 +137,30 @@ export function resolveSecurity(input: Input): SecurityConfig {
   }
 }
 
-function listenerSecurity({ values, errors, warnings }: Input, name: string, protocol: SecurityProtocol): ListenerSecurity {
+function listenerSecurity(
+  { values, errors, warnings }: Input,
+  name: string,
+  protocol: SecurityProtocol,
+): ListenerSecurity {
   const settings = settingsIn(values, name)
   const wanted = hasSasl(protocol) ? (settings("sasl.enabled.mechanisms")?.split(",").filter(Boolean) ?? []) : []
   const mechanisms = wanted.filter((mechanism) => saslMechanisms.includes(mechanism))
   const others = wanted.filter((mechanism) => !mechanisms.includes(mechanism)).join(", ")
   if (hasSasl(protocol) && mechanisms.length === 0)
-    errors.push(`sasl.enabled.mechanisms: the listener ${name} needs at least one of ${saslMechanisms.join(", ")}${others && `; ${others} is not available`}`)
+    errors.push(
+      `sasl.enabled.mechanisms: the listener ${name} needs at least one of ${saslMechanisms.join(", ")}${others && `; ${others} is not available`}`,
+    )
   else if (others !== "") warnings.push(`sasl.enabled.mechanisms: ${others} is not available on the listener ${name}`)
   for (const setting of protocol === "PLAINTEXT" ? [] : classSettings) {
     const classes = [undefined, ...mechanisms].map((mechanism) => settingsIn(values, name, mechanism)(setting))
     const foreign = classes.find((each) => each && !each.startsWith("org.apache.kafka.common.security."))
-    if (foreign) errors.push(`${setting}: the Java class ${foreign} cannot run in Ottla; remove it from the listener ${name}`)
+    if (foreign)
+      errors.push(`${setting}: the Java class ${foreign} cannot run in Ottla; remove it from the listener ${name}`)
   }
   // As in Kafka, a listener with SASL asks for certificates only if the setting has its prefix.
-  const asked = hasSasl(protocol) ? values.get(listenerSetting(name, undefined, "ssl.client.auth")) : settings("ssl.client.auth")
+  const asked = hasSasl(protocol)
+    ? values.get(listenerSetting(name, undefined, "ssl.client.auth"))
+    : settings("ssl.client.auth")
   const clientAuth = hasTls(protocol) ? ((asked ?? "none") as ClientAuth) : "none"
   return { name, protocol, mechanisms, clientAuth, authenticates: hasSasl(protocol) || clientAuth === "required" }
 }
@@ -142,7 +172,9 @@ function linkSecurity(input: Input, listenerName: string, setting: string, isNee
   if (hasSasl(protocol)) {
     const settings = settingsIn(values, listenerName, mechanism)
     const isOwn = listeners.listeners.some(({ name }) => name === listenerName)
-    const offered = saslMechanisms.filter((each) => !isOwn || settings("sasl.enabled.mechanisms")?.split(",").includes(each))
+    const offered = saslMechanisms.filter(
+      (each) => !isOwn || settings("sasl.enabled.mechanisms")?.split(",").includes(each),
+    )
     const hasLogin =
       mechanism === "OAUTHBEARER"
         ? settings("sasl.oauthbearer.token.endpoint.url") !== undefined
@@ -153,7 +185,8 @@ function linkSecurity(input: Input, listenerName: string, setting: string, isNee
         ? "sasl.oauthbearer.token.endpoint.url"
         : `username and password in ${listenerSetting(listenerName, mechanism, "sasl.jaas.config")}`
     const remedy = offered.includes(mechanism) ? `set ${missing}` : `set it to one of ${offered.join(", ")}`
-    if (isNeeded) errors.push(`${setting}: this node must log in to the listener ${listenerName} of other nodes; ${remedy}`)
+    if (isNeeded)
+      errors.push(`${setting}: this node must log in to the listener ${listenerName} of other nodes; ${remedy}`)
   }
   return { listenerName, protocol, mechanism: undefined }
 }

@@ -137,7 +137,7 @@ test("settings of single listeners and plugins are warnings", () => {
 test("listeners may use all interfaces, IPv6, and several names with one protocol", () => {
   const config = loaded(
     "listeners=IN://:9092,OUT://[::1]:9093\nadvertised.listeners=IN://in.example:9092,OUT://[2001:db8::1]:9093\n" +
-      "listener.security.protocol.map=in:plaintext,OUT:SASL_SSL\ninter.broker.listener.name=OUT",
+      "listener.security.protocol.map=in:plaintext,OUT:SASL_SSL\ninter.broker.listener.name=OUT\nsasl.enabled.mechanisms=SCRAM-SHA-512",
   )
   assert.deepEqual(config.listeners.listeners, [
     { name: "IN", protocol: "PLAINTEXT", host: "", port: 9092 },

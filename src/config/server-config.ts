@@ -146,7 +146,14 @@ export function loadServerConfig(input: {
     errors,
   )
   const hasPeers = quorum.voters.some(({ id }) => id !== nodeId) || quorum.bootstrapServers.length > 0
-  const security = resolveSecurity({ values, listeners, isBroker: roles.includes("broker"), hasPeers, errors, warnings })
+  const security = resolveSecurity({
+    values,
+    listeners,
+    isBroker: roles.includes("broker"),
+    hasPeers,
+    errors,
+    warnings,
+  })
   if (errors.length > 0) return { config: undefined, warnings, errors }
   return {
     config: Object.assign(config, {

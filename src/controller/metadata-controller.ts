@@ -60,7 +60,7 @@ import type { StateMachine } from "../rsm/state-machine.js"
 import { AnsweredRequests } from "./answered-requests.js"
 import { BrokerLife, type BrokerLifeTiming, type ProbeResult } from "./broker-life.js"
 import { Decisions, isRefused } from "./decisions.js"
-import { type ElectionTiming, PeriodicElections } from "./periodic-elections.js"
+import { type PeriodicTiming, PeriodicDecisions } from "./periodic-decisions.js"
 
 type Answer<A extends Api> = Promise<ResponseInputOf<A>>
 
@@ -80,7 +80,7 @@ export interface ControllerOptions {
   /** Upgrades the quorum to kraft.version 1. */
   readonly upgradeVoters: MetadataLog["upgradeVoters"]
   readonly brokerTiming: BrokerLifeTiming
-  readonly electionTiming: ElectionTiming
+  readonly periodicTiming: PeriodicTiming
   readonly interBrokerListenerName: string
   /** The incarnation of the broker on this node, if there is one. */
   readonly ownIncarnationId: Uuid | undefined
@@ -98,7 +98,7 @@ export const recordsPerStep = 200
 export class MetadataController {
   readonly #decisions: Decisions
   readonly #brokers: BrokerLife
-  readonly #elections: PeriodicElections
+  readonly #periodic: PeriodicDecisions
   readonly answered: AnsweredRequests
 
   constructor(private readonly options: ControllerOptions) {
@@ -113,7 +113,7 @@ export class MetadataController {
     })
     this.#decisions = decisions
     this.#brokers = new BrokerLife({ ...options, decisions, timing: options.brokerTiming })
-    this.#elections = new PeriodicElections(env, decisions, options.electionTiming)
+    this.#periodic = new PeriodicDecisions(env, decisions, options.periodicTiming)
   }
 
   get isActive(): boolean {
@@ -135,13 +135,13 @@ export class MetadataController {
     this.options.env.log.log("info", "this node is the active controller", { epoch })
     this.#decisions.begin()
     this.#brokers.onLeadership(silent)
-    this.#elections.onLeadership()
+    this.#periodic.onLeadership()
   }
 
   /** Another node is the active controller, or none. Further requests are refused. */
   onResigned(): void {
     this.#brokers.onResigned()
-    this.#elections.onResigned()
+    this.#periodic.onResigned()
     this.#decisions.end()
     this.answered.clear()
   }

@@ -12,7 +12,10 @@ import type { RequestMemory } from "./request-memory.js"
 import { anonymous, type Identity } from "../security/identity.js"
 
 /** The reply to a request: bytes, no reply (acks=0), or closing the connection, with `isLast` after the bytes. */
-export type Reply = { readonly payloads: readonly Payload[]; readonly sent?: () => void; readonly isLast?: boolean } | "none" | "close"
+export type Reply =
+  | { readonly payloads: readonly Payload[]; readonly sent?: () => void; readonly isLast?: boolean }
+  | "none"
+  | "close"
 
 export interface HandledRequest {
   readonly reply: Reply | Promise<Reply>

@@ -86,7 +86,17 @@ export class Server {
       this.#connections.delete(connection)
       this.#count(address, -1)
     }
-    const connection = new ServerConnection(secure ?? plain, this.#shared, pool, memory, limits, env, handle, gone, listenerName)
+    const connection = new ServerConnection(
+      secure ?? plain,
+      this.#shared,
+      pool,
+      memory,
+      limits,
+      env,
+      handle,
+      gone,
+      listenerName,
+    )
     this.#connections.add(connection)
     hooks.opened?.(connection, secure?.peerCertificate)
     connection.start()

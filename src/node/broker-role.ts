@@ -54,7 +54,9 @@ export interface BrokerRoleOptions {
   /** Of this process. */
   readonly incarnationId: Uuid
   readonly logs: LogManager
+  /** To other brokers. */
   readonly connect: ConnectPeer
+  readonly connectController: ConnectPeer
   /** The controller on this node, if there is one. */
   readonly local: LocalController | undefined
   /** How long this node has not heard from a majority while it is the active controller. */
@@ -93,7 +95,7 @@ export class BrokerRole {
     const { config, node, logs, connect, local, majoritySilenceMs, listenerName, onFatal } = options
     const { env, nodeId, configs } = node
     const onBroken = (error: unknown) => onFatal(textOf(error))
-    this.channel = new ControllerChannel({ env, nodeId, connect, local })
+    this.channel = new ControllerChannel({ env, nodeId, connect: options.connectController, local })
     this.#metadata = new PublishedMetadata(env)
     this.#lifecycle = new BrokerLifecycle({
       env,

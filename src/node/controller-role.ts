@@ -35,6 +35,7 @@ export interface ControllerRoleOptions {
   readonly patienceMs: () => number
   /** Records that `kafka-storage format` has written for a new cluster. */
   readonly bootstrapRecords: readonly MetadataRecord[] | undefined
+  readonly initialUsers: readonly MetadataRecord[]
   readonly listenerName: (connection: RequestConnection) => string
   readonly counts: RequestCounts
   /** Of the broker on this node, if there is one. */
@@ -86,11 +87,12 @@ export class ControllerRole {
         handOverStallMs,
         demotionMs,
       },
-      electionTiming: {
+      periodicTiming: {
         balanceIntervalMs: config.bool("auto.leader.rebalance.enable")
           ? config.long("leader.imbalance.check.interval.seconds") * 1000
           : undefined,
         uncleanIntervalMs: config.long("unclean.leader.election.interval.ms"),
+        tokenIntervalMs: node.tokens && config.long("delegation.token.expiry.check.interval.ms"),
       },
       interBrokerListenerName: config.listeners.interBrokerListenerName,
       ownIncarnationId: options.incarnationId,
@@ -154,6 +156,7 @@ export class ControllerRole {
     return [
       ...(bootstrapRecords ??
         bootstrapFeatures.map((value): MetadataRecord => ({ type: "FeatureLevelRecord", value: { ...value } }))),
+      ...this.options.initialUsers,
       // Set for the whole cluster from the start, as in Kafka with eligible leader replicas (KIP-966).
       {
         type: "ConfigRecord",

@@ -21,7 +21,6 @@ import { WorkSlices } from "../observe/work-slices.js"
 import { FramePool } from "../net/frame-pool.js"
 import { SharedReceiveBuffer } from "../net/frame-reader.js"
 import { Lateness } from "../net/lateness.js"
-import { PeerConnection } from "../net/peer-connection.js"
 import type { ConnectPeer } from "../net/peer.js"
 import { RequestMemory } from "../net/request-memory.js"
 import { Server } from "../net/server.js"
@@ -43,7 +42,8 @@ import { appliedWaitMs, atMost } from "../broker/published-metadata.js"
 import { RequestCounts } from "../broker/request-counts.js"
 import type { NodeServices, RequestConnection } from "../broker/services.js"
 import { checkListeners, startError } from "./start-checks.js"
-import { noAudit } from "../security/audit.js"
+import { peersWith } from "./security/node-links.js"
+import { NodeSecurity } from "./security/node-security.js"
 
 export { StartError } from "./start-checks.js"
 
@@ -122,7 +122,8 @@ export class Node {
     private readonly logs: LogManager,
     private readonly metadataLog: MetadataLog,
     private readonly lateness: Lateness,
-    connect: ConnectPeer,
+    private readonly security: NodeSecurity,
+    peers: { readonly broker: ConnectPeer; readonly controller: ConnectPeer },
     framePool: FramePool,
     bootstrapRecords: readonly MetadataRecord[] | undefined,
   ) {
@@ -145,6 +146,7 @@ export class Node {
         steps: { records: metadataRecordsPerTurn, later },
       },
     )
+    security.useMetadata(this.#machine, bootstrapRecords)
     this.#configs = new ConfigView(config.nodeId, values, () => this.#machine.committed)
     this.#authorizer = new Authorizer(config.security.policy, () => this.#machine.committed)
     const node: NodeServices = {
@@ -159,7 +161,9 @@ export class Node {
         deleteTopicEnable: config.bool("delete.topic.enable"),
       },
       configs: this.#configs,
-      audit: noAudit,
+      authenticator: security.authenticator,
+      tokens: security.tokens,
+      audit: security.audit,
       image: () => this.#machine.committed,
       kraftVersion: () => metadataLog.kraftVersion,
     }
@@ -177,6 +181,7 @@ export class Node {
           later,
           patienceMs: lateness.patienceMs,
           bootstrapRecords,
+          initialUsers: security.initialUsers,
           listenerName,
           counts: this.#counts,
           incarnationId: config.isBroker ? incarnationId : undefined,
@@ -191,7 +196,7 @@ export class Node {
         directoryId: logs.metadataDirectory.directoryId,
         incarnationId,
         clusterId: logs.clusterId,
-        connect,
+        connect: peers.controller,
         local: this.#controller.local,
         endpoints: () => this.#controllerEndpoints,
         image: () => this.#machine.committed,
@@ -207,7 +212,8 @@ export class Node {
           node,
           incarnationId,
           logs,
-          connect,
+          connect: peers.broker,
+          connectController: peers.controller,
           local: this.#controller?.local,
           majoritySilenceMs: () => metadataLog.majoritySilenceMs,
           voters: () => metadataLog.voters.ids,
@@ -229,6 +235,7 @@ export class Node {
         frameMs: frameTimeoutMs,
       },
       (frame, connection) => this.#handle(frame, connection),
+      { encrypt: security.authenticator.encrypt, opened: security.authenticator.opened },
     )
   }
 
@@ -245,9 +252,14 @@ export class Node {
     const shared = new SharedReceiveBuffer()
     const clientId = `node-${config.nodeId}`
     const lateness = new Lateness(env)
-    const connect: ConnectPeer = (address) => new PeerConnection(address, { env, clientId, shared, pool: framePool })
+    let security: NodeSecurity | undefined
     try {
-      const formation = { env, config, hostname: options.hostname ?? "localhost", connect }
+      security = new NodeSecurity(env, config)
+      const links = await security.open()
+      const peersOf = (role: "broker" | "controller") =>
+        peersWith({ env, clientId, shared, pool: framePool, security: links[role] })
+      const connect = peersOf("controller")
+      const formation = { env, config, hostname: options.hostname ?? "localhost", connect, security }
       const metadataDirectory = await findMetadataDirectory(env, config)
       const newClusterId = await findCluster({ ...formation, home: metadataDirectory })
       logs = await openDirectories(env, config, {
@@ -260,6 +272,7 @@ export class Node {
         },
       })
       const home = logs.metadataDirectory
+      await security.openAuditLog(home.path)
       const { voters, bootstrapServers } = config.quorum
       const metadataLog = await MetadataLog.open(env, home, {
         nodeId: config.nodeId,
@@ -270,6 +283,7 @@ export class Node {
         bootstrapServers,
         ownEndpoint: () => (node === undefined ? undefined : node.#controllerEndpoints[0]),
         listenerName: config.listeners.controllerListenerNames[0] ?? "CONTROLLER",
+        hasSeveralListeners: config.listeners.controllerListenerNames.length > 1,
         connect,
         timing: {
           electionTimeoutMs: config.int("controller.quorum.election.timeout.ms"),
@@ -281,11 +295,13 @@ export class Node {
         patienceMs: lateness.patienceMs,
       })
       const bootstrapRecords = (await metadataLog.bootstrapValues(home.path))?.map(decodeRecord)
-      node = new Node(env, config, options, logs, metadataLog, lateness, connect, framePool, bootstrapRecords)
+      const peers = { broker: peersOf("broker"), controller: connect }
+      node = new Node(env, config, options, logs, metadataLog, lateness, security, peers, framePool, bootstrapRecords)
       await node.#startInItsCluster(watchForForeignCluster({ ...formation, clusterId: logs.clusterId }))
       return node
     } catch (error) {
       if (node !== undefined) await node.#abandon()
+      await security?.close()
       await logs?.close()
       throw startError(error)
     }
@@ -317,6 +333,7 @@ export class Node {
     samples.add("ottla_active_controller", leaderId === this.nodeId ? 1 : 0)
     samples.add("ottla_raft_epoch", epoch)
     samples.add("ottla_raft_high_watermark", this.metadataLog.highWatermark)
+    this.security.collect(samples)
     collectDirectories(samples, this.logs)
     collectCleaner(samples, this.logs.cleaner)
     await this.#broker?.collect(samples)
@@ -493,16 +510,18 @@ export class Node {
         securityProtocol: securityProtocolCodes[protocol],
       })
     }
-    return endPoints
+    // Other nodes use the first of `controller.listener.names`.
+    const { controllerListenerNames: order } = this.config.listeners
+    return endPoints.sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name))
   }
 
   /** Requests of clients before the node is ready wait for it. Requests of other controllers must not wait. */
   #handle(frame: InboundFrame, connection: ServerConnection): HandledRequest {
-    if (this.config.listeners.controllerListenerNames.includes(connection.listenerName))
-      return this.#controller!.dispatch.handle(frame, connection)
-    const { dispatch } = this.#broker!
-    if (this.#isReady) return dispatch.handle(frame, connection)
-    return { reply: this.#ready.then(() => dispatch.handle(frame, connection).reply) }
+    const isForController = this.config.listeners.controllerListenerNames.includes(connection.listenerName)
+    if (!isForController && !this.#isReady)
+      return { reply: this.#ready.then(() => this.#handle(frame, connection).reply) }
+    const { dispatch } = isForController ? this.#controller! : this.#broker!
+    return this.security.authenticator.handle(frame, connection) ?? dispatch.handle(frame, connection)
   }
 
   #onCommitted(image: MetadataImage): void {
@@ -564,6 +583,7 @@ export class Node {
     this.#controller?.controller.onResigned()
     await this.metadataLog.resign()
     await this.#server.close()
+    await this.security.close()
     await this.#snapshotting
     this.lateness.stop()
     await this.logs.close(this.#broker?.brokerEpoch)

@@ -8,26 +8,38 @@ import { MetadataLogError } from "../raft/metadata-log.js"
 import { DirectoryError } from "../storage/directory-identity.js"
 import { RegistrationRefused } from "./broker-lifecycle.js"
 import { FormationRefused } from "./formation/cluster-formation.js"
+import { isLoopbackHost } from "../config/http-listeners.js"
+import type { ListenerSecurity } from "../config/security.js"
+import { anonymous } from "../security/identity.js"
+import { SecuritySettingError } from "../security/settings.js"
 
 /** The node cannot start, and the message has the remedy. */
 export class StartError extends Error {
   override name = "StartError"
 }
 
-const isLoopback = (host: string): boolean => host === "localhost" || host === "::1" || /^127\./.test(host)
-
-/** Refuses listeners without authentication that other machines can reach, also for controllers. Errors: StartError. */
+/** Refuses unsafe listeners that other machines can reach, also for controllers. Errors: StartError. */
 export function checkListeners(config: ServerConfig, { insecure }: { readonly insecure: boolean }): void {
-  for (const { name, host, protocol } of config.listeners.listeners) {
-    if (protocol !== "PLAINTEXT") {
-      throw new StartError(`listeners: ${name} uses ${protocol}, but this version of Ottla supports only PLAINTEXT`)
-    }
-    if (!isLoopback(host) && !insecure) {
+  for (const { name, host } of config.listeners.listeners) {
+    const danger = insecure || isLoopbackHost(host) ? undefined : dangerOf(config, config.security.listeners.get(name)!)
+    if (danger !== undefined)
       throw new StartError(
-        `listeners: ${name}://${host} can be reached from other machines, and PLAINTEXT has no authentication. Listen on 127.0.0.1, or add --insecure`,
+        `listeners: ${name}://${host} can be reached from other machines, and ${danger}. Listen on 127.0.0.1, or add --insecure; \`ottla security init\` writes secure settings`,
       )
-    }
   }
+}
+
+function dangerOf(
+  { security }: ServerConfig,
+  { protocol, mechanisms, authenticates }: ListenerSecurity,
+): string | undefined {
+  if (protocol === "PLAINTEXT") return "PLAINTEXT has no authentication"
+  const readable = mechanisms.find((mechanism) => !mechanism.startsWith("SCRAM"))
+  if (protocol === "SASL_PLAINTEXT" && readable !== undefined)
+    return `${readable} without TLS shows credentials to the network`
+  const { isEnforced, superUsers, allowsWithoutAcl } = security.policy
+  if (authenticates || (isEnforced && !allowsWithoutAcl && !superUsers.has(anonymous))) return undefined
+  return "without ssl.client.auth=required its anonymous clients need no permission"
 }
 
 /** Returns a StartError if the user can correct the problem. */
@@ -53,6 +65,6 @@ export function startError(error: unknown): unknown {
   if (error instanceof MalformedError)
     return new StartError(`the metadata log contains a record that this version cannot read: ${error.message}`)
   if (error instanceof NetworkError) return new StartError(`listeners: ${error.message}`)
-  if (error instanceof InvariantError) return new StartError(error.message)
+  if (error instanceof InvariantError || error instanceof SecuritySettingError) return new StartError(error.message)
   return error
 }

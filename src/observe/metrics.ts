@@ -23,6 +23,17 @@ export const metrics = {
   ottla_request_bytes_total: metric("counter", ["node", "api"], "Bytes of requests."),
   ottla_response_bytes_total: metric("counter", ["node", "api"], "Bytes of responses."),
   ottla_connections: metric("gauge", ["node"], "Open connections of Kafka's protocol."),
+  ottla_logins_total: metric(
+    "counter",
+    ["node", "result"],
+    "Logins with SASL or a certificate: `accepted` or `refused`. Failed TLS handshakes count as refused.",
+  ),
+  ottla_refused_operations_total: metric("counter", ["node"], "Operations that the ACLs have refused."),
+  ottla_certificate_expiry_timestamp_seconds: metric(
+    "gauge",
+    ["node", "listener"],
+    "Time at which the certificate of a listener expires, in seconds since 1970.",
+  ),
   ottla_topic_bytes_in_total: metric(
     "counter",
     ["node", "topic"],

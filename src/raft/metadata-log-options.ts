@@ -27,6 +27,8 @@ export interface MetadataLogOptions {
    */
   readonly ownEndpoint: () => PeerAddress | undefined
   readonly listenerName: string
+  /** Other nodes may use another listener than `listenerName`, for example while a cluster is being secured. */
+  readonly hasSeveralListeners?: boolean
   readonly connect: ConnectPeer
   readonly timing: MetadataLogTiming
   /** Extra time to wait for other nodes while this process itself runs late. Default: 0. */

@@ -126,6 +126,7 @@ export class MetadataLog {
       options.listenerName,
       options.bootstrapServers,
       () => log.history.latest.voters,
+      options.hasSeveralListeners,
     )
     this.#client = new QuorumClient({
       env,

@@ -24,6 +24,7 @@ export class QuorumPeers {
     private readonly listenerName: string,
     private readonly bootstrapServers: readonly PeerAddress[],
     private readonly voters: () => VoterSet,
+    private readonly hasSeveralListeners = false,
   ) {}
 
   /** A leader reports its own address. */
@@ -33,8 +34,11 @@ export class QuorumPeers {
   }
 
   addressOf(id: BrokerId): PeerAddress | undefined {
-    // The address that the leader reports is newer than those in the settings and the log.
-    return this.#leader?.id === id ? this.#leader.address : this.voters().addressOf(id, this.listenerName)
+    const recorded = this.voters().addressOf(id, this.listenerName)
+    const reported = this.#leader?.id === id ? this.#leader.address : undefined
+    // The address that the leader reports is newer than those in the settings and the log. But it may belong to another
+    // listener, which has another security protocol.
+    return this.hasSeveralListeners ? (recorded ?? reported) : (reported ?? recorded)
   }
 
   /** The connection for all requests except fetches. Undefined: the node's address is unknown. */

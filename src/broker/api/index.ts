@@ -71,6 +71,10 @@ import { unregisterBrokerHandler } from "./unregister-broker.js"
 import { txnOffsetCommitHandler } from "./txn-offset-commit.js"
 import { updateFeaturesHandler } from "./update-features.js"
 import { writeTxnMarkersHandler } from "./write-txn-markers.js"
+import { changeDelegationTokenHandlers, describeDelegationTokenHandler } from "./delegation-tokens.js"
+import { relayClientHandler } from "./relay-client.js"
+import { saslHandlers } from "./sasl.js"
+import { alterUserScramCredentialsHandler, describeUserScramCredentialsHandler } from "./scram-credentials.js"
 
 /** APIs for clients and followers. */
 export function brokerHandlers(): readonly ApiHandler[] {
@@ -89,6 +93,10 @@ export function brokerHandlers(): readonly ApiHandler[] {
     describeGroupsHandler,
     listGroupsHandler,
     apiVersionsHandler(() => [...handlers.map(({ api }) => api).filter((api) => apis.includes(api)), ...forwardedApis]),
+    ...saslHandlers,
+    describeUserScramCredentialsHandler,
+    describeDelegationTokenHandler,
+    relayClientHandler,
     deleteRecordsHandler,
     initProducerIdHandler,
     offsetForLeaderEpochHandler,
@@ -126,6 +134,11 @@ export function controllerHandlers(): readonly ApiHandler<Api, ControllerService
   const handlers: readonly ApiHandler<Api, ControllerServices>[] = [
     ...quorumHandlers,
     apiVersionsHandler(() => handlers.map(({ api }) => api)),
+    ...saslHandlers,
+    describeUserScramCredentialsHandler,
+    describeDelegationTokenHandler,
+    alterUserScramCredentialsHandler,
+    ...changeDelegationTokenHandlers,
     createTopicsHandler,
     deleteTopicsHandler,
     describeConfigsHandler,

@@ -20,6 +20,7 @@ import {
 import { decideFormation, type Introduction } from "./formation-decision.js"
 import { serveIntroductions } from "./introductions.js"
 import { introductionOf, type QuorumServers, quorumServers } from "./quorum-servers.js"
+import type { NodeSecurity } from "../security/node-security.js"
 
 /** Time between two rounds. */
 export const roundIntervalMs = 100
@@ -37,6 +38,7 @@ export interface FormationOptions {
   readonly config: ServerConfig
   readonly hostname: string
   readonly connect: ConnectPeer
+  readonly security: NodeSecurity
   /** The directory for the metadata log. */
   readonly home: string
 }
@@ -86,7 +88,10 @@ class Formation {
   async run(): Promise<Uuid> {
     const { env, config, home } = this.options
     const introductions = config.isController
-      ? await serveIntroductions(env, config, () => ({ ...this.#self, clusterId: this.#clusterId }))
+      ? await serveIntroductions(env, config, this.options.security, () => ({
+          ...this.#self,
+          clusterId: this.#clusterId,
+        }))
       : undefined
     try {
       for (;;) {

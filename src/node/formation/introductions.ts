@@ -1,7 +1,7 @@
 /**
  * Tells other nodes the identity of this controller while it does not belong to a cluster yet.
  *
- * Listens on the controller listeners, and answers only ApiVersions and IntroduceNode requests. The sockets are closed
+ * Listens on the controller listeners, and answers only logins, ApiVersions and IntroduceNode. The sockets are closed
  * when the cluster is known, and the node then opens its normal listeners.
  */
 import { Authorizer } from "../../broker/access/authorizer.js"
@@ -20,7 +20,8 @@ import { ConfigView } from "../../broker/config-view.js"
 import { requestDispatch } from "../../broker/request-dispatch.js"
 import { type ApiHandler, nodeHandler, type NodeServices } from "../../broker/services.js"
 import type { Introduction } from "./formation-decision.js"
-import { noAudit } from "../../security/audit.js"
+import type { NodeSecurity } from "../security/node-security.js"
+import { saslHandlers } from "../../broker/api/sasl.js"
 
 const limits = {
   frameBytesMax: 64 * 1024,
@@ -37,6 +38,7 @@ const requestBytesMax = 16 * 1024 * 1024
 export async function serveIntroductions(
   env: Env,
   config: ServerConfig,
+  { audit, authenticator, tokens }: NodeSecurity,
   introduction: () => Introduction,
 ): Promise<{ close(): Promise<void> }> {
   const services: NodeServices = {
@@ -46,12 +48,15 @@ export async function serveIntroductions(
     clusterId: "",
     limits: { fetchBytesMax: 0, describedPartitionsMax: 0, autoCreateTopicsEnable: false, deleteTopicEnable: false },
     configs: new ConfigView(config.nodeId, config.values, () => emptyImage),
-    audit: noAudit,
+    audit,
+    authenticator,
+    tokens,
     image: () => emptyImage,
     kraftVersion: () => 0,
   }
   const handlers: ApiHandler<Api, NodeServices>[] = [
     apiVersionsHandler(() => handlers.map(({ api }) => api)),
+    ...saslHandlers,
     nodeHandler(introduceNode, () => introduction()),
   ]
   const dispatch = requestDispatch(services, {
@@ -61,12 +66,17 @@ export async function serveIntroductions(
       throw error
     },
   })
-  const server = new Server(env, new FramePool(0), new RequestMemory(requestBytesMax), limits, (frame, connection) =>
-    dispatch.handle(frame, connection),
+  const server = new Server(
+    env,
+    new FramePool(0),
+    new RequestMemory(requestBytesMax),
+    limits,
+    (frame, connection) => authenticator.handle(frame, connection) ?? dispatch.handle(frame, connection),
+    authenticator,
   )
   try {
     for (const { name, host, port } of config.listeners.listeners)
-      if (config.listeners.controllerListenerNames.includes(name)) await server.listen({ host, port })
+      if (config.listeners.controllerListenerNames.includes(name)) await server.listen({ host, port }, name)
   } catch (error) {
     await server.close()
     throw error

@@ -5,7 +5,15 @@
  */
 import type { Random } from "../../env/env.js"
 import { SecuritySettingError } from "../settings.js"
-import { iterationsMax, iterationsMin, saltOf, saltPassword, type ScramCredential, scramKeys, scramMechanismOf } from "./scram.js"
+import {
+  iterationsMax,
+  iterationsMin,
+  saltOf,
+  saltPassword,
+  type ScramCredential,
+  scramKeys,
+  scramMechanismOf,
+} from "./scram.js"
 
 /** The value of a UserScramCredentialRecord. */
 export interface ScramUser extends ScramCredential {
@@ -20,20 +28,26 @@ function refuse(message: string): never {
 }
 
 export function parseScramArgument(text: string, random: Pick<Random, "bytes">): ScramUser {
-  const [, mechanismName = "", list = ""] = /^([\w-]*)=(.*)$/s.exec(text.trim()) ?? refuse("Failed to find equals sign in SCRAM argument")
-  const mechanism = scramMechanismOf(mechanismName) ?? refuse(`The add-scram mechanism ${mechanismName} is not supported.`)
+  const [, mechanismName = "", list = ""] =
+    /^([\w-]*)=(.*)$/s.exec(text.trim()) ?? refuse("Failed to find equals sign in SCRAM argument")
+  const mechanism =
+    scramMechanismOf(mechanismName) ?? refuse(`The add-scram mechanism ${mechanismName} is not supported.`)
   if (!list.startsWith("[")) refuse("Expected configuration string to start with [")
   if (!list.endsWith("]")) refuse("Expected configuration string to end with ]")
   const parts = new Map<string, string>()
   for (const part of list.slice(1, -1).match(/[^,=]*=".*?"(?=,|$)|[^,]+/gs) ?? []) {
-    const [, name, quoted, plain] = /^([^=]*)=(?:"(.*)"|(.*))$/s.exec(part) ?? refuse("No equals sign found in SCRAM component")
-    if (!partNames.includes(name!.trim())) refuse(`Unknown SCRAM configurations; the known ones are ${partNames.join(", ")}`)
+    const [, name, quoted, plain] =
+      /^([^=]*)=(?:"(.*)"|(.*))$/s.exec(part) ?? refuse("No equals sign found in SCRAM component")
+    if (!partNames.includes(name!.trim()))
+      refuse(`Unknown SCRAM configurations; the known ones are ${partNames.join(", ")}`)
     parts.set(name!.trim(), quoted ?? plain!)
   }
   const decoded = (name: string): Buffer | undefined => {
     const value = parts.get(name)
     if (value === undefined) return undefined
-    return /^[A-Za-z0-9+/]+={0,2}$/.test(value) ? Buffer.from(value, "base64") : refuse(`Failed to decode given ${name}`)
+    return /^[A-Za-z0-9+/]+={0,2}$/.test(value)
+      ? Buffer.from(value, "base64")
+      : refuse(`Failed to decode given ${name}`)
   }
   const name = parts.get("name") || refuse("You must supply 'name' to add-scram")
   const iterations = Number(parts.get("iterations") ?? iterationsMin)
