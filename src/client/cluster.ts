@@ -11,10 +11,12 @@ import { type PeerAddress, type PeerAnswer, PeerError } from "../net/peer.js"
 import { Errors } from "../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
 import { metadata } from "../protocol/messages/metadata.js"
+import type { ConnectionSecurity } from "../security/connection-security.js"
 import { inBackground } from "./background.js"
 import type { BrokerConnection } from "./broker-connection.js"
 import { Connections } from "./connections.js"
-import { BrokerError, ClosedError, ConnectionError } from "./errors.js"
+import { denialOf } from "./denial.js"
+import { AuthenticationError, BrokerError, type ClientError, ClosedError, ConnectionError } from "./errors.js"
 import { type Observer, unobserved } from "./observer.js"
 import { Reachability } from "./reachability.js"
 
@@ -26,6 +28,7 @@ export interface ClusterOptions {
   readonly retryBackoffMs: number
   readonly retryBackoffMaxMs: number
   readonly allowAutoTopicCreation: boolean
+  readonly security?: ConnectionSecurity | undefined
 }
 
 export interface PartitionView {
@@ -68,6 +71,8 @@ export class Cluster {
   #isWanted = false
   #failures = 0
   #failure: unknown
+  /** The functions of `onRefreshed` are running. */
+  #isFresh = false
   #refreshedMs = Number.NEGATIVE_INFINITY
   #views = 0
   #ownLanes = 0
@@ -83,7 +88,7 @@ export class Cluster {
     log?: Logger,
   ) {
     if (log !== undefined) this.#reachability = new Reachability(env, log, () => this.#connections.mustBeQuiet)
-    this.#connections = new Connections(env, options.clientId, options.requestTimeoutMs, observer)
+    this.#connections = new Connections(env, options.clientId, options.requestTimeoutMs, observer, options.security)
   }
 
   /** The last known metadata of a topic. From the first call on, the topic is part of the metadata requests. */
@@ -111,9 +116,21 @@ export class Cluster {
     return this.#failure
   }
 
+  /**
+   * Why the client may not use the topic: its login is refused, or it has no permission. Both can change at any time.
+   * So there is a result only during the calls of `onRefreshed`.
+   */
+  refusalOf(name: string): ClientError | undefined {
+    if (!this.#isFresh) return undefined
+    if (this.#failure !== undefined) return denialOf(this.#failure)
+    const errorCode = this.#topics.get(name)?.errorCode
+    return errorCode === Errors.TOPIC_AUTHORIZATION_FAILED ? new BrokerError(errorCode, `topic ${name}`) : undefined
+  }
+
   /** Calls `run` once, after the next metadata request has succeeded or failed. */
   onRefreshed(run: () => void): void {
     this.#waiting.add(run)
+    if (this.#failure instanceof AuthenticationError) this.refresh()
   }
 
   /** Requests the metadata again: immediately, or after a pause if the last requests have failed. */
@@ -169,7 +186,9 @@ export class Cluster {
     for (const name of this.#tracked) if (!names.includes(name)) this.#isWanted = true
     const waiting = [...this.#waiting]
     this.#waiting.clear()
+    this.#isFresh = true
     for (const run of waiting) run()
+    this.#isFresh = false
     if (this.#isWanted) this.refresh()
   }
 
@@ -245,7 +264,7 @@ export class Cluster {
    * Sends a request to the known brokers, one after the other, and then to the bootstrap servers, until one responds.
    * The memory of the response is not reused.
    * Errors: ConnectionError, which names every address with its error; BrokerError if the broker does not support the
-   * API.
+   * API; AuthenticationError.
    */
   async askAny<A extends Api>(
     api: A,
@@ -279,6 +298,7 @@ export class Cluster {
     answers: (address: string) => void,
   ): Promise<PeerAnswer<A>> {
     const problems: string[] = []
+    const denials = new Map<string, AuthenticationError>()
     const known = [...this.#brokers].map(([nodeId, address]) => [`${nodeId}`, address] as const)
     for (let left = known.length; left > 0; left--) {
       const at = this.env.random.int(left)
@@ -291,10 +311,14 @@ export class Cluster {
     for (const [name, address] of [...all.filter((each) => !isSilent(each)), ...all.filter(isSilent)]) {
       if (this.#isClosed) throw new ClosedError("the client")
       const place = `${address.host}:${address.port}`
+      if (denials.has(place)) continue
       this.#reachability?.tries(place)
       try {
         const connection = this.#connections.shared(connectionName(name, lane), address)
-        const answer = await connection.request(api, request, { timeoutMs })
+        const answer = await connection.request(api, request, { timeoutMs }).catch(async (error: unknown) => {
+          if (connection.mayNeedLogin) await connection.reach(timeoutMs)
+          throw error
+        })
         answers(place)
         return answer
       } catch (error) {
@@ -303,12 +327,16 @@ export class Cluster {
           answers(place)
           throw unsupported(api, error)
         }
+        const denial = denialOf(error)
+        if (denial !== undefined) denials.set(place, denial)
         const problem = describeError(error, address)
         this.#reachability?.failed(place, problem)
         problems.push(problem)
       }
     }
-    throw new ConnectionError(`no broker responds to ${api.name}. ${problems.join("; ")}`)
+    const [denial] = denials.values()
+    if (denial !== undefined) this.#reachability?.denied()
+    throw denial ?? new ConnectionError(`no broker responds to ${api.name}. ${problems.join("; ")}`)
   }
 
   /**
@@ -337,7 +365,10 @@ export class Cluster {
         const detail = `${where} closed the connection: only Ottla's brokers answer this request`
         throw new BrokerError(Errors.UNSUPPORTED_VERSION, api.name, detail)
       }
-      throw new ConnectionError(`broker ${nodeId} does not respond to ${api.name}. ${describeError(error, address)}`)
+      throw (
+        denialOf(error) ??
+        new ConnectionError(`broker ${nodeId} does not respond to ${api.name}. ${describeError(error, address)}`)
+      )
     } finally {
       if (api.isUnlisted) peer.close()
     }

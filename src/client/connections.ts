@@ -8,10 +8,10 @@
 import type { Env } from "../env/env.js"
 import { FramePool } from "../net/frame-pool.js"
 import { SharedReceiveBuffer } from "../net/frame-reader.js"
-import type { PeerAddress } from "../net/peer.js"
+import type { PeerAddress, PeerError } from "../net/peer.js"
 import type { ConnectionOptions } from "../net/open-connection.js"
 import { PeerConnection } from "../net/peer-connection.js"
-import { apiVersions } from "../protocol/messages/api-versions.js"
+import type { ConnectionSecurity } from "../security/connection-security.js"
 import { inBackground } from "./background.js"
 import { BrokerConnection } from "./broker-connection.js"
 import type { Observer } from "./observer.js"
@@ -44,8 +44,9 @@ export class Connections {
     clientId: string,
     private readonly requestTimeoutMs: number,
     private readonly observer: Observer,
+    security?: ConnectionSecurity,
   ) {
-    this.#options = { env, clientId, shared: new SharedReceiveBuffer(), pool: new FramePool(pooledBytesMax) }
+    this.#options = { env, clientId, security, shared: new SharedReceiveBuffer(), pool: new FramePool(pooledBytesMax) }
   }
 
   /** Returns the connection of this name. Opens a new one if the address has changed. */
@@ -100,21 +101,17 @@ export class Connections {
     const name = nameOf(address)
     if (this.#isClosed || this.#checked.has(name)) return
     this.#checked.add(name)
-    const connection = new PeerConnection(address, this.#options)
+    // The check needs no login, and must not depend on an identity provider.
+    const security = { encrypt: this.#options.security?.encrypt }
+    const connection = new PeerConnection(address, { ...this.#options, security })
     this.#open.add(connection)
     const late = this.env.timers.after(Math.min(acceptMsMax, this.requestTimeoutMs), () => {
       if (!connection.isAccepted) connection.close()
     })
-    const who = { clientSoftwareName: "ottla", clientSoftwareVersion: "1" }
-    const isThere = await connection
-      .request(apiVersions, who, { timeoutMs: Math.min(checkMsMax, this.requestTimeoutMs) })
-      .then(
-        ({ release }) => {
-          release()
-          return true
-        },
-        () => false,
-      )
+    const isThere = await connection.reach(Math.min(checkMsMax, this.requestTimeoutMs)).then(
+      () => true,
+      (error: PeerError) => error.code === "denied",
+    )
     late.cancel()
     connection.close()
     this.#open.delete(connection)

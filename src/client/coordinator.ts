@@ -11,6 +11,7 @@ import { Errors, errorByCode } from "../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
 import { findCoordinator } from "../protocol/messages/find-coordinator.js"
 import type { Cluster } from "./cluster.js"
+import { denialOf } from "./denial.js"
 import { BrokerError, type ClientError, ClosedError, ConnectionError, GroupError } from "./errors.js"
 
 /** Selects the connection of a request. */
@@ -46,7 +47,7 @@ export class Coordinator {
   /**
    * Sends a request to the coordinator. `take` reads the response before its memory is reused.
    * Errors: ConnectionError, after which the caller may retry; GroupError, or BrokerError for a transactional id, if
-   * retrying does not help; ClosedError.
+   * retrying does not help; AuthenticationError; ClosedError.
    */
   async ask<A extends Api, T>(
     lane: Lane,
@@ -71,7 +72,7 @@ export class Coordinator {
       if (address === this.#address) for (const peer of this.#peers.values()) peer.close()
       if (address === this.#address) this.#peers.clear()
       this.moved(address)
-      throw new ConnectionError(`${this.#name}: ${error.message}`, error)
+      throw denialOf(error) ?? new ConnectionError(`${this.#name}: ${error.message}`, error)
     }
   }
 

@@ -5,6 +5,7 @@
  * access to the outside world goes through `env`.
  */
 import type { Env, Logger } from "../env/env.js"
+import type { ConnectionSecurity } from "../security/connection-security.js"
 import { Admin } from "./admin/admin.js"
 import { Cluster, type ClusterOptions } from "./cluster.js"
 import { ClosedError, ConfigError } from "./errors.js"
@@ -30,6 +31,7 @@ import { refuseUnknownOptions } from "./option-names.js"
 import { type Observer, unobserved } from "./observer.js"
 import { Producer, type ProducerOptions } from "./producer/producer.js"
 import { TransactionalProducer } from "./producer/transactional-producer.js"
+import { connectionSecurity } from "./security-options.js"
 
 /** Pauses and timeouts of 0 are accepted, but must not lead to a busy loop. */
 const atLeastOne = (value: number): number => Math.max(1, value)
@@ -65,8 +67,8 @@ export class ClientCore implements AsyncDisposable {
 
   private readonly env: Env
 
-  /** Without `logger`, there are no warnings about unreachable brokers. */
-  constructor(env: Env, options: ClientOptions = {}, observer: Observer = unobserved) {
+  /** Without `logger`, there are no warnings about unreachable brokers. `security` replaces `tls` and `sasl`. */
+  constructor(env: Env, options: ClientOptions = {}, observer: Observer = unobserved, security?: ConnectionSecurity) {
     refuseUnknownOptions("client", options)
     const log = options.logger === undefined ? undefined : linesTo(options.logger)
     this.env = log === undefined ? env : { ...env, log }
@@ -82,6 +84,7 @@ export class ClientCore implements AsyncDisposable {
       retryBackoffMs: this.#retryBackoffMs,
       retryBackoffMaxMs: this.#retryBackoffMaxMs,
       allowAutoTopicCreation: options.allowAutoTopicCreation ?? true,
+      security: security ?? connectionSecurity(env, options),
     }
     this.#cluster = new Cluster(this.env, clusterOptions, observer, log)
   }

@@ -59,6 +59,17 @@ export class ConnectionError extends ClientError {
   }
 }
 
+/** TLS or the login has failed. The message names the cause. The client does not retry the call. */
+export class AuthenticationError extends ClientError {
+  override name = "AuthenticationError"
+  constructor(
+    override readonly code: "TLS_FAILED" | "SASL_AUTHENTICATION_FAILED",
+    message: string,
+  ) {
+    super(code, message, false)
+  }
+}
+
 /** The time limit was exceeded. The request may have been carried out. */
 export class TimeoutError extends ClientError {
   override name = "TimeoutError"
@@ -155,6 +166,7 @@ const groupAdvice: Readonly<Record<string, string>> = {
   INCONSISTENT_GROUP_PROTOCOL: "the members of a group need a common assignor; see the option assignors",
   INVALID_SESSION_TIMEOUT:
     "the broker allows another range of sessionTimeoutMs (group.min.session.timeout.ms, group.max.session.timeout.ms)",
+  GROUP_AUTHORIZATION_FAILED: "the user needs an ACL that allows to read this group",
   GROUP_ID_NOT_FOUND: "the group does not use this protocol; see the option groupProtocol",
   UNSUPPORTED_VERSION: 'the brokers do not support this group protocol; use groupProtocol: "classic"',
 }

@@ -4,6 +4,7 @@
  * If they were ignored, a client with a misspelt `bootstrap` or with `ssl` would connect to the wrong broker or without
  * encryption. The compiler compares these lists with the types of the options.
  */
+import type { Acl } from "./admin/acls.js"
 import { ConfigError } from "./errors.js"
 import type {
   AdminConfig,
@@ -13,6 +14,7 @@ import type {
   ProducerConfig,
   TransactionalProducerConfig,
 } from "./options.js"
+import type { TlsOptions } from "./security-options.js"
 
 type Names<T> = Readonly<Record<keyof T, true>>
 
@@ -25,6 +27,22 @@ const client: Names<ClientOptions> = {
   retryBackoffMaxMs: true,
   allowAutoTopicCreation: true,
   logger: true,
+  tls: true,
+  sasl: true,
+}
+
+const tls: Names<TlsOptions> = {
+  ca: true,
+  cert: true,
+  key: true,
+  pfx: true,
+  passphrase: true,
+  minVersion: true,
+  maxVersion: true,
+  ciphers: true,
+  servername: true,
+  rejectUnauthorized: true,
+  checkServerIdentity: true,
 }
 
 const producer: Names<ProducerConfig> = {
@@ -80,6 +98,16 @@ const groupConsumer: Names<GroupConsumerConfig> = {
 
 const admin: Names<AdminConfig> = { timeoutMs: true }
 
+const acl: Names<Acl> = {
+  principal: true,
+  operation: true,
+  resourceType: true,
+  resourceName: true,
+  patternType: true,
+  host: true,
+  permission: true,
+}
+
 const all = {
   client,
   producer,
@@ -87,6 +115,8 @@ const all = {
   consumer,
   "consumer of a group": groupConsumer,
   admin,
+  "TLS connection": tls,
+  "rule or filter of ACLs": acl,
 }
 
 /** Errors: ConfigError, which names the option and all known ones. */

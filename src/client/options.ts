@@ -6,6 +6,7 @@
 import { type CompressionType, compressionTypes } from "../protocol/batch-header.js"
 import type { PeerAddress } from "../net/peer.js"
 import { ConfigError } from "./errors.js"
+import type { SecurityOptions } from "./security-options.js"
 
 /**
  * Receives the log lines of the client, for example `console` or a pino logger. Lines of a level without a method are
@@ -18,7 +19,7 @@ export interface ClientLogger {
   error?(message: string, fields?: object): void
 }
 
-export interface ClientOptions {
+export interface ClientOptions extends SecurityOptions {
   /** Addresses of brokers, as an array or separated by commas. Default: 127.0.0.1:9092. */
   readonly bootstrap?: string | readonly string[]
   /** Name of the client in the broker's logs and metrics. Default: "ottla". */

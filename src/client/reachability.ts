@@ -52,6 +52,11 @@ export class Reachability {
     this.#problems.set(address, what)
   }
 
+  /** A broker has refused TLS or the login. The program gets this error, so no warning is needed. */
+  denied(): void {
+    this.#sinceMs = undefined
+  }
+
   /** The request has ended. `answeredBy`: the address that responded. Undefined: none. */
   ended(answeredBy: string | undefined): void {
     this.#asked--

@@ -169,7 +169,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     } catch (error) {
       const isLost = error instanceof NetworkError && error.code !== tlsErrorCode
       const message = `${this.name} did not complete the TLS handshake: ${(error as Error).message}`
-      throw new PeerError(isLost ? "unreachable" : "denied", message)
+      throw new PeerError(isLost ? "unreachable" : "denied", message, !isLost)
     }
     if (this.isClosed) this.connection.destroy()
     else this.connection.receive(this)
@@ -236,7 +236,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
         const reader = new Reader(bytes)
         decodeResponseHeader(reader, api, version)
         const response = api.response.decode(reader, version) as PeerAnswer<A>["response"]
-        this.#isProven = true
+        this.#isProven ||= api.key !== apiVersions.key
         this.#keepQuiet(api, version, response)
         resolve({ response, version, release })
       },
@@ -339,7 +339,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
   }
 
   #encode<A extends Api>(api: A, request: PeerRequest<A>) {
-    if (this.#end?.code === "denied") throw new PeerError("denied", this.#end.message)
+    if (this.#end?.code === "denied") throw new PeerError("denied", this.#end.message, this.#end.isAboutTls)
     if (this.isClosed) throw new PeerError("closed", `the connection to ${this.name} is closed`)
     const offered =
       this.#versions.get(api.key) ?? (api.isUnlisted ? { min: api.minVersion, max: api.maxVersion } : undefined)
@@ -381,14 +381,16 @@ export class OpenConnection implements Receiver, FrameConsumer {
     this.connection.destroy()
   }
 
-  #gone({ code, message }: PeerError): void {
+  #gone({ code, message, isAboutTls }: PeerError): void {
+    // Each request gets its own error, because `unsent` changes it.
+    const error = () => new PeerError(code, message, isAboutTls)
     this.isClosed = true
-    this.#end = new PeerError(code, message)
+    this.#end = error()
     this.#reader.stop()
     this.#quietTimer?.cancel()
-    this.#failHandshake?.(new PeerError(code, message))
+    this.#failHandshake?.(error())
     this.#sendHeld()
-    for (const { fail } of this.#waiting.splice(0)) fail(new PeerError(code, message))
+    for (const { fail } of this.#waiting.splice(0)) fail(error())
     this.#postsEnded?.()
   }
 
@@ -399,9 +401,9 @@ export class OpenConnection implements Receiver, FrameConsumer {
   received(count: number): void {
     if (this.#isSilent) {
       this.#isSilent = false
-      const other = otherProtocol(this.options.shared.bytes.subarray(0, count))
+      const other = otherProtocol(this.name, this.options.shared.bytes.subarray(0, count))
       if (other !== undefined) {
-        this.end(...other)
+        this.#endWith(other)
         return
       }
     }
@@ -418,7 +420,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     this.mayNeedLogin = !this.#isProven && this.#waiting.length > 0
     // With TLS 1.3, the refusal of a client certificate arrives after the handshake.
     if (this.#isSilent && error?.code === tlsErrorCode)
-      this.#gone(new PeerError("denied", `${this.name} did not complete the TLS handshake: ${error.message}`))
+      this.#gone(new PeerError("denied", `${this.name} did not complete the TLS handshake: ${error.message}`, true))
     else this.#gone(new PeerError("closed", `${this.name} ${error?.message ?? "closed the connection"}`))
   }
 
@@ -471,9 +473,11 @@ export function afterInput(timers: Timers, delayMs: number, run: () => void): Ti
  * Recognises the first bytes of a web server or of a TLS alert, which would be read as the length of a very long
  * response.
  */
-function otherProtocol(bytes: Buffer): [PeerErrorCode, string] | undefined {
-  if (bytes.toString("latin1", 0, 4) === "HTTP") return ["malformed", "speaks HTTP"]
-  return bytes[0] === 0x15 && bytes[1] === 0x03 ? ["denied", "requires TLS, but TLS is not configured"] : undefined
+function otherProtocol(name: string, bytes: Buffer): PeerError | undefined {
+  if (bytes.toString("latin1", 0, 4) === "HTTP") return new PeerError("malformed", `${name} speaks HTTP`)
+  return bytes[0] === 0x15 && bytes[1] === 0x03
+    ? new PeerError("denied", `${name} requires TLS, but TLS is not configured`, true)
+    : undefined
 }
 
 /** Marks an error of a request that was not sent. */

@@ -48,6 +48,11 @@ export class PeerConnection implements Peer {
     return this.#inTime(timeoutMs, (open, leftMs) => open.post(api, request, leftMs, ended))
   }
 
+  /** Resolves when the connection is open and the peer has responded. Rejects with PeerError. */
+  reach(timeoutMs: number): Promise<void> {
+    return this.#inTime(timeoutMs, async () => {})
+  }
+
   async #inTime<T>(timeoutMs: number, send: (open: OpenConnection, leftMs: number) => Promise<T>): Promise<T> {
     // The usual case: the connection is open, and no promise or timer is needed.
     if (this.#queued === undefined && !this.#isClosed && this.#open?.isClosed === false)
@@ -116,6 +121,11 @@ export class PeerConnection implements Peer {
   /** Whether the last attempt to connect was accepted. The process that listens there may be no broker. */
   get isAccepted(): boolean {
     return this.#isAccepted
+  }
+
+  /** The peer has closed the connection at its first request. The next request finds out whether it wants a login. */
+  get mayNeedLogin(): boolean {
+    return this.#open?.mayNeedLogin === true
   }
 
   /** Whether there is a connection. If the peer has closed it, this is false until the next request. */

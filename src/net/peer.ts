@@ -26,6 +26,8 @@ export class PeerError extends Error {
   constructor(
     readonly code: PeerErrorCode,
     message: string,
+    /** Only for `denied`: TLS has failed, not the login. */
+    readonly isAboutTls = false,
   ) {
     super(message)
   }

@@ -6,15 +6,18 @@
  * `error`. A call about one item returns its result or throws the error. Requests that may succeed later are retried
  * until `timeoutMs` is over. Offsets are bigint, times are milliseconds since 1970.
  *
- * Errors: BrokerError if a broker refuses the request; ConnectionError if no broker can be reached; ClosedError.
+ * Errors: BrokerError if a broker refuses the request; ConnectionError if no broker can be reached;
+ * AuthenticationError; ClosedError.
  */
 import type { Env } from "../../env/env.js"
 import type { PeerAddress } from "../../net/peer.js"
 import type { BrokerConnection } from "../broker-connection.js"
 import type { Cluster } from "../cluster.js"
 import { ClosedError } from "../errors.js"
+import * as acls from "./acls.js"
 import * as clusters from "./cluster.js"
 import * as configs from "./configs.js"
+import * as tokens from "./delegation-tokens.js"
 import * as groupOffsets from "./group-offsets.js"
 import * as groups from "./groups.js"
 import * as quotas from "./quotas.js"
@@ -24,6 +27,7 @@ import * as replicas from "./replicas.js"
 import { Routing } from "./routing.js"
 import * as topics from "./topics.js"
 import * as transactions from "./transactions.js"
+import * as users from "./users.js"
 
 export interface AdminOptions {
   /** Time limit of calls that have no `timeoutMs` of their own. */
@@ -146,6 +150,29 @@ export class Admin {
   readonly listPartitionReassignments = this.#method(replicas.listPartitionReassignments)
   /** Elects leaders for these partitions. Default: all partitions that need an election. */
   readonly electLeaders = this.#method(replicas.electLeaders)
+
+  // Security
+
+  /** Creates ACLs. An ACL that exists is no error. */
+  readonly createAcls = this.#method(acls.createAcls)
+  /** Returns the ACLs that the filter selects. Default: all ACLs. */
+  readonly describeAcls = this.#method(acls.describeAcls)
+  /** Deletes the ACLs that the filters select, and returns them. */
+  readonly deleteAcls = this.#method(acls.deleteAcls)
+  /** Creates a SCRAM user or changes its password. */
+  readonly setUser = this.#method(users.setUser)
+  /** Returns the SCRAM mechanisms of these users. Default: all users. */
+  readonly describeUsers = this.#method(users.describeUsers)
+  /** Deletes the SCRAM credentials of a user. Its ACLs stay. */
+  readonly deleteUser = this.#method(users.deleteUser)
+  /** Creates a token with which a program logs in as its owner. */
+  readonly createDelegationToken = this.#method(tokens.createDelegationToken)
+  /** Returns the tokens of these owners. Default: all tokens that the caller may see. */
+  readonly describeDelegationTokens = this.#method(tokens.describeDelegationTokens)
+  /** Extends a token. Default period: the broker's `delegation.token.expiry.time.ms`. */
+  readonly renewDelegationToken = this.#method(tokens.renewDelegationToken)
+  /** Ends a token after a period. Default: now. */
+  readonly expireDelegationToken = this.#method(tokens.expireDelegationToken)
 
   // Recovery. Only Ottla's brokers support these requests.
 

@@ -13,7 +13,7 @@ import { findCoordinator } from "../../protocol/messages/find-coordinator.js"
 import { metadata } from "../../protocol/messages/metadata.js"
 import { type Abortable, unlessAborted } from "../abort.js"
 import type { Cluster } from "../cluster.js"
-import { BrokerError, ClientError, ClosedError, ConnectionError } from "../errors.js"
+import { AuthenticationError, BrokerError, ClientError, ClosedError, ConnectionError } from "../errors.js"
 
 export interface CallOptions extends Abortable {
   /** Time limit of the call, including all attempts. Default: the admin client's `timeoutMs`. */
@@ -120,7 +120,7 @@ export class Routing {
   /**
    * Sends all items and retries them until each has a final outcome or the time is over. Returns the outcomes in the
    * order of the items.
-   * Errors: ConnectionError if no broker has responded yet; ClosedError.
+   * Errors: ConnectionError if no broker has responded yet; AuthenticationError if all items have it; ClosedError.
    */
   async each<Item, R>(items: readonly Item[], call: Call, ask: Ask<Item, R>): Promise<ItemOutcome<R>[]> {
     const outcomes: ItemOutcome<R>[] = []
@@ -138,6 +138,8 @@ export class Routing {
       if (this.env.clock.monotonicMs() + delayMs >= call.deadlineMs) break
       await this.#pause(delayMs, call)
     }
+    const first = outcomes[0]?.error
+    if (first !== undefined && outcomes.every(({ error }) => error instanceof AuthenticationError)) throw first
     if (!this.#hasAnswer) for (const { error } of outcomes) if (error instanceof ConnectionError) throw error
     return outcomes
   }

@@ -51,7 +51,8 @@ export class Consumer extends RecordReader {
     }
     const failure = this.#missing.verdict(missing)
     if (failure !== undefined) this.fail(failure)
-    else if (missing.length > 0) this.cluster.onRefreshed(() => this.#discover(isFirst))
+    if (failure !== undefined && !this.#missing.isRefused(missing)) return
+    if (missing.length > 0) this.cluster.onRefreshed(() => this.#discover(isFirst))
     else {
       this.#timer?.cancel()
       this.#timer = this.env.timers.after(this.options.metadataMaxAgeMs, () => {

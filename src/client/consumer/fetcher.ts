@@ -13,6 +13,7 @@ import { fetch } from "../../protocol/messages/fetch.js"
 import { listOffsets } from "../../protocol/messages/list-offsets.js"
 import type { Cluster } from "../cluster.js"
 import { inBackground } from "../background.js"
+import { denialOf } from "../denial.js"
 import { BrokerError, type ClientError } from "../errors.js"
 import { FetchSession, type Terms } from "./fetch-session.js"
 import { Position, type Reset } from "./position.js"
@@ -185,7 +186,11 @@ export class Fetcher {
       }
       if (nodeId === undefined || this.cluster.addressOf(nodeId) === undefined) {
         this.cluster.refresh()
-        this.cluster.onRefreshed(() => this.stir())
+        this.cluster.onRefreshed(() => {
+          const refusal = this.cluster.refusalOf(position.topic)
+          if (refusal !== undefined) this.events.failed(refusal)
+          this.stir()
+        })
         continue
       }
       const group = position.fetchOffset === undefined ? resets : wanted
@@ -249,7 +254,7 @@ export class Fetcher {
       release()
     } catch (error) {
       for (const { position } of asked) this.#block(position)
-      this.#unsupported(error)
+      this.#reportIfFinal(error)
       this.cluster.refresh()
     } finally {
       for (const position of positions) position.isAsked = false
@@ -325,7 +330,7 @@ export class Fetcher {
     const lost = (error: unknown) => {
       if (this.#isClosed) return
       broker.session.lost()
-      this.#unsupported(error)
+      this.#reportIfFinal(error)
       broker.failures++
       const delayMs = this.options.retryBackoffMs * 2 ** Math.min(4, broker.failures - 1)
       broker.blockedUntilMs = this.env.clock.monotonicMs() + delayMs
@@ -357,7 +362,9 @@ export class Fetcher {
   }
 
   /** Retrying does not help. */
-  #unsupported(error: unknown): void {
+  #reportIfFinal(error: unknown): void {
+    const denial = denialOf(error)
+    if (denial !== undefined) this.events.failed(denial)
     if (error instanceof PeerError && error.code === "unsupported")
       this.events.failed(new BrokerError(Errors.UNSUPPORTED_VERSION, "records cannot be read", error.message))
   }

@@ -1,7 +1,7 @@
 /**
  * Decides when a missing topic is an error.
  *
- * An invalid topic is an error immediately. An unknown topic is an error after `maxBlockMs`.
+ * An invalid or forbidden topic is an error immediately. An unknown topic is an error after `maxBlockMs`.
  */
 import type { Env } from "../../env/env.js"
 import { Errors, errorByCode } from "../../protocol/errors.js"
@@ -17,10 +17,18 @@ export class MissingTopics {
     private readonly maxBlockMs: number,
   ) {}
 
-  /** Returns the error, or undefined if there is none yet. Errors: ConfigError, TimeoutError. */
+  /** Whether the verdict is about the login or a permission. The consumer then asks again, because both can change. */
+  isRefused(missing: readonly string[]): boolean {
+    return missing.some((topic) => this.cluster.refusalOf(topic) !== undefined)
+  }
+
+  /** Returns the error, or undefined if there is none yet. */
   verdict(missing: readonly string[]): ClientError | undefined {
     for (const topic of missing) {
+      const refusal = this.cluster.refusalOf(topic)
+      if (refusal !== undefined) return refusal
       const info = errorByCode(this.cluster.topic(topic)?.errorCode ?? Errors.NONE)
+      if (info?.code === Errors.TOPIC_AUTHORIZATION_FAILED) continue
       if (info !== undefined && info.code !== Errors.NONE && !info.retriable)
         return new ConfigError(`topic ${topic}: ${info.message}`)
     }

@@ -182,6 +182,8 @@ interface Sticky {
 export class Producer implements AsyncDisposable {
   readonly #queues = new Map<string, (PartitionQueue | undefined)[]>()
   readonly #sticky = new Map<string, Sticky>()
+  /** They are removed from the metadata requests when all their waiting records have failed. */
+  readonly #refusedTopics = new Set<string>()
   readonly #sender: Sender
   readonly #spare: Buffer[] = []
   readonly #waiting: WaitingRecords
@@ -231,7 +233,7 @@ export class Producer implements AsyncDisposable {
    * may be stored.
    *
    * Errors: ConfigError for an invalid record; BrokerError if the broker refuses it; TimeoutError, whose message says
-   * whether the record may be stored; ClosedError; the signal's reason.
+   * whether the record may be stored; AuthenticationError; ClosedError; the signal's reason.
    */
   send(record: ProducerRecord, { signal }: Abortable = {}): Promise<RecordMetadata> {
     return new Promise((resolve, reject) =>
@@ -336,8 +338,16 @@ export class Producer implements AsyncDisposable {
   #put(record: ProducerRecord, delivery: QueuedDelivery): boolean {
     const topic = this.cluster.topic(record.topic)
     if (topic === undefined || topic.partitions.length === 0) {
+      const refusal = this.cluster.refusalOf(record.topic)
+      if (refusal !== undefined) {
+        delivery.failed(notStored(refusal))
+        this.#refusedTopics.add(record.topic)
+        return true
+      }
       const info = topic === undefined ? undefined : errorByCode(topic.errorCode)
-      if (topic !== undefined && topic.errorCode !== Errors.NONE && info?.retriable !== true) {
+      // The permission may have been granted since the last response.
+      const mayPass = info?.retriable === true || topic?.errorCode === Errors.TOPIC_AUTHORIZATION_FAILED
+      if (topic !== undefined && topic.errorCode !== Errors.NONE && !mayPass) {
         delivery.failed(
           notStored(new ClientError(info?.name ?? "UNKNOWN", `topic ${record.topic}: ${info?.message}`, false)),
         )
@@ -464,6 +474,8 @@ export class Producer implements AsyncDisposable {
       (record, delivery) => this.#put(record, delivery),
       (record, delivery) => delivery.failed(notStored(this.#waitedTooLong(record))),
     )
+    for (const topic of this.#refusedTopics) this.cluster.forget(topic)
+    this.#refusedTopics.clear()
     this.#watchWaiting()
     this.#resolveEmptied()
   }

@@ -13,6 +13,7 @@ import { initProducerId } from "../../protocol/messages/init-producer-id.js"
 import { produce } from "../../protocol/messages/produce.js"
 import { inBackground } from "../background.js"
 import type { Cluster, Lane as ConnectionLane } from "../cluster.js"
+import { denialOf } from "../denial.js"
 import { BrokerError, type ClientError, ClosedError, ConnectionError, TimeoutError } from "../errors.js"
 import type { Lane, PartitionQueue, ProducerIdentity } from "./partition-queue.js"
 import type { ProducerBatch } from "./producer-batch.js"
@@ -151,12 +152,16 @@ export class Sender {
     this.#soon()
   }
 
+  #failUnsent(queue: PartitionQueue, errorOf: () => ClientError): void {
+    for (const batch of queue.takeUnsent()) {
+      queue.numberIsOver(batch)
+      this.#failed(queue, batch, errorOf())
+    }
+  }
+
   #dropUnsent(errorOf: () => ClientError): void {
     for (const queue of this.#active) {
-      for (const batch of queue.takeUnsent()) {
-        queue.numberIsOver(batch)
-        this.#failed(queue, batch, errorOf())
-      }
+      this.#failUnsent(queue, errorOf)
       if (queue.isEmpty) this.#active.delete(queue)
     }
   }
@@ -220,7 +225,7 @@ export class Sender {
       const leaderId = this.cluster.topic(queue.topic)?.partitions[queue.partition]?.leaderId ?? -1
       if (leaderId < 0 || this.cluster.broker(leaderId) === undefined) {
         this.cluster.refresh()
-        this.cluster.onRefreshed(() => this.#soon())
+        this.cluster.onRefreshed(() => this.#refreshed(queue))
         continue
       }
       if (this.transactions?.mayContain(queue.topic, queue.partition) === false) continue
@@ -246,6 +251,17 @@ export class Sender {
       }
       for (const [lane, own] of byLane) this.#sendBy(lane, own)
     }
+  }
+
+  /** The queue has waited for its leader. */
+  #refreshed(queue: PartitionQueue): void {
+    const refusal = this.cluster.refusalOf(queue.topic)
+    if (refusal !== undefined && queue.inFlight.length === 0)
+      this.#failUnsent(
+        queue,
+        () => denialOf(refusal) ?? new BrokerError(Errors.TOPIC_AUTHORIZATION_FAILED, `topic ${queue.topic}`),
+      )
+    this.#soon()
   }
 
   /** The connection for partitions without batches in flight. */
@@ -468,6 +484,7 @@ export class Sender {
     for (const { queue, batch } of sent) {
       if (!isUnsent) batch.isInDoubt = batch.isUnanswered = true
       this.#retry(queue, batch, error instanceof Error ? error.message : String(error))
+      if (denialOf(error) !== undefined && queue.inFlight.length === 0) this.#failUnsent(queue, () => denialOf(error)!)
     }
   }
 
@@ -528,7 +545,8 @@ export class Sender {
         this.#identityFailures = 0
       } else if (errorByCode(errorCode)?.retriable === true) this.#identityFailures++
       else return this.#failAll(() => new BrokerError(errorCode, "the cluster refuses a producer id"))
-    } catch {
+    } catch (error) {
+      if (denialOf(error) !== undefined) return this.#failAll(() => denialOf(error)!)
       // The records fail when their delivery time is over.
       this.#identityFailures++
     } finally {

@@ -4,6 +4,7 @@
  * `transaction.ts` has the rules of a transaction, `transaction-requests.ts` sends the requests. Invariant: after
  * another producer has taken over the transactional id, this one never sends again.
  */
+import { denialOf } from "../denial.js"
 import type { Env } from "../../env/env.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster.js"
@@ -186,7 +187,7 @@ export class TransactionalProducer implements AsyncDisposable {
       this.#isVersion2 = await this.#requests.hasVersion2()
     } catch (error) {
       const { code, reason } = asTransactionError(error)
-      throw new TransactionError(code, reason, "retry", true, error)
+      throw new TransactionError(code, reason, "retry", denialOf(error) === undefined, error)
     }
     this.#versionMs = nowMs
   }

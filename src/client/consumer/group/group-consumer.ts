@@ -110,6 +110,7 @@ export class GroupConsumer extends RecordReader {
           }
       },
       failed: (error: ClientError) => this.#refuse(error),
+      denied: (error: ClientError) => this.fail(error),
     }
     this.#loop = new MembershipLoop(env, cluster, this.#coordinator, this.#membership, host, topics)
     this.#offsets = new GroupOffsets(env, cluster, this.#coordinator, this.#membership, options, (errorCode, epoch) => {
@@ -235,7 +236,7 @@ export class GroupConsumer extends RecordReader {
     if (failure !== undefined) this.fail(failure)
     if (missing.length === 0) return
     // Missing topics are part of the regular metadata requests.
-    if (failure === undefined) this.cluster.onRefreshed(() => this.#watchTopics())
+    if (failure === undefined || this.#missing.isRefused(missing)) this.cluster.onRefreshed(() => this.#watchTopics())
     else this.#topicTimer = this.env.timers.after(this.options.maxBlockMs, () => this.#watchTopics())
   }
 

@@ -9,7 +9,7 @@ import type { Env, Timer } from "../../../env/env.js"
 import { Errors } from "../../../protocol/errors.js"
 import { inBackground } from "../../background.js"
 import type { Cluster } from "../../cluster.js"
-import { ClientError, ConnectionError } from "../../errors.js"
+import { AuthenticationError, ClientError, ConnectionError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { Coordinator } from "../../coordinator.js"
 import type { Joined, Membership, Outgoing, PartitionCounts, Work } from "./membership.js"
@@ -28,6 +28,8 @@ export interface MembershipHost {
   /** The member has taken its partitions, even if there are none. */
   joined(joined: Joined): void
   failed(error: ClientError): void
+  /** TLS or the login has failed. The member tries again. */
+  denied(error: ClientError): void
 }
 
 /** How long the leader of a group waits for the metadata of topics that its members have subscribed to. */
@@ -111,7 +113,8 @@ export class MembershipLoop {
     } catch (error) {
       if (this.#isEnded) return
       membership.unanswered(this.env.clock.monotonicMs())
-      if (!(error instanceof ConnectionError)) this.#end(error)
+      if (error instanceof AuthenticationError) this.host.denied(error)
+      else if (!(error instanceof ConnectionError)) this.#end(error)
     }
     this.#isAsking = false
     this.stir()

@@ -1,0 +1,10 @@
+/** Recognises errors that mean that TLS or the login has failed. */
+import { PeerError } from "../net/peer.js"
+import { AuthenticationError } from "./errors.js"
+
+/** Returns a new error at each call, because a producer adds `stored` to it. Undefined: it is another error. */
+export function denialOf(error: unknown): AuthenticationError | undefined {
+  if (error instanceof AuthenticationError) return new AuthenticationError(error.code, error.message)
+  if (!(error instanceof PeerError) || error.code !== "denied") return undefined
+  return new AuthenticationError(error.isAboutTls ? "TLS_FAILED" : "SASL_AUTHENTICATION_FAILED", error.message)
+}
