@@ -4,7 +4,8 @@
  * Does not retry failed requests and does not look for leaders; `cluster-client.ts` finds the leaders of a cluster. The
  * request versions are supported by Ottla and by Apache Kafka, and name topics by name, not by id.
  */
-import { connect as connectSocket, type Socket } from "node:net"
+import { connect as connectSocket, type Socket, type TcpNetConnectOpts } from "node:net"
+import { connect as connectTls, createSecureContext } from "node:tls"
 import { zeroUuid } from "../src/base/ids.js"
 import { Reader } from "../src/base/reader.js"
 import { errorName } from "./error-name.js"
@@ -28,6 +29,11 @@ interface Pending {
   readonly fail: (error: Error) => void
 }
 
+const secureContext = createSecureContext({ ca: [] })
+
+const connectEncrypted = (options: TcpNetConnectOpts): Socket =>
+  connectTls({ ...options, secureContext, rejectUnauthorized: false }).setNoDelay()
+
 export class Client {
   readonly #pending: Pending[] = []
   #correlationId = 0
@@ -46,17 +52,17 @@ export class Client {
   static connect(
     host: string,
     port: number,
-    options: { reuseFrames?: boolean; receiveBytes?: number } = {},
+    options: { reuseFrames?: boolean; receiveBytes?: number; tls?: boolean } = {},
   ): Promise<Client> {
     return new Promise((resolve, reject) => {
       let client: Client | undefined
-      const socket = connectSocket({
+      const socket = (options.tls ? connectEncrypted : connectSocket)({
         host,
         port,
         noDelay: true,
         onread: {
           buffer: Buffer.allocUnsafe(options.receiveBytes ?? 1 << 20),
-          callback: (count, bytes) => {
+          callback: (count: number, bytes: Uint8Array) => {
             client!.#received(bytes as Buffer, count, options.reuseFrames === true)
             return true
           },

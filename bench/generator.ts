@@ -18,6 +18,8 @@ export interface Load {
   readonly recordBytes: number
   /** Default: 1. -1 waits for all in-sync replicas. */
   readonly acks?: 1 | -1
+  /** The port has TLS. The certificate is not verified. */
+  readonly tls?: boolean
 }
 
 export interface LoadResult {
@@ -45,11 +47,21 @@ const producerSettings = [
   "queue.buffering.max.messages=500000",
   "queue.buffering.max.kbytes=1000000",
 ]
+const tlsSettings = ["security.protocol=ssl", "enable.ssl.certificate.verification=false"]
 const consumerSettings = ["queued.max.messages.kbytes=200000", "check.crcs=false", "fetch.error.backoff.ms=10"]
 
 export function rdkafkaPerformance(processes: Processes, path: string): Generator {
   const options = (settings: readonly string[]) => settings.flatMap((setting) => ["-X", setting])
-  const common = ({ port, topic, records }: Load) => ["-t", topic, "-b", `${host}:${port}`, "-c", String(records), "-q"]
+  const common = ({ port, topic, records, tls }: Load) => [
+    "-t",
+    topic,
+    "-b",
+    `${host}:${port}`,
+    "-c",
+    String(records),
+    "-q",
+    ...options(tls ? tlsSettings : []),
+  ]
   const result = (output: string, records: number, pattern: RegExp): LoadResult => {
     const match = pattern.exec(output)
     if (match === null || Number(match[1]) !== records)
@@ -94,6 +106,7 @@ export interface WorkerTask {
   readonly records: number
   readonly recordBytes: number
   readonly acks?: 1 | -1
+  readonly tls?: boolean
   /**
    * For `drain`: reads only this number of bytes at the end of each partition, repeatedly, until the number of records
    * is reached.

@@ -19,7 +19,7 @@ const connectionsMax = 2
 async function produce(task: WorkerTask): Promise<LoadResult> {
   const perBatch = Math.max(1, Math.floor(requestBytes / task.recordBytes))
   const batch = makeBatch(perBatch, task.recordBytes)
-  const client = await Client.connect(host, task.port)
+  const client = await Client.connect(host, task.port, task)
   const started = performance.now()
   let left = task.records
   let turn = 0
@@ -43,7 +43,7 @@ async function produce(task: WorkerTask): Promise<LoadResult> {
 }
 
 async function drain(task: WorkerTask): Promise<LoadResult> {
-  const lookup = await Client.connect(host, task.port)
+  const lookup = await Client.connect(host, task.port, task)
   const ends = await lookup.endOffsets(task.topic, Math.max(...task.partitions) + 1)
   lookup.close()
   if (ends === undefined) throw new Error(`the partitions of ${task.topic} have no end offsets`)
@@ -54,7 +54,7 @@ async function drain(task: WorkerTask): Promise<LoadResult> {
   const started = performance.now()
   await Promise.all(
     groups.map(async (partitions) => {
-      const client = await Client.connect(host, task.port, { reuseFrames: true })
+      const client = await Client.connect(host, task.port, { ...task, reuseFrames: true })
       const tailRecords = task.tailBytes === undefined ? Infinity : Math.floor(task.tailBytes / task.recordBytes)
       const first = new Map(partitions.map((each) => [each, Math.max(0, ends[each]! - tailRecords)]))
       const next = new Map(first)

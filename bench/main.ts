@@ -21,6 +21,7 @@ import { replicated } from "./groups/replicated.js"
 import { small } from "./groups/small.js"
 import { start } from "./groups/start.js"
 import { compaction } from "./groups/compaction.js"
+import { tls } from "./groups/tls.js"
 import { transactions } from "./groups/transactions.js"
 import { stream } from "./groups/stream.js"
 import { kafkaCluster, ottlaCluster } from "./clusters.js"
@@ -46,6 +47,7 @@ const groups: Readonly<Record<GroupName, (context: Context) => Promise<void>>> =
   "consumer-groups": consumerGroups,
   transactions,
   compaction,
+  tls,
   replicated,
   "many-replicas": manyReplicas,
   "catch-up": catchUp,

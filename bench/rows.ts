@@ -10,6 +10,7 @@ export interface Figure {
   readonly unit:
     | "records/s"
     | "commits/s"
+    | "connections/s"
     | "CPU-s/GB"
     | "CPU-s"
     | "CPU-us"
@@ -40,6 +41,7 @@ export const groupNames = [
   "consumer-groups",
   "transactions",
   "compaction",
+  "tls",
   "replicated",
   "many-replicas",
   "catch-up",
@@ -421,6 +423,35 @@ export const rows: readonly { readonly row: string; readonly group: GroupName; r
         ...failOver("silent", "leader stops without a sound", [2500], true),
         ...failOver("controller", "active controller killed -9", [1500]),
         ...failOver("planned", "planned restart of one broker after the other", [150]),
+      ],
+    },
+    {
+      row: "tls-stream",
+      group: "tls",
+      figures: [
+        rate("tls-produce", "produce 1 KB over TLS 1.3; Ottla syncs before every ack, Kafka never", { ratio: 1 }),
+        cpu("tls-produce", "produce 1 KB over TLS 1.3", { ratio: 0.8 }),
+        rate("tls-consume", "consume 1 KB over TLS 1.3", { ratio: 1 }),
+        cpu("tls-consume", "consume 1 KB over TLS 1.3", { ratio: 0.8 }),
+      ],
+    },
+    {
+      row: "tls-logins",
+      group: "tls",
+      figures: [
+        rate("tls-logins", "new connections with TLS 1.3 and SCRAM-SHA-512, 8 at a time", {
+          unit: "connections/s",
+          ratio: 2,
+        }),
+        cpu("tls-logins", "new connections: broker's CPU for one", { unit: "CPU-us" }),
+        {
+          id: "tls-logins/p99",
+          work: "new connections: p99 of another client's fetch",
+          unit: "ms",
+          better: "less",
+          ratio: 2,
+        },
+        { id: "tls-logins/quiet-p99", work: "the same p99 without new connections", unit: "ms", better: "less" },
       ],
     },
     {

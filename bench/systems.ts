@@ -31,25 +31,42 @@ export interface Server {
   kill(): Promise<void>
 }
 
+/** Additions to the settings of a broker. */
+export interface Extras {
+  /** Such as `SSL://127.0.0.1:9094`. The name of a listener is its protocol. */
+  readonly listeners?: readonly string[]
+  /** As `name=value`. */
+  readonly settings?: readonly string[]
+}
+
 export interface System {
   readonly name: "ottla" | "kafka"
   readonly title: string
+  with(extras: Extras): System
   /** Prepares the folder, if the system needs that before its first start. */
   prepare(directory: string): Promise<void>
   /** Errors: ProcessError with the output of the process, if it ends or does not respond in time. */
   start(directory: string, command?: readonly string[]): Promise<Server>
 }
 
-export function ottla(processes: Processes, root: string): System {
+const listenersOf = (port: number, { listeners = [] }: Extras): string =>
+  [`PLAINTEXT://${host}:${port}`, ...listeners].join(",")
+
+export function ottla(processes: Processes, root: string, extras: Extras = {}): System {
   return {
     name: "ottla",
     title: "Ottla",
+    with: (other) => ottla(processes, root, other),
     prepare: async (directory) => {
       mkdirSync(directory, { recursive: true })
     },
     start: async (directory, command = [process.execPath]) => {
       const port = await freePort()
-      const settings = [`listeners=PLAINTEXT://${host}:${port}`, `log.dirs=${join(directory, "data")}`]
+      const settings = [
+        `listeners=${listenersOf(port, extras)}`,
+        `log.dirs=${join(directory, "data")}`,
+        ...(extras.settings ?? []),
+      ]
       const args = [
         ...command.slice(1),
         join(root, "dist", "ottla.js"),
@@ -77,11 +94,12 @@ export const javaOptions = [
 ]
 
 /** `jars`: the folder with Kafka's jars. */
-export function kafka(processes: Processes, jars: string): System {
+export function kafka(processes: Processes, jars: string, extras: Extras = {}): System {
   const classPath = ["-cp", join(jars, "*")]
   return {
     name: "kafka",
     title: `Apache Kafka ${kafkaVersion}`,
+    with: (other) => kafka(processes, jars, other),
     prepare: async (directory) => {
       mkdirSync(directory, { recursive: true })
       const properties = join(directory, "server.properties")
@@ -92,14 +110,15 @@ export function kafka(processes: Processes, jars: string): System {
           "process.roles=broker,controller",
           "node.id=1",
           `controller.quorum.voters=1@${host}:${controllerPort}`,
-          `listeners=PLAINTEXT://${host}:${port},CONTROLLER://${host}:${controllerPort}`,
-          `advertised.listeners=PLAINTEXT://${host}:${port}`,
+          `listeners=${listenersOf(port, extras)},CONTROLLER://${host}:${controllerPort}`,
+          `advertised.listeners=${listenersOf(port, extras)}`,
           "controller.listener.names=CONTROLLER",
-          "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+          "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL",
           `log.dirs=${join(directory, "data")}`,
           "offsets.topic.replication.factor=1",
           "transaction.state.log.replication.factor=1",
           "transaction.state.log.min.isr=1",
+          ...(extras.settings ?? []),
           "",
         ].join("\n"),
       )

@@ -39,7 +39,7 @@ test("the first rule that matches the whole name applies", () => {
     "RULE:CN=(.*?)/$1/U": "ANN,OU=OPS",
     "RULE:(.*)/x$1/": "xCN=Ann,OU=Opsx",
     "RULE:^CN=(\\w{1,9}),(.*)$/$1@$4$12/ , DEFAULT": "Ann@$4Ann2",
-    [`RULE:^CN=(?<n>\\w+).*/\${n}\\/\\$/`]: "Ann/$",
+    "RULE:^CN=(?<n>\\w+).*/${n}\\/\\$/": "Ann/$",
     "RULE:x/y/,,DEFAULT,": "CN=Ann,OU=Ops",
     "": undefined,
   }
