@@ -17,6 +17,8 @@ export interface BrokerOptions {
   readonly host?: string
   /** Words to put before the command, for example to run it in a network namespace. */
   readonly commandPrefix?: readonly string[]
+  /** A folder with `server.properties`. The broker runs in it, without other settings and without `--insecure`. */
+  readonly folder?: string
   readonly readyTimeoutMs?: number
 }
 
@@ -54,8 +56,9 @@ export class BrokerProcess {
     const args = Object.entries(settings).flatMap(([name, value]) => ["--set", `${name}=${value}`])
     const host = options.host ?? "127.0.0.1"
     const insecure = host === "127.0.0.1" ? [] : ["--insecure"]
-    const line = [...(options.commandPrefix ?? []), process.execPath, program, "server", "start", ...insecure, ...args]
-    const child = start(line[0]!, line.slice(1), { stdio: ["ignore", "pipe", "pipe"] })
+    const given = options.folder === undefined ? [...insecure, ...args] : ["--config", "server.properties"]
+    const line = [...(options.commandPrefix ?? []), process.execPath, program, "server", "start", ...given]
+    const child = start(line[0]!, line.slice(1), { cwd: options.folder, stdio: ["ignore", "pipe", "pipe"] })
     const broker = new BrokerProcess(child, options)
     await broker.#ready(options.readyTimeoutMs ?? 30_000)
     return broker

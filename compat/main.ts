@@ -50,6 +50,8 @@ import { MovingCluster } from "./cluster/moving-cluster.js"
 import { killLoop } from "./kill-loop.js"
 import { librdkafkaSuite } from "./librdkafka/suite.js"
 import { parseOptions } from "./options.js"
+import { renewalUnderLoad } from "./security/renewal.js"
+import { tlsScan } from "./security/tls-scan.js"
 import { transactionChecks } from "./transactions/checks.js"
 import { copierKillLoop } from "./transactions/copier.js"
 import { streamsKillLoop } from "./transactions/streams.js"
@@ -87,6 +89,8 @@ const checks: readonly Check[] = [
   answers,
   connectStandalone,
   streamsWordCount,
+  renewalUnderLoad,
+  tlsScan,
   busyCluster,
   manualRecovery,
 ]

@@ -1,0 +1,60 @@
+/** Creates a cluster with `ottla security init`, and runs its nodes with their files unchanged. */
+import { join } from "node:path"
+import { freePort, isFree } from "../../src/cli/fixtures/free-port.js"
+import { BrokerProcess } from "../broker-process.js"
+import { repository, runOk, temporaryDirectory } from "../work.js"
+
+export interface Place {
+  readonly host: string
+  readonly port: number
+  readonly commandPrefix?: readonly string[]
+}
+
+/** Added to the port of a node. */
+export const portOffsets = { client: 0, controller: 1, broker: 2, https: 3 } as const
+
+export const ottla = (...args: string[]): Promise<string> =>
+  runOk(process.execPath, [join(repository, "dist/ottla.js"), ...args])
+
+export async function loopbackPlace(): Promise<Place> {
+  const offsets = Object.values(portOffsets)
+  for (;;) {
+    const port = await freePort()
+    // `freePort` returns no port twice, so aligned ranges do not overlap.
+    if (port % offsets.length !== 0) continue
+    if ((await Promise.all(offsets.map((offset) => isFree(port + offset)))).every(Boolean))
+      return { host: "127.0.0.1", port }
+  }
+}
+
+export class CreatedCluster {
+  readonly folder = temporaryDirectory("secured")
+  /** In the order of `places`. */
+  readonly nodes: BrokerProcess[] = []
+
+  constructor(readonly places: readonly Place[]) {}
+
+  get bootstrap(): string {
+    return this.places.map(({ host, port }) => `${host}:${port}`).join(",")
+  }
+
+  async create(): Promise<void> {
+    await ottla("security", "init", "--hosts", this.bootstrap, "--out", this.folder)
+    await this.start()
+  }
+
+  /** Starts the nodes that do not run. */
+  async start(): Promise<void> {
+    await Promise.all(
+      this.places.map(async (place, index) => {
+        if (this.nodes[index]?.isAlive) return
+        const folder = join(this.folder, `node-${index + 1}`)
+        this.nodes[index] = await BrokerProcess.start({ ...place, folder, dataDirectory: join(folder, "data") })
+      }),
+    )
+  }
+
+  async kill(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.kill()))
+  }
+}

@@ -1,0 +1,183 @@
+/**
+ * Checks a cluster of `ottla security init` under load: all certificates are renewed, and then nodes are killed.
+ *
+ * The nodes run in network namespaces if this machine allows that, otherwise on loopback.
+ */
+import { X509Certificate } from "node:crypto"
+import { once } from "node:events"
+import { readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
+import { connect, type TLSSocket } from "node:tls"
+import { Client } from "../../src/client/index.js"
+import type { Check } from "../check.js"
+import { NamespaceNetwork, namespacesArePossible } from "../cluster/namespaces.js"
+import { kafkaTool } from "../kafka.js"
+import { expect, expectEqual, onPath } from "../work.js"
+import { CreatedCluster, loopbackPlace, ottla, portOffsets } from "./created-cluster.js"
+
+const topic = "load"
+const partitions = 6
+const waitMsMax = 60_000
+
+export const renewalUnderLoad: Check = {
+  name: "security-cluster",
+  about: "three nodes from ottla security init",
+  needsBroker: false,
+  async run() {
+    const network = namespacesArePossible() === undefined ? await NamespaceNetwork.open(3) : undefined
+    const places = [1, 2, 3].map((id) =>
+      network
+        ? { ...network.brokerListener(id).advertised, commandPrefix: network.commandPrefix(id) }
+        : loopbackPlace(),
+    )
+    const cluster = new CreatedCluster(await Promise.all(places))
+    try {
+      await cluster.create()
+      return `${network?.kind ?? "loopback"}: ${await exercise(cluster)}`
+    } finally {
+      await cluster.kill()
+      await network?.close()
+    }
+  },
+}
+
+async function until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
+  for (const endMs = Date.now() + waitMsMax; !(await isDone()); await sleep(50))
+    expect(Date.now() < endMs, `waited too long for ${what}`)
+}
+
+const read = (cluster: CreatedCluster, name: string): string => readFileSync(join(cluster.folder, name), "utf8")
+
+async function exercise(cluster: CreatedCluster): Promise<string> {
+  const { bootstrap, folder } = cluster
+  const admin = ["--bootstrap-server", bootstrap, "--command-config", join(folder, "admin.properties")]
+  await ottla("topic", "create", topic, "--partitions", String(partitions), ...admin)
+  if (onPath("java"))
+    expect(
+      (await kafkaTool("kafka-topics", [...admin, "--describe"])).includes("ReplicationFactor: 3"),
+      "Kafka's tool does not see three replicas",
+    )
+  await ottla("security", "add-client", "probe", "--dir", folder)
+  const password = /password="(\w+)"/.exec(read(cluster, "admin.properties"))![1]!
+  const client = new Client({
+    bootstrap,
+    tls: { ca: read(cluster, "ca.pem") },
+    sasl: { mechanism: "scram-sha-512", username: "admin", password },
+  })
+  const load = new Load(client)
+  try {
+    await load.progress()
+    await renew(cluster)
+    await load.progress()
+    const renewed = `${load.acknowledged.size} records during the renewal, none failed`
+    for (const victim of [...cluster.nodes, cluster]) {
+      await victim.kill()
+      if (victim !== cluster) await load.progress()
+      await cluster.start()
+      await until("a healthy cluster", () =>
+        ottla("cluster", "health", ...admin).then(
+          () => true,
+          () => false,
+        ),
+      )
+    }
+    await load.progress()
+    await load.stop()
+    await expectStored(client, load.acknowledged)
+    return `${renewed}; each node and then all were killed, none of ${load.acknowledged.size} records is lost`
+  } finally {
+    await Promise.all([load.stop(), client.close()])
+  }
+}
+
+async function renew(cluster: CreatedCluster): Promise<void> {
+  const own = read(cluster, "client-probe/client.pem")
+  const open = async (host: string, port: number): Promise<TLSSocket> => {
+    const socket = connect({ host, port, ca: read(cluster, "ca.pem"), key: own, cert: own }).on("error", () => {})
+    await once(socket, "secureConnect")
+    return socket.resume().unref()
+  }
+  const serials = (): string[] =>
+    cluster.places.map((_, index) => new X509Certificate(read(cluster, `node-${index + 1}/node.pem`)).serialNumber)
+  const served = async (expected: readonly string[]): Promise<void> => {
+    for (const [index, { host, port }] of cluster.places.entries())
+      for (const offset of Object.values(portOffsets))
+        await until(`the certificate at ${host}:${port + offset}`, async () => {
+          const socket = await open(host, port + offset)
+          const { serialNumber } = socket.getPeerCertificate()
+          socket.end()
+          return serialNumber === expected[index]
+        })
+  }
+  const before = serials()
+  const existing = await Promise.all(cluster.places.map(({ host, port }) => open(host, port + portOffsets.broker)))
+  writeFileSync(join(cluster.folder, "node-1/node.pem"), read(cluster, "node-1/node.pem").slice(0, 400))
+  await until("a warning about the half-written file", () => cluster.nodes[0]!.wholeOutput.includes("incomplete"))
+  await served(before)
+  await ottla("security", "renew", "--dir", cluster.folder)
+  expect(
+    serials().every((serial) => !before.includes(serial)),
+    "a certificate has not changed",
+  )
+  await served(serials())
+  expect(
+    existing.every(({ destroyed }) => !destroyed),
+    "the renewal has closed a connection",
+  )
+}
+
+/** Sends records to all partitions until `stop`. */
+class Load {
+  /** Keys by `partition/offset`. */
+  readonly acknowledged = new Map<string, string>()
+  readonly #running: Promise<void>
+  #failure: unknown
+  #isStopped = false
+
+  constructor(client: Client) {
+    this.#running = this.#run(client).catch((error: unknown) => {
+      this.#failure = error
+    })
+  }
+
+  async #run(client: Client): Promise<void> {
+    const producer = client.producer()
+    const value = Buffer.alloc(1000)
+    for (let next = 0; !this.#isStopped; ) {
+      const records = Array.from({ length: 10 * partitions }, (_, index) => ({
+        topic,
+        partition: index % partitions,
+        key: String(next++),
+        value,
+      }))
+      for (const [index, { partition, offset }] of (await producer.sendAll(records)).entries())
+        this.acknowledged.set(`${partition}/${offset}`, records[index]!.key)
+      expectEqual(this.acknowledged.size, next, "number of different acknowledged offsets")
+    }
+  }
+
+  /** Waits for further acknowledgements. Rejects if a record has failed. */
+  async progress(): Promise<void> {
+    const wanted = this.acknowledged.size + 1000
+    await until("acknowledgements", () => this.#failure !== undefined || this.acknowledged.size >= wanted)
+    expect(this.#failure === undefined, `a record has failed: ${this.#failure}`)
+  }
+
+  stop(): Promise<void> {
+    this.#isStopped = true
+    return this.#running
+  }
+}
+
+async function expectStored(client: Client, acknowledged: ReadonlyMap<string, string>): Promise<void> {
+  const consumer = client.consumer({ topics: [topic], from: "earliest" })
+  const limit = setTimeout(() => void consumer.close(), waitMsMax).unref()
+  let count = 0
+  for await (const { partition, offset, key } of consumer) {
+    expectEqual(String(key), acknowledged.get(`${partition}/${offset}`), `record ${partition}/${offset}`)
+    if (++count === acknowledged.size) break
+  }
+  clearTimeout(limit)
+  expectEqual(count, acknowledged.size, "number of stored records")
+}
