@@ -29,7 +29,8 @@ interface Pending {
   readonly fail: (error: Error) => void
 }
 
-const secureContext = createSecureContext({ ca: [] })
+/** Java and OpenSSL prefer X25519, but the configuration of a machine can prefer a much slower curve. */
+const secureContext = createSecureContext({ ca: [], ecdhCurve: "X25519" })
 
 const connectEncrypted = (options: TcpNetConnectOpts): Socket =>
   connectTls({ ...options, secureContext, rejectUnauthorized: false }).setNoDelay()

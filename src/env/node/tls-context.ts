@@ -29,6 +29,9 @@ import { transportOf } from "./tls-transport.js"
 /** `problem` is the code of OpenSSL's verification of the chain. Returns undefined to accept the other side. */
 type Verify = (certificate: X509Certificate | undefined, problem: string | undefined) => Refusal | undefined
 
+/** The original function: a test may replace the global later. */
+const inNextTurn = setImmediate
+
 const noCertificate: Refusal = { alert: alerts.certificateRequired, message: "the other side has sent no certificate" }
 
 export class NodeTlsContext implements TlsContext {
@@ -144,7 +147,7 @@ function handshake(
         const refusal = verify?.(certificate, chainProblem(socket))
         if (refusal !== undefined) fail(new NetworkError(tlsErrorCode, refusal.message), alertOf?.(refusal.alert))
         // OpenSSL is still running. Node.js would crash if the caller destroyed both connections now.
-        else setImmediate(resolve, new TlsConnection(socket, connection, transport.regions, side, certificate?.raw))
+        else inNextTurn(resolve, new TlsConnection(socket, connection, transport.regions, side, certificate?.raw))
         isSettled = true
       } catch (error) {
         fail(new NetworkError(tlsErrorCode, `cannot verify the certificate: ${(error as Error).message}`))
