@@ -85,6 +85,10 @@ export class ConfigView {
     return overruledSettings(this.#layers()).map((each) => overruledText(each, this.nodeId))
   }
 
+  brokerText(name: string): string | null | undefined {
+    return brokerConfigText(this.#layers(), name)
+  }
+
   brokerNumber(name: string): number {
     return Number(brokerConfigText(this.#layers(), name))
   }

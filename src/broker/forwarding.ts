@@ -10,6 +10,7 @@ import type { Env } from "../env/env.js"
 import { PeerError } from "../net/peer.js"
 import { Errors } from "../protocol/errors.js"
 import { addRaftVoter } from "../protocol/messages/add-raft-voter.js"
+import { alterClientQuotas } from "../protocol/messages/alter-client-quotas.js"
 import { alterConfigs } from "../protocol/messages/alter-configs.js"
 import { alterPartitionReassignments } from "../protocol/messages/alter-partition-reassignments.js"
 import { createAcls } from "../protocol/messages/create-acls.js"
@@ -51,6 +52,7 @@ export const forwardedApis = [
   incrementalAlterConfigs,
   alterPartitionReassignments,
   listPartitionReassignments,
+  alterClientQuotas,
   describeQuorum,
   updateFeatures,
   unregisterBroker,

@@ -1,6 +1,6 @@
 /**
  * Processes the frame of a request: reads the header, decodes the body, calls the handler of the API and encodes the
- * response. Requests for the active controller are passed on to be forwarded.
+ * response. Requests for the active controller are passed on to be forwarded. Quotas are applied here.
  *
  * An error closes only the connection of the request. There is one exception: if an invariant is violated, the node
  * stops. Source: Kafka's SocketServer and KafkaApis; KIP-511 for ApiVersions.
@@ -13,6 +13,8 @@ import { apiVersions } from "../protocol/messages/api-versions.js"
 import { Errors } from "../protocol/errors.js"
 import type { Api } from "../protocol/message.js"
 import { decodeRequestHeader, encodeResponse, type RequestHeader } from "../protocol/request-header.js"
+import { isExempt } from "./quotas/exemptions.js"
+import { RequestMeter } from "./quotas/request-meter.js"
 import { type ApiCounts, payloadBytes, RequestCounts } from "./request-counts.js"
 import type { ApiHandler, Handled, NodeServices, RequestConnection, RequestContext, ResponseOrEnd } from "./services.js"
 
@@ -50,7 +52,7 @@ export interface RequestDispatch {
 export function requestDispatch<S extends NodeServices>(services: S, options: DispatchOptions<S>): RequestDispatch {
   const handlers = new Map(options.handlers.map((each) => [each.api.key, each]))
   const forwarded = new Map(options.forwarding?.apis.map((api) => [api.key, api]))
-  const { env } = services
+  const { env, quotas } = services
   const allCounts = options.counts ?? new RequestCounts()
 
   const fail = (error: unknown, what: string): Reply => {
@@ -86,6 +88,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     const requestBytes = frame.bytes.length
     const beganMs = env.clock.monotonicMs()
     let kept = false
+    let meter: RequestMeter | undefined
     const sent: (() => void)[] = []
     const context: RequestContext = {
       api: entry.api,
@@ -103,6 +106,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
         sent.push(run)
       },
       nowMs: env.clock.wallMs(),
+      admitPartitions: undefined,
     }
     const runSent = () => {
       for (const run of sent) run()
@@ -110,12 +114,19 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     const encode = (response: ResponseOrEnd<typeof entry.api>): Reply => {
       if (!kept) frame.release()
       if (response === "none" || response === "close") {
+        meter?.end(0)
         count(counts, requestBytes, 0, beganMs)
         runSent()
         return response
       }
       try {
-        const payloads = encodeResponse(entry.api, apiVersion, correlationId, response)
+        const encodingMs = meter === undefined ? 0 : env.clock.monotonicMs()
+        let payloads = encodeResponse(entry.api, apiVersion, correlationId, response)
+        meter?.worked(encodingMs)
+        const throttleTimeMs = meter?.end(payloadBytes(payloads)) ?? 0
+        // The wait depends on the size of the response.
+        if (throttleTimeMs > 0)
+          payloads = encodeResponse(entry.api, apiVersion, correlationId, { ...response, throttleTimeMs })
         count(counts, requestBytes, payloadBytes(payloads), beganMs)
         return { payloads, sent: runSent }
       } catch (error) {
@@ -131,7 +142,13 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     try {
       // Bytes after the last field are ignored, as in Kafka: librdkafka 2.15 sends some.
       const request = entry.api.request.read(reader, apiVersion)
-      const handled: Handled<typeof entry.api> = entry.handle(services, request, context)
+      if (!quotas.isEmpty && !isExempt(services, context, request)) {
+        meter = new RequestMeter(quotas, header, connection, innerId !== undefined)
+        context.admitPartitions = meter.admitPartitions
+      }
+      const handled: Handled<typeof entry.api> =
+        meter?.begin(request, requestBytes) ?? entry.handle(services, request, context)
+      meter?.worked(beganMs)
       if (handled instanceof Promise) return { reply: handled.then(encode, failed) }
       if (typeof handled === "object" && "accepted" in handled) {
         return {
@@ -166,8 +183,10 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     const requestBytes = frame.bytes.length
     const beganMs = env.clock.monotonicMs()
     try {
-      const answer = await options.forwarding!.forward(request, connection)
+      let answer = await options.forwarding!.forward(request, connection)
       if (answer === undefined) return "close"
+      if (!quotas.isEmpty && connection.identity.isNode !== true)
+        answer = new RequestMeter(quotas, request.header, connection).endForwarded(answer)
       const size = Buffer.allocUnsafe(4)
       size.writeInt32BE(answer.length)
       count(counts, requestBytes, size.length + answer.length, beganMs)

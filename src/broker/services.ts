@@ -22,6 +22,7 @@ import type { FetchSessions } from "./fetch-sessions.js"
 import type { InternalTopicCreation } from "./internal-topic-creation.js"
 import type { MetadataController } from "../controller/metadata-controller.js"
 import type { ProducerIds } from "./producer-ids.js"
+import type { ClientQuotas } from "./quotas/client-quotas.js"
 import type { TopicCreation } from "./topic-creation.js"
 import type { TransactionConfirmations } from "./transaction-confirmations.js"
 import type { Audit } from "../security/audit.js"
@@ -40,6 +41,7 @@ export interface NodeServices {
   /** Undefined: delegation tokens are disabled. */
   readonly tokens: TokenRules | undefined
   readonly audit: Audit
+  readonly quotas: ClientQuotas
   readonly authorizer: Authorizer
   /** The committed metadata. */
   image(): MetadataImage
@@ -84,7 +86,7 @@ export interface Limits {
 
 /** The part of a connection that a handler can use. */
 export type RequestConnection = Pick<ServerConnection, "state" | "onClosed" | "identity"> &
-  Partial<Pick<ServerConnection, "listenerName">>
+  Partial<Pick<ServerConnection, "listenerName" | "mute">>
 
 export interface RequestContext {
   readonly api: Api
@@ -104,6 +106,8 @@ export interface RequestContext {
   /** Runs when the kernel has the response, or when it will not be sent. */
   onSent(run: () => void): void
   readonly nowMs: number
+  /** Charges created or deleted partitions to the quota of the sender. False: the change is refused. */
+  admitPartitions?: ((count: number) => boolean) | undefined
 }
 
 /** "none": no response (acks=0). "close": closes the connection. */

@@ -24,6 +24,10 @@ export const jsonKeys = {
   "topic alter": ["name", "partitions", "configs", "dryRun", "error", "message"],
   "topic delete": ["name", "dryRun", "error", "message"],
   "topic trim": ["name", "topic", "partition", "before", "records", "dryRun", "error", "message"],
+  "quota list": ["entity", "quota", "limit"],
+  "quota set": ["name", "entity", "values", "error", "message"],
+  "quota delete": ["name", "entity", "values", "error", "message"],
+  "quota throttled": ["broker", "client", "entity", "quota", "limit", "rate", "lastThrottleMs"],
   "group list": ["groupId", "type", "state", "protocolType", "coordinator"],
   "group describe": ["groupId", "type", "state", "assignor", "epoch", "coordinator", "members"],
   /** Rows of `members` in `group describe`. */

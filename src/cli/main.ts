@@ -21,6 +21,7 @@ import { groupRoutes } from "./group/commands.js"
 import { catCommand, consumeCommand, produceCommand, tailCommand } from "./records/commands.js"
 import { securityRoutes } from "./secure/commands.js"
 import { tapCommand } from "./tap/commands.js"
+import { quotaRoutes } from "./quota/commands.js"
 import { transactionRoutes } from "./transaction/commands.js"
 import { topicRoutes } from "./topic/commands.js"
 import { wholeNumber } from "./units.js"
@@ -205,6 +206,7 @@ const routes = buildRouteMap({
     tail: tailCommand,
     group: groupRoutes,
     transaction: transactionRoutes,
+    quota: quotaRoutes,
     config: configRoutes,
     gateway: gatewayStart,
     cluster: clusterRoutes,

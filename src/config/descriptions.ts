@@ -201,7 +201,8 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "max.connection.creation.rate": "Largest number of new connections per second.",
     "max.connections": "Largest number of connections.",
     "max.connections.per.ip": "Largest number of connections from one address.",
-    "max.connections.per.ip.overrides": "Other limits for single addresses, as `host:number`, separated by commas.",
+    "max.connections.per.ip.overrides":
+      "Other limits for single addresses, as `IP-address:number`, separated by commas.",
     "max.incremental.fetch.session.cache.slots": "Largest number of incremental fetch sessions.",
     "max.request.partition.size.limit": "Largest number of partitions in one response to DescribeTopicPartitions.",
     "message.max.bytes": "Largest size of a record batch.",

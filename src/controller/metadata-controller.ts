@@ -31,6 +31,7 @@ import { allocateProducerIds } from "./rules/producer-ids.js"
 import { alterPartitionReassignments, listPartitionReassignments } from "./rules/reassignment.js"
 import type { RegistrationRequest } from "./rules/registration.js"
 import {
+  type AdmitPartitions,
   type CreatableTopic,
   type CreatedTopic,
   createPartitions,
@@ -199,26 +200,28 @@ export class MetadataController {
   createTopics(
     topics: readonly CreatableTopic[],
     { validateOnly, requestId }: { validateOnly: boolean; requestId?: Uuid },
+    admitPartitions?: AdmitPartitions,
   ): Promise<Outcome<CreatedTopic>[]> {
     const creations = new TopicCreations(topics, requestId)
     return this.submitSteps(
       topics.length,
-      (image) => creations.decide(image, this.options.topicDefaults(), recordsPerStep),
+      (image) => creations.decide(image, { ...this.options.topicDefaults(), admitPartitions }, recordsPerStep),
       validateOnly,
     )
   }
 
-  deleteTopics(topicIds: readonly Uuid[]): Promise<Outcome<TopicImage>[]> {
+  deleteTopics(topicIds: readonly Uuid[], admitPartitions?: AdmitPartitions): Promise<Outcome<TopicImage>[]> {
     return this.submitSteps(topicIds.length, (image, from) => {
       // The cost of a deletion is the work of all brokers with its partitions.
       const partitionsOf = (topicId: Uuid) => topicById(image, topicId)?.partitions.length ?? 0
-      return deleteTopics(image, nextStep(topicIds, from, partitionsOf))
+      return deleteTopics(image, nextStep(topicIds, from, partitionsOf), admitPartitions)
     })
   }
 
   createPartitions(
     topics: readonly PartitionsToCreate[],
     { validateOnly }: { validateOnly: boolean },
+    admitPartitions?: AdmitPartitions,
   ): Promise<Outcome<void>[]> {
     // A repeated name is an error, so the decision must see all of them.
     const isPlain = new Set(topics.map(({ name }) => name)).size === topics.length
@@ -226,7 +229,7 @@ export class MetadataController {
       topics.length,
       (image, from) => {
         const next = isPlain ? nextStep(topics, from, ({ count }) => count) : topics
-        return createPartitions(image, next, this.options.topicDefaults())
+        return createPartitions(image, next, { ...this.options.topicDefaults(), admitPartitions })
       },
       validateOnly,
     )

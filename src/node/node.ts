@@ -39,6 +39,8 @@ import { watchForForeignCluster } from "./formation/foreign-cluster.js"
 import { cleanerSettingsOf, findMetadataDirectory, openDirectories } from "./log-directories.js"
 import { collectCleaner, collectDirectories } from "./node-metrics.js"
 import { appliedWaitMs, atMost } from "../broker/published-metadata.js"
+import { ClientQuotas } from "../broker/quotas/client-quotas.js"
+import { ConnectionQuotas } from "../broker/quotas/connection-quotas.js"
 import { RequestCounts } from "../broker/request-counts.js"
 import type { NodeServices, RequestConnection } from "../broker/services.js"
 import { checkListeners, startError } from "./start-checks.js"
@@ -92,6 +94,8 @@ export class Node {
   readonly #membership: ControllerMembership | undefined
   readonly #broker: BrokerRole | undefined
   readonly #server: Server
+  readonly #quotas: ClientQuotas
+  readonly #connectionQuotas: ConnectionQuotas
   readonly #counts = new RequestCounts()
   /** Events of the metadata log. */
   readonly #metadataEvents: PacedEvents
@@ -149,6 +153,9 @@ export class Node {
     security.useMetadata(this.#machine, bootstrapRecords)
     this.#configs = new ConfigView(config.nodeId, values, () => this.#machine.committed)
     this.#authorizer = new Authorizer(config.security.policy, () => this.#machine.committed)
+    const mutationBurstMs =
+      config.int("controller.quota.window.num") * config.int("controller.quota.window.size.seconds") * 1000
+    this.#quotas = new ClientQuotas(env.clock, () => this.#machine.committed, mutationBurstMs)
     const node: NodeServices = {
       env,
       authorizer: this.#authorizer,
@@ -166,7 +173,9 @@ export class Node {
       audit: security.audit,
       image: () => this.#machine.committed,
       kraftVersion: () => metadataLog.kraftVersion,
+      quotas: this.#quotas,
     }
+    this.#connectionQuotas = new ConnectionQuotas(node, config.listeners)
     const listenerName = (connection: RequestConnection): string =>
       connection.listenerName ?? config.listeners.interBrokerListenerName
     const onFatal = (reason: string) => this.#fatal(reason)
@@ -235,7 +244,11 @@ export class Node {
         frameMs: frameTimeoutMs,
       },
       (frame, connection) => this.#handle(frame, connection),
-      { encrypt: security.authenticator.encrypt, opened: security.authenticator.opened },
+      {
+        encrypt: security.authenticator.encrypt,
+        opened: security.authenticator.opened,
+        admit: (...connection) => this.#connectionQuotas.admit(...connection),
+      },
     )
   }
 
@@ -329,6 +342,8 @@ export class Node {
     const samples = new Samples({ node: this.nodeId })
     const { leaderId, epoch } = this.metadataLog.describe()
     this.#counts.collect(samples)
+    this.#quotas.collect(samples)
+    this.#connectionQuotas.collect(samples)
     samples.add("ottla_connections", this.#server.connectionCount)
     samples.add("ottla_active_controller", leaderId === this.nodeId ? 1 : 0)
     samples.add("ottla_raft_epoch", epoch)

@@ -34,6 +34,22 @@ export const metrics = {
     ["node", "listener"],
     "Time at which the certificate of a listener expires, in seconds since 1970.",
   ),
+  ottla_connections_refused_total: metric(
+    "counter",
+    ["node", "limit"],
+    "New connections that were closed because of a limit.",
+  ),
+  ottla_quota_throttles_total: metric("counter", ["node", "quota"], "Requests and connections that exceeded a quota."),
+  ottla_quota_throttle_seconds_total: metric(
+    "counter",
+    ["node", "quota"],
+    "Time that clients had to wait because of quotas.",
+  ),
+  ottla_quota_client_throttle_seconds: metric(
+    "gauge",
+    ["node", "quota", "user", "client_id", "ip"],
+    "Last wait of the clients that were throttled in the last ten seconds.",
+  ),
   ottla_topic_bytes_in_total: metric(
     "counter",
     ["node", "topic"],

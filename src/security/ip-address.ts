@@ -34,3 +34,11 @@ export function addressText(bytes: Buffer): string | undefined {
   // A URL has the shortest form.
   return new URL(`http://[${groups.join(":")}]`).hostname.slice(1, -1)
 }
+
+/** Returns the text of Node.js for an address that a user has written. Undefined: it is no IP address. */
+export function hostAddress(text: string): string | undefined {
+  const address = text.replace(/^\[(.*)\]$/, "$1").replace(/^::ffff:(?=.*\.)/i, "")
+  if (address === "localhost") return "127.0.0.1"
+  const isV4 = /^\d+(\.\d+){3}$/.test(address) && address.split(".").every((part) => Number(part) < 256)
+  return isV4 || groupsOf(address) !== undefined ? addressText(addressBytes(address)) : undefined
+}

@@ -1,8 +1,8 @@
 /**
  * Handles CreatePartitions on a controller: adds partitions to topics. Brokers forward the request to it.
  *
- * Behaviour: `count` is the new total. Every topic gets a result (`controller/rules/topics.ts`). Versions: 0-3 are
- *            equal here (v3 adds quota errors).
+ * Behaviour: `count` is the new total. Every topic gets a result (`controller/rules/topics.ts`). Versions: v3+ has
+ *            quota errors.
  */
 import { Errors } from "../../protocol/errors.js"
 import { createPartitions } from "../../protocol/messages/create-partitions.js"
@@ -15,7 +15,8 @@ export const createPartitionsHandler = controllerHandler(createPartitions, async
   const results = await unlessRefused(
     request.topics,
     ({ name }) => (access.may("alter", "topic", name) ? undefined : { ...refusals.topic, errorMessage: null }),
-    (allowed) => services.controller.createPartitions(allowed, { validateOnly: request.validateOnly }),
+    (allowed) =>
+      services.controller.createPartitions(allowed, { validateOnly: request.validateOnly }, context.admitPartitions),
   )
   // A repeated name has one result, because the name is the key of the response.
   const answers = new Map(

@@ -33,10 +33,14 @@ export const createTopicsHandler = controllerHandler(createTopics, async (servic
     request.topics,
     ({ name }) => (mayCreate(name) ? undefined : { ...refusals.topic, errorMessage: "Authorization failed." }),
     (allowed) =>
-      services.controller.createTopics(allowed, {
-        validateOnly: request.validateOnly,
-        ...(requestId !== zeroUuid && { requestId }),
-      }),
+      services.controller.createTopics(
+        allowed,
+        {
+          validateOnly: request.validateOnly,
+          ...(requestId !== zeroUuid && { requestId }),
+        },
+        context.admitPartitions,
+      ),
   )
   // Topics of a request often have the same settings, and describing them takes longer than the rest of the response.
   const described = new Map<string, TopicAnswer["configs"]>()

@@ -88,7 +88,10 @@ export const deleteTopicsHandler = controllerHandler(deleteTopics, async (servic
       }
     })
   const deletable = wanted.filter(({ error }) => error === undefined)
-  const results = await services.controller.deleteTopics(deletable.map(({ topicId }) => topicId))
+  const results = await services.controller.deleteTopics(
+    deletable.map(({ topicId }) => topicId),
+    context.admitPartitions,
+  )
   const outcomes = new Map(deletable.map(({ topicId }, index) => [topicId, results[index]!]))
   return {
     responses: wanted.map(({ name, topicId, error, message }) => {

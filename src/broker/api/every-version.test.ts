@@ -269,6 +269,12 @@ function requests(name: string, topicId: string): Request[] {
       )
     case "DescribeTransactions":
       return [{ transactionalIds: ["tx", "nope", ""] }, { transactionalIds: [] }]
+    case "AlterClientQuotas":
+      return [{ entries: [{}, { entity: [{ entityType: "user", entityName: "u" }], ops: [{ key: "constructor" }] }] }]
+    case "DescribeClientQuotas":
+      return [{}, { components: [{ entityType: "user", matchType: -1 }] }]
+    case "ListThrottledClients":
+      return [{}]
     case "ListTransactions":
       return [
         {},

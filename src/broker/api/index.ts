@@ -17,6 +17,7 @@ import { quorumHandlers } from "./quorum.js"
 import { addOffsetsToTxnHandler } from "./add-offsets-to-txn.js"
 import { addPartitionsToTxnHandler } from "./add-partitions-to-txn.js"
 import { allocateProducerIdsHandler } from "./allocate-producer-ids.js"
+import { alterClientQuotasHandler } from "./alter-client-quotas.js"
 import { alterConfigsHandler, incrementalAlterConfigsHandler } from "./alter-configs.js"
 import { alterPartitionHandler } from "./alter-partition.js"
 import { alterPartitionReassignmentsHandler } from "./alter-partition-reassignments.js"
@@ -36,6 +37,7 @@ import { deleteGroupsHandler } from "./delete-groups.js"
 import { deleteRecordsHandler } from "./delete-records.js"
 import { deleteTopicsHandler } from "./delete-topics.js"
 import { describeAclsHandler } from "./describe-acls.js"
+import { describeClientQuotasHandler } from "./describe-client-quotas.js"
 import { describeBrokersHandler, describeControllersHandler } from "./describe-cluster.js"
 import { describeConfigsHandler } from "./describe-configs.js"
 import { describeGroupsHandler } from "./describe-groups.js"
@@ -58,6 +60,7 @@ import { listConfigResourcesHandler } from "./list-config-resources.js"
 import { listGroupsHandler } from "./list-groups.js"
 import { listOffsetsHandler } from "./list-offsets.js"
 import { listPartitionReassignmentsHandler } from "./list-partition-reassignments.js"
+import { listThrottledClientsHandler } from "./list-throttled-clients.js"
 import { listTransactionsHandler } from "./list-transactions.js"
 import { metadataHandler } from "./metadata.js"
 import { offsetCommitHandler } from "./offset-commit.js"
@@ -106,6 +109,8 @@ export function brokerHandlers(): readonly ApiHandler[] {
     describeAclsHandler,
     deleteGroupsHandler,
     offsetDeleteHandler,
+    describeClientQuotasHandler,
+    listThrottledClientsHandler,
     describeBrokersHandler,
     describeProducersHandler,
     consumerGroupHeartbeatHandler,
@@ -149,6 +154,7 @@ export function controllerHandlers(): readonly ApiHandler<Api, ControllerService
     createAclsHandler,
     deleteAclsHandler,
     incrementalAlterConfigsHandler,
+    alterClientQuotasHandler,
     describeControllersHandler,
     listConfigResourcesHandler,
     envelopeHandler,

@@ -20,6 +20,11 @@ import {
   place,
 } from "./topic-assignment.js"
 
+/** Charges a valid change to the quota of its sender (KIP-599). False: it is refused. Undefined: there is no quota. */
+export type AdmitPartitions = ((count: number) => boolean) | undefined
+
+const throttled = failure(Errors.THROTTLING_QUOTA_EXCEEDED, "The throttling quota has been exceeded.")
+
 /** What decisions about topics need besides the image. */
 export interface TopicDefaults {
   readonly numPartitions: number
@@ -28,6 +33,7 @@ export interface TopicDefaults {
   readonly configProblem: (name: string, value: string | null) => string | undefined
   /** The same for all settings of a topic together. */
   readonly configConflict: (configs: ReadonlyMap<string, string>) => string | undefined
+  readonly admitPartitions?: AdmitPartitions
   readonly newUuid: () => Uuid
   /** Returns a random number below its argument, to spread first replicas. */
   readonly randomInt: (below: number) => number
@@ -125,6 +131,7 @@ export class TopicCreations {
     this.#partitionsLeft -= created.ok.result.numPartitions
     if (this.#partitionsLeft < 0)
       return failure(Errors.POLICY_VIOLATION, "Excessively large number of partitions per request.")
+    if (defaults.admitPartitions?.(created.ok.result.numPartitions) === false) return throttled
     this.#collisions.set(collisionName(topic.name), topic.name)
     records.push(...created.ok.records)
     return { ok: created.ok.result }
@@ -184,12 +191,14 @@ export function invalidTopicName(name: string): string {
 export function deleteTopics(
   image: MetadataImage,
   topicIds: readonly Uuid[],
+  admitPartitions?: AdmitPartitions,
 ): { records: MetadataRecord[]; results: Outcome<TopicImage>[] } {
   const records: MetadataRecord[] = []
   const removed = new Set<Uuid>()
   const results = topicIds.map((topicId): Outcome<TopicImage> => {
     const topic = topicById(image, topicId)
     if (topic === undefined || removed.has(topicId)) return failure(Errors.UNKNOWN_TOPIC_ID)
+    if (admitPartitions?.(topic.partitions.length) === false) return throttled
     removed.add(topicId)
     records.push({ type: "RemoveTopicRecord", value: { topicId } })
     return { ok: topic }
@@ -257,6 +266,7 @@ export function createPartitions(
           : failure(Errors.INVALID_REPLICA_ASSIGNMENT, problem)
     }
     if ("failure" in placed) return placed
+    if (defaults.admitPartitions?.(additional) === false) return throttled
     records.push(...placed.ok.map((replicas, index) => newPartition(image, topic.topicId, present + index, replicas)))
     return { ok: undefined }
   })

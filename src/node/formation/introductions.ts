@@ -17,6 +17,7 @@ import { introduceNode } from "../../protocol/messages/introduce-node.js"
 import type { Api } from "../../protocol/message.js"
 import { apiVersionsHandler } from "../../broker/api/api-versions.js"
 import { ConfigView } from "../../broker/config-view.js"
+import { ClientQuotas } from "../../broker/quotas/client-quotas.js"
 import { requestDispatch } from "../../broker/request-dispatch.js"
 import { type ApiHandler, nodeHandler, type NodeServices } from "../../broker/services.js"
 import type { Introduction } from "./formation-decision.js"
@@ -51,6 +52,7 @@ export async function serveIntroductions(
     audit,
     authenticator,
     tokens,
+    quotas: new ClientQuotas(env.clock, () => emptyImage, 0),
     image: () => emptyImage,
     kraftVersion: () => 0,
   }

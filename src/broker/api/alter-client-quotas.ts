@@ -1,0 +1,38 @@
+/**
+ * Handles AlterClientQuotas on a controller: sets and removes quotas. Brokers forward the request to it.
+ *
+ * Behaviour: each entity succeeds or fails separately (`controller/rules/quotas.ts`). Source: KIP-546.
+ */
+import { failure } from "../../controller/rules/outcome.js"
+import { alterQuotas, repeatedEntities } from "../../controller/rules/quotas.js"
+import { quotaKey } from "../../metadata/image.js"
+import { Errors } from "../../protocol/errors.js"
+import { alterClientQuotas } from "../../protocol/messages/alter-client-quotas.js"
+import { entityOf } from "../../protocol/quotas.js"
+import { accessOf } from "../access/access.js"
+import { controllerHandler } from "../services.js"
+
+/** An entity has up to four records. */
+const entitiesPerStep = 50
+
+export const alterClientQuotasHandler = controllerHandler(alterClientQuotas, async (services, request, context) => {
+  const { entries, validateOnly } = request
+  const repeated = repeatedEntities(entries)
+  const results = accessOf(services, context).mayCluster("alterConfigs")
+    ? await services.controller.submitSteps(
+        entries.length,
+        (image, from) => alterQuotas(image, entries.slice(from, from + entitiesPerStep), repeated),
+        validateOnly,
+      )
+    : entries.map(() => failure(Errors.CLUSTER_AUTHORIZATION_FAILED, "Cluster authorization failed."))
+  const answers = entries.map(({ entity, ops }, index) => {
+    const result = results[index]!
+    if ("failure" in result) return { entity, ...result.failure }
+    const quotas = Object.fromEntries(ops.map(({ key, value, remove }) => [key, remove ? null : value]))
+    if (!validateOnly)
+      services.audit.record("changed", context.identity, { api: context.api.name, entity: entityOf(entity), quotas })
+    return { entity, errorCode: Errors.NONE, errorMessage: null }
+  })
+  // A repeated entity has one result.
+  return { entries: [...new Map(answers.map((each) => [quotaKey(each.entity, ""), each])).values()] }
+})
