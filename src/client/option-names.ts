@@ -31,7 +31,7 @@ const client: Names<ClientOptions> = {
   sasl: true,
 }
 
-const tls: Names<TlsOptions> = {
+export const tlsOptionNames: Names<TlsOptions> = {
   ca: true,
   cert: true,
   key: true,
@@ -115,7 +115,7 @@ const all = {
   consumer,
   "consumer of a group": groupConsumer,
   admin,
-  "TLS connection": tls,
+  "TLS connection": tlsOptionNames,
   "rule or filter of ACLs": acl,
 }
 

@@ -6,6 +6,7 @@
 import { BrokerError } from "../client/errors.js"
 import type { Clock } from "../env/env.js"
 import { Errors } from "../protocol/errors.js"
+import * as acls from "./acls.js"
 import type { Connection } from "./connection.js"
 import { ConfigResourceTypes, ConfigSource } from "./constants.js"
 import type { PartitionOffset, TopicPartitions } from "./consumer-types.js"
@@ -15,7 +16,6 @@ import {
   KafkaJSDeleteGroupsError,
   KafkaJSError,
   KafkaJSNonRetriableError,
-  KafkaJSNotImplemented,
   throwFirst,
   translated,
 } from "./errors.js"
@@ -377,20 +377,18 @@ export class Admin {
     }
   }
 
-  async createAcls(): Promise<never> {
-    throw noAcls()
+  async createAcls({ acl }: { acl: acls.AclEntry[] }): Promise<boolean> {
+    return acls.createAcls(this.#core, acl)
   }
 
-  async describeAcls(): Promise<never> {
-    throw noAcls()
+  async describeAcls(filter: acls.AclFilter): Promise<acls.DescribeAclResponse> {
+    return acls.describeAcls(this.#core, filter)
   }
 
-  async deleteAcls(): Promise<never> {
-    throw noAcls()
+  async deleteAcls({ filters }: { filters: acls.AclFilter[] }): Promise<acls.DeleteAclResponse> {
+    return acls.deleteAcls(this.#core, filters)
   }
 }
-
-const noAcls = () => new KafkaJSNotImplemented("this version of Ottla has no access control lists")
 
 function typeOf(type: ConfigResourceTypes): "topic" | "broker" {
   if (type === ConfigResourceTypes.TOPIC || type === ConfigResourceTypes.BROKER) return resourceTypes[type]

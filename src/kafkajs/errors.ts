@@ -1,10 +1,12 @@
 /** The error classes of kafkajs, and the conversion of errors of Ottla's client, which become the `cause`. */
 import { Errors } from "../protocol/errors.js"
 import {
+  AuthenticationError,
   BrokerError,
   ClientError,
   ConfigError,
   ConnectionError,
+  GroupError,
   TimeoutError,
   TransactionError,
 } from "../client/errors.js"
@@ -56,6 +58,10 @@ export class KafkaJSConnectionError extends KafkaJSError {
   }
 }
 
+export class KafkaJSSASLAuthenticationError extends KafkaJSNonRetriableError {
+  override name = "KafkaJSSASLAuthenticationError"
+}
+
 export class KafkaJSTimeout extends KafkaJSError {
   override name = "KafkaJSTimeout"
 }
@@ -89,7 +95,11 @@ export function asKafkaJSError(error: unknown): Error {
   if (error instanceof TransactionError) return ofTransaction(error)
   if (error instanceof BrokerError) return new KafkaJSProtocolError(error)
   if (error instanceof ConfigError) return new KafkaJSNonRetriableError(error, error)
-  if (error instanceof ConnectionError)
+  if (error instanceof GroupError && error.code.endsWith("AUTHORIZATION_FAILED")) return new KafkaJSProtocolError(error)
+  if (error instanceof AuthenticationError && error.code !== "TLS_FAILED")
+    return new KafkaJSSASLAuthenticationError(error, error)
+  // For kafkajs, a failure of TLS is a failure of the connection.
+  if (error instanceof ConnectionError || error instanceof AuthenticationError)
     return new KafkaJSNumberOfRetriesExceeded(error, new KafkaJSConnectionError(error, { cause: error }))
   if (error instanceof TimeoutError)
     return new KafkaJSNumberOfRetriesExceeded(error, new KafkaJSTimeout(error, { cause: error }))

@@ -24,6 +24,7 @@ export class Kafka extends KafkaCore {
   }
 }
 
+export type * from "./acls.js"
 export { Admin } from "./admin.js"
 export type * from "./admin.js"
 export { AssignerProtocol, type MemberAssignment, type MemberMetadata } from "./assigner-protocol.js"
@@ -32,6 +33,7 @@ export type { Batch } from "./batch.js"
 export * from "./constants.js"
 export { Consumer } from "./consumer.js"
 export type * from "./consumer-types.js"
+export type { AuthenticationProviderArgs, Authenticator, Mechanism, SaslAuthenticateArgs } from "./custom-mechanism.js"
 export {
   KafkaJSAggregateError,
   KafkaJSConnectionError,
@@ -41,6 +43,7 @@ export {
   KafkaJSNotImplemented,
   KafkaJSNumberOfRetriesExceeded,
   KafkaJSProtocolError,
+  KafkaJSSASLAuthenticationError,
   KafkaJSTimeout,
 } from "./errors.js"
 export type { EventPayloads } from "./event-payloads.js"
@@ -54,6 +57,7 @@ export { type ICustomPartitioner, type PartitionerArgs, type PartitionMetadata, 
 export { Producer } from "./producer.js"
 export type * from "./producer.js"
 export type { RetryOptions } from "./retry.js"
+export type { OauthbearerProviderResponse, SASLMechanism, SASLOptions } from "./security.js"
 export type { Transaction } from "./transaction.js"
 export type * from "./type-names.js"
 

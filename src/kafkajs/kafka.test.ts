@@ -495,7 +495,7 @@ test("the admin client returns the same results as that of kafkajs", () =>
 test("unsupported options are refused with their names, and a producer that is not connected reports it", () =>
   inWorld(async ({ t, kafka }) => {
     const brokers = [`${t.node.address}:9092`]
-    assert.throws(() => new KafkaCore(t.clients.env, { brokers, ssl: true }, () => {}), /ssl/)
+    assert.throws(() => new KafkaCore(t.clients.env, { brokers, socketFactory() {} }, () => {}), /socketFactory/)
     await assert.rejects(kafka.producer().send({ topic: "t", messages: [] }), /The producer is disconnected/)
     const away = new KafkaCore(t.clients.env, { brokers: [`${t.node.address}:1`], requestTimeout: 500 }, () => {})
     await assert.rejects(away.producer().connect(), /:1: nothing listens there/)

@@ -12,10 +12,12 @@ import { Connection } from "./connection.js"
 import { logLevel } from "./constants.js"
 import { Consumer } from "./consumer.js"
 import type { ConsumerConfig } from "./consumer-types.js"
-import { KafkaJSNonRetriableError, KafkaJSNotImplemented } from "./errors.js"
+import type { Mechanism } from "./custom-mechanism.js"
+import { KafkaJSNonRetriableError, KafkaJSNotImplemented, translated } from "./errors.js"
 import { createLogger, levelNamed, type LogEntry, type Logger, type logCreator, type LoggerParts } from "./logger.js"
 import { Producer, type ProducerConfig } from "./producer.js"
 import type { RetryOptions } from "./retry.js"
+import { type SASLOptions, type SslOptions, saslOf, tlsOf } from "./security.js"
 
 export type BrokersFunction = () => string[] | Promise<string[]>
 
@@ -31,19 +33,11 @@ export interface KafkaConfig {
   retry?: RetryOptions
   logLevel?: logLevel
   logCreator?: logCreator
-  /** Not supported: any value except false is refused. */
-  ssl?: unknown
-  /** Not supported: refused. */
-  sasl?: unknown
+  ssl?: SslOptions | boolean | null | undefined
+  sasl?: SASLOptions | Mechanism | null | undefined
   /** Not supported: refused, so that a program that needs a proxy does not connect without it. */
   socketFactory?: unknown
 }
-
-const unsupported = {
-  ssl: "this version of Ottla's client does not support TLS",
-  sasl: "this version of Ottla's client does not support SASL",
-  socketFactory: "Ottla's client opens its own sockets and does not support proxies",
-} as const
 
 /** Options that producers and consumers have in common. */
 interface TopicOptions {
@@ -59,6 +53,8 @@ function checkBrokers(brokers: string[] | undefined): string[] {
 
 export class KafkaCore {
   readonly #logger: Logger
+  /** It has secrets, which `util.inspect` must not show. */
+  readonly #config: KafkaConfig
 
   /**
    * `write`: writes log lines if the program has no `logCreator`. `wantedLevel`: a level such as "info" that overrides
@@ -66,13 +62,15 @@ export class KafkaCore {
    */
   constructor(
     private readonly env: Env,
-    private readonly config: KafkaConfig,
+    config: KafkaConfig,
     write: (entry: LogEntry) => void,
     wantedLevel = "",
   ) {
-    for (const name of ["ssl", "sasl", "socketFactory"] as const)
-      if (config[name] !== undefined && config[name] !== null && config[name] !== false)
-        throw new KafkaJSNotImplemented(`${name}: ${unsupported[name]}`)
+    if (config.socketFactory)
+      throw new KafkaJSNotImplemented(
+        "socketFactory: Ottla's client opens its own sockets and does not support proxies",
+      )
+    this.#config = config
     const level = levelNamed(wantedLevel) ?? config.logLevel ?? logLevel.INFO
     const logs: LoggerParts = { clock: env.clock, write: config.logCreator?.(level) ?? write, shared: { level } }
     this.#logger = createLogger(logs)
@@ -82,18 +80,19 @@ export class KafkaCore {
     return this.#logger
   }
 
-  #connection(name: string, { allowAutoTopicCreation, metadataMaxAge, retry = this.config.retry }: TopicOptions) {
-    const { brokers, clientId = "kafkajs", requestTimeout } = this.config
+  #connection(name: string, { allowAutoTopicCreation, metadataMaxAge, retry = this.#config.retry }: TopicOptions) {
+    const { brokers, clientId = "kafkajs", requestTimeout, ssl, sasl } = this.#config
     const make = async (observer: Observer) => {
       const bootstrap = checkBrokers(typeof brokers === "function" ? await brokers() : brokers)
       const options = {
         ...{ bootstrap, clientId, logger: this.#logger.namespace("Client") },
+        ...{ tls: tlsOf(ssl), sasl: saslOf(sasl, this.#logger) },
         ...(requestTimeout !== undefined && { requestTimeoutMs: requestTimeout }),
         ...(retry?.initialRetryTime !== undefined && { retryBackoffMs: Math.max(1, retry.initialRetryTime) }),
         ...(allowAutoTopicCreation !== undefined && { allowAutoTopicCreation }),
         ...(metadataMaxAge !== undefined && { metadataMaxAgeMs: metadataMaxAge }),
       }
-      return new ClientCore(this.env, options, observer)
+      return translated(() => new ClientCore(this.env, options, observer))
     }
     const { clock, timers } = this.env
     const logger = this.#logger.namespace("Client")
@@ -108,7 +107,7 @@ export class KafkaCore {
   consumer(config: ConsumerConfig): Consumer {
     const logger = this.#logger.namespace("Consumer")
     // A consumer has its own default for `retries`.
-    const { retries: _, ...shared } = this.config.retry ?? {}
+    const { retries: _, ...shared } = this.#config.retry ?? {}
     const retry = { ...shared, ...config.retry }
     const connection = this.#connection("consumer", config)
     return new Consumer({ connection, env: this.env, logger }, { ...config, retry })

@@ -36,9 +36,6 @@ export class KafkaJSBrokerNotFound extends KafkaJSError {
 export class KafkaJSPartialMessageError extends KafkaJSError {
   override name = "KafkaJSPartialMessageError"
 }
-export class KafkaJSSASLAuthenticationError extends KafkaJSError {
-  override name = "KafkaJSSASLAuthenticationError"
-}
 export class KafkaJSGroupCoordinatorNotFound extends KafkaJSError {
   override name = "KafkaJSGroupCoordinatorNotFound"
 }

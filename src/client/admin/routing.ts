@@ -406,13 +406,14 @@ export function byTopic<Item extends TopicPartition>(items: readonly Item[]): Ma
   return topics
 }
 
-/** Whether the error means that a topic, group or transactional id does not exist. */
+/** Whether the error means that a topic, group, user or transactional id does not exist. */
 export const isNotFound = (error: unknown): boolean => {
   if (!(error instanceof BrokerError)) return false
   const name = errorByCode(error.errorCode)?.name
   return (
     name === "UNKNOWN_TOPIC_OR_PARTITION" ||
     name === "UNKNOWN_TOPIC_ID" ||
+    name === "RESOURCE_NOT_FOUND" ||
     name === "GROUP_ID_NOT_FOUND" ||
     name === "TRANSACTIONAL_ID_NOT_FOUND"
   )
