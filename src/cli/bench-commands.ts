@@ -1,11 +1,11 @@
 /** Declares `ottla bench`: its commands, options and help. The work of a command is loaded when it is called. */
 import { buildCommand, buildRouteMap } from "@stricli/core"
 import type { BenchFlags, BenchProduceFlags } from "./bench.js"
-import { bootstrapServer, oneName } from "./flags.js"
+import { connection, oneName } from "./flags.js"
 import { parseSize, wholeNumber } from "./units.js"
 
 const common = {
-  bootstrapServer,
+  ...connection,
   records: {
     kind: "parsed",
     parse: wholeNumber("--records", 1, 1_000_000_000),

@@ -13,6 +13,20 @@ export const bootstrapServer = {
   placeholder: "host:port",
 } as const
 
+export const defaultBootstrap = "127.0.0.1:9092"
+
+/** For commands that connect to a cluster. `connection/connection.ts` evaluates them. */
+export const connection = {
+  bootstrapServer: text(
+    "host:port",
+    `Addresses of brokers, separated by commas (or OTTLA_BOOTSTRAP); default: ${defaultBootstrap}`,
+  ),
+  commandConfig: text("file", "Client properties for TLS and the login, with the names of Kafka or librdkafka"),
+  profile: text("name", "Saved addresses and properties (or OTTLA_PROFILE); see ottla profile"),
+} as const
+
+export const toggle = (brief: string) => ({ kind: "boolean", brief, default: false }) as const
+
 export const output = {
   kind: "enum",
   values: outputForms,
@@ -24,7 +38,7 @@ export const dryRun = { kind: "boolean", brief: "Show what would change, and cha
 export const yes = { kind: "boolean", brief: "Do not ask for confirmation", default: false } as const
 
 /** For commands that print a list. */
-export const listing = { bootstrapServer, output } as const
+export const listing = { ...connection, output } as const
 export const listingAliases = { b: "bootstrapServer", o: "output" } as const
 
 /** A name that the shell can complete from the cluster. */
@@ -43,8 +57,9 @@ export const oneName = (what: "topic" | "group", brief: string) =>
   ({ kind: "tuple", parameters: [named(what, brief)] }) as const
 
 /** An option with a text value. */
-export const text = <const Placeholder extends string>(placeholder: Placeholder, brief: string) =>
-  ({ kind: "parsed", parse: String, brief, placeholder, optional: true }) as const
+export function text<const Placeholder extends string>(placeholder: Placeholder, brief: string) {
+  return { kind: "parsed", parse: String, brief, placeholder, optional: true } as const
+}
 
 /** An option that may be given several times. */
 export const texts = <const Placeholder extends string>(placeholder: Placeholder, brief: string) =>

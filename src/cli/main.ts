@@ -9,6 +9,7 @@ import {
   run,
   version as versionFlag,
 } from "@stricli/core"
+import { aclRoutes } from "./acl/commands.js"
 import { benchRoutes } from "./bench-commands.js"
 import { clusterRoutes } from "./cluster/commands.js"
 import { endWithReader } from "./broken-pipe.js"
@@ -18,13 +19,16 @@ import type { DevFlags } from "./dev.js"
 import { CommandError, exitCodes, UsageError } from "./errors.js"
 import { bootstrapServer } from "./flags.js"
 import { groupRoutes } from "./group/commands.js"
+import { profileRoutes } from "./profile/commands.js"
 import { catCommand, consumeCommand, produceCommand, tailCommand } from "./records/commands.js"
 import { securityRoutes } from "./secure/commands.js"
 import { tapCommand } from "./tap/commands.js"
 import { quotaRoutes } from "./quota/commands.js"
 import { transactionRoutes } from "./transaction/commands.js"
+import { tokenRoutes } from "./token/commands.js"
 import { topicRoutes } from "./topic/commands.js"
 import { wholeNumber } from "./units.js"
+import { userRoutes } from "./user/commands.js"
 import { version } from "./version.js"
 import { type CalledCommand, wrongArguments } from "./wrong-arguments.js"
 
@@ -208,6 +212,10 @@ const routes = buildRouteMap({
     transaction: transactionRoutes,
     quota: quotaRoutes,
     config: configRoutes,
+    user: userRoutes,
+    acl: aclRoutes,
+    token: tokenRoutes,
+    profile: profileRoutes,
     gateway: gatewayStart,
     cluster: clusterRoutes,
     security: securityRoutes,

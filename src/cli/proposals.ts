@@ -1,17 +1,18 @@
 /**
- * Returns names of topics and groups for shell completion, from the cluster in OTTLA_BOOTSTRAP.
+ * Returns names of topics and groups for shell completion, from the cluster of OTTLA_BOOTSTRAP or the profile.
  *
  * It gives up quickly, because the shell waits for it.
  */
 import { Client } from "../client/index.js"
-import { ClientError } from "../client/errors.js"
-import { bootstrapServer } from "./flags.js"
+import { clientOptionsFor } from "./connection/connection.js"
+import { commandEnv, exitCodeOf } from "./session.js"
 
 const waitMs = 1000
 
 export async function proposals(what: "topic" | "group", partial: string): Promise<string[]> {
-  const client = new Client({ bootstrap: bootstrapServer.default, requestTimeoutMs: waitMs, logger: {} })
+  let client: Client | undefined
   try {
+    client = new Client({ ...(await clientOptionsFor(commandEnv(), {})), requestTimeoutMs: waitMs, logger: {} })
     const admin = client.admin({ timeoutMs: waitMs })
     const names =
       what === "topic"
@@ -19,9 +20,9 @@ export async function proposals(what: "topic" | "group", partial: string): Promi
         : (await admin.listGroups()).map(({ groupId }) => groupId)
     return names.filter((name) => name.startsWith(partial))
   } catch (error) {
-    if (error instanceof ClientError) return []
+    if (exitCodeOf(error) !== undefined) return []
     throw error
   } finally {
-    await client.close()
+    await client?.close()
   }
 }

@@ -8,12 +8,11 @@ import { isNotFound } from "../client/admin/routing.js"
 import { ClientError, ConfigError, TimeoutError } from "../client/errors.js"
 import type { Env } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
+import { type ConnectionFlags, clientOptionsFor } from "./connection/connection.js"
 import { CommandError, exitCodes } from "./errors.js"
 import { visibleLines } from "./text.js"
 
-export interface SessionFlags {
-  readonly bootstrapServer: string
-}
+export type SessionFlags = ConnectionFlags
 
 export interface Session {
   readonly client: Client
@@ -29,7 +28,7 @@ export const commandTimeoutMs = 15_000
 const keepAliveMs = 2 ** 30
 
 /** Without modules that only brokers need, because loading them takes longer than listing topics. */
-const commandEnv = (): Env => createNodeEnv({ json: false, native: false })
+export const commandEnv = (): Env => createNodeEnv({ json: false, native: false })
 
 /**
  * Runs a command with a client; `options` change the client. The exit code is what the command returns, or 0. Never
@@ -43,15 +42,16 @@ export async function runSession(
   let client: Client | undefined
   return runToExitCode(
     async () => {
+      const env = commandEnv()
       client = new Client({
         clientId: "ottla-cli",
         allowAutoTopicCreation: false,
         logger: { info: say, warn: say, error: say },
         ...options,
-        bootstrap: flags.bootstrapServer,
+        ...(await clientOptionsFor(env, flags)),
       })
       const admin = client.admin({ timeoutMs: commandTimeoutMs })
-      return command({ client, admin, env: commandEnv(), say })
+      return command({ client, admin, env, say })
     },
     async () => client?.close(),
   )
@@ -78,7 +78,9 @@ export async function runToExitCode(
 
 /** Errors of the client name its options. Here they become flags. */
 export const reasonOf = (error: unknown): string =>
-  (error as Error).message.replace(/^bootstrap:/, "--bootstrap-server:")
+  (error as Error).message
+    .replace(/^bootstrap:/, "--bootstrap-server:")
+    .replace(/, but (none is|TLS is not) configured$/, "$&; set security.protocol in the file of --command-config")
 
 export const say = (line: string): void => {
   process.stderr.write(`ottla: ${visibleLines(line)}\n`)

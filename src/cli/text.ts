@@ -13,10 +13,15 @@ export const visible = (text: string): string => text.replace(/\p{Cc}/gu, escape
 /** Like `visible`, for several lines. */
 export const visibleLines = (text: string): string => text.split("\n").map(visible).join("\n")
 
+/** `describeConfigs` becomes `describe-configs`. */
+export const kebab = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+
 /** Lines of a table. Each column is as wide as its widest cell. */
 export function table(head: readonly string[], cells: readonly (readonly string[])[]): string[] {
   const rows = cells.map((row) => row.map(visible))
-  const widths = head.map((name, column) => Math.max(name.length, ...rows.map((row) => row[column]!.length)))
+  const widths = head.map((name, column) =>
+    rows.reduce((width, row) => Math.max(width, row[column]!.length), name.length),
+  )
   return [head, ...rows].map((row) =>
     row
       .map((cell, column) => cell.padEnd(widths[column]!))

@@ -16,6 +16,7 @@ import {
   type UnsatisfiedPositionalError,
 } from "@stricli/core"
 import { CommandError } from "./errors.js"
+import { kebab } from "./text.js"
 
 /** Names in other tools, with the option here or another hint. */
 const calledElsewhere: Readonly<Record<string, string>> = {
@@ -39,6 +40,7 @@ const calledElsewhere: Readonly<Record<string, string>> = {
   max: "--count",
   "max-messages": "--count",
   num: "--count",
+  password: "a login is in --command-config, and ottla user reads a new password from standard input",
   "replication-factor": "--replicas",
   "to-datetime": "--to @2026-01-31T10:00:00Z",
   "to-earliest": "--to earliest",
@@ -46,8 +48,6 @@ const calledElsewhere: Readonly<Record<string, string>> = {
   "to-offset": "--to 47",
   topic: "write the topic without an option",
 }
-
-const kebab = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 
 const sentence = (text: string): string => (/[.?]$/.test(text) ? text : `${text}.`)
 

@@ -3,12 +3,12 @@ import { buildCommand, buildRouteMap } from "@stricli/core"
 import type { BackupFlags } from "./backup.js"
 import type { MoveFlags, ReassignFlags } from "./change.js"
 import { UsageError } from "../errors.js"
-import { bootstrapServer, dryRun, text, texts } from "../flags.js"
+import { connection, dryRun, text, texts } from "../flags.js"
 import { wholeNumber } from "../units.js"
 import type { ClusterFlags } from "./session.js"
 
 const common = {
-  bootstrapServer,
+  ...connection,
   output: { kind: "enum", values: ["table", "json"], brief: "Output format", default: "table" },
 } as const
 const aliases = { b: "bootstrapServer", o: "output" } as const

@@ -1,6 +1,6 @@
 /** Declares `ottla group`: its commands, options and help. The work of a command is loaded when it is called. */
 import { buildCommand, buildRouteMap } from "@stricli/core"
-import { dryRun, listing, listingAliases, names, oneName, parsed, text, yes } from "../flags.js"
+import { connection, dryRun, listing, listingAliases, names, oneName, parsed, text, yes } from "../flags.js"
 import { parseDuration, parsePartitions } from "../units.js"
 import type { ExplainFlags } from "./explain.js"
 import type { DeleteFlags, ListFlags } from "./groups.js"
@@ -50,7 +50,7 @@ const watch = buildCommand({
   },
   parameters: {
     flags: {
-      bootstrapServer: listing.bootstrapServer,
+      ...connection,
       interval: {
         kind: "parsed",
         parse: parseDuration,
@@ -140,7 +140,7 @@ const explain = buildCommand({
   },
   parameters: {
     flags: {
-      bootstrapServer: listing.bootstrapServer,
+      ...connection,
       output: { kind: "enum", values: ["table", "json"], brief: "Output format", default: "table" },
     },
     aliases: listingAliases,

@@ -46,17 +46,7 @@ export function clientProperties(
   { files = [], properties = [] }: { readonly files?: readonly string[]; readonly properties?: readonly string[] } = {},
 ): Map<string, string> {
   const given = [...files, "command-config"].flatMap((name) => [...propertiesFile(options.value(name))])
-  return checked(new Map([...given, ...propertiesOf(options, ...properties, "command-property")]))
-}
-
-/** Errors: OptionError for a security protocol other than PLAINTEXT. */
-function checked(properties: Map<string, string>): Map<string, string> {
-  const protocol = properties.get("security.protocol") ?? "PLAINTEXT"
-  if (protocol.toUpperCase() !== "PLAINTEXT")
-    throw new OptionError(
-      `security.protocol ${protocol}: these tools support only PLAINTEXT; use the address of a PLAINTEXT listener`,
-    )
-  return properties
+  return new Map([...given, ...propertiesOf(options, ...properties, "command-property")])
 }
 
 type Read<T> = (name: string, text: string) => T
@@ -152,8 +142,9 @@ const groupFields: Fields<Omit<GroupConsumerConfig, keyof ConsumerConfig>> = {
   groupRemoteAssignor: ["group.remote.assignor", word],
 }
 
-/** Properties that a Java client needs and this client does not. They cause no warning. */
-const needless = /^(bootstrap\.servers|security\.protocol|(key|value)\.(de)?serializer|max\.poll\.records)$/
+/** Properties that other modules read, or that only a Java client needs. They cause no warning. */
+const needless =
+  /^(bootstrap\.servers|security\.protocol|(enable\.)?ssl\..*|sasl\..*|client\.dns\.lookup|(key|value)\.(de)?serializer|max\.poll\.records)$/
 
 type Chosen<T> = { -readonly [K in keyof T]?: T[K] }
 

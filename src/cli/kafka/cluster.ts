@@ -1,6 +1,7 @@
 /** `kafka-cluster.sh`: prints the cluster id and the endpoints of brokers, and unregisters brokers. */
 import { ownValue } from "../../base/own-value.js"
 import { exitCodes } from "../errors.js"
+import { clientProperties } from "./client-properties.js"
 import { columnLines } from "./group-tables.js"
 import { numberOf, OptionError, type Options, readOptions } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
@@ -19,7 +20,7 @@ export async function cluster([action = "", ...args]: readonly string[]): Promis
   const options = readOptions(spec, action.startsWith("-") ? [action, ...args] : args, short)
   const run = ownValue(actions, action)
   if (run === undefined) throw new OptionError(`usage: kafka-cluster {${Object.keys(actions).join(",")}} ...`)
-  await withCluster(options, (session) => run(session, options))
+  await withCluster(options, (session) => run(session, options), clientProperties(options, { files: ["config"] }))
 }
 
 async function clusterId({ admin }: Session): Promise<undefined> {

@@ -1,8 +1,9 @@
-/** `kafka-configs.sh`: shows and changes settings. */
+/** `kafka-configs.sh`: shows and changes settings. `client-entities.ts` has users, clients and IP addresses. */
 import { ownValue } from "../../base/own-value.js"
 import type { ConfigChange, ConfigEntry, ConfigResource, ConfigSource, ResourceType } from "../../client/index.js"
 import { exitCodes } from "../errors.js"
 import type { Session } from "../session.js"
+import { alterClients, clientEntityOf, clientTypes, describeClients } from "./client-entities.js"
 import { propertiesFile } from "./client-properties.js"
 import { OptionError, type Options, readOptions } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
@@ -57,39 +58,37 @@ const sourceNames: Readonly<Record<ConfigSource, string>> = {
   group: "DYNAMIC_GROUP_CONFIG",
 }
 
-const noQuotas = "quotas are not supported yet; settings of topics, brokers, groups and client metrics are"
-
-/** Options of Kafka's tool that Ottla does not support, each with the explanation to print. */
-const elsewhere: Readonly<Record<string, string>> = {
-  "broker-logger": "the log level of a broker is set with --log when it starts",
-  user: noQuotas,
-  "user-defaults": noQuotas,
-  client: noQuotas,
-  "client-defaults": noQuotas,
-  ip: noQuotas,
-  "ip-defaults": noQuotas,
-}
-
 export async function configs(args: readonly string[]): Promise<void> {
   const options = readOptions(spec, args)
   if (options.has("describe") === options.has("alter"))
     throw new OptionError("Command must include exactly one action: --describe, --alter")
-  for (const [option, instead] of Object.entries(elsewhere))
-    if (options.has(option)) throw new OptionError(`--${option}: ${instead}`)
-  const { type, name } = entityOf(options)
+  if (options.has("broker-logger"))
+    throw new OptionError("--broker-logger: the log level of a broker is set with --log when it starts")
+  const run = actionOf(options)
   await withCluster(options, async (session) => {
     try {
-      return options.has("describe")
-        ? await describe(session, options, type, name)
-        : await alter(session, options, type, name)
+      return await run(session)
     } catch (error) {
       if (!(error instanceof Error) || error instanceof OptionError) throw error
       process.stderr.write(
-        `Error while executing config command with args '${args.join(" ")}'\n${exceptionText(error)}\n`,
+        `Error while executing config command with args '${args.map(withoutSecrets).join(" ")}'\n${exceptionText(error)}\n`,
       )
       return exitCodes.failed
     }
   })
+}
+
+/** Everything after the name of a secret is removed, because a password can contain any character. */
+const withoutSecrets = (argument: string): string =>
+  argument.replace(/((?:SCRAM-|password|secret|jaas|\.key)[^=]*=).*/is, "$1[hidden]")
+
+function actionOf(options: Options): (session: Session) => Promise<undefined> {
+  const clients = clientEntityOf(options)
+  if (clients !== undefined)
+    return ({ admin }) =>
+      options.has("describe") ? describeClients(admin, clients) : alterClients(admin, clients, changesOf(options))
+  const { type, name } = entityOf(options)
+  return (session) => (options.has("describe") ? describe : alter)(session, options, type, name)
 }
 
 /** `name`: undefined for all resources of the type, "" for the default. Errors: OptionError. */
@@ -102,7 +101,7 @@ function entityOf(options: Options): { type: ResourceType; name: string | undefi
   const type = ownValue(types, word)
   if (type === undefined)
     throw new OptionError(
-      `Invalid entity type ${word}, the entity type must be one of ${Object.keys(types).join(", ")}`,
+      `Invalid entity type ${word}, the entity type must be one of ${Object.keys({ ...types, ...clientTypes }).join(", ")}`,
     )
   return { type, name: options.has("entity-default") ? "" : options.value("entity-name") }
 }
@@ -146,13 +145,27 @@ async function alter(
   name: string | undefined,
 ): Promise<undefined> {
   if (name === undefined) throw new OptionError("An entity name must be specified with --alter")
+  const [altered] = await admin.incrementalAlterConfigs([{ type, name, changes: changesOf(options) }])
+  if (altered!.error !== undefined) throw altered!.error
+  print(
+    type === "broker" && name === ""
+      ? `Completed updating default config for ${type}s in the cluster.`
+      : `Completed updating config for ${type} ${name}.`,
+  )
+  return undefined
+}
+
+/** Errors: OptionError. */
+function changesOf(options: Options): ConfigChange[] {
   const file = options.value("add-config-file")
   if (file !== undefined && options.has("add-config"))
     throw new OptionError("Only one of --add-config or --add-config-file can be specified")
   const changes: ConfigChange[] = [
     ...[...propertiesFile(file)].map(([key, value]) => ({ name: key, value })),
     ...parseConfigs(options.value("add-config") ?? "").map(([key, value]) => ({ name: key, value })),
-    ...(options.value("delete-config") ?? "")
+    ...options
+      .values("delete-config")
+      .join(",")
       .split(",")
       .filter((key) => key.trim() !== "")
       .map((key) => ({ name: key.trim(), operation: "delete" as const })),
@@ -161,14 +174,7 @@ async function alter(
     throw new OptionError(
       "At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter",
     )
-  const [altered] = await admin.incrementalAlterConfigs([{ type, name, changes }])
-  if (altered!.error !== undefined) throw altered!.error
-  print(
-    type === "broker" && name === ""
-      ? `Completed updating default config for ${type}s in the cluster.`
-      : `Completed updating config for ${type} ${name}.`,
-  )
-  return undefined
+  return changes
 }
 
 /** Parses `k1=v1,k2=[a,b]`. Commas within brackets belong to the value. Errors: OptionError. */

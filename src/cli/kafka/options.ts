@@ -27,6 +27,8 @@ export interface Options {
   has(name: string): boolean
   value(name: string): string | undefined
   values(name: string): readonly string[]
+  /** The names of the given options, in their order and with repetitions. */
+  readonly order: readonly string[]
   /** Arguments that belong to no option. */
   readonly operands: readonly string[]
 }
@@ -70,6 +72,7 @@ export function readOptions(own: Spec, args: readonly string[], short: Readonly<
   if (args.includes("--help") || (args.includes("-h") && short.h === undefined)) throw new HelpAsked(spec)
   if (args.includes("--version")) throw new VersionAsked()
   const found = new Map<string, string[]>()
+  const order: string[] = []
   const operands: string[] = []
   for (let at = 0; at < args.length; at++) {
     const match = /^--?([A-Za-z][A-Za-z0-9.-]*)(?:=([\s\S]*))?$/.exec(args[at]!)
@@ -80,6 +83,7 @@ export function readOptions(own: Spec, args: readonly string[], short: Readonly<
     const name = nameOf(spec, ownValue(short, match[1]!) ?? match[1]!)
     const list = found.get(name) ?? []
     found.set(name, list)
+    order.push(name)
     const kind = spec[name]!
     if (kind === "flag") continue
     if (match[2] !== undefined) list.push(match[2])
@@ -96,6 +100,7 @@ export function readOptions(own: Spec, args: readonly string[], short: Readonly<
     has: (name) => found.has(name),
     value: (name) => found.get(name)?.at(-1),
     values: (name) => found.get(name) ?? [],
+    order,
     operands,
   }
 }

@@ -5,10 +5,10 @@
  */
 import { ownValue } from "../../base/own-value.js"
 import { closestName } from "../../base/closest-name.js"
-import { BrokerError } from "../../client/errors.js"
+import { AuthenticationError, BrokerError } from "../../client/errors.js"
 import { errorByCode } from "../../protocol/errors.js"
 import { CommandError, exitCodes } from "../errors.js"
-import { type ClientProperties, clientOptionsOf, clientProperties, unusedText } from "./client-properties.js"
+import { type ClientProperties, clientProperties, unusedText } from "./client-properties.js"
 import { runSession, say, type Session } from "../session.js"
 import { HelpAsked, OptionError, type Options, VersionAsked } from "./options.js"
 
@@ -20,6 +20,8 @@ const tools: Readonly<Record<string, () => Promise<Tool>>> = {
   "console-consumer": async () => (await import("./console-consumer.js")).consoleConsumer,
   "consumer-groups": async () => (await import("./consumer-groups.js")).consumerGroups,
   configs: async () => (await import("./configs.js")).configs,
+  acls: async () => (await import("./acls.js")).acls,
+  "delegation-tokens": async () => (await import("./delegation-tokens.js")).delegationTokens,
   storage: async () => (await import("./storage.js")).storage,
   "server-start": async () => (await import("./server-start.js")).serverStart,
   "get-offsets": async () => (await import("./get-offsets.js")).getOffsets,
@@ -85,7 +87,7 @@ export async function withCluster(
   if (bootstrapServer === undefined) throw new OptionError("--bootstrap-server must be specified")
   const unused = unusedText(properties)
   if (unused !== undefined) process.stderr.write(`${unused}\n`)
-  await runSession({ bootstrapServer }, run, clientOptionsOf(properties))
+  await runSession({ bootstrapServer, properties }, run)
   // Kafka's tools have only one exit code for all failures.
   if (Number(process.exitCode) > 1) process.exitCode = 1
 }
@@ -96,9 +98,13 @@ export const print = (line: string): void => {
 
 /** Formats an error with the name of Kafka's Java exception class, which scripts search for. */
 export function exceptionText(error: Error): string {
+  if (error instanceof AuthenticationError)
+    return `org.apache.kafka.common.errors.${error.code === "TLS_FAILED" ? "Ssl" : "Sasl"}AuthenticationException: ${error.message}`
   if (!(error instanceof BrokerError)) return error.message
   const name = errorByCode(error.errorCode)?.name ?? "UNKNOWN_SERVER_ERROR"
-  const words = (exceptionNames[name] ?? name.replace(/_(ERROR|EXCEPTION)$/, "")).toLowerCase().split("_")
+  const words = (exceptionNames[name] ?? name.replace(/_(ERROR|EXCEPTION|(?<=AUTHORIZATION_)FAILED)$/, ""))
+    .toLowerCase()
+    .split("_")
   const type = words.map((word) => word.slice(0, 1).toUpperCase() + word.slice(1)).join("")
   return `org.apache.kafka.common.errors.${type}Exception: ${error.message}`
 }
@@ -106,6 +112,8 @@ export function exceptionText(error: Error): string {
 /** Errors whose Java class has a different name than the error code. */
 const exceptionNames: Readonly<Record<string, string>> = {
   TOPIC_ALREADY_EXISTS: "TOPIC_EXISTS",
+  DELEGATION_TOKEN_AUTH_DISABLED: "DELEGATION_TOKEN_DISABLED",
+  DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: "UNSUPPORTED_BY_AUTHENTICATION",
   NON_EMPTY_GROUP: "GROUP_NOT_EMPTY",
   INVALID_CONFIG: "INVALID_CONFIGURATION",
   INVALID_TOPIC_EXCEPTION: "INVALID_TOPIC",

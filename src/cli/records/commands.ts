@@ -3,7 +3,7 @@
  * called.
  */
 import { buildCommand } from "@stricli/core"
-import { bootstrapServer, oneName, parsed, text, texts } from "../flags.js"
+import { connection, oneName, parsed, text, texts } from "../flags.js"
 import { parseDuration, parsePartitions, parseRate, wholeNumber } from "../units.js"
 import type { ConsumeFlags, ReadingFlags } from "./consume.js"
 import type { ProduceFlags } from "./produce.js"
@@ -18,7 +18,7 @@ export const produceCommand = buildCommand({
   },
   parameters: {
     flags: {
-      bootstrapServer,
+      ...connection,
       key: text("key", "Key of all records"),
       keyDelimiter: text("text", "Separator of key and value in a line"),
       header: texts("name=value", "Header of all records, as name=value; may be given several times"),
@@ -67,7 +67,7 @@ const format = {
 } as const
 
 const reading = {
-  bootstrapServer,
+  ...connection,
   format,
   partition: parsed(parsePartitions, "0,2-4", "Only these partitions"),
   count: parsed(wholeNumber("--count", 1, Number.MAX_SAFE_INTEGER), "count", "Stop after this number of records"),
@@ -119,7 +119,7 @@ export const tailCommand = buildCommand({
   },
   parameters: {
     flags: {
-      bootstrapServer,
+      ...connection,
       format,
       partition: reading.partition,
       lines: {

@@ -1,6 +1,6 @@
 /** Declares `ottla tap`: its options and help. The work of the command is loaded when it is called. */
 import { buildCommand } from "@stricli/core"
-import { bootstrapServer, parsed, text, texts } from "../flags.js"
+import { connection, parsed, text, texts } from "../flags.js"
 import { parseDuration, wholeNumber } from "../units.js"
 import type { TapFlags } from "./tap.js"
 
@@ -8,11 +8,11 @@ export const tapCommand = buildCommand({
   docs: {
     brief: "Show the requests and responses between clients and brokers",
     fullDescription:
-      "A proxy in front of any Kafka cluster. Clients connect to --listen; the tap has a port for each other broker, and responses name these ports. Prints a line for each request: time, duration, client, API and result. Nothing but the addresses of brokers is changed. TLS is passed on unread; passwords and tokens are never printed.\nExamples:\n  ottla tap -b kafka:9092 --listen 127.0.0.1:19092\n  ottla tap --errors                                  (only errors)\n  ottla tap --api Produce --topic orders --records\n  ottla tap --slower-than 100ms -o json | jq .api",
+      "A proxy in front of any Kafka cluster. Clients connect to --listen; the tap has a port for each other broker, and responses name these ports. Prints a line for each request: time, duration, client, API and result. Nothing but the addresses of brokers is changed. TLS of clients is passed on unread. With --command-config, the tap itself uses TLS to the brokers, and clients connect to it without TLS and log in themselves. Passwords and tokens are never printed.\nExamples:\n  ottla tap -b kafka:9092 --listen 127.0.0.1:19092\n  ottla tap --errors                                  (only errors)\n  ottla tap --api Produce --topic orders --records\n  ottla tap --slower-than 100ms -o json | jq .api",
   },
   parameters: {
     flags: {
-      bootstrapServer,
+      ...connection,
       listen: {
         kind: "parsed",
         parse: String,

@@ -6,7 +6,8 @@
  */
 
 /** Names of fields and settings that contain secrets. */
-const secret = /authBytes|password|secret|jaas|credential|salt|hmac|token|private|keystore\.key/i
+const secret =
+  /authBytes|requestData|responseData|password|secret|jaas|credential|salt|hmac|token|private|keystore\.key/i
 const hidden = "(hidden)"
 
 export function messageData(value: unknown, place = ""): unknown {

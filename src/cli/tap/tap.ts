@@ -12,6 +12,8 @@ import { createNodeEnv } from "../../env/node/index.js"
 import type { PeerAddress } from "../../net/peer.js"
 import { apiNames } from "../../protocol/api-names.js"
 import { prepareCompression } from "../../protocol/compression/compression.js"
+import type { ConnectionSecurity } from "../../security/connection-security.js"
+import { connectionOf } from "../connection/connection.js"
 import { CommandError, exitCodes, UsageError } from "../errors.js"
 import { jsonText } from "../output.js"
 import { exitCodeOf, reasonOf, say, type SessionFlags } from "../session.js"
@@ -43,6 +45,7 @@ const connectionsMax = 10_000
 /** Maximum size in bytes of output that is not read yet. Above it, exchanges are left out. */
 const unreadTextMax = 16 << 20
 const receiveBufferBytes = 64 << 10
+const handshakeMsMax = 10_000
 
 export async function tap(flags: TapFlags): Promise<void> {
   try {
@@ -50,8 +53,15 @@ export async function tap(flags: TapFlags): Promise<void> {
     const isWanted = filterOf(flags)
     const env = createNodeEnv({ json: false })
     if (flags.records) await prepareCompression()
-    const run = new TapRun(env, flags, listen, isWanted)
-    await run.start(parseBootstrap(flags.bootstrapServer))
+    const { bootstrap, security, hasCertificate } = await connectionOf(env, flags)
+    if (hasCertificate && !isLoopbackHost(listen.host))
+      throw new UsageError(`--listen ${flags.listen}: other machines would use your client certificate; use 127.0.0.1`)
+    if (security.encrypt !== undefined)
+      say(
+        `the tap uses TLS to the brokers; its clients use ${security.login ? "SASL_PLAINTEXT and their own login" : "PLAINTEXT"}`,
+      )
+    const run = new TapRun(env, flags, listen, isWanted, security.encrypt)
+    await run.start(parseBootstrap(bootstrap))
     await run.ended
     await run.stop()
     process.exitCode = exitCodes.ok
@@ -112,6 +122,7 @@ class TapRun {
     private readonly flags: TapFlags,
     private readonly listen: PeerAddress,
     private readonly isWanted: (exchange: Exchange) => boolean,
+    private readonly encrypt: ConnectionSecurity["encrypt"],
   ) {
     this.ended = new Promise((resolve) => {
       this.#end = resolve
@@ -148,11 +159,19 @@ class TapRun {
     for (const connection of this.#connections) connection.destroy()
   }
 
+  /** Rejects with NetworkError. */
+  async #connect(address: PeerAddress): Promise<Connection> {
+    const connection = await this.env.network.connect(address)
+    if (this.encrypt === undefined) return connection
+    const timer = this.env.timers.after(handshakeMsMax, () => connection.destroy())
+    return this.encrypt(connection, address.host).finally(() => timer.cancel())
+  }
+
   async #firstThatAnswers(brokers: readonly PeerAddress[]): Promise<PeerAddress> {
     const reasons: string[] = []
     for (const broker of brokers) {
       try {
-        const connection = await this.env.network.connect(broker)
+        const connection = await this.#connect(broker)
         connection.destroy()
         return broker
       } catch (error) {
@@ -169,7 +188,7 @@ class TapRun {
       return
     }
     try {
-      const broker = await this.env.network.connect(address)
+      const broker = await this.#connect(address)
       const connection = new TappedConnection(this.#tap, client, broker, address, () =>
         this.#connections.delete(connection),
       )

@@ -1,0 +1,109 @@
+/** `ottla acl allow`, `deny`, `list` and `delete`. */
+import type { Acl, AclFilter, Admin } from "../../client/index.js"
+import { confirm } from "../confirm.js"
+import { NotFoundError, UsageError } from "../errors.js"
+import type { OutputForm } from "../forms.js"
+import { printChanges, printListing } from "../output.js"
+import { runSession, type SessionFlags } from "../session.js"
+import { kebab, visible } from "../text.js"
+import { aclsOf, filtersOf, type SelectionFlags } from "./selection.js"
+
+interface AclFlags extends SessionFlags, SelectionFlags {
+  readonly output: OutputForm
+}
+
+export interface AddFlags extends AclFlags {
+  readonly dryRun: boolean
+}
+
+export interface ListFlags extends AclFlags {
+  readonly permission?: Acl["permission"]
+}
+
+export interface DeleteFlags extends AddFlags, ListFlags {
+  readonly yes: boolean
+}
+
+const patternText = ({ resourceName, patternType }: Acl): string =>
+  resourceName + (patternType === "prefixed" ? "*" : "")
+
+const aclText = (acl: Acl): string =>
+  visible(
+    `${acl.permission} ${acl.principal} to ${kebab(acl.operation)} ${kebab(acl.resourceType)} ${patternText(acl)}${acl.host === "*" ? "" : ` from ${acl.host}`}`,
+  )
+
+/** Returns the ACLs that any filter selects, sorted and without repetitions. */
+export async function findAcls(admin: Admin, filters: readonly AclFilter[]): Promise<Acl[]> {
+  const found = new Map<string, Acl>()
+  for (const filter of filters)
+    for (const acl of await admin.describeAcls(filter))
+      found.set(JSON.stringify([acl.principal, acl.resourceType, acl.resourceName, acl]), acl)
+  return [...found.keys()].sort().map((key) => found.get(key)!)
+}
+
+const add =
+  (permission: Acl["permission"]) =>
+  (flags: AddFlags, ...users: string[]): Promise<void> =>
+    runSession(flags, async ({ admin, say }) => {
+      const { dryRun } = flags
+      const acls = aclsOf(flags, users, permission)
+      const results = dryRun ? [] : await admin.createAcls(acls)
+      const changes = acls.map((acl, index) => ({
+        name: aclText(acl),
+        done: `${dryRun ? "would add" : "added"}: ${aclText(acl)}`,
+        data: { ...acl, dryRun },
+        error: results[index]?.error,
+      }))
+      return printChanges(changes, flags.output, say)
+    })
+
+export const allow = add("allow")
+export const deny = add("deny")
+
+export const list = (flags: ListFlags, ...users: string[]): Promise<void> =>
+  runSession(flags, async ({ admin }) => {
+    const filters = filtersOf(flags, users).map(
+      (filter): AclFilter => ({
+        ...filter,
+        permission: flags.permission,
+        patternType: filter.patternType === "literal" ? "match" : filter.patternType,
+      }),
+    )
+    printListing(
+      {
+        rows: await findAcls(admin, filters),
+        columns: [
+          { head: "PRINCIPAL", of: ({ principal }) => principal },
+          { head: "PERMISSION", of: ({ permission }) => permission },
+          { head: "OPERATION", of: ({ operation }) => kebab(operation) },
+          { head: "RESOURCE", of: ({ resourceType }) => kebab(resourceType) },
+          { head: "NAME", of: patternText },
+          { head: "HOST", of: ({ host }) => host },
+        ],
+        nameOf: aclText,
+        none: "there are no such ACLs",
+      },
+      flags.output,
+    )
+    return undefined
+  })
+
+export const remove = (flags: DeleteFlags, ...users: string[]): Promise<void> =>
+  runSession(flags, async ({ admin, say }) => {
+    const { dryRun, permission } = flags
+    const filters = filtersOf(flags, users).map((filter) => ({ ...filter, permission }))
+    if (users.length === 0 && filters[0]?.resourceType === undefined)
+      throw new UsageError("name a user, or a resource such as --topic orders")
+    const acls = await findAcls(admin, filters)
+    if (acls.length === 0) throw new NotFoundError("there are no such ACLs; see ottla acl list")
+    if (!dryRun) await confirm(`${acls.map(aclText).join("\n")}\nDelete these ACLs?`, flags.yes)
+    // Only the confirmed ACLs are deleted, even if the filters select more by now.
+    const results = dryRun ? [] : await admin.deleteAcls(acls)
+    const changes = acls.map((acl, index) => ({
+      name: aclText(acl),
+      done: `${dryRun ? "would delete" : "deleted"}: ${aclText(acl)}`,
+      data: { ...acl, dryRun },
+      error: results[index]?.error,
+    }))
+    return printChanges(changes, flags.output, say)
+  })

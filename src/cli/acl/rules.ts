@@ -1,0 +1,39 @@
+/** Lists the operations of each type of resource and of each role, for `ottla acl` and `kafka-acls.sh`. */
+import type { OperationName, ResourceTypeName } from "../../security/acl.js"
+
+type Operations = Readonly<Record<ResourceTypeName, readonly OperationName[]>>
+
+/** A broker stores other combinations too, but they have no effect. */
+export const operationsOf: Operations = {
+  topic: ["all", "read", "write", "create", "delete", "alter", "describe", "describeConfigs", "alterConfigs"],
+  group: ["all", "read", "delete", "describe", "describeConfigs", "alterConfigs"],
+  cluster: [
+    "all",
+    "create",
+    "alter",
+    "describe",
+    "clusterAction",
+    "describeConfigs",
+    "alterConfigs",
+    "idempotentWrite",
+  ],
+  transactionalId: ["all", "write", "describe", "twoPhaseCommit"],
+  delegationToken: ["all", "describe"],
+  user: ["all", "createTokens", "describeTokens"],
+}
+
+/** As in Kafka's tool. */
+export const roles: Readonly<Record<"producer" | "consumer", Partial<Operations>>> = {
+  producer: { topic: ["write", "describe", "create"], transactionalId: ["write", "describe"] },
+  consumer: { topic: ["read", "describe"], group: ["read"] },
+}
+
+/** Accepts `describe-configs`, `DescribeConfigs` and `DESCRIBE_CONFIGS`. */
+export const operationNamed = (text: string): OperationName | undefined =>
+  Object.values(operationsOf)
+    .flat()
+    .find((name) => name.toLowerCase() === text.trim().toLowerCase().replace(/[-_]/g, ""))
+
+/** A name without a type is the name of a user. */
+export const principalOf = (text: string): string =>
+  /^[A-Z][A-Za-z]*:/.test(text) ? text : `User:${text.replace(/^user:/, "")}`

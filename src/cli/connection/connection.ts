@@ -1,0 +1,67 @@
+/** Decides from flags, environment variables and profiles which cluster a command connects to, and how. */
+import type { ClientOptions } from "../../client/options.js"
+import { connectionSecurity } from "../../client/security-options.js"
+import type { Env } from "../../env/env.js"
+import type { ConnectionSecurity } from "../../security/connection-security.js"
+import { UsageError } from "../errors.js"
+import { defaultBootstrap } from "../flags.js"
+import { type ClientProperties, clientOptionsOf, propertiesFile } from "../kafka/client-properties.js"
+import { defaultProfile, readProfile } from "./profiles.js"
+import { securityOptionsOf } from "./security-properties.js"
+
+export interface ConnectionFlags {
+  readonly bootstrapServer?: string | undefined
+  readonly commandConfig?: string | undefined
+  readonly profile?: string | undefined
+  /** Replaces the file and the profiles. Kafka's tools have their own options for properties. */
+  readonly properties?: ClientProperties
+}
+
+export const bootstrapOf = (properties: ClientProperties): string | undefined =>
+  (properties.get("bootstrap.servers") ?? properties.get("metadata.broker.list"))?.trim() || undefined
+
+const addressesOf = (list = ""): string[] => list.split(",").map((address) => address.trim())
+
+function chosenProperties({ bootstrapServer, commandConfig, profile, properties }: ConnectionFlags): ClientProperties {
+  if (properties !== undefined) return properties
+  if (commandConfig !== undefined && profile !== undefined)
+    throw new UsageError("use either --command-config or --profile")
+  if (commandConfig !== undefined) return propertiesFile(commandConfig)
+  const named = profile ?? (process.env.OTTLA_PROFILE || undefined)
+  if (named !== undefined) return readProfile(named)
+  const name = defaultProfile()
+  if (name === undefined) return new Map()
+  // The password of the default profile must not be sent to another cluster.
+  const found = readProfile(name)
+  const given = bootstrapServer ?? process.env.OTTLA_BOOTSTRAP
+  const own = addressesOf(bootstrapOf(found))
+  return !given || addressesOf(given).every((address) => own.includes(address)) ? found : new Map()
+}
+
+/** Returns the options for a client. Errors: CommandError. */
+export async function clientOptionsFor(
+  env: Env,
+  flags: ConnectionFlags,
+): Promise<ClientOptions & { readonly bootstrap: string }> {
+  const properties = chosenProperties(flags)
+  return {
+    ...clientOptionsOf(properties),
+    ...(await securityOptionsOf(env, properties)),
+    bootstrap: flags.bootstrapServer ?? bootstrapOf(properties) ?? (process.env.OTTLA_BOOTSTRAP || defaultBootstrap),
+  }
+}
+
+export interface ClusterConnection {
+  /** Addresses, separated by commas. */
+  readonly bootstrap: string
+  readonly security: ConnectionSecurity
+  /** The brokers may identify the connection by this certificate. */
+  readonly hasCertificate: boolean
+}
+
+/** For commands that open connections themselves. Errors: CommandError. */
+export async function connectionOf(env: Env, flags: ConnectionFlags): Promise<ClusterConnection> {
+  const { bootstrap, tls, sasl } = await clientOptionsFor(env, flags)
+  const hasCertificate = typeof tls === "object" && tls.cert !== undefined
+  return { bootstrap, security: connectionSecurity(env, { tls, sasl }), hasCertificate }
+}
