@@ -8,7 +8,7 @@ import { isNotFound } from "../client/admin/routing.js"
 import { ClientError, ConfigError, TimeoutError } from "../client/errors.js"
 import type { Env } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
-import { type ConnectionFlags, clientOptionsFor } from "./connection/connection.js"
+import { type ConnectionChoice, type ConnectionFlags, clientOptionsFor } from "./connection/connection.js"
 import { CommandError, exitCodes } from "./errors.js"
 import { visibleLines } from "./text.js"
 
@@ -35,7 +35,7 @@ export const commandEnv = (): Env => createNodeEnv({ json: false, native: false 
  * rejects for a mistake of the user.
  */
 export async function runSession(
-  flags: SessionFlags,
+  flags: ConnectionChoice,
   command: (session: Session) => Promise<number | undefined>,
   options: Omit<ClientOptions, "bootstrap"> = {},
 ): Promise<void> {

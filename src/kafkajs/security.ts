@@ -56,7 +56,8 @@ export function tlsOf(ssl: SslOptions | boolean | null | undefined): TlsOptions 
 /** Errors: KafkaJSSASLAuthenticationError. */
 export function saslOf(given: SASLOptions | Mechanism | null | undefined, logger: Logger): SaslOptions | undefined {
   if (!given) return undefined
-  if ("authenticationProvider" in given && given.authenticationProvider) return customLogin(given, logger)
+  if ("authenticationProvider" in given && typeof given.authenticationProvider === "function")
+    return customLogin(given, logger)
   const sasl = { ...given, mechanism: String(given.mechanism).toLowerCase() } as SASLOptions
   const need = <T>(options: T, ...names: (keyof T & string)[]): void => {
     const missing = names.find((name) => !options[name])

@@ -4,6 +4,8 @@ import { findMetadataDirectory } from "../../node/log-directories.js"
 import { backUpLogs, restoreLogs } from "../../node/restore/logs-copy.js"
 import { CopyError, makeBackupFolder, writeBackup } from "../../node/restore/metadata-copy.js"
 import { allowMetadataFetch, RestoreRefused, restoreMetadata } from "../../node/restore/restore-metadata.js"
+import { NodeLinks } from "../../node/security/node-links.js"
+import { SecuritySettingError } from "../../security/settings.js"
 import { DiskError } from "../../env/env.js"
 import { createNodeEnv } from "../../env/node/index.js"
 import { FramePool } from "../../net/frame-pool.js"
@@ -66,9 +68,13 @@ async function restoreHere({ from, logs, ...settings }: RestoreFlags): Promise<s
       "start the node; if partitions then have no leader, run: ottla cluster recover",
     ]
   }
+  const { controller: security, close } = await NodeLinks.open(env, config)
+  // The command is short, so it does not look for new certificates.
+  close()
   const shared = new SharedReceiveBuffer()
   const pool = new FramePool(0)
-  const connect = (address: PeerAddress) => new PeerConnection(address, { env, clientId: "ottla-cli", shared, pool })
+  const connect = (address: PeerAddress) =>
+    new PeerConnection(address, { env, clientId: "ottla-cli", shared, pool, security })
   const home = await findMetadataDirectory(env, config, { isRestore: true })
   const options = { env, config, hostname: hostname(), connect, home }
   const node = config.nodeId
@@ -95,6 +101,7 @@ async function forUser<T>(work: Promise<T>): Promise<T> {
       throw new CommandError(`${error.path} is in use by another process: stop the node first`)
     if (
       error instanceof CopyError ||
+      error instanceof SecuritySettingError ||
       error instanceof RestoreRefused ||
       error instanceof DirectoryError ||
       error instanceof DiskError

@@ -10,9 +10,12 @@ import { defaultProfile, readProfile } from "./profiles.js"
 import { securityOptionsOf } from "./security-properties.js"
 
 export interface ConnectionFlags {
-  readonly bootstrapServer?: string | undefined
-  readonly commandConfig?: string | undefined
-  readonly profile?: string | undefined
+  readonly bootstrapServer?: string
+  readonly commandConfig?: string
+  readonly profile?: string
+}
+
+export interface ConnectionChoice extends ConnectionFlags {
   /** Replaces the file and the profiles. Kafka's tools have their own options for properties. */
   readonly properties?: ClientProperties
 }
@@ -22,7 +25,7 @@ export const bootstrapOf = (properties: ClientProperties): string | undefined =>
 
 const addressesOf = (list = ""): string[] => list.split(",").map((address) => address.trim())
 
-function chosenProperties({ bootstrapServer, commandConfig, profile, properties }: ConnectionFlags): ClientProperties {
+function chosenProperties({ bootstrapServer, commandConfig, profile, properties }: ConnectionChoice): ClientProperties {
   if (properties !== undefined) return properties
   if (commandConfig !== undefined && profile !== undefined)
     throw new UsageError("use either --command-config or --profile")
@@ -41,7 +44,7 @@ function chosenProperties({ bootstrapServer, commandConfig, profile, properties 
 /** Returns the options for a client. Errors: CommandError. */
 export async function clientOptionsFor(
   env: Env,
-  flags: ConnectionFlags,
+  flags: ConnectionChoice,
 ): Promise<ClientOptions & { readonly bootstrap: string }> {
   const properties = chosenProperties(flags)
   return {

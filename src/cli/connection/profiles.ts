@@ -1,4 +1,4 @@
-/** Stores profiles: named files of client properties in the user's configuration folder, which only the user can read. */
+/** Stores profiles: files of client properties in the user's configuration folder, which only the user can read. */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"

@@ -2,7 +2,7 @@
  * `kafka-storage.sh`: generates cluster ids, and shows and formats log directories.
  *
  * Ottla needs no format step, because a server formats its directories at its first start. `format` writes the same
- * files. It is for users who want to choose the cluster id or the first voters.
+ * files. It is for users who want to choose the cluster id, the first voters or the first users.
  */
 import { findMetadataDirectory } from "../../node/log-directories.js"
 import { propertiesText } from "../../config/properties.js"
@@ -26,6 +26,7 @@ import {
 } from "../../storage/directory-identity.js"
 import { CommandError } from "../errors.js"
 import { readText } from "./client-properties.js"
+import { firstUsersOf, writeFirstUsers } from "./first-users.js"
 import { OptionError, type Options, readOptions, required } from "./options.js"
 import { latestRelease, levelsOf, mappingLines } from "./release-versions.js"
 import { print } from "./tool.js"
@@ -126,6 +127,7 @@ async function format(env: Env, config: ServerConfig, options: Options): Promise
       "argument --cluster-id/-t is required: 22 letters, as kafka-storage.sh random-uuid prints them",
     )
   checkFeatures(options)
+  const users = firstUsersOf(env, options)
   const { home, paths } = await usable(() => directoriesOf(env, config))
   const known = await usable(() => clusterOfDirectories(env, paths))
   const isNew = await Promise.all(paths.map(async (path) => !(await isFormatted(env, path))))
@@ -149,6 +151,7 @@ async function format(env: Env, config: ServerConfig, options: Options): Promise
       const voters = options.has("standalone") ? standalone(config, directoryId) : initial
       // The order is that of a first start: first the voters, then the file that assigns the directory to a cluster.
       if (isHome && voters.length > 0) await writeFirstVoters(env, path, voters)
+      if (isHome && users.length > 0) await writeFirstUsers(env, path, users)
       const properties = { clusterId, nodeId: config.nodeId, directoryId }
       await replaceFile(env.disk, path, metaPropertiesFile, encodeMetaProperties(properties))
       print(`Formatting ${isHome ? "metadata" : "data"} directory ${path}.`)
@@ -160,7 +163,6 @@ async function format(env: Env, config: ServerConfig, options: Options): Promise
 
 /** A new cluster always starts with the feature levels of the latest release. Errors: OptionError for other levels. */
 function checkFeatures(options: Options): void {
-  if (options.has("add-scram")) throw new OptionError("--add-scram: Ottla does not support SASL yet")
   const latest = new Map(levelsOf(latestRelease).map(({ name, level }) => [name, level]))
   const release = options.value("release-version")
   const wanted = [
