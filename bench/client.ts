@@ -5,7 +5,7 @@
  * request versions are supported by Ottla and by Apache Kafka, and name topics by name, not by id.
  */
 import { connect as connectSocket, type Socket, type TcpNetConnectOpts } from "node:net"
-import { connect as connectTls, createSecureContext } from "node:tls"
+import { connect as connectTls } from "node:tls"
 import { zeroUuid } from "../src/base/ids.js"
 import { Reader } from "../src/base/reader.js"
 import { errorName } from "./error-name.js"
@@ -29,11 +29,8 @@ interface Pending {
   readonly fail: (error: Error) => void
 }
 
-/** Java and OpenSSL prefer X25519, but the configuration of a machine can prefer a much slower curve. */
-const secureContext = createSecureContext({ ca: [], ecdhCurve: "X25519" })
-
 const connectEncrypted = (options: TcpNetConnectOpts): Socket =>
-  connectTls({ ...options, secureContext, rejectUnauthorized: false }).setNoDelay()
+  connectTls({ ...options, rejectUnauthorized: false }).setNoDelay()
 
 export class Client {
   readonly #pending: Pending[] = []

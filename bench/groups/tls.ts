@@ -15,7 +15,6 @@ import { createAuthority, issueCertificate } from "../../src/security/tls/issue-
 import { Client } from "../client.js"
 import { alternate, type Context, onFreshServer, warm } from "../context.js"
 import type { Load } from "../generator.js"
-import type { LoginTask } from "../login-worker.js"
 import { settleDisk } from "../machine.js"
 import { makeBatch } from "../make-batch.js"
 import { quantile } from "../statistics.js"
@@ -24,7 +23,7 @@ import { host, type Server, type System, withCpu } from "../systems.js"
 const partitions = 4
 const recordBytes = 1000
 const user = { mechanism: scramMechanisms["SCRAM-SHA-512"], username: "bench", password: "secret" } as const
-const workerPath = fileURLToPath(new URL("../login-worker.js", import.meta.url))
+const loginsSource = fileURLToPath(new URL("../../../bench/logins.c", import.meta.url))
 
 interface Run {
   readonly context: Context
@@ -87,10 +86,11 @@ async function logins({ context, name, server, client, tlsPort, saslPort }: Run)
   // When the broker knows the topic, it also knows the user.
   await client.createTopic("one", 1)
   await client.produce("one", 0, makeBatch(1, recordBytes), -1)
-  const logIn = async (durationMs: number): Promise<number> => {
-    const task: LoginTask = { ...user, port: saslPort, durationMs }
-    return Number(await context.processes.run(process.execPath, [workerPath, JSON.stringify(task)]))
-  }
+  const program = join(context.directory, "logins")
+  await context.processes.run("cc", ["-O2", "-pthread", "-o", program, loginsSource, "-lssl", "-lcrypto"])
+  const args = [String(saslPort), user.username, saltedPassword.toString("hex")]
+  const logIn = async (durationMs: number): Promise<number> =>
+    Number(await context.processes.run(program, [...args, String(durationMs)]))
   const durationMs = 3000
   await fetchDuring(tlsPort, () => logIn(context.quick ? durationMs : 3 * durationMs))
   const busy = await fetchDuring(tlsPort, () => withCpu(server, () => logIn(durationMs)))

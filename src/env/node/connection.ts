@@ -213,7 +213,9 @@ export class NodeConnection implements Connection {
   #sendEnd(): void {
     this.#endSent = true
     const socket = this.#socket
-    socket.end(() => setTimeout(() => socket.destroy(), lingerMs).unref())
+    // If the peer has already closed its side, the socket closes by itself.
+    if (socket.readableEnded) socket.end()
+    else socket.end(() => setTimeout(() => socket.destroy(), lingerMs).unref())
   }
 
   /** All memory up to the next region is passed to the kernel in one write. */
