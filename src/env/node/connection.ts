@@ -221,26 +221,29 @@ export class NodeConnection implements Connection {
   /** All memory up to the next region is passed to the kernel in one write. */
   #sendBytes(): void {
     this.#busy = true
-    const socket = this.#socket
-    let count = 0
+    const buffers: Uint8Array[] = []
     let bytes = 0
-    while (count < this.#queue.length && bytes < bytesPerCallMax) {
-      const { payload } = this.#queue[count]!
-      if (isFileRegion(payload)) break
-      count += 1
+    for (const { payload } of this.#queue) {
+      if (bytes >= bytesPerCallMax || isFileRegion(payload)) break
+      buffers.push(payload)
       bytes += payload.length
     }
-    const written = () => {
+    this.write(buffers, () => {
       this.#busy = false
       // The connection was closed in the meantime, and the queue was discarded.
       if (this.#closed) return
       this.#queuedBytes -= bytes
-      for (const queued of this.#queue.splice(0, count)) queued.sent?.()
+      for (const queued of this.#queue.splice(0, buffers.length)) queued.sent?.()
       this.#pump()
-    }
+    })
+  }
+
+  /** `buffers` is not empty. `written` is also called after an error. */
+  protected write(buffers: readonly Uint8Array[], written: () => void): void {
+    const socket = this.#socket
+    const count = buffers.length
     if (count > 1) socket.cork()
-    for (let i = 0; i < count; i++)
-      socket.write(this.#queue[i]!.payload as Uint8Array, i === count - 1 ? written : undefined)
+    for (let i = 0; i < count; i++) socket.write(buffers[i]!, i === count - 1 ? written : undefined)
     if (count > 1) socket.uncork()
   }
 
@@ -308,7 +311,7 @@ export class NodeConnection implements Connection {
           this.fail("EIO", `${region.file.path} is shorter than the part that must be sent`)
           return
         }
-        this.#socket.write(bytes.subarray(0, read), () => {
+        this.write([bytes.subarray(0, read)], () => {
           giveBack()
           this.#progress(head, read)
           this.#continue()

@@ -15,6 +15,9 @@ import { tlsError } from "./tls-errors.js"
 /** Has the size of the largest TLS record. All connections share it. */
 const recordBuffer = Buffer.allocUnsafeSlow(16 * 1024)
 
+/** A TLS socket keeps memory of the size of its largest write until it is closed. */
+const writeBytesMax = 256 * 1024
+
 /** Node.js reports the errors of a TLS socket without a `tls.Server` only with the second event. */
 export const errorEvents = ["error", "_tlsError"] as const
 
@@ -44,6 +47,21 @@ export class TlsConnection extends NodeConnection implements SecureConnection {
       this.#held.push("end")
       this.#deliverHeld()
     })
+  }
+
+  protected override write(buffers: readonly Uint8Array[], written: () => void): void {
+    let room = writeBytesMax
+    for (const [index, buffer] of buffers.entries()) {
+      if (buffer.length > room) {
+        super.write([...buffers.slice(0, index), buffer.subarray(0, room)], () => {
+          if (this.#socket.writable) this.write([buffer.subarray(room), ...buffers.slice(index + 1)], written)
+          else written()
+        })
+        return
+      }
+      room -= buffer.length
+    }
+    super.write(buffers, written)
   }
 
   protected override startReading(receiver: Receiver): void {
