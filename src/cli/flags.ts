@@ -5,14 +5,6 @@
  */
 import { outputForms } from "./forms.js"
 
-export const bootstrapServer = {
-  kind: "parsed",
-  parse: String,
-  brief: "Addresses of brokers as host:port, separated by commas (or OTTLA_BOOTSTRAP)",
-  default: process.env.OTTLA_BOOTSTRAP || "127.0.0.1:9092",
-  placeholder: "host:port",
-} as const
-
 export const defaultBootstrap = "127.0.0.1:9092"
 
 /** For commands that connect to a cluster. `connection/connection.ts` evaluates them. */

@@ -1,60 +1,90 @@
 /**
  * `ottla gateway`: runs the HTTP API alone for any Kafka cluster.
  *
- * Exit codes: 0 stopped, 1 failed, 2 an invalid address.
+ * Exit codes: 0 stopped, 1 failed, 2 an invalid argument.
  */
 import { parseBootstrap } from "../client/options.js"
-import { resolveHttpListeners } from "../config/http-listeners.js"
+import { type HttpListener, resolveHttpListeners } from "../config/http-listeners.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { bodyBytesMaxDefault } from "../http/request-body.js"
 import { prepareCompression } from "../protocol/compression/compression.js"
+import type { Settings } from "../security/settings.js"
 import { outliveReaders } from "./broken-pipe.js"
+import { exitCodes, UsageError } from "./errors.js"
+import { gatewayAccess } from "./gateway-access.js"
 import { HttpGateway, HttpStartError } from "./http-gateway.js"
 import { ProcessMetrics } from "./process-metrics.js"
 import { runUntilStopped } from "./run-until-stopped.js"
+import { exitCodeOf, reasonOf, say } from "./session.js"
+import { readText } from "./kafka/client-properties.js"
 
 export interface GatewayStartOptions {
-  readonly bootstrapServer: string
+  readonly bootstrapServer?: string
+  readonly commandConfig?: string
+  readonly sharedLogin: boolean
   readonly listen: string
+  readonly tlsCert?: string
+  readonly tlsKey?: string
   readonly insecure: boolean
   readonly log: "text" | "json"
 }
 
-const exitUsage = 2
+/** Errors name the settings of a node. Here they become flags. */
+const flagNames = [
+  ["ottla.http.listeners", "--listen"],
+  ["use https", "give --tls-cert"],
+  [/ssl\.keystore\.(location|certificate\.chain)/, "--tls-cert"],
+  ["ssl.keystore.key", "--tls-key"],
+  [/ssl\.key(store)?\.password/, "OTTLA_TLS_PASSWORD"],
+] as const
 
 export async function startGateway(options: GatewayStartOptions): Promise<void> {
   outliveReaders()
-  const say = (line: string) => process.stderr.write(`ottla: ${line}\n`)
-  const errors: string[] = []
-  const listeners = resolveHttpListeners([`http://${options.listen}`], errors)
-  const bootstrap = options.bootstrapServer.split(",")
-  try {
-    parseBootstrap(bootstrap)
-  } catch (error) {
-    errors.push((error as Error).message)
-  }
-  if (errors.length > 0) {
-    for (const error of errors)
-      say(error.replace("ottla.http.listeners: http://", "--listen ").replace(/^bootstrap:/, "--bootstrap-server:"))
-    process.exitCode = exitUsage
-    return
-  }
   const env = createNodeEnv({ json: options.log === "json" })
-  await prepareCompression()
   try {
+    const listeners = listenersOf(options)
+    const { bootstrap, access } = await gatewayAccess(env, options)
+    parseBootstrap(bootstrap)
+    await prepareCompression()
     const http = await HttpGateway.listen(env, {
       listeners,
       areSet: true,
       insecure: options.insecure,
       bodyBytesMax: bodyBytesMaxDefault,
+      tls: tlsSettings(options),
+      danger: access?.methods.length
+        ? undefined
+        : "there is no authentication; name a cluster with SASL in --command-config",
     })
     const ownProcess = new ProcessMetrics()
-    http.serve(bootstrap, { samples: () => ownProcess.samples() })
+    http.serve(bootstrap, async () => access, { samples: () => ownProcess.samples() })
     runUntilStopped(env, () => http.close().then(() => true))
     process.stdout.write(`ottla is ready: HTTP API at ${http.urls.join(", ")}, in front of ${bootstrap.join(", ")}\n`)
   } catch (error) {
-    if (!(error instanceof HttpStartError)) throw error
-    say(error.message.replace("ottla.http.listeners", "--listen"))
-    process.exit(1)
+    const exitCode = error instanceof HttpStartError ? exitCodes.failed : exitCodeOf(error)
+    if (exitCode === undefined) throw error
+    say(
+      !(error instanceof HttpStartError)
+        ? reasonOf(error)
+        : flagNames.reduce((text, [name, flag]) => text.replace(name, flag), reasonOf(error)),
+    )
+    process.exit(exitCode)
   }
 }
+
+function listenersOf({ listen, tlsCert, tlsKey }: GatewayStartOptions): HttpListener[] {
+  if (tlsKey !== undefined && tlsCert === undefined) throw new UsageError("--tls-key needs --tls-cert")
+  const listeners = resolveHttpListeners([`${tlsCert === undefined ? "http" : "https"}://${listen}`], [])
+  if (listeners.length === 0) throw new UsageError(`--listen ${listen} is not host:port, for example 127.0.0.1:8082`)
+  return listeners
+}
+
+/** The files are read at each call, so that a renewal is noticed. */
+const tlsSettings =
+  ({ tlsCert, tlsKey }: GatewayStartOptions): Settings =>
+  (name) => {
+    if (name === "ssl.keystore.password") return process.env.OTTLA_TLS_PASSWORD
+    if (tlsKey === undefined) return name === "ssl.keystore.location" ? tlsCert : undefined
+    if (name === "ssl.keystore.key") return readText(tlsKey)
+    return name === "ssl.keystore.certificate.chain" ? readText(tlsCert!) : undefined
+  }

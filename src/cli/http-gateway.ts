@@ -10,15 +10,24 @@ import type { Env } from "../env/env.js"
 import type { GatewayOptions } from "../gateway/gateway.js"
 import type { LoadedGateway } from "./load-gateway.js"
 import { HttpServer } from "../http/sockets/server.js"
+import type { HttpTls } from "../http/sockets/tls-server.js"
+import { Samples, type Series } from "../observe/exposition.js"
+import type { Settings } from "../security/settings.js"
+import type { CertificateStore } from "../security/tls/certificate-store.js"
+import { type OpenAccess, remoteDanger } from "./http-access.js"
 import { version } from "./version.js"
 
 export interface HttpSettings {
   readonly listeners: readonly HttpListener[]
   /** The listeners are set explicitly, so a listener that cannot open is an error. */
   readonly areSet: boolean
-  /** Allows listeners without authentication on addresses that other machines can reach. */
+  /** Allows listeners without TLS or authentication on addresses that other machines can reach. */
   readonly insecure: boolean
   readonly bodyBytesMax: number
+  /** The `ssl.*` settings of listeners with TLS. */
+  readonly tls: Settings
+  /** Why other machines must not reach a listener even with TLS, and a remedy. Undefined: they may. */
+  readonly danger: string | undefined
 }
 
 export const httpSettings = (config: ServerConfig, insecure: boolean): HttpSettings => ({
@@ -27,6 +36,8 @@ export const httpSettings = (config: ServerConfig, insecure: boolean): HttpSetti
   areSet: config.values.has("ottla.http.listeners"),
   insecure,
   bodyBytesMax: config.int("ottla.http.body.bytes.max"),
+  tls: config.security.settingsOf("HTTP"),
+  danger: remoteDanger(config),
 })
 
 /** An error that the user can correct. */
@@ -34,12 +45,18 @@ export class HttpStartError extends Error {
   override name = "HttpStartError"
 }
 
-const urlOf = ({ host, port }: HttpListener): string => `http://${host.includes(":") ? `[${host}]` : host}:${port}`
+/** Time between log lines about failed handshakes. */
+const warningIntervalMs = 1000
+
+const urlOf = ({ host, port, hasTls }: HttpListener): string =>
+  `${hasTls ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`
 
 export class HttpGateway {
   readonly #server = new HttpServer()
   #gateway: Promise<LoadedGateway> | undefined
   #urls: string[] = []
+  #certificate: CertificateStore | undefined
+  #access: OpenAccess | undefined
 
   private constructor(
     private readonly env: Env,
@@ -55,12 +72,14 @@ export class HttpGateway {
 
   async #listen(listener: HttpListener): Promise<void> {
     const url = urlOf(listener)
-    if (!isLoopbackHost(listener.host) && !this.settings.insecure)
+    const danger = this.settings.danger ?? (listener.hasTls ? undefined : "passwords would not be encrypted; use https")
+    if (!isLoopbackHost(listener.host) && danger !== undefined && !this.settings.insecure)
       throw new HttpStartError(
-        `ottla.http.listeners: ${url} can be reached from other machines, and there is no authentication; use 127.0.0.1, or start with --insecure`,
+        `ottla.http.listeners: ${url} can be reached from other machines, and ${danger}, use 127.0.0.1, or start with --insecure`,
       )
+    const tls = listener.hasTls && (await this.#openTls())
     try {
-      this.#urls.push(urlOf(await this.#server.listen(listener, this.settings.bodyBytesMax)))
+      this.#urls.push(urlOf(await this.#server.listen(listener, this.settings.bodyBytesMax, tls)))
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException
       const why = code === "EADDRINUSE" ? "the port is in use" : `the listener cannot open (${code ?? String(error)})`
@@ -80,22 +99,52 @@ export class HttpGateway {
     }
   }
 
+  async #openTls(): Promise<HttpTls> {
+    const { env, settings } = this
+    const { CertificateStore } = await import("../security/tls/certificate-store.js")
+    this.#certificate ??= await CertificateStore.open(env, settings.tls, { name: "HTTP API", needsKey: true }).catch(
+      ({ message }: Error) => {
+        throw new HttpStartError(message)
+      },
+    )
+    let warnedMs = Number.NEGATIVE_INFINITY
+    const failed: HttpTls["failed"] = (reason, address) => {
+      if (env.clock.monotonicMs() - warnedMs < warningIntervalMs) return
+      warnedMs = env.clock.monotonicMs()
+      env.log.log("warn", "a TLS handshake of the HTTP API has failed", { address, reason })
+    }
+    return { store: this.#certificate, failed }
+  }
+
+  #samples(): readonly Series[] {
+    const samples = new Samples({ listener: "HTTP" })
+    const expiresMs = this.#certificate?.expiresMs
+    if (expiresMs !== undefined) samples.add("ottla_certificate_expiry_timestamp_seconds", expiresMs / 1000)
+    return samples.finish()
+  }
+
   /** Addresses of the open listeners. */
   get urls(): readonly string[] {
     return this.#urls
   }
 
   /** Starts the gateway. Requests wait until it is loaded. */
-  serve(bootstrap: readonly string[], probes?: GatewayOptions["probes"]): void {
+  serve(
+    bootstrap: readonly string[],
+    openAccess: () => Promise<OpenAccess | undefined>,
+    probes?: GatewayOptions["probes"],
+  ): void {
     if (this.#urls.length === 0) return
     const { env, settings } = this
-    const loading = import("./load-gateway.js").then(({ loadGateway }) => {
+    const loading = import("./load-gateway.js").then(async ({ loadGateway }) => {
+      this.#access = await openAccess()
       const gateway = loadGateway(env, {
         bootstrap,
         version,
         isOnLoopback: settings.listeners.every(({ host }) => isLoopbackHost(host)),
         bodyBytesMax: settings.bodyBytesMax,
-        ...(probes !== undefined && { probes }),
+        access: this.#access,
+        probes: { ...probes, samples: async () => [...((await probes?.samples?.()) ?? []), ...this.#samples()] },
       })
       this.#server.handle(gateway.listener)
       return gateway
@@ -113,6 +162,8 @@ export class HttpGateway {
   async close(): Promise<void> {
     this.#server.stopAccepting()
     await (await this.#gateway)?.close()
+    this.#access?.close?.()
+    this.#certificate?.close()
     this.#server.close()
   }
 }

@@ -3,7 +3,6 @@
  * would delay the start.
  */
 import type { Env } from "../env/env.js"
-import { openGroupConsumer } from "../gateway/client-group-consumer.js"
 import { Gateway, type GatewayOptions } from "../gateway/gateway.js"
 import { httpListener } from "../http/sockets/listener.js"
 import type { HttpListenerFunction } from "../http/sockets/server.js"
@@ -13,10 +12,7 @@ export interface LoadedGateway {
   close(): Promise<void>
 }
 
-export function loadGateway(
-  env: Env,
-  options: Omit<GatewayOptions, "openGroupConsumer"> & { readonly bootstrap: readonly string[] },
-): LoadedGateway {
-  const gateway = new Gateway(env, { ...options, openGroupConsumer: openGroupConsumer(env, options.bootstrap) })
+export function loadGateway(env: Env, options: GatewayOptions): LoadedGateway {
+  const gateway = new Gateway(env, options)
   return { listener: httpListener(gateway), close: () => gateway.close() }
 }

@@ -17,7 +17,8 @@ import { completionScript, type Shell, shells } from "./completion.js"
 import { configRoutes } from "./config/commands.js"
 import type { DevFlags } from "./dev.js"
 import { CommandError, exitCodes, UsageError } from "./errors.js"
-import { bootstrapServer } from "./flags.js"
+import { connection, text, toggle } from "./flags.js"
+import type { GatewayStartOptions } from "./gateway-start.js"
 import { groupRoutes } from "./group/commands.js"
 import { profileRoutes } from "./profile/commands.js"
 import { catCommand, consumeCommand, produceCommand, tailCommand } from "./records/commands.js"
@@ -90,13 +91,6 @@ const serverStart = buildCommand({
   },
 })
 
-interface GatewayFlags {
-  readonly bootstrapServer: string
-  readonly listen: string
-  readonly insecure: boolean
-  readonly log: "text" | "json"
-}
-
 const gatewayStart = buildCommand({
   docs: {
     brief: "Serve the HTTP API for any Kafka cluster",
@@ -105,7 +99,14 @@ const gatewayStart = buildCommand({
   },
   parameters: {
     flags: {
-      bootstrapServer,
+      bootstrapServer: connection.bootstrapServer,
+      commandConfig: text(
+        "file",
+        "Client properties of a cluster with TLS or SASL; callers log in with their own credentials",
+      ),
+      sharedLogin: toggle("Serve requests without credentials with the login or certificate of --command-config"),
+      tlsCert: text("file", "Serve HTTPS with this certificate: PEM or PKCS12 (password: OTTLA_TLS_PASSWORD)"),
+      tlsKey: text("file", "The private key in PEM format, if it has its own file"),
       listen: {
         kind: "parsed",
         parse: String,
@@ -115,7 +116,7 @@ const gatewayStart = buildCommand({
       },
       insecure: {
         kind: "boolean",
-        brief: "Allow an address that other machines can reach, although there is no authentication",
+        brief: "Allow an address that other machines can reach, without TLS or without authentication",
         default: false,
       },
       log: { kind: "enum", values: ["text", "json"], brief: "Format of the log on standard error", default: "text" },
@@ -124,7 +125,7 @@ const gatewayStart = buildCommand({
   },
   loader: async () => {
     const { startGateway } = await import("./gateway-start.js")
-    return (flags: GatewayFlags) => startGateway(flags)
+    return (flags: GatewayStartOptions) => startGateway(flags)
   },
 })
 

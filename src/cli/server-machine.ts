@@ -20,7 +20,7 @@ export interface WorkerTask {
 
 export interface ReadyBroker {
   readonly nodeId: number
-  readonly endpoints: readonly { readonly host: string; readonly port: number }[]
+  readonly endpoints: readonly { readonly name: string; readonly host: string; readonly port: number }[]
   readonly directories: readonly string[]
 }
 

@@ -13,6 +13,7 @@ import { createNodeEnv } from "../env/node/index.js"
 import { prepareCompression } from "../protocol/compression/compression.js"
 import { outliveReaders } from "./broken-pipe.js"
 import { UsageError } from "./errors.js"
+import { nodeAccess } from "./http-access.js"
 import { HttpGateway, HttpStartError, httpSettings } from "./http-gateway.js"
 import { brokersOfMachine, brokersToRun } from "./machine-config.js"
 import { ProcessMetrics } from "./process-metrics.js"
@@ -92,7 +93,7 @@ async function startNode(env: Env, config: ServerConfig, { insecure }: StartOpti
   })
   announce([node], http.urls)
   const ownProcess = new ProcessMetrics()
-  http.serve(addressesOf([node]), {
+  http.serve(addressesOf([node]), () => nodeAccess(env, config, (name) => addressesOf([node], name), insecure), {
     samples: async () => [...ownProcess.samples(), ...(await node.metrics())],
     readiness: () => node.readiness(),
   })
@@ -120,7 +121,7 @@ async function startMachine(
   })
   announce(brokers, http.urls)
   const ownProcess = new ProcessMetrics()
-  http.serve(addressesOf(brokers), {
+  http.serve(addressesOf(brokers), () => nodeAccess(env, config, (name) => addressesOf(brokers, name), insecure), {
     samples: async () => [...ownProcess.samples(), ...(await machine.observe("samples")).samples],
     readiness: async () => (await machine.observe("checks")).checks,
   })
@@ -134,7 +135,11 @@ function announce(brokers: readonly ReadyBroker[], urls: readonly string[]): voi
   process.stdout.write(`ottla is ready: node${brokers.length > 1 ? "s" : ""} ${ids} at ${at}, data in ${data}\n`)
 }
 
-const addressesOf = (brokers: readonly ReadyBroker[]): string[] =>
-  brokers.flatMap(({ endpoints }) => endpoints.map(({ host, port }) => hostPort(host, port)))
+const addressesOf = (brokers: readonly ReadyBroker[], listenerName?: string): string[] =>
+  brokers.flatMap(({ endpoints }) =>
+    endpoints
+      .filter(({ name }) => listenerName === undefined || name === listenerName)
+      .map(({ host, port }) => hostPort(host, port)),
+  )
 
 const hostPort = (host: string, port: number) => (host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`)

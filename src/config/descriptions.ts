@@ -422,7 +422,8 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
       "When a record is acknowledged: `flush` on disk, `replicated` in the operating system's cache, `memory` in the broker.",
     "ottla.frame.buffer.pool.bytes": "Memory that is reused for large requests.",
     "ottla.http.body.bytes.max": "Largest body of an HTTP request.",
-    "ottla.http.listeners": "Addresses of the HTTP API, as `http://host:port`, separated by commas; empty disables it.",
+    "ottla.http.listeners":
+      "Addresses of the HTTP API, as `http://host:port` or `https://host:port`, separated by commas; empty disables it.",
     "ottla.hot.cache.bytes": "Memory for recently written records, from which consumers and followers are served.",
     "ottla.machine.id":
       "Name of the machine, for brokers that share one; replicas of a partition are never on the same machine.",

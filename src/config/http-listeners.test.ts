@@ -20,6 +20,6 @@ test("by default the HTTP API listens on loopback, and an empty setting disables
 })
 
 test("an invalid address is an error that names the setting", () => {
-  for (const value of ["127.0.0.1:8082", "https://a:1", "http://a", "http://a:99999", "http://:80"])
+  for (const value of ["127.0.0.1:8082", "ftp://a:1", "http://a", "http://a:99999", "http://:80"])
     assert.match(load(value).errors.join(), /ottla\.http\.listeners: .* is not http:\/\/host:port/)
 })

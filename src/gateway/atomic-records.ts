@@ -21,7 +21,7 @@ export class AtomicRecords {
 
   constructor(
     private readonly env: Env,
-    private readonly open: (transactionalId: string) => TransactionalProducer,
+    private readonly open: (uniqueId: string) => TransactionalProducer,
     /** Time for all attempts of a request. The last one may take longer. */
     private readonly timeoutMs: number,
   ) {}
@@ -70,7 +70,7 @@ export class AtomicRecords {
       const idle = this.#idle.pop()
       if (idle !== undefined) return idle
       if (this.#count < atomicProducersMax) {
-        const producer = this.open(`ottla-http-${this.env.random.uuid()}`)
+        const producer = this.open(this.env.random.uuid())
         this.#count++
         return producer
       }

@@ -6,7 +6,9 @@
  */
 import { ClientCore } from "../client/core.js"
 import { GroupError } from "../client/errors.js"
+import { unobserved } from "../client/observer.js"
 import type { Env } from "../env/env.js"
+import type { ConnectionSecurity } from "../security/connection-security.js"
 import type { GroupConsumerConfig, OpenGroupConsumer } from "./group-sessions.js"
 
 /** For each consumer; there may be a thousand. */
@@ -14,9 +16,14 @@ const readAheadBytes = 1 << 20
 
 /** Errors of the returned function: ConfigError. */
 export const openGroupConsumer =
-  (env: Env, bootstrap: readonly string[]): OpenGroupConsumer =>
+  (env: Env, bootstrap: string | readonly string[], security?: ConnectionSecurity): OpenGroupConsumer =>
   (config, onRevoked) => {
-    const client = new ClientCore(env, { bootstrap, clientId: "ottla-gateway", allowAutoTopicCreation: false })
+    const client = new ClientCore(
+      env,
+      { bootstrap, clientId: "ottla-gateway", allowAutoTopicCreation: false },
+      unobserved,
+      security,
+    )
     let resolveJoined = () => {}
     const joined = new Promise<void>((resolve) => {
       resolveJoined = resolve

@@ -5,28 +5,22 @@
  * broker, or alone for any cluster.
  */
 import type { Buffer } from "node:buffer"
-import { ClientCore } from "../client/core.js"
-import { parseBootstrap } from "../client/options.js"
 import type { Env } from "../env/env.js"
-import { exposition, Samples, type Series } from "../observe/exposition.js"
-import type { Check } from "../observe/health.js"
-import { AtomicRecords } from "./atomic-records.js"
-import { adminRoutes } from "./admin-routes.js"
-import { groupRoutes } from "./group-routes.js"
-import { GroupSessions, type OpenGroupConsumer } from "./group-sessions.js"
-import { Idempotency } from "../http/idempotency.js"
 import { HttpApi } from "../http/api.js"
-import { KeyedBodies } from "./keyed-lines.js"
-import { Lookup } from "./lookup.js"
-import { MissingTopics } from "./missing-topics.js"
+import { Idempotency } from "../http/idempotency.js"
 import { Occupancy } from "../http/occupancy.js"
-import type { SimpleAnswer, SimpleRequest } from "../http/simple-requests.js"
-import { probeRoutes } from "./probe-routes.js"
-import { produceRoutes } from "./produce-routes.js"
-import { readRoutes } from "./read-routes.js"
 import { bodyBytesMaxDefault } from "../http/request-body.js"
 import type { Route } from "../http/route.js"
-import type { Probes, Services } from "./services.js"
+import type { SimpleAnswer, SimpleRequest } from "../http/simple-requests.js"
+import { Samples, type Series } from "../observe/exposition.js"
+import type { Check } from "../observe/health.js"
+import type { GatewayAccess } from "./callers/access.js"
+import { Caller, type CallerOptions } from "./callers/caller.js"
+import { Callers } from "./callers/callers.js"
+import { openGroupConsumer } from "./client-group-consumer.js"
+import type { OpenGroupConsumer } from "./group-sessions.js"
+import { KeyedBodies } from "./keyed-lines.js"
+import type { SharedServices } from "./services.js"
 
 export interface GatewayOptions {
   readonly bootstrap: string | readonly string[]
@@ -38,8 +32,10 @@ export interface GatewayOptions {
   readonly streamsMax?: number
   /** Metrics and readiness checks of the broker beside the gateway. */
   readonly probes?: ProbeSource
-  /** Opens a consumer that is a member of a group. */
-  readonly openGroupConsumer: OpenGroupConsumer
+  /** Undefined: the cluster has no security. */
+  readonly access?: GatewayAccess | undefined
+  /** For tests: replaces the consumers that are members of groups. */
+  readonly openGroupConsumer?: OpenGroupConsumer
 }
 
 export interface ProbeSource {
@@ -47,103 +43,59 @@ export interface ProbeSource {
   readiness?(): readonly Check[] | Promise<readonly Check[]>
 }
 
-/** Time limit for storing a record. Afterwards the response has status 504. */
-export const deliveryTimeoutMs = 30_000
-const requestTimeoutMs = 15_000
 /** Time limit for requests in progress when the gateway stops. */
 const stopWaitMsMax = 5_000
-/** Records that arrive in the same turn of the event loop share a batch. A timer would only add latency. */
-const lingerMs = 0
-const batchBytes = 256 << 10
-const requestBytesMaxMin = 1 << 20
-/** For each event stream. All streams together limit the memory for unread records. */
-const readAheadBytes = 256 << 10
 
 export class Gateway {
   readonly #api: HttpApi
-  readonly #client: ClientCore
-  /** A separate client, so that records do not wait behind admin requests. */
-  readonly #adminClient: ClientCore
-  readonly #services: Services
+  readonly #shared: SharedServices
+  /** It has no credentials. With security it serves only the routes that are open to everybody. */
+  readonly #common: Caller
+  readonly #callers: Callers | undefined
   #isClosed = false
 
   constructor(
     private readonly env: Env,
     private readonly options: GatewayOptions,
   ) {
-    const { bootstrap, bodyBytesMax = bodyBytesMaxDefault } = options
-    this.#client = this.#newClient()
-    this.#adminClient = this.#newClient()
-    const lookup = new Lookup(env, parseBootstrap(bootstrap), requestTimeoutMs)
-    const admin = this.#adminClient.admin({ timeoutMs: requestTimeoutMs })
-    const producing = {
-      lingerMs,
-      batchBytes,
-      deliveryTimeoutMs,
-      maxBlockMs: requestTimeoutMs,
-      // The topic limits the size of records, not the producer.
-      maxRequestBytes: Math.max(requestBytesMaxMin, bodyBytesMax),
-    }
-    const services: Services = {
+    const { bootstrap, version, isOnLoopback, access, bodyBytesMax = bodyBytesMaxDefault } = options
+    const occupancy = new Occupancy(options.streamsMax)
+    this.#shared = {
       env,
-      lookup,
-      missingTopics: new MissingTopics(lookup, admin),
-      producer: this.#client.producer(producing),
-      atomicRecords: new AtomicRecords(
-        env,
-        (transactionalId) => this.#client.producer({ ...producing, transactionalId }),
-        deliveryTimeoutMs,
-      ),
-      admin,
-      occupancy: new Occupancy(options.streamsMax),
+      occupancy,
       idempotency: new Idempotency(env.clock),
       keyedBodies: new KeyedBodies(env.clock),
-      groups: new GroupSessions(env, options.openGroupConsumer),
-      probes: this.#probes(lookup),
-      bodyBytesMax,
-      reader: (topic, partitions, { isWhole, isolation }) => {
-        const client = this.#newClient()
-        const consumer = client.consumer({
-          partitions: partitions.map((partition) => ({ topic, partition })),
-          ...(isWhole && { topics: [topic] }),
-          from: "earliest",
-          isolationLevel: isolation,
-          maxBytes: readAheadBytes,
-          maxPartitionBytes: readAheadBytes,
-          bufferBytes: readAheadBytes,
-        })
-        return { consumer, close: () => client.close() }
+      groupConsumers: { count: 0 },
+      probes: {
+        samples: async () => [...((await options.probes?.samples?.()) ?? []), ...this.#samples()],
+        readiness: () => this.#readiness(),
       },
+      bodyBytesMax,
     }
-    this.#services = services
-    const routes = [
-      ...produceRoutes(services),
-      ...readRoutes(services),
-      ...groupRoutes(services),
-      ...adminRoutes(services),
-      ...probeRoutes(services),
-    ]
-    const { version, isOnLoopback } = options
-    this.#api = new HttpApi(env, routes, { version, isOnLoopback, bodyBytesMax, occupancy: services.occupancy })
+    const open = (caller: CallerOptions) =>
+      new Caller(
+        this.#shared,
+        caller,
+        options.openGroupConsumer ?? openGroupConsumer(env, caller.bootstrap, caller.security),
+      )
+    this.#common = open({ bootstrap })
+    this.#callers = access && new Callers(env, access, open)
+    this.#api = new HttpApi(env, this.#common.routes, {
+      version,
+      isOnLoopback,
+      bodyBytesMax,
+      occupancy,
+      gate: this.#callers,
+    })
   }
 
   get routes(): readonly Route[] {
     return this.#api.routes
   }
 
-  #newClient(): ClientCore {
-    return new ClientCore(this.env, {
-      bootstrap: this.options.bootstrap,
-      clientId: "ottla-gateway",
-      requestTimeoutMs,
-      metadataMaxAgeMs: 60_000,
-      allowAutoTopicCreation: false,
-    })
-  }
-
-  /** Answers one request. Never rejects. */
-  fetch(request: Request): Promise<Response> {
-    return this.#api.fetch(request)
+  /** See `HttpApi.fetch`. */
+  fetch(request: Request, socket?: SimpleRequest["socket"]): Promise<Response> {
+    return this.#api.fetch(request, socket)
   }
 
   /** See `HttpApi.answerPlain`. */
@@ -151,22 +103,24 @@ export class Gateway {
     return this.#api.answerPlain(request, readBody)
   }
 
-  #probes(lookup: Lookup): Probes {
-    const { probes } = this.options
-    return {
-      metrics: async () => exposition([...((await probes?.samples?.()) ?? []), ...this.#samples()]),
-      readiness: async () => [...((await probes?.readiness?.()) ?? []), await reachable(this.env, lookup)],
-    }
+  async #readiness(): Promise<Check[]> {
+    const ofNode = (await this.options.probes?.readiness?.()) ?? []
+    const brokers = this.#callers?.logins.reach().then(() => 1) ?? this.#common.services.lookup.brokers()
+    const checks = [...ofNode, await reachable(this.env, brokers)]
+    if (this.#callers === undefined) return checks
+    // Everybody can read the checks, and the details have paths and addresses.
+    return checks.map((check) => ({ ...check, detail: check.isOk ? "ok" : "see the server's log" }))
   }
 
   #samples(): readonly Series[] {
-    const { occupancy, groups } = this.#services
+    const { occupancy, groupConsumers } = this.#shared
     const samples = new Samples()
     this.#api.collect(samples)
     samples.add("ottla_http_requests_in_flight", occupancy.requests)
     samples.add("ottla_http_body_bytes", occupancy.bodyBytes)
     samples.add("ottla_http_streams", occupancy.streams)
-    samples.add("ottla_http_group_consumers", groups.count)
+    samples.add("ottla_http_group_consumers", groupConsumers.count)
+    samples.add("ottla_http_callers", this.#callers?.all.length ?? 0)
     return samples.finish()
   }
 
@@ -175,17 +129,18 @@ export class Gateway {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#api.stop()
-    await this.#services.groups.close()
-    await this.#services.occupancy.empty(this.env.timers, stopWaitMsMax)
-    await Promise.all([this.#client.close(), this.#adminClient.close()])
-    this.#services.lookup.close()
+    this.#callers?.stop()
+    const callers = [this.#common, ...(this.#callers?.all ?? [])]
+    await Promise.all(callers.map(({ services }) => services.groups.close()))
+    await this.#shared.occupancy.empty(this.env.timers, stopWaitMsMax)
+    await Promise.all(callers.map((caller) => caller.close()))
   }
 }
 
 /** Time limit for the response of a broker to the readiness check. */
 const reachableMsMax = 2_000
 
-async function reachable(env: Env, lookup: Lookup): Promise<Check> {
+async function reachable(env: Env, brokers: Promise<number>): Promise<Check> {
   const name = "broker reachable"
   let timer: { cancel(): void } | undefined
   const late = new Promise<Check>((resolve) => {
@@ -193,7 +148,7 @@ async function reachable(env: Env, lookup: Lookup): Promise<Check> {
       resolve({ name, isOk: false, detail: `no broker has responded within ${reachableMsMax} ms` }),
     )
   })
-  const asked = lookup.brokers().then(
+  const asked = brokers.then(
     (count) => ({ name, isOk: count > 0, detail: `${count} brokers` }),
     (error: unknown) => ({ name, isOk: false, detail: error instanceof Error ? error.message : String(error) }),
   )

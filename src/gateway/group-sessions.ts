@@ -79,6 +79,8 @@ export class GroupSessions {
   constructor(
     private readonly env: Env,
     private readonly open: OpenGroupConsumer,
+    /** The consumers of all callers. */
+    private readonly all: { count: number },
   ) {}
 
   get count(): number {
@@ -94,7 +96,7 @@ export class GroupSessions {
     readonly groupProtocol: "classic" | "consumer"
     readonly isolation: Isolation
   }): GroupSession {
-    if (this.#held.size >= groupConsumersMax)
+    if (this.all.count >= groupConsumersMax)
       throw tooMany(
         "consumers",
         groupConsumersMax,
@@ -130,6 +132,7 @@ export class GroupSessions {
       lastUsedMs: this.env.clock.monotonicMs(),
     }
     this.#held.set(session.consumerId, session)
+    this.all.count++
     this.#watch(session)
     return session
   }
@@ -180,7 +183,7 @@ export class GroupSessions {
   }
 
   async #end(session: Held): Promise<void> {
-    this.#held.delete(session.consumerId)
+    if (this.#held.delete(session.consumerId)) this.all.count--
     session.timer?.cancel()
     await session.consumer.close()
   }

@@ -4,7 +4,8 @@
  * Requests to a leader that has moved are repeated a limited number of times.
  */
 import { Cluster, type ClusterOptions, type TopicView } from "../client/cluster.js"
-import { BrokerError, ClosedError, ConnectionError, TimeoutError } from "../client/errors.js"
+import { AuthenticationError, BrokerError, ClosedError, ConnectionError, TimeoutError } from "../client/errors.js"
+import { denialOf } from "../client/denial.js"
 import { Position } from "../client/consumer/position.js"
 import type { ConsumerRecord } from "../client/consumer/record.js"
 import type { Env } from "../env/env.js"
@@ -15,6 +16,7 @@ import { fetch } from "../protocol/messages/fetch.js"
 import { metadata } from "../protocol/messages/metadata.js"
 import { listOffsets } from "../protocol/messages/list-offsets.js"
 import { unknownPartition, unknownTopic } from "../http/problem.js"
+import type { ConnectionSecurity } from "../security/connection-security.js"
 
 /** Attempts to reach a leader that has moved or failed. */
 const attemptsMax = 5
@@ -22,6 +24,8 @@ const attemptsMax = 5
 const topicWaitMsMax = 5_000
 /** Age at which the list of topics is requested again, so that deleted topics and new partitions are noticed. */
 const viewMsMax = 15_000
+/** The same with security, where the right to see a topic can end. */
+const securedViewMsMax = 1000
 /** The first response can be older than the partition, or come from a broker that lags. */
 const refreshesWithoutPartition = 2
 /** Responses without a record for one page. */
@@ -63,12 +67,14 @@ export class Lookup {
     readonly env: Env,
     bootstrap: ClusterOptions["bootstrap"],
     readonly requestTimeoutMs: number,
+    security?: ConnectionSecurity,
   ) {
     this.cluster = new Cluster(env, {
       bootstrap,
       clientId: "ottla-gateway",
       requestTimeoutMs,
-      metadataMaxAgeMs: viewMsMax,
+      metadataMaxAgeMs: security === undefined ? viewMsMax : securedViewMsMax,
+      security,
       retryBackoffMs: 50,
       retryBackoffMaxMs: 1_000,
       allowAutoTopicCreation: false,
@@ -89,6 +95,7 @@ export class Lookup {
       const known = this.known(topic)
       if (known !== undefined) return known
       await new Promise<void>((resolve) => this.cluster.onRefreshed(resolve))
+      if (this.cluster.failure instanceof AuthenticationError) throw this.cluster.failure
       const view = this.cluster.topic(topic)
       if (view !== undefined && view.partitions.length > 0) return view
       if (view !== undefined) {
@@ -218,7 +225,9 @@ export class Lookup {
         topics: [{ topic, topicId, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: maxBytes }] }],
         forgottenTopicsData: [],
       },
-      ({ errorCode, responses }) => {
+      ({ errorCode, responses, throttleTimeMs }) => {
+        // Such an empty response does not mean the end of the partition.
+        if (throttleTimeMs > 0 && responses.length === 0) return Errors.THROTTLING_QUOTA_EXCEEDED
         const code = errorCode || (responses[0]?.partitions[0]?.errorCode ?? Errors.NONE)
         return code === Errors.OFFSET_OUT_OF_RANGE || code === Errors.CORRUPT_MESSAGE ? Errors.NONE : code
       },
@@ -281,8 +290,8 @@ export class Lookup {
       // Records are views of the response's memory, which stays with them.
       return (await peer.request(api, request, { timeoutMs: this.requestTimeoutMs })).response
     } catch (error) {
-      if (error instanceof PeerError) return undefined
-      throw error
+      if (error instanceof PeerError && error.code !== "denied") return undefined
+      throw denialOf(error) ?? error
     }
   }
 

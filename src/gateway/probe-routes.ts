@@ -5,6 +5,8 @@
  */
 import * as v from "valibot"
 import { jsonAnswer, type Route, route } from "../http/route.js"
+import { exposition } from "../observe/exposition.js"
+import { visibleSeries } from "./callers/visible-metrics.js"
 import type { Services } from "./services.js"
 
 const checksSchema = v.strictObject({
@@ -12,11 +14,12 @@ const checksSchema = v.strictObject({
   checks: v.array(v.strictObject({ name: v.string(), ok: v.boolean(), detail: v.string() })),
 })
 
-export function probeRoutes({ probes }: Services): Route[] {
+export function probeRoutes({ probes, hasSecurity, lookup }: Services): Route[] {
   return [
     route({
       method: "GET",
       path: "/healthz",
+      isOpen: true,
       tag: "Operate",
       summary: "Check whether the process runs",
       answers: { 200: { description: "The process runs.", schema: v.strictObject({ status: v.literal("alive") }) } },
@@ -25,6 +28,7 @@ export function probeRoutes({ probes }: Services): Route[] {
     route({
       method: "GET",
       path: "/readyz",
+      isOpen: true,
       tag: "Operate",
       summary: "Check whether requests can be served",
       answers: {
@@ -47,7 +51,8 @@ export function probeRoutes({ probes }: Services): Route[] {
         200: { description: "Text in the exposition format 0.0.4.", schema: v.string(), contentTypes: ["text/plain"] },
       },
       async handle() {
-        return new Response(await probes.metrics(), {
+        const all = await probes.samples()
+        return new Response(exposition(hasSecurity ? await visibleSeries(all, lookup) : all), {
           headers: { "content-type": "text/plain; version=0.0.4; charset=utf-8" },
         })
       },

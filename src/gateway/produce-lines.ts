@@ -52,7 +52,7 @@ export async function storeLines(
   })
   const leaving = new AbortController()
   const isReplay = keyed !== undefined && keyed.lines.count > 0
-  void storeAll(services, request, { store, keyed, answers, leaving })
+  void storeAll(services, request, { store, keyed, answers, leaving }).finally(services.hold())
   return new Response(
     streamOf(textsOf(answers), () => {
       leaving.abort()

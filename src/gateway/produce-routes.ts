@@ -223,7 +223,7 @@ export function produceRoutes(services: Services): Route[] {
     const key = call.context.req.header("idempotency-key")
     if (key === undefined) return responseOf(plainOf(await work(), false))
     // A problem is a result too, and the next request with this key gets the same one.
-    const { outcome, isReplay } = await services.idempotency.once(scopeOf(call.context), key, bytes, () =>
+    const { outcome, isReplay } = await services.idempotency.once(scopeOf(services, call.context), key, bytes, () =>
       work().catch((error: unknown) => {
         const problem = problemOf(error)
         if (problem === undefined) throw error
@@ -255,7 +255,8 @@ export function produceRoutes(services: Services): Route[] {
               return (record: RecordInput) => send(topic, record, view)
             }
             const key = call.context.req.header("idempotency-key")
-            const keyed = key === undefined ? undefined : services.keyedBodies.begin(scopeOf(call.context), key)
+            const keyed =
+              key === undefined ? undefined : services.keyedBodies.begin(scopeOf(services, call.context), key)
             return storeLines(services, call.context.req.raw, open, keyed)
           },
         },
@@ -296,8 +297,8 @@ export function produceRoutes(services: Services): Route[] {
   ]
 }
 
-/** A key is valid for one path only. */
-const scopeOf = ({ req }: Context): string => `POST ${req.path.replace(/^\/v1\//, "/")}`
+/** A key is valid for one caller and one path only. */
+const scopeOf = ({ owner }: Services, { req }: Context): string => `${owner} POST ${req.path.replace(/^\/v1\//, "/")}`
 
 /** The values are numbers and plain characters, so the text needs no escapes. */
 const storedText = ({ topic, partition, offset, timestamp }: RecordMetadata): string =>

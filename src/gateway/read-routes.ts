@@ -164,6 +164,7 @@ export function readRoutes(services: Services): Route[] {
           query.partition === undefined ? await lookup.find(topic) : await lookup.findPartition(topic, query.partition)
         const wanted = query.partition === undefined ? partitions.map((_, index) => index) : [query.partition]
         const cursor = await startOf(services, topic, wanted, context.req.header("last-event-id"), query)
+        if (services.hasSecurity) await checkMayRead(services, topic, cursor)
         services.occupancy.takeStream()
         const { consumer, close } = services.reader(topic, wanted, {
           isWhole: query.partition === undefined,
@@ -188,6 +189,13 @@ export function readRoutes(services: Services): Route[] {
 
 /** The next offset of each partition. Each event contains it, because the client may continue there. */
 type Cursor = Map<number, number>
+
+/** The status cannot change after the stream has begun. Other errors become events of the stream. */
+async function checkMayRead({ lookup }: Services, topic: string, [first]: Cursor): Promise<void> {
+  await lookup.read(topic, ...first!, { limit: 1, maxBytes: 1 }).catch((error: unknown) => {
+    if (problemOf(error)?.status === 403) throw error
+  })
+}
 
 async function startOf(
   { lookup }: Services,

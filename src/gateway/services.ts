@@ -1,9 +1,9 @@
-/** The objects that the routes share. `gateway.ts` creates them. */
-import type { Buffer } from "node:buffer"
+/** The objects that the routes share. `gateway.ts` and `callers/caller.ts` create them. */
 import type { Admin } from "../client/admin/admin.js"
 import type { Consumer } from "../client/consumer/consumer.js"
 import type { Producer } from "../client/producer/producer.js"
 import type { Env } from "../env/env.js"
+import type { Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
 import type { AtomicRecords } from "./atomic-records.js"
 import type { GroupSessions } from "./group-sessions.js"
@@ -14,8 +14,7 @@ import type { Isolation, Lookup } from "./lookup.js"
 import type { MissingTopics } from "./missing-topics.js"
 
 export interface Probes {
-  /** Prometheus text. */
-  metrics(): Promise<Buffer>
+  samples(): Promise<readonly Series[]>
   /** All conditions for serving requests. */
   readiness(): Promise<readonly Check[]>
 }
@@ -30,19 +29,30 @@ export interface ReaderOptions {
   readonly isolation: Isolation
 }
 
-export interface Services {
+/** The same for all callers. */
+export interface SharedServices {
   readonly env: Env
+  readonly occupancy: Occupancy
+  readonly idempotency: Idempotency
+  readonly keyedBodies: KeyedBodies
+  readonly groupConsumers: { count: number }
+  readonly probes: Probes
+  readonly bodyBytesMax: number
+}
+
+/** Of one caller. */
+export interface Services extends SharedServices {
+  /** Separates the idempotency keys of callers. */
+  readonly owner: string
+  readonly hasSecurity: boolean
   readonly lookup: Lookup
   readonly missingTopics: MissingTopics
   readonly producer: Producer
   readonly atomicRecords: AtomicRecords
   readonly admin: Admin
-  readonly occupancy: Occupancy
-  readonly idempotency: Idempotency
-  readonly keyedBodies: KeyedBodies
   readonly groups: GroupSessions
-  readonly probes: Probes
-  readonly bodyBytesMax: number
+  /** Keeps the clients open until the returned function is called. */
+  hold(): () => void
   /**
    * Opens a consumer without a group for partitions of a topic, with its own connections, because its responses wait
    * for records. `isWhole`: it reads all partitions, and new ones from their start.

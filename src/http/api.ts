@@ -11,11 +11,12 @@ import type { Env } from "../env/env.js"
 import type { Samples } from "../observe/exposition.js"
 import { docsPage, docsPolicy, docsStyle } from "./docs-page.js"
 import { RouteCounts } from "./counts.js"
+import type { Admission, Gate, Sender } from "./gate.js"
 import type { Occupancy } from "./occupancy.js"
 import { openApiDocument } from "./openapi.js"
 import { checkOrigin } from "./origin.js"
-import { type SimpleAnswer, type SimpleRequest, SimpleRoutes } from "./simple-requests.js"
-import { defect, Problem, problemOf } from "./problem.js"
+import { senderOf, type SimpleAnswer, type SimpleRequest, SimpleRoutes } from "./simple-requests.js"
+import { defect, Problem, problemOf, stopping } from "./problem.js"
 import { cutBody, readWhole } from "./request-body.js"
 import { plainProblem, problemAnswer, responseOf, type Route } from "./route.js"
 
@@ -25,10 +26,12 @@ export interface HttpApiOptions {
   readonly isOnLoopback: boolean
   readonly bodyBytesMax: number
   readonly occupancy: Occupancy
+  /** Undefined: there is no authentication. */
+  readonly gate?: Gate | undefined
 }
 
 export class HttpApi {
-  readonly #app = new Hono()
+  readonly #app = new Hono<{ Bindings: { socket: SimpleRequest["socket"] } }>()
   readonly #counts = new Map<Route, RouteCounts>()
   readonly #plainRoutes: SimpleRoutes
   #isStopping = false
@@ -43,10 +46,10 @@ export class HttpApi {
   }
 
   /** Answers one request. Never rejects. */
-  async fetch(request: Request): Promise<Response> {
+  async fetch(request: Request, socket?: SimpleRequest["socket"]): Promise<Response> {
     try {
       checkOrigin(request, this.options.isOnLoopback, (path) => this.#isPage(path))
-      return await this.#app.fetch(request)
+      return await this.#app.fetch(request, { socket })
     } catch (error) {
       return problemAnswer(this.#problemOf(error))
     }
@@ -61,13 +64,14 @@ export class HttpApi {
     if (call === undefined) return undefined
     const { route, topic, bodyBytes } = call
     return this.#counted(
-      this.#counts.get(route)!,
-      async (taken) => {
+      route,
+      () => senderOf(request),
+      async (own, taken) => {
         taken(bodyBytes)
         const body = await readBody().catch(() => {
           throw cutBody()
         })
-        return route.plain!(topic, body)
+        return own.plain!(topic, body)
       },
       itself,
     )
@@ -76,22 +80,26 @@ export class HttpApi {
   #serve(): void {
     for (const each of this.routes) {
       const path = each.path.replace(/\{(\w+)\}/g, ":$1")
-      const counts = new RouteCounts(`${each.method} ${each.path}`)
-      this.#counts.set(each, counts)
+      this.#counts.set(each, new RouteCounts(`${each.method} ${each.path}`))
       const { bodyBytesMax } = this.options
       this.#app.on(each.method, [path, `/v1${path}`], (context) =>
         this.#counted(
-          counts,
-          async (taken) => {
+          each,
+          () => ({
+            address: context.env.socket?.remoteAddress ?? "",
+            authorization: context.req.header("authorization"),
+            host: context.req.header("host"),
+          }),
+          async (own, taken) => {
             if (each.isAnswerTaken === true && context.req.method === "HEAD")
               throw wrongMethod("HEAD", each.path, [each.method])
-            return each.run(context, () => readWhole(context.req.raw, bodyBytesMax, taken))
+            return own.run(context, () => readWhole(context.req.raw, bodyBytesMax, taken))
           },
           responseOf,
         ),
       )
     }
-    const document = openApiDocument(this.routes, this.options.version)
+    const document = openApiDocument(this.routes, this.options.version, this.options.gate !== undefined)
     const documentText = JSON.stringify(document, null, 2)
     const page = docsPage(document)
     const styleHash = createHash("sha256").update(docsStyle).digest("base64")
@@ -116,30 +124,34 @@ export class HttpApi {
    * it stores them.
    */
   async #counted<A extends { readonly status: number }>(
-    counts: RouteCounts,
+    route: Route,
+    sender: () => Sender,
     work: Work<A>,
     answerOf: (problem: SimpleAnswer) => A,
   ): Promise<A> {
-    const { occupancy } = this.options
+    const { occupancy, gate } = this.options
     const beganMs = this.env.clock.monotonicMs()
     let bytesTaken = 0
     let isIn = false
     let answer: A
+    let admission: Admission | undefined
     try {
       if (this.#isStopping) throw stopping()
+      if (gate !== undefined && route.isOpen !== true) admission = await gate.admit(sender())
       occupancy.enter()
       isIn = true
-      answer = await work((bytes) => {
+      answer = await work(admission?.routes[this.routes.indexOf(route)] ?? route, (bytes) => {
         occupancy.takeBytes(bytes)
         bytesTaken += bytes
       })
     } catch (error) {
       answer = answerOf(plainProblem(this.#problemOf(error)))
     } finally {
+      admission?.release()
       if (isIn) occupancy.leave()
       if (bytesTaken > 0) occupancy.giveBytes(bytesTaken)
     }
-    counts.answered(answer.status, this.env.clock.monotonicMs() - beganMs)
+    this.#counts.get(route)!.answered(answer.status, this.env.clock.monotonicMs() - beganMs)
     return answer
   }
 
@@ -186,7 +198,8 @@ export class HttpApi {
 
 /** Reports bytes before they are stored. Errors: Problem 429. */
 type Taken = (bytes: number) => void
-type Work<A> = (taken: Taken) => Promise<A>
+/** `route` acts for the sender. */
+type Work<A> = (route: Route, taken: Taken) => Promise<A>
 const itself = (answer: SimpleAnswer): SimpleAnswer => answer
 
 const wrongMethod = (method: string, path: string, allowed: readonly string[]): Problem =>
@@ -198,16 +211,6 @@ const wrongMethod = (method: string, path: string, allowed: readonly string[]): 
     detail: `${path} does not support ${method}`,
     remedy: `use ${allowed.join(" or ")}`,
     allow: allowed.join(", "),
-  })
-
-const stopping = (): Problem =>
-  new Problem({
-    status: 503,
-    slug: "stopping",
-    title: "The gateway is stopping",
-    detail: "new requests are refused",
-    kafka: "BROKER_NOT_AVAILABLE",
-    retriable: true,
   })
 
 const matches = (pattern: string, path: string): boolean =>

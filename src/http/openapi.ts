@@ -5,9 +5,20 @@ import type { Answer, Route } from "./route.js"
 
 const problemType = "application/problem+json"
 
-export function openApiDocument(routes: readonly Route[], version: string): JsonSchema {
+const securitySchemes = {
+  basic: { type: "http", scheme: "basic", description: "A SCRAM or PLAIN user of the cluster, or a delegation token" },
+  bearer: { type: "http", scheme: "bearer", description: "A token that the cluster accepts with OAUTHBEARER" },
+}
+
+const securityProblems = ({ problems }: Route): Record<number, string> => ({
+  401: "the credentials are missing or not accepted",
+  403: ["the ACLs do not allow it", problems?.[403] ?? []].flat().join(", or "),
+})
+
+export function openApiDocument(routes: readonly Route[], version: string, hasSecurity = false): JsonSchema {
   const paths: Record<string, Record<string, JsonSchema>> = {}
-  for (const each of routes) (paths[each.path] ??= {})[each.method.toLowerCase()] = operation(each)
+  for (const each of routes)
+    (paths[each.path] ??= {})[each.method.toLowerCase()] = operation(each, hasSecurity && each.isOpen !== true)
   return {
     openapi: "3.1.0",
     info: {
@@ -18,15 +29,16 @@ export function openApiDocument(routes: readonly Route[], version: string): Json
     },
     servers: [{ url: "/v1" }, { url: "/" }],
     paths,
-    components: { schemas: { Problem: jsonSchemaOf(problemSchema) } },
+    components: { schemas: { Problem: jsonSchemaOf(problemSchema) }, ...(hasSecurity && { securitySchemes }) },
   }
 }
 
-function operation(each: Route): JsonSchema {
+function operation(each: Route, needsLogin: boolean): JsonSchema {
   return {
     operationId: operationId(each),
     tags: [each.tag],
     summary: each.summary,
+    ...(needsLogin && { security: [{ basic: [] }, { bearer: [] }] }),
     ...(each.description !== undefined && { description: each.description }),
     parameters: [...parametersIn("path", each), ...parametersIn("query", each), ...parametersIn("header", each)],
     ...(each.body !== undefined && {
@@ -46,10 +58,12 @@ function operation(each: Route): JsonSchema {
     responses: {
       ...Object.fromEntries(Object.entries(each.answers).map(([status, answer]) => [status, response(answer)])),
       ...Object.fromEntries(
-        Object.entries({ ...commonProblems(each), ...each.problems }).map(([status, description]) => [
-          status,
-          { description, content: { [problemType]: { schema: { $ref: "#/components/schemas/Problem" } } } },
-        ]),
+        Object.entries({ ...commonProblems(each), ...each.problems, ...(needsLogin && securityProblems(each)) }).map(
+          ([status, description]) => [
+            status,
+            { description, content: { [problemType]: { schema: { $ref: "#/components/schemas/Problem" } } } },
+          ],
+        ),
       ),
     },
   }

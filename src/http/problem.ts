@@ -26,6 +26,8 @@ export interface ProblemInput {
   readonly retryAfterS?: number
   /** The methods that the path supports. */
   readonly allow?: string
+  /** For status 401. Default: all. */
+  readonly challenges?: readonly string[]
 }
 
 /** The body of an `application/problem+json` response. */
@@ -52,6 +54,9 @@ export const problemSchema = v.strictObject({
   kafka_error: v.strictObject({ code: integer, name: v.string(), retriable: v.boolean() }),
 })
 
+/** Values of the header WWW-Authenticate. */
+export const challenges = { Basic: 'Basic realm="ottla", charset="UTF-8"', Bearer: 'Bearer realm="ottla"' } as const
+
 const retryAfterSDefault = 1
 /** Largest length of `detail` and `field`. They repeat text of the request, which may be megabytes. */
 export const repeatedLengthMax = 300
@@ -66,6 +71,7 @@ export class Problem extends Error {
   /** Seconds. Undefined: repeating the request does not help. */
   readonly retryAfterS: number | undefined
   readonly allow: string | undefined
+  readonly challenge: string | undefined
 
   constructor(input: ProblemInput) {
     super(shortened(input.detail))
@@ -73,6 +79,7 @@ export class Problem extends Error {
     const retriable = input.retriable ?? kafka.retriable
     this.status = input.status
     this.allow = input.allow
+    if (input.status === 401) this.challenge = input.challenges?.join(", ") || Object.values(challenges).join(", ")
     this.retryAfterS = input.retryAfterS ?? (retriable && input.status >= 429 ? retryAfterSDefault : undefined)
     this.body = {
       type: `urn:ottla:problem:${input.slug}`,
@@ -122,6 +129,16 @@ export const tooMany = (what: string, max: number, remedy: string): Problem =>
     detail: `${max} ${what} are in progress`,
     remedy,
     kafka: "THROTTLING_QUOTA_EXCEEDED",
+    retriable: true,
+  })
+
+export const stopping = (): Problem =>
+  new Problem({
+    status: 503,
+    slug: "stopping",
+    title: "The gateway is stopping",
+    detail: "new requests are refused",
+    kafka: "BROKER_NOT_AVAILABLE",
     retriable: true,
   })
 
@@ -211,6 +228,15 @@ const mappings: Readonly<Record<string, Mapping>> = {
   TOPIC_AUTHORIZATION_FAILED: { status: 403, slug: "not-allowed", title: "The operation is not allowed" },
   GROUP_AUTHORIZATION_FAILED: { status: 403, slug: "not-allowed", title: "The operation is not allowed" },
   CLUSTER_AUTHORIZATION_FAILED: { status: 403, slug: "not-allowed", title: "The operation is not allowed" },
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: {
+    status: 403,
+    slug: "not-allowed",
+    title: "The operation is not allowed",
+    remedy: "atomic batches need the right Write on transactional ids with the prefix ottla-http-USER:",
+  },
+  SASL_AUTHENTICATION_FAILED: { status: 401, slug: "not-authenticated", title: "The caller is not authenticated" },
+  TLS_FAILED: { status: 503, slug: "no-broker", title: "No broker can be reached", kafka: "NETWORK_EXCEPTION" },
+  THROTTLING_QUOTA_EXCEEDED: { status: 429, slug: "too-many", title: "A quota is exceeded", remedy: later },
   UNKNOWN_SERVER_ERROR: { status: 500, slug: "broker-failed", title: "The broker failed" },
 }
 

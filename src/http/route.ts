@@ -56,6 +56,8 @@ interface Declaration<P, Q, B> {
    * The response takes something away, such as records of a consumer. HEAD, which discards the response, is refused.
    */
   readonly isAnswerTaken?: boolean
+  /** The route needs no credentials. */
+  readonly isOpen?: boolean
   /** Headers that the route uses, with their schemas. */
   readonly headers?: Readonly<Record<string, AnySchema>>
   /** Other content types, which the handler reads itself. */
@@ -78,6 +80,7 @@ export interface Route {
   readonly query?: AnySchema
   readonly body?: AnySchema
   readonly isBodyOptional?: boolean
+  readonly isOpen?: boolean
   readonly isAnswerTaken?: boolean
   readonly headers?: Readonly<Record<string, AnySchema>>
   readonly otherBodies?: Readonly<Record<string, { readonly description: string }>>
@@ -223,6 +226,7 @@ export const plainProblem = (problem: Problem): SimpleAnswer => ({
     "content-type": "application/problem+json",
     "cache-control": "no-store",
     ...(problem.retryAfterS !== undefined && { "retry-after": String(problem.retryAfterS) }),
+    ...(problem.challenge !== undefined && { "www-authenticate": problem.challenge }),
     ...(problem.allow !== undefined && { allow: problem.allow }),
   },
   body: JSON.stringify(problem.body),

@@ -7,6 +7,7 @@
  */
 import type { Buffer } from "node:buffer"
 import { isValidTopicName } from "../base/ids.js"
+import type { Sender } from "./gate.js"
 import { isNameOfThisMachine } from "./origin.js"
 import type { Route } from "./route.js"
 
@@ -16,6 +17,16 @@ export interface SimpleRequest {
   readonly url: string
   /** Names and values alternate, unchanged. */
   readonly rawHeaders: readonly string[]
+  readonly socket?: { readonly remoteAddress?: string | undefined } | undefined
+}
+
+export function senderOf({ rawHeaders, socket }: SimpleRequest): Sender {
+  // As in the Fetch standard, repeated headers are joined.
+  const header = (name: string) => {
+    const values = rawHeaders.filter((_, at) => at % 2 === 1 && rawHeaders[at - 1]!.toLowerCase() === name)
+    return values.length === 0 ? undefined : values.join(", ")
+  }
+  return { address: socket?.remoteAddress ?? "", authorization: header("authorization"), host: header("host") }
 }
 
 export interface SimpleAnswer {

@@ -329,7 +329,7 @@ export class Node {
   }
 
   /** Addresses for clients, or for other nodes if it is only a controller. */
-  get endpoints(): readonly { readonly host: string; readonly port: number }[] {
+  get endpoints(): readonly { readonly name: string; readonly host: string; readonly port: number }[] {
     return this.#endpoints
   }
 

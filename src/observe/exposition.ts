@@ -108,13 +108,14 @@ function histogram(name: string, pairs: string, { counts, sumMs }: LatencyCounts
 
 function pairsOf(labels: Labels, before: string): string {
   let text = before
-  for (const name in labels) text += `${text === "" ? "" : ","}${name}="${escaped(String(labels[name]))}"`
+  for (const name in labels) text += `${text === "" ? "" : ","}${name}="${labelText(String(labels[name]))}"`
   return text
 }
 
 const inBraces = (pairs: string): string => (pairs === "" ? "" : `{${pairs}}`)
 
-const escaped = (text: string): string =>
+/** The value of a label as it is written between quotation marks. */
+export const labelText = (text: string): string =>
   /[\\"\n]/.test(text) ? text.replace(/\\/g, "\\\\").replace(/"/g, '\\"').replace(/\n/g, "\\n") : text
 
 const valueText = (value: number): string =>

@@ -137,6 +137,7 @@ export const metrics = {
   ),
   ottla_http_requests_in_flight: metric("gauge", [], "HTTP requests in progress."),
   ottla_http_body_bytes: metric("gauge", [], "Size of the bodies of HTTP requests in progress."),
+  ottla_http_callers: metric("gauge", [], "HTTP callers with their own connections to a cluster with security."),
   ottla_http_streams: metric("gauge", [], "Open event streams."),
   ottla_http_group_consumers: metric("gauge", [], "Consumers of groups that HTTP clients use."),
   ottla_event_loop_delay_seconds: metric("summary", ["quantile"], "Delay of the event loop since the last scrape."),

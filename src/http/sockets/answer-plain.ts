@@ -7,8 +7,8 @@ export type PlainApi = Pick<HttpApi, "answerPlain">
 
 /** False: the request must be answered by `fetch`, and its body was not read. */
 export function answerPlain(api: PlainApi, incoming: IncomingMessage, outgoing: ServerResponse): boolean {
-  const { method = "", url = "", rawHeaders } = incoming
-  const answer = api.answerPlain({ method, url, rawHeaders }, () => bodyOf(incoming))
+  const { method = "", url = "", rawHeaders, socket } = incoming
+  const answer = api.answerPlain({ method, url, rawHeaders, socket }, () => bodyOf(incoming))
   if (answer === undefined) return false
   answer.then(
     ({ status, headers, body }: SimpleAnswer) => {
@@ -26,6 +26,8 @@ export function answerPlain(api: PlainApi, incoming: IncomingMessage, outgoing: 
 /** Node guarantees the declared length. Rejects if the connection ends before. */
 function bodyOf(incoming: IncomingMessage): Promise<Buffer> {
   return new Promise((resolve, reject) => {
+    // The connection can end while the credentials are verified.
+    if (incoming.destroyed) return reject(new Error("the connection ended before the body was read"))
     let first: Buffer | undefined
     let more: Buffer[] | undefined
     incoming.on("data", (chunk: Buffer) => {

@@ -6,7 +6,7 @@ import { malformed, problemType } from "./refusals.js"
 import type { HttpListenerFunction } from "./server.js"
 
 export function httpListener(api: Pick<HttpApi, "fetch" | "answerPlain">): HttpListenerFunction {
-  const listener = getRequestListener((request) => api.fetch(request), {
+  const listener = getRequestListener((request, { incoming }) => api.fetch(request, incoming.socket), {
     overrideGlobalObjects: true,
     // HTTP/1.0 requests have no host name. Health checks of load balancers use it, browsers do not.
     hostname: "localhost",

@@ -36,6 +36,13 @@ export const malformed = refusal(
   "the request is malformed",
   "send a path that begins with / and a Host header",
 )
+export const needsTls = refusal(
+  400,
+  "Bad Request",
+  "needs-tls",
+  "this port uses TLS, but the request does not",
+  "use https:// instead of http://",
+)
 export const headersTooLarge = refusal(
   431,
   "Request Header Fields Too Large",

@@ -3,7 +3,7 @@
  *
  * They open before the gateway is loaded. Until then every request gets status 503.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http"
+import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from "node:http"
 import type { AddressInfo } from "node:net"
 import type { Duplex } from "node:stream"
 import type { HttpListener } from "../../config/http-listeners.js"
@@ -18,6 +18,7 @@ import {
   tooSlow,
   unknownExpectation,
 } from "./refusals.js"
+import type { HttpTls } from "./tls-server.js"
 
 export type HttpListenerFunction = (incoming: IncomingMessage, outgoing: ServerResponse) => void
 
@@ -78,17 +79,19 @@ export class HttpServer {
   }
 
   /** Resolves with the address. Rejects with the system's error and its `code`. */
-  async listen({ host, port }: HttpListener, bodyBytesMax: number): Promise<HttpListener> {
-    const listening = await listenAtEach(host, port, async (address, at) => {
-      const server = await this.#listenAt(address, at, bodyBytesMax)
+  async listen(listener: HttpListener, bodyBytesMax: number, tls?: HttpTls): Promise<HttpListener> {
+    const listening = await listenAtEach(listener.host, listener.port, async (address, at) => {
+      const server = await this.#listenAt(address, at, bodyBytesMax, tls)
       return { server, port: (server.address() as AddressInfo).port, close: () => server.close() }
     })
     this.#servers.push(...listening.map(({ server }) => server))
-    return { host, port: listening[0]!.port }
+    return { ...listener, port: listening[0]!.port }
   }
 
-  async #listenAt(address: string, port: number, bodyBytesMax: number): Promise<Server> {
-    const server = createServer(
+  async #listenAt(address: string, port: number, bodyBytesMax: number, tls: HttpTls | undefined): Promise<Server> {
+    const create: (options: ServerOptions, listener: HttpListenerFunction) => Server =
+      tls === undefined ? createServer : (await import("./tls-server.js")).createTlsServer.bind(undefined, tls)
+    const server = create(
       {
         headersTimeout: headersTimeoutMs,
         // Node would also end a request whose body still arrives.

@@ -1,0 +1,41 @@
+/** Decides how `ottla gateway` connects to a cluster with security, from the client properties of the user. */
+import type { Env } from "../env/env.js"
+import { type BrokerPath, type GatewayAccess, mechanismOrder } from "../gateway/callers/access.js"
+import { connectionOf } from "./connection/connection.js"
+import { protocolOf } from "./connection/security-properties.js"
+import { UsageError } from "./errors.js"
+import type { GatewayStartOptions } from "./gateway-start.js"
+import { propertiesFile } from "./kafka/client-properties.js"
+
+/** `access` is undefined if the brokers identify nobody and need no TLS. Errors: CommandError, ConfigError. */
+export async function gatewayAccess(
+  env: Env,
+  { bootstrapServer, commandConfig, sharedLogin, insecure }: GatewayStartOptions,
+): Promise<{ bootstrap: string[]; access: GatewayAccess | undefined }> {
+  if (sharedLogin && commandConfig === undefined) throw new UsageError("--shared-login needs --command-config")
+  const properties = commandConfig === undefined ? new Map<string, string>() : propertiesFile(commandConfig)
+  const protocol = protocolOf(properties)
+  const hasSasl = protocol.startsWith("SASL_")
+  if (hasSasl && !sharedLogin) {
+    properties.set("security.protocol", protocol.slice("SASL_".length))
+    for (const name of properties.keys()) if (name.startsWith("sasl.")) properties.delete(name)
+  }
+  const connection = await connectionOf(env, { bootstrapServer, properties })
+  const bootstrap = connection.bootstrap.split(",")
+  if (protocol === "PLAINTEXT") return { bootstrap, access: undefined }
+  if (!hasSasl && connection.hasCertificate && !sharedLogin)
+    throw new UsageError(
+      `all callers would have the rights of the certificate in ${commandConfig}; use a listener with SASL, or allow this with --shared-login`,
+    )
+  const { security } = connection
+  const path: BrokerPath = { bootstrap, securityFor: (_address, login) => ({ encrypt: security.encrypt, login }) }
+  return {
+    bootstrap,
+    access: {
+      methods: hasSasl ? mechanismOrder.map((mechanism) => ({ mechanism, path })) : [],
+      anonymous: hasSasl && !sharedLogin ? undefined : { bootstrap, securityFor: () => security },
+      isInsecure: insecure,
+      endsRevokedSessions: false,
+    },
+  }
+}

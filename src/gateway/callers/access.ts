@@ -1,0 +1,26 @@
+/** Defines how the gateway connects to a cluster with security for a caller. */
+import type { ConnectionSecurity, SaslLogin } from "../../security/connection-security.js"
+
+/** The way to one listener of the brokers. */
+export interface BrokerPath {
+  readonly bootstrap: readonly string[]
+  securityFor(clientAddress: string, login?: SaslLogin): ConnectionSecurity
+}
+
+export interface LoginMethod {
+  readonly mechanism: string
+  readonly path: BrokerPath
+}
+
+export interface GatewayAccess {
+  /** In the order in which they are tried. */
+  readonly methods: readonly LoginMethod[]
+  /** For requests without credentials. Undefined: they are refused. */
+  readonly anonymous: BrokerPath | undefined
+  /** Requests without credentials may come from other machines. */
+  readonly isInsecure: boolean
+  /** The brokers close a connection when its password changes. Apache Kafka does not. */
+  readonly endsRevokedSessions: boolean
+}
+
+export const mechanismOrder: readonly string[] = ["SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN", "OAUTHBEARER"]

@@ -1,0 +1,124 @@
+/** The clients and routes that act for one caller. Without security, all requests have the same caller. */
+import { ClientCore } from "../../client/core.js"
+import { unobserved } from "../../client/observer.js"
+import { parseBootstrap } from "../../client/options.js"
+import type { Route } from "../../http/route.js"
+import type { ConnectionSecurity } from "../../security/connection-security.js"
+import { adminRoutes } from "../admin-routes.js"
+import { AtomicRecords } from "../atomic-records.js"
+import { groupRoutes } from "../group-routes.js"
+import { GroupSessions, type OpenGroupConsumer } from "../group-sessions.js"
+import { Lookup } from "../lookup.js"
+import { MissingTopics } from "../missing-topics.js"
+import { probeRoutes } from "../probe-routes.js"
+import { produceRoutes } from "../produce-routes.js"
+import { readRoutes } from "../read-routes.js"
+import type { Services, SharedServices } from "../services.js"
+import type { Credentials } from "./credentials.js"
+
+export interface CallerOptions {
+  readonly bootstrap: string | readonly string[]
+  /** Undefined: the cluster has no security. */
+  readonly security?: ConnectionSecurity | undefined
+  readonly credentials?: Credentials | undefined
+}
+
+/** Time limit for storing a record. Afterwards the response has status 504. */
+const deliveryTimeoutMs = 30_000
+const requestTimeoutMs = 15_000
+/** Records that arrive in the same turn of the event loop share a batch. A timer would only add latency. */
+const lingerMs = 0
+const batchBytes = 256 << 10
+const requestBytesMaxMin = 1 << 20
+/** For each event stream. All streams together limit the memory for unread records. */
+const readAheadBytes = 256 << 10
+
+export class Caller {
+  readonly services: Services
+  readonly routes: readonly Route[]
+  /** Monotonic time of the end of the last request. */
+  usedMs = 0
+  #holds = 0
+  readonly #clients: readonly ClientCore[]
+
+  constructor(
+    shared: SharedServices,
+    { bootstrap, security, credentials }: CallerOptions,
+    openGroupConsumer: OpenGroupConsumer,
+  ) {
+    const { env, bodyBytesMax } = shared
+    const options = {
+      bootstrap,
+      clientId: "ottla-gateway",
+      requestTimeoutMs,
+      metadataMaxAgeMs: 60_000,
+      allowAutoTopicCreation: false,
+    }
+    const newClient = () => new ClientCore(env, options, unobserved, security)
+    // Two clients, so that records do not wait behind admin requests.
+    const [client, adminClient] = [newClient(), newClient()]
+    this.#clients = [client, adminClient]
+    const lookup = new Lookup(env, parseBootstrap(bootstrap), requestTimeoutMs, security)
+    const admin = adminClient.admin({ timeoutMs: requestTimeoutMs })
+    const producing = {
+      lingerMs,
+      batchBytes,
+      deliveryTimeoutMs,
+      maxBlockMs: requestTimeoutMs,
+      // The topic limits the size of records, not the producer.
+      maxRequestBytes: Math.max(requestBytesMaxMin, bodyBytesMax),
+    }
+    // With the name in the prefix, an ACL can give each user its own transactional ids.
+    const idPrefix = credentials?.user === undefined ? "ottla-http-" : `ottla-http-${credentials.user}:`
+    this.services = {
+      ...shared,
+      owner: credentials?.owner ?? "",
+      hasSecurity: security !== undefined,
+      hold: () => this.hold(),
+      lookup,
+      missingTopics: new MissingTopics(lookup, admin),
+      producer: client.producer(producing),
+      atomicRecords: new AtomicRecords(
+        env,
+        (id) => client.producer({ ...producing, transactionalId: idPrefix + id }),
+        deliveryTimeoutMs,
+      ),
+      admin,
+      groups: new GroupSessions(env, openGroupConsumer, shared.groupConsumers),
+      reader: (topic, partitions, { isWhole, isolation }) => {
+        const own = newClient()
+        const consumer = own.consumer({
+          partitions: partitions.map((partition) => ({ topic, partition })),
+          ...(isWhole && { topics: [topic] }),
+          from: "earliest",
+          isolationLevel: isolation,
+          maxBytes: readAheadBytes,
+          maxPartitionBytes: readAheadBytes,
+          bufferBytes: readAheadBytes,
+        })
+        return { consumer, close: () => own.close() }
+      },
+    }
+    this.routes = [produceRoutes, readRoutes, groupRoutes, adminRoutes, probeRoutes].flatMap((routesOf) =>
+      routesOf(this.services),
+    )
+  }
+
+  get isIdle(): boolean {
+    return this.#holds === 0 && this.services.groups.count === 0
+  }
+
+  /** See `Services.hold`. */
+  hold(): () => void {
+    this.#holds++
+    return () => {
+      this.#holds--
+      this.usedMs = this.services.env.clock.monotonicMs()
+    }
+  }
+
+  /** Accepted records are stored first. */
+  async close(): Promise<void> {
+    await Promise.all(this.#clients.map((client) => client.close())).finally(() => this.services.lookup.close())
+  }
+}

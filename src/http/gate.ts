@@ -1,0 +1,22 @@
+/** Defines how an HTTP API with authentication finds the routes that act for the sender of a request. */
+import type { Route } from "./route.js"
+
+export interface Sender {
+  /** The IP address of the client. Headers of proxies are not used. */
+  readonly address: string
+  /** The headers with these names. */
+  readonly authorization: string | undefined
+  readonly host: string | undefined
+}
+
+export interface Admission {
+  /** In the order of the API's routes. */
+  readonly routes: readonly Route[]
+  /** Call it once, at the end of the request. */
+  release(): void
+}
+
+export interface Gate {
+  /** Errors: Problem 401, 429; ConnectionError. */
+  admit(sender: Sender): Promise<Admission>
+}
