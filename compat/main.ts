@@ -52,6 +52,8 @@ import { librdkafkaSuite } from "./librdkafka/suite.js"
 import { parseOptions } from "./options.js"
 import { renewalUnderLoad } from "./security/renewal.js"
 import { tlsScan } from "./security/tls-scan.js"
+import { securityDataDirectory } from "./security/data-directory.js"
+import { securityMatrixChecks } from "./security/matrix.js"
 import { transactionChecks } from "./transactions/checks.js"
 import { copierKillLoop } from "./transactions/copier.js"
 import { streamsKillLoop } from "./transactions/streams.js"
@@ -87,6 +89,8 @@ const checks: readonly Check[] = [
   toolsCompared,
   tap,
   answers,
+  ...securityMatrixChecks,
+  securityDataDirectory,
   connectStandalone,
   streamsWordCount,
   renewalUnderLoad,

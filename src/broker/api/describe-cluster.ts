@@ -50,11 +50,16 @@ export const describeControllersHandler = controllerHandler(describeCluster, (se
 })
 
 function wrongType(own: EndpointType, version: number, asked: number) {
-  if (version < 1 || asked === endpointTypes[own]) return undefined
+  if (asked === endpointTypes[own]) return undefined
   const isKnown = asked === endpointTypes.broker || asked === endpointTypes.controller
   const other = own === "broker" ? "CONTROLLER" : "BROKER"
   return {
-    errorCode: isKnown ? Errors.MISMATCHED_ENDPOINT_TYPE : Errors.UNSUPPORTED_ENDPOINT_TYPE,
+    errorCode:
+      version < 1
+        ? Errors.INVALID_REQUEST
+        : isKnown
+          ? Errors.MISMATCHED_ENDPOINT_TYPE
+          : Errors.UNSUPPORTED_ENDPOINT_TYPE,
     errorMessage: isKnown
       ? `The request was sent to an endpoint of type ${own.toUpperCase()}, but we wanted an endpoint of type ${other}`
       : `Unsupported endpoint type ${asked}`,
