@@ -9,6 +9,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Context } from "./context.js"
 import { rdkafkaPerformance, typescriptGenerator } from "./generator.js"
+import { acls } from "./groups/acls.js"
 import { catchUp } from "./groups/catch-up.js"
 import { consumerGroups } from "./groups/consumer-groups.js"
 import { failOver } from "./groups/fail-over.js"
@@ -40,6 +41,7 @@ const groups: Readonly<Record<GroupName, (context: Context) => Promise<void>>> =
   limits,
   stream,
   small,
+  acls,
   latency,
   start,
   recovery,

@@ -34,6 +34,7 @@ export const groupNames = [
   "limits",
   "stream",
   "small",
+  "acls",
   "latency",
   "start",
   "recovery",
@@ -130,6 +131,22 @@ export const rows: readonly { readonly row: string; readonly group: GroupName; r
       figures: [
         rate("produce-1k-synced", "the same, Kafka with flush.messages=1", { ratio: 4 }),
         cpu("produce-1k-synced", "the same, Kafka with flush.messages=1"),
+      ],
+    },
+    {
+      row: "produce-acls",
+      group: "acls",
+      figures: [
+        rate("produce-acls", "produce 1 KB with 100,000 ACLs"),
+        {
+          id: "produce-acls/ratio",
+          work: "the same, divided by the rate without an authorizer",
+          unit: "ratio",
+          better: "more",
+          absolute: 0.98,
+        },
+        cpu("produce-acls", "produce 1 KB with 100,000 ACLs"),
+        cpu("produce-no-acls", "the same without an authorizer"),
       ],
     },
     {
