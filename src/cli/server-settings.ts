@@ -1,8 +1,10 @@
 /** Reads the settings of a node from `--config` and `--set`, which has priority. Errors: UsageError. */
 import { readFileSync } from "node:fs"
-import { propertiesText } from "../config/properties.js"
+import { parseProperties, propertiesText } from "../config/properties.js"
 import { loadServerConfig, type ServerConfig } from "../config/server-config.js"
 import { UsageError } from "./errors.js"
+import { isSupported } from "../config/supported-configs.js"
+import { providedSettings } from "./config-providers.js"
 
 export interface SettingsFlags {
   readonly config?: string
@@ -22,17 +24,29 @@ export function readSettings({ config, set = [] }: SettingsFlags): SettingsInput
       throw new UsageError(`--set ${setting}: write it as name=value, such as --set log.dirs=/var/lib/ottla`)
     overrides.set(setting.slice(0, equals).trim(), setting.slice(equals + 1).trim())
   }
-  if (config === undefined) return { overrides: Object.fromEntries(overrides) }
+  let properties = ""
   try {
-    return { properties: propertiesText(readFileSync(config)), overrides: Object.fromEntries(overrides) }
+    if (config !== undefined) properties = propertiesText(readFileSync(config))
   } catch (error) {
     throw new UsageError(`--config ${config} cannot be read: ${(error as Error).message}`)
   }
+  const given = [...parseProperties(properties).map(({ name, value }) => [name, value] as const), ...overrides]
+  const used = given.filter(([name]) => isSupported(name) || name.startsWith("config.providers."))
+  return {
+    ...(config !== undefined && { properties }),
+    overrides: Object.fromEntries([...overrides, ...providedSettings(new Map(used))]),
+  }
+}
+
+/** Only the owner can read the files that a secured node creates. They contain records and the keys of users. */
+export function keepFilesPrivate({ security }: ServerConfig): void {
+  if (security.isSecured) process.umask(0o077)
 }
 
 /** For commands that use the disk of a stopped node. */
 export function readServerConfig(flags: SettingsFlags): ServerConfig {
   const { config, errors } = loadServerConfig(readSettings(flags))
   if (config === undefined || errors.length > 0) throw new UsageError(errors.join("\n"))
+  keepFilesPrivate(config)
   return config
 }

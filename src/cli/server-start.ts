@@ -19,7 +19,7 @@ import { brokersOfMachine, brokersToRun } from "./machine-config.js"
 import { ProcessMetrics } from "./process-metrics.js"
 import { runUntilStopped } from "./run-until-stopped.js"
 import { Machine, type ReadyBroker } from "./server-machine.js"
-import { readSettings, type SettingsFlags, type SettingsInput } from "./server-settings.js"
+import { keepFilesPrivate, readSettings, type SettingsFlags, type SettingsInput } from "./server-settings.js"
 
 export interface StartOptions extends SettingsFlags {
   readonly brokers: number | "auto"
@@ -49,6 +49,7 @@ export async function startServer(options: StartOptions): Promise<void> {
     process.exitCode = exitUsage
     return
   }
+  keepFilesPrivate(config)
   // Keeps the process alive while the node waits for other nodes.
   setInterval(() => {}, 2 ** 30)
   const env = createNodeEnv({ json: options.log === "json", level: options.logLevel ?? "info" })

@@ -34,7 +34,7 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "compression.lz4.level": "Level used when the broker compresses with lz4.",
     "compression.type": "Compression of stored batches; `producer` keeps that of the producer.",
     "compression.zstd.level": "Level used when the broker compresses with zstd.",
-    "config.providers": "Names of Java classes that supply values of settings.",
+    "config.providers": "Names of the providers that take values of settings from files or environment variables.",
     "connection.failed.authentication.delay.ms": "Delay before a connection is closed after a failed authentication.",
     "connections.max.idle.ms": "Closes a connection after this time without a request.",
     "connections.max.reauth.ms": "Longest time a SASL session is valid before the client must authenticate again.",

@@ -32,6 +32,8 @@ export interface LinkSecurity {
 }
 
 export interface SecurityConfig {
+  /** The node identifies clients or has settings for ACLs. */
+  readonly isSecured: boolean
   /** The listeners of this node by name. */
   readonly listeners: ReadonlyMap<string, ListenerSecurity>
   readonly links: { readonly broker: LinkSecurity; readonly controller: LinkSecurity }
@@ -123,6 +125,7 @@ export function resolveSecurity(input: Input): SecurityConfig {
       `super.users is not set: authenticated clients may do only what ACLs allow${hasPeers ? ", and every certificate or OAuth token on the listeners between nodes counts as a node" : ""}. Name the administrators and nodes in super.users, or allow everything with an empty authorizer.class.name`,
     )
   return {
+    isSecured: identifies || isStandard || named.length > 0,
     listeners: own,
     links,
     ownPrincipals,

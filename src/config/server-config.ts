@@ -65,7 +65,7 @@ export interface LoadedConfig {
   readonly errors: readonly string[]
 }
 
-/** Settings of plugins and of single listeners, which are not in the tables. */
+/** Settings of plugins, which are not in the tables. */
 const openPrefixes = ["listener.name.", "rsm.config.", "rlmm.config.", "config.providers."]
 
 /**
@@ -82,10 +82,12 @@ export function loadServerConfig(input: {
   const warnings: string[] = []
   const errors: string[] = []
   const given = new Map<string, string>()
+  const lines = new Map<string, number>()
   let rolesAreInFile = false
   for (const { name, value, line } of parseProperties(input.properties ?? "")) {
     if (given.has(name)) warnings.push(`${name} is set twice; line ${line} is used`)
     given.set(name, value)
+    lines.set(name, line)
     rolesAreInFile ||= name === "process.roles"
   }
   for (const [name, value] of Object.entries(input.overrides ?? {})) given.set(name, value)
@@ -94,10 +96,12 @@ export function loadServerConfig(input: {
   const values = new Map<string, string>()
   for (const [name, value] of given) {
     const entry = configEntry("broker", name)
+    if (/^config\.providers\.[^.]+\.class$/.test(name)) continue
     if (entry === undefined) {
       if (openPrefixes.some((prefix) => name.startsWith(prefix))) warnings.push(notYet(name))
       else if (isOverride(name)) errors.push(unknown(name))
-      else warnings.push(`ignored: ${unknown(name)}`)
+      // A line of a password or key that lacks its backslash looks like a name.
+      else warnings.push(`ignored: ${/^[\w.-]{1,63}$|^[a-z\d_.-]+$/.test(name) ? unknown(name) : `line ${lines.get(name)} does not begin with the name of a setting`}`)
     } else if (entry.dynamicOnly) {
       const problem = `${name} can only be set while the broker runs (kafka-configs.sh --alter --entity-type brokers)`
       if (isOverride(name)) errors.push(problem)

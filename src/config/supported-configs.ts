@@ -16,6 +16,7 @@ export const supportedConfigs: ReadonlySet<string> = new Set([
   "compression.gzip.level",
   "compression.type",
   "compression.zstd.level",
+  "config.providers",
   "connection.failed.authentication.delay.ms",
   "connections.max.idle.ms",
   "connections.max.reauth.ms",

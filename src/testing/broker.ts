@@ -19,6 +19,7 @@ import { type Duration, durationMs } from "./duration.js"
 import type { Faults } from "./faults.js"
 import { Observer, type RecordsOptions, type TopicSpec, type TopicState } from "./observer.js"
 import { Until } from "./until.js"
+import type { TestUser } from "./security.js"
 
 export interface BrokerParts {
   readonly world: World
@@ -29,6 +30,9 @@ export interface BrokerParts {
   readonly failures: readonly string[]
   /** False: the files are real, so that disk faults and snapshots are not available. */
   readonly isInMemory: boolean
+  readonly users?: ReadonlyMap<string, TestUser>
+  /** The authority of the ports' certificate. */
+  readonly ca?: string | undefined
   fork(state: BrokerState): Promise<Broker>
   onClosed(): Promise<void>
 }
@@ -118,6 +122,20 @@ export class Broker implements AsyncDisposable {
     return this.parts.cluster.bootstrap
   }
 
+  /** The option `tls` of a client for the port, and `ssl` of kafkajs. Errors: ConfigError if the broker has no TLS. */
+  tls(): { ca: string } {
+    const { ca } = this.parts
+    if (ca === undefined) throw new ConfigError("this broker has no TLS; create it with tls: true")
+    return { ca }
+  }
+
+  /** The option `sasl` of a client or of kafkajs. Errors: ConfigError if the name is not in `users`. */
+  sasl(username: string): { mechanism: "scram-sha-256"; username: string; password: string } {
+    const user = this.parts.users?.get(username)
+    if (user === undefined) throw new ConfigError(`${username} is not in the option users of this broker`)
+    return { mechanism: "scram-sha-256", username, password: user.password }
+  }
+
   /** The last 2,000 log lines of the brokers. */
   get log(): readonly LogLine[] {
     return this.parts.world.logLines
@@ -133,11 +151,14 @@ export class Broker implements AsyncDisposable {
     return this.parts.cluster.members.filter(({ node }) => node !== undefined).map(({ id }) => id)
   }
 
-  /** Creates a client that is connected in memory and uses the broker's clock. Closing the broker closes the client. */
+  /**
+   * Creates a client that is connected in memory, without TLS, and uses the broker's clock. Closing the broker closes
+   * the client.
+   */
   client(options: Omit<ClientOptions, "bootstrap"> = {}): ClientCore {
     this.#mustBeOpen()
     const forget = (closed: ClientCore) => void this.#clients.delete(closed)
-    const client = new BrokerClient(this.#envOf("clients"), { ...options, bootstrap: this.bootstrap }, forget)
+    const client = new BrokerClient(this.#envOf("clients"), { ...options, tls: false, bootstrap: this.bootstrap }, forget)
     this.#clients.add(client)
     return client
   }
@@ -171,7 +192,7 @@ export class Broker implements AsyncDisposable {
   produce(topic: string, ...records: readonly (RecordToStore | readonly RecordToStore[])[]): Promise<RecordMetadata[]> {
     this.#mustBeOpen()
     if (this.#own === undefined) {
-      const client = new ClientCore(this.#envOf("observer"), { bootstrap: this.bootstrap, clientId: "ottla-testing" })
+      const client = new ClientCore(this.#envOf("observer"), { bootstrap: this.parts.cluster.internalBootstrap, clientId: "ottla-testing" })
       this.#own = { client, producer: client.producer({ lingerMs: 0 }) }
     }
     return this.#own.producer.sendAll(

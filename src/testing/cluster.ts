@@ -54,6 +54,8 @@ export interface Member {
   /** Host name for clients in this process. */
   readonly host: string
   readonly clientPort: number
+  /** The port for the harness and the other brokers. It needs no login. */
+  readonly internalPort: number
   readonly port: Port | undefined
   /** Undefined while the node is not running. */
   node: Node | undefined
@@ -70,12 +72,16 @@ export interface ClusterOptions {
   /** Real files, used instead of the simulated disks. */
   readonly files: Files | undefined
   readonly gate: Gate
+  /** Clients must log in. */
+  readonly hasSasl?: boolean
   /** Called when a node stops by itself. */
   onFatal(id: number, reason: string): void
 }
 
 export const clientPort = 9092
 const controllerPort = 9093
+/** Only in memory. A test cannot ask for this port, because it needs privileges. */
+const internalPort = 92
 /** Measured by the world's clock. */
 const startMsMax = 60_000
 
@@ -117,6 +123,7 @@ export class TestCluster {
         machine,
         host: ports[index] === undefined ? machine.name : "127.0.0.1",
         clientPort: ports[index]?.port ?? clientPort,
+        internalPort: options.hasSasl ? internalPort : (ports[index]?.port ?? clientPort),
         port: ports[index],
         node: undefined,
         isStarting: false,
@@ -134,14 +141,16 @@ export class TestCluster {
   #settingsOf(member: Member, voters: string): Record<string, string> {
     const { machine, id, host, clientPort } = member
     const isAlone = this.options.count === 1
-    const listeners = [`PLAINTEXT://${machine.address}:${clientPort}`]
+    const name = this.options.hasSasl ? "SASL_PLAINTEXT" : "PLAINTEXT"
+    const internal = this.options.hasSasl ? [`PLAINTEXT://${machine.address}:${internalPort}`] : []
+    const listeners = [`${name}://${machine.address}:${clientPort}`, ...internal]
     if (!isAlone) listeners.push(`CONTROLLER://${machine.address}:${controllerPort}`)
     return {
       ...testSettings,
       ...(isAlone ? aloneSettings : { "controller.quorum.voters": voters, "default.replication.factor": "3" }),
       "node.id": String(id),
       listeners: listeners.join(","),
-      "advertised.listeners": `PLAINTEXT://${host}:${clientPort}`,
+      "advertised.listeners": [`${name}://${host}:${clientPort}`, ...internal].join(","),
       "log.dirs": this.options.files === undefined ? "/data" : `${this.options.files.directory}/broker-${id}`,
       ...this.options.settings,
     }
@@ -150,6 +159,11 @@ export class TestCluster {
   /** "host:port,...": names in memory, or ports of this machine. */
   get bootstrap(): string {
     return this.members.map(({ host, clientPort }) => `${host}:${clientPort}`).join(",")
+  }
+
+  /** For the harness. */
+  get internalBootstrap(): string {
+    return this.options.hasSasl ? this.members.map(({ machine }) => `${machine.address}:${internalPort}`).join(",") : this.bootstrap
   }
 
   member(id: number): Member {

@@ -5,6 +5,7 @@
  * in real time, and ports or directories if requested. Invariant: after `close`, no socket, file or timer of the broker
  * remains.
  */
+import { ClientCore } from "../client/core.js"
 import { ConfigError } from "../client/errors.js"
 import { wallStartMs } from "../sim/clock.js"
 import { World } from "../sim/world.js"
@@ -16,9 +17,10 @@ import { Faults } from "./faults.js"
 import { LiveTime } from "./live-time.js"
 import type { TopicSpec } from "./observer.js"
 import type { RealWorld } from "./real-world.js"
-import { TcpPort } from "./tcp-port.js"
+import { certificateOf, createUsersAndAcls, saslSettings, type SecurityOptions, securityProblem, usersOf } from "./security.js"
+import { type PortTls, TcpPort } from "./tcp-port.js"
 
-export interface BrokerOptions {
+export interface BrokerOptions extends SecurityOptions {
   /**
    * A port of 127.0.0.1 for any Kafka client. `0` chooses a free one. Three brokers use this port and the next two.
    * Default: no port, and only `client()` connects, in memory.
@@ -47,7 +49,16 @@ export interface BrokerOptions {
  */
 export async function createBroker(options: BrokerOptions, real: RealWorld, state?: BrokerState): Promise<Broker> {
   check(options)
-  const { brokers = 1, seed = 1, storage = "memory", port = false } = options
+  const { brokers = 1, seed = 1, storage = "memory", port = options.tls ? 0 : false } = options
+  const users = usersOf(options)
+  const hasSasl = options.users !== undefined
+  const certificate = options.tls ? await certificateOf(options.tls, real.wallMs()) : undefined
+  const tls: PortTls | undefined = certificate && {
+    context: await real.tls.context(certificate).catch((error: Error) => {
+      throw new ConfigError(`createBroker: tls: ${error.message}`)
+    }),
+    onRefused: (reason) => cluster.observer.env.log.log("warn", "a TLS handshake has failed", { reason }),
+  }
   const hasRealWork = storage !== "memory" || port !== false
   const wallMs = state?.wallMs ?? real.wallMs()
   const world = quietWorld(seed, wallMs)
@@ -69,10 +80,11 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
     live.close()
   }
   if (port !== false)
-    for (let index = 0; index < brokers; index++) ports.push(await takePort(real, port, index, ports, track))
+    for (let index = 0; index < brokers; index++) ports.push(await takePort(real, port, index, ports, track, tls))
   const cluster: TestCluster = new TestCluster(world, time, {
     count: brokers,
-    settings: textsOf(options.settings ?? {}),
+    settings: { ...(hasSasl && saslSettings(users)), ...textsOf(options.settings ?? {}) },
+    hasSasl,
     ports,
     files: storage === "memory" ? undefined : directoryFiles(real.disk, storage.directory, track),
     gate: faultGate(faults, time, () => exempt),
@@ -95,9 +107,15 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
       faults,
       failures,
       isInMemory: storage === "memory",
-      fork: (copied) => createBroker({ ...options, topics: {}, ...(port !== false && { port: 0 }) }, real, copied),
+      users,
+      ca: certificate?.ca ?? certificate?.cert,
+      fork: (copied) => createBroker({ ...options, tls: certificate ?? false, topics: {}, ...(port !== false && { port: 0 }) }, real, copied),
       onClosed: endAll,
     })
+    if (hasSasl && state === undefined) {
+      const client = new ClientCore(time.envOf(cluster.observer), { bootstrap: cluster.internalBootstrap })
+      await time.passUntil(createUsersAndAcls(client.admin(), options).finally(() => client.close()))
+    }
     await time.passUntil(broker.createTopics(options.topics ?? {}))
     return broker
   } catch (error) {
@@ -136,9 +154,10 @@ async function takePort(
   index: number,
   taken: readonly TcpPort[],
   track: <T>(call: Promise<T>) => Promise<T>,
+  tls: PortTls | undefined,
 ): Promise<TcpPort> {
   try {
-    return await TcpPort.take(real.network, wanted === 0 ? 0 : wanted + index, track)
+    return await TcpPort.take(real.network, wanted === 0 ? 0 : wanted + index, track, tls)
   } catch (error) {
     await Promise.all(taken.map((each) => each.close()))
     throw error
@@ -148,7 +167,7 @@ async function takePort(
 const textsOf = (settings: NonNullable<BrokerOptions["settings"]>): Record<string, string> =>
   Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)]))
 
-const known = ["port", "storage", "settings", "topics", "brokers", "seed", "clock"]
+const known = ["port", "storage", "settings", "topics", "brokers", "seed", "clock", "users", "acls", "tls"]
 
 function check(options: BrokerOptions): void {
   const { port = false, storage = "memory", brokers = 1, clock = "real" } = options
@@ -159,6 +178,9 @@ function check(options: BrokerOptions): void {
     if (!known.includes(name)) fail(`unknown option ${name}; the options are ${known.join(", ")}`)
   if (port !== false && !(Number.isInteger(port) && port >= 0 && port <= 65_535))
     fail(`port: ${String(port)} is not a port number; write 0 for a free port, or false for none`)
+  const problem = securityProblem(options)
+  if (problem !== undefined) fail(problem)
+  if (options.tls && options.port === false) fail("tls: it needs a port; leave port out")
   if (brokers !== 1 && brokers !== 3) fail(`brokers: ${String(brokers)} is not supported; write 1 or 3`)
   if (clock !== "real" && clock !== "manual") fail(`clock: ${String(clock)} is not supported; write "real" or "manual"`)
   if (storage !== "memory" && typeof storage?.directory !== "string")

@@ -55,3 +55,4 @@ export type { Fault, FaultAction, FaultMatch, FaultMoment, Faults } from "./faul
 export type { GroupMemberState, GroupOffset, GroupState } from "./group-state.js"
 export type { PartitionState, RecordsOptions, TopicSpec, TopicState } from "./observer.js"
 export type { Until, UntilOptions } from "./until.js"
+export type { TestCertificate, TestUser } from "./security.js"

@@ -80,11 +80,11 @@ export class Observer {
     request: RequestInputOf<A>,
     version: number = api.maxVersion,
   ): Promise<ResponseOf<A>> {
-    const { machine, clientPort, node } = this.cluster.member(brokerId)
+    const { machine, internalPort, node } = this.cluster.member(brokerId)
     if (node === undefined)
       throw new ClientError("BROKER_DOWN", `broker ${brokerId} is not running: start it with restart()`, true)
     try {
-      const address = { host: machine.address, port: clientPort }
+      const address = { host: machine.address, port: internalPort }
       const connection = await this.#connection(brokerId, machine.incarnation, address)
       return await connection.send(api, version, request, "ottla-testing")
     } catch (error) {

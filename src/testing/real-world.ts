@@ -6,6 +6,7 @@
  */
 import { createNodeEnv } from "../env/node/index.js"
 import type { Disk, Network, Timer } from "../env/env.js"
+import type { Tls } from "../env/tls.js"
 
 export interface RealWorld {
   wallMs(): number
@@ -16,6 +17,7 @@ export interface RealWorld {
   inOwnTurn(run: () => void): void
   readonly network: Network
   readonly disk: Disk
+  readonly tls: Tls
 }
 
 const dateNow = Date.now
@@ -40,6 +42,7 @@ export function createRealWorld(): RealWorld {
     inOwnTurn: (run) => void startTurn(run),
     network: env.network,
     disk: env.disk,
+    tls: env.tls!,
   }
 }
 

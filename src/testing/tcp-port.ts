@@ -6,9 +6,15 @@
  */
 import type { Connection, Listener, Network } from "../env/env.js"
 import type { Port } from "./cluster.js"
+import type { TlsContext } from "../env/tls.js"
 
 /** Registers a call of the real world that is in flight. */
 export type Track = <T>(call: Promise<T>) => Promise<T>
+
+export interface PortTls {
+  readonly context: TlsContext
+  onRefused(reason: string): void
+}
 
 const host = "127.0.0.1"
 
@@ -22,18 +28,32 @@ export class TcpPort implements Port {
     private readonly network: Network,
     readonly port: number,
     private readonly track: Track,
+    private readonly tls: PortTls | undefined,
   ) {}
 
   /** `wanted` 0 chooses a free port. Errors: NetworkError. */
-  static async take(network: Network, wanted: number, track: Track): Promise<TcpPort> {
+  static async take(network: Network, wanted: number, track: Track, tls?: PortTls): Promise<TcpPort> {
     let taken: TcpPort | undefined
     const listener = await network.listen({ host, port: wanted }, (connection) => taken!.#admit(connection))
-    taken = new TcpPort(network, listener.port, track)
+    taken = new TcpPort(network, listener.port, track, tls)
     taken.#listener = listener
     return taken
   }
 
   #admit(connection: Connection): void {
+    if (this.tls === undefined) {
+      this.#passOn(connection)
+      return
+    }
+    const { context, onRefused } = this.tls
+    this.#connections.add(connection)
+    context
+      .accept(connection, "none")
+      .then((secure) => this.#passOn(secure), (error: Error) => onRefused(error.message))
+      .finally(() => this.forget(connection))
+  }
+
+  #passOn(connection: Connection): void {
     if (this.#accept === undefined) {
       connection.destroy()
       return

@@ -10,6 +10,7 @@ import { apis } from "../../protocol/messages/index.js"
 import type { Api } from "../../protocol/message.js"
 import { guarded } from "../access/guard.js"
 import { brokerRules, controllerRules } from "../access/request-rules.js"
+import { audited } from "../audited-changes.js"
 import { forwardedApis } from "../forwarding.js"
 import type { ApiHandler, ControllerServices } from "../services.js"
 import { envelopeHandler } from "./envelope.js"
@@ -128,7 +129,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     readClusterMetadataHandler,
     describeReplicaLogsHandler,
   ]
-  return guarded(handlers, brokerRules)
+  return guarded(handlers.map(audited), brokerRules)
 }
 
 /** APIs that clients can send to any broker. */
@@ -170,5 +171,5 @@ export function controllerHandlers(): readonly ApiHandler<Api, ControllerService
     updateFeaturesHandler,
     introduceNodeHandler,
   ]
-  return guarded(handlers, controllerRules)
+  return guarded(handlers.map(audited), controllerRules)
 }

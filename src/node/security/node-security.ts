@@ -99,8 +99,7 @@ export class NodeSecurity {
 
   /** Errors: DiskError. */
   async openAuditLog(defaultDirectory: string): Promise<void> {
-    const { policy, listeners } = this.config.security
-    const isSecured = policy.isConfigured || [...listeners.values()].some(({ authenticates }) => authenticates)
+    const { isSecured } = this.config.security
     const directory = this.config.string("ottla.audit.log.dir") || (isSecured ? defaultDirectory : undefined)
     const bytesMax = this.config.long("ottla.audit.log.bytes")
     if (directory !== undefined && bytesMax > 0) await this.audit.writeTo(directory, bytesMax)

@@ -1,0 +1,120 @@
+/**
+ * Writes successful changes of ACLs, users, quotas, settings, topics and the cluster to the audit log.
+ *
+ * The node that carries out a request writes its lines; for most APIs this is the active controller. Each entry of the
+ * table selects its fields, so that no secret is written.
+ */
+import { configEntry } from "../config/config-tables.js"
+import { quotaKey, resourceTypes } from "../metadata/image.js"
+import { Errors } from "../protocol/errors.js"
+import type { Api, RequestOf, ResponseInputOf } from "../protocol/message.js"
+import { addRaftVoter } from "../protocol/messages/add-raft-voter.js"
+import { alterClientQuotas } from "../protocol/messages/alter-client-quotas.js"
+import { alterConfigs } from "../protocol/messages/alter-configs.js"
+import { alterPartitionReassignments } from "../protocol/messages/alter-partition-reassignments.js"
+import { alterUserScramCredentials } from "../protocol/messages/alter-user-scram-credentials.js"
+import { createAcls } from "../protocol/messages/create-acls.js"
+import { createPartitions } from "../protocol/messages/create-partitions.js"
+import { createTopics } from "../protocol/messages/create-topics.js"
+import { deleteAcls } from "../protocol/messages/delete-acls.js"
+import { deleteGroups } from "../protocol/messages/delete-groups.js"
+import { deleteRecords } from "../protocol/messages/delete-records.js"
+import { deleteTopics } from "../protocol/messages/delete-topics.js"
+import { incrementalAlterConfigs } from "../protocol/messages/incremental-alter-configs.js"
+import { removeRaftVoter } from "../protocol/messages/remove-raft-voter.js"
+import { unregisterBroker } from "../protocol/messages/unregister-broker.js"
+import { updateFeatures } from "../protocol/messages/update-features.js"
+import { Operation, PatternType, Permission, ResourceType } from "../security/acl.js"
+import { scramMechanismOf } from "../security/sasl/scram.js"
+import type { ApiHandler, NodeServices } from "./services.js"
+
+type Change = Readonly<Record<string, unknown>>
+type ChangesOf<A extends Api = Api> = (request: RequestOf<A>, response: ResponseInputOf<A>) => Change[]
+
+const changes = <A extends Api>(api: A, list: ChangesOf<A>): [Api, ChangesOf] => [api, list as ChangesOf]
+
+const isDone = (result: { readonly errorCode?: number | undefined } | undefined): boolean =>
+  result !== undefined && (result.errorCode ?? Errors.NONE) === Errors.NONE
+
+const nameIn = (codes: Readonly<Record<string, number>>, code: number): string | undefined =>
+  Object.keys(codes).find((name) => codes[name] === code)
+
+const aclChange = (acl: Omit<RequestOf<typeof createAcls>["creations"][number], "resourcePatternType">, patternType: number): Change => ({
+  acl: {
+    principal: acl.principal,
+    host: acl.host,
+    permission: nameIn(Permission, acl.permissionType),
+    operation: nameIn(Operation, acl.operation),
+    resourceType: nameIn(ResourceType, acl.resourceType),
+    resourceName: acl.resourceName,
+    patternType: nameIn(PatternType, patternType),
+  },
+})
+
+const configOperations = ["set", "delete", "append", "subtract"]
+
+const settingsOf = (configs: readonly { name: string; value: string | null; configOperation?: number }[]): Change[] =>
+  configs.map(({ name, value, configOperation = 0 }) => {
+    const operation = configOperations[configOperation]
+    if (operation === "delete") return { name, operation }
+    return { name, operation, value: configEntry("broker", name)?.type === "password" ? "[hidden]" : value }
+  })
+
+const configChanges: ChangesOf<typeof alterConfigs> = ({ resources }, { responses }) =>
+  resources
+    .filter((_, index) => isDone(responses[index]))
+    .map(({ resourceType, resourceName, configs }) => ({ resourceType: nameIn(resourceTypes, resourceType), resourceName, settings: settingsOf(configs) }))
+
+/** The items of a request whose result with the same key has no error. */
+function succeeded<K extends object, T extends K>(items: readonly T[], results: readonly (K & { errorCode: number })[], keyOf: (each: K) => string): T[] {
+  const keys = new Set(results.filter(isDone).map(keyOf))
+  return items.filter((item) => keys.has(keyOf(item)))
+}
+
+const byName = ({ name }: { name: string }): string => name
+const byEntity = ({ entity }: { entity: readonly { entityType: string; entityName: string | null }[] }): string =>
+  quotaKey([...entity], "")
+
+const table: ReadonlyMap<Api, ChangesOf> = new Map([
+  changes(createAcls, ({ creations }, { results }) => creations.filter((_, index) => isDone(results[index])).map((acl) => aclChange(acl, acl.resourcePatternType))),
+  changes(deleteAcls, (_, { filterResults }) => filterResults.flatMap(({ matchingAcls }) => matchingAcls.filter(isDone).map((acl) => aclChange(acl, acl.patternType!)))),
+  changes(alterUserScramCredentials, ({ deletions, upsertions }, { results }) =>
+    succeeded([...deletions, ...upsertions], results.map(({ user, errorCode }) => ({ name: user, errorCode })), byName).map((each) => ({
+      user: each.name,
+      mechanism: scramMechanismOf(each.mechanism)?.name,
+      operation: "salt" in each ? "set" : "delete",
+    })),
+  ),
+  changes(alterClientQuotas, (request, { entries }) => succeeded(request.entries, entries, byEntity).map(({ entity, ops }) => ({ entity, quotas: ops }))),
+  changes(alterConfigs, configChanges),
+  changes(incrementalAlterConfigs, configChanges),
+  changes(createTopics, (request, { topics }) => succeeded(request.topics, topics, byName).map(({ name, configs }) => ({ topic: name, settings: settingsOf(configs) }))),
+  changes(createPartitions, ({ topics }, { results }) => succeeded(topics, results, byName).map(({ name, count }) => ({ topic: name, partitions: count }))),
+  changes(deleteTopics, (_, { responses }) => responses.filter(isDone).map(({ name }) => ({ topic: name }))),
+  changes(deleteRecords, (_, { topics }) =>
+    topics.flatMap(({ name, partitions }) => partitions.filter(isDone).map((each) => ({ topic: name, partition: each.partitionIndex, startOffset: each.lowWatermark }))),
+  ),
+  changes(alterPartitionReassignments, (_, { responses }) =>
+    responses.flatMap(({ name, partitions }) => partitions.filter(isDone).map(({ partitionIndex }) => ({ topic: name, partition: partitionIndex }))),
+  ),
+  changes(deleteGroups, (_, { results }) => results.filter(isDone).map(({ groupId }) => ({ group: groupId }))),
+  changes(updateFeatures, ({ featureUpdates }) => featureUpdates.map(({ feature, maxVersionLevel }) => ({ feature, level: maxVersionLevel }))),
+  changes(unregisterBroker, ({ brokerId }) => [{ brokerId }]),
+  changes(addRaftVoter, ({ voterId }) => [{ voterId }]),
+  changes(removeRaftVoter, ({ voterId }) => [{ voterId }]),
+])
+
+export function audited<S extends NodeServices>(handler: ApiHandler<Api, S>): ApiHandler<Api, S> {
+  const changesOf = table.get(handler.api)
+  if (changesOf === undefined) return handler
+  return {
+    ...handler,
+    handle: async (services, request, context) => {
+      const response = await handler.handle(services, request, context)
+      if (typeof response === "object" && isDone(response as object) && request.validateOnly !== true)
+        for (const change of changesOf(request, response))
+          services.audit.record("changed", context.identity, { api: handler.api.name, clientId: context.clientId, ...change })
+      return response
+    },
+  }
+}
