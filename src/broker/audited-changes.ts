@@ -39,7 +39,10 @@ const isDone = (result: { readonly errorCode?: number | undefined } | undefined)
 const nameIn = (codes: Readonly<Record<string, number>>, code: number): string | undefined =>
   Object.keys(codes).find((name) => codes[name] === code)
 
-const aclChange = (acl: Omit<RequestOf<typeof createAcls>["creations"][number], "resourcePatternType">, patternType: number): Change => ({
+const aclChange = (
+  acl: Omit<RequestOf<typeof createAcls>["creations"][number], "resourcePatternType">,
+  patternType: number,
+): Change => ({
   acl: {
     principal: acl.principal,
     host: acl.host,
@@ -63,10 +66,18 @@ const settingsOf = (configs: readonly { name: string; value: string | null; conf
 const configChanges: ChangesOf<typeof alterConfigs> = ({ resources }, { responses }) =>
   resources
     .filter((_, index) => isDone(responses[index]))
-    .map(({ resourceType, resourceName, configs }) => ({ resourceType: nameIn(resourceTypes, resourceType), resourceName, settings: settingsOf(configs) }))
+    .map(({ resourceType, resourceName, configs }) => ({
+      resourceType: nameIn(resourceTypes, resourceType),
+      resourceName,
+      settings: settingsOf(configs),
+    }))
 
 /** The items of a request whose result with the same key has no error. */
-function succeeded<K extends object, T extends K>(items: readonly T[], results: readonly (K & { errorCode: number })[], keyOf: (each: K) => string): T[] {
+function succeeded<K extends object, T extends K>(
+  items: readonly T[],
+  results: readonly (K & { errorCode: number })[],
+  keyOf: (each: K) => string,
+): T[] {
   const keys = new Set(results.filter(isDone).map(keyOf))
   return items.filter((item) => keys.has(keyOf(item)))
 }
@@ -76,29 +87,56 @@ const byEntity = ({ entity }: { entity: readonly { entityType: string; entityNam
   quotaKey([...entity], "")
 
 const table: ReadonlyMap<Api, ChangesOf> = new Map([
-  changes(createAcls, ({ creations }, { results }) => creations.filter((_, index) => isDone(results[index])).map((acl) => aclChange(acl, acl.resourcePatternType))),
-  changes(deleteAcls, (_, { filterResults }) => filterResults.flatMap(({ matchingAcls }) => matchingAcls.filter(isDone).map((acl) => aclChange(acl, acl.patternType!)))),
+  changes(createAcls, ({ creations }, { results }) =>
+    creations.filter((_, index) => isDone(results[index])).map((acl) => aclChange(acl, acl.resourcePatternType)),
+  ),
+  changes(deleteAcls, (_, { filterResults }) =>
+    filterResults.flatMap(({ matchingAcls }) =>
+      matchingAcls.filter(isDone).map((acl) => aclChange(acl, acl.patternType!)),
+    ),
+  ),
   changes(alterUserScramCredentials, ({ deletions, upsertions }, { results }) =>
-    succeeded([...deletions, ...upsertions], results.map(({ user, errorCode }) => ({ name: user, errorCode })), byName).map((each) => ({
+    succeeded(
+      [...deletions, ...upsertions],
+      results.map(({ user, errorCode }) => ({ name: user, errorCode })),
+      byName,
+    ).map((each) => ({
       user: each.name,
       mechanism: scramMechanismOf(each.mechanism)?.name,
       operation: "salt" in each ? "set" : "delete",
     })),
   ),
-  changes(alterClientQuotas, (request, { entries }) => succeeded(request.entries, entries, byEntity).map(({ entity, ops }) => ({ entity, quotas: ops }))),
+  changes(alterClientQuotas, (request, { entries }) =>
+    succeeded(request.entries, entries, byEntity).map(({ entity, ops }) => ({ entity, quotas: ops })),
+  ),
   changes(alterConfigs, configChanges),
   changes(incrementalAlterConfigs, configChanges),
-  changes(createTopics, (request, { topics }) => succeeded(request.topics, topics, byName).map(({ name, configs }) => ({ topic: name, settings: settingsOf(configs) }))),
-  changes(createPartitions, ({ topics }, { results }) => succeeded(topics, results, byName).map(({ name, count }) => ({ topic: name, partitions: count }))),
+  changes(createTopics, (request, { topics }) =>
+    succeeded(request.topics, topics, byName).map(({ name, configs }) => ({
+      topic: name,
+      settings: settingsOf(configs),
+    })),
+  ),
+  changes(createPartitions, ({ topics }, { results }) =>
+    succeeded(topics, results, byName).map(({ name, count }) => ({ topic: name, partitions: count })),
+  ),
   changes(deleteTopics, (_, { responses }) => responses.filter(isDone).map(({ name }) => ({ topic: name }))),
   changes(deleteRecords, (_, { topics }) =>
-    topics.flatMap(({ name, partitions }) => partitions.filter(isDone).map((each) => ({ topic: name, partition: each.partitionIndex, startOffset: each.lowWatermark }))),
+    topics.flatMap(({ name, partitions }) =>
+      partitions
+        .filter(isDone)
+        .map((each) => ({ topic: name, partition: each.partitionIndex, startOffset: each.lowWatermark })),
+    ),
   ),
   changes(alterPartitionReassignments, (_, { responses }) =>
-    responses.flatMap(({ name, partitions }) => partitions.filter(isDone).map(({ partitionIndex }) => ({ topic: name, partition: partitionIndex }))),
+    responses.flatMap(({ name, partitions }) =>
+      partitions.filter(isDone).map(({ partitionIndex }) => ({ topic: name, partition: partitionIndex })),
+    ),
   ),
   changes(deleteGroups, (_, { results }) => results.filter(isDone).map(({ groupId }) => ({ group: groupId }))),
-  changes(updateFeatures, ({ featureUpdates }) => featureUpdates.map(({ feature, maxVersionLevel }) => ({ feature, level: maxVersionLevel }))),
+  changes(updateFeatures, ({ featureUpdates }) =>
+    featureUpdates.map(({ feature, maxVersionLevel }) => ({ feature, level: maxVersionLevel })),
+  ),
   changes(unregisterBroker, ({ brokerId }) => [{ brokerId }]),
   changes(addRaftVoter, ({ voterId }) => [{ voterId }]),
   changes(removeRaftVoter, ({ voterId }) => [{ voterId }]),
@@ -113,7 +151,11 @@ export function audited<S extends NodeServices>(handler: ApiHandler<Api, S>): Ap
       const response = await handler.handle(services, request, context)
       if (typeof response === "object" && isDone(response as object) && request.validateOnly !== true)
         for (const change of changesOf(request, response))
-          services.audit.record("changed", context.identity, { api: handler.api.name, clientId: context.clientId, ...change })
+          services.audit.record("changed", context.identity, {
+            api: handler.api.name,
+            clientId: context.clientId,
+            ...change,
+          })
       return response
     },
   }

@@ -7,8 +7,14 @@ import { loadServerConfig } from "../config/server-config.js"
 import { readSettings } from "./server-settings.js"
 
 function keyOf(variable: string) {
-  const classes = ["File", "Directory", "EnvVar"].map((name) => `config.providers.${name}.class=org.apache.kafka.common.config.provider.${name}ConfigProvider`)
-  const set = ["config.providers=File,Directory,EnvVar,vault", ...classes, `delegation.token.secret.key=<\${${variable}}>`]
+  const classes = ["File", "Directory", "EnvVar"].map(
+    (name) => `config.providers.${name}.class=org.apache.kafka.common.config.provider.${name}ConfigProvider`,
+  )
+  const set = [
+    "config.providers=File,Directory,EnvVar,vault",
+    ...classes,
+    `delegation.token.secret.key=<\${${variable}}>`,
+  ]
   const { config, warnings } = loadServerConfig(readSettings({ set }))
   assert.deepEqual(warnings, [])
   return config!.string("delegation.token.secret.key")

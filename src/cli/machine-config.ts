@@ -75,7 +75,9 @@ export function brokersOfMachine(config: ServerConfig, count: number): Overrides
   const controllerName = listeners.controllerListenerNames[0] ?? "CONTROLLER"
   const hasControllerListener = listeners.listeners.some(({ name }) => name === controllerName)
   if (isAlone && config.security.isSecured)
-    throw new StartError("--brokers: the brokers of a secured machine must authenticate with its controller; set controller.quorum.voters and a controller listener, as `ottla security init` does")
+    throw new StartError(
+      "--brokers: the brokers of a secured machine must authenticate with its controller; set controller.quorum.voters and a controller listener, as `ottla security init` does",
+    )
   const voters = isAlone
     ? { "controller.quorum.voters": `${nodeId}@127.0.0.1:${ownControllerPort}` }
     : ({} as Record<string, string>)

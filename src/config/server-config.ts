@@ -101,7 +101,10 @@ export function loadServerConfig(input: {
       if (openPrefixes.some((prefix) => name.startsWith(prefix))) warnings.push(notYet(name))
       else if (isOverride(name)) errors.push(unknown(name))
       // A line of a password or key that lacks its backslash looks like a name.
-      else warnings.push(`ignored: ${/^[\w.-]{1,63}$|^[a-z\d_.-]+$/.test(name) ? unknown(name) : `line ${lines.get(name)} does not begin with the name of a setting`}`)
+      else
+        warnings.push(
+          `ignored: ${/^[\w.-]{1,63}$|^[a-z\d_.-]+$/.test(name) ? unknown(name) : `line ${lines.get(name)} does not begin with the name of a setting`}`,
+        )
     } else if (entry.dynamicOnly) {
       const problem = `${name} can only be set while the broker runs (kafka-configs.sh --alter --entity-type brokers)`
       if (isOverride(name)) errors.push(problem)

@@ -158,7 +158,11 @@ export class Broker implements AsyncDisposable {
   client(options: Omit<ClientOptions, "bootstrap"> = {}): ClientCore {
     this.#mustBeOpen()
     const forget = (closed: ClientCore) => void this.#clients.delete(closed)
-    const client = new BrokerClient(this.#envOf("clients"), { ...options, tls: false, bootstrap: this.bootstrap }, forget)
+    const client = new BrokerClient(
+      this.#envOf("clients"),
+      { ...options, tls: false, bootstrap: this.bootstrap },
+      forget,
+    )
     this.#clients.add(client)
     return client
   }
@@ -192,7 +196,10 @@ export class Broker implements AsyncDisposable {
   produce(topic: string, ...records: readonly (RecordToStore | readonly RecordToStore[])[]): Promise<RecordMetadata[]> {
     this.#mustBeOpen()
     if (this.#own === undefined) {
-      const client = new ClientCore(this.#envOf("observer"), { bootstrap: this.parts.cluster.internalBootstrap, clientId: "ottla-testing" })
+      const client = new ClientCore(this.#envOf("observer"), {
+        bootstrap: this.parts.cluster.internalBootstrap,
+        clientId: "ottla-testing",
+      })
       this.#own = { client, producer: client.producer({ lingerMs: 0 }) }
     }
     return this.#own.producer.sendAll(

@@ -163,7 +163,9 @@ export class TestCluster {
 
   /** For the harness. */
   get internalBootstrap(): string {
-    return this.options.hasSasl ? this.members.map(({ machine }) => `${machine.address}:${internalPort}`).join(",") : this.bootstrap
+    return this.options.hasSasl
+      ? this.members.map(({ machine }) => `${machine.address}:${internalPort}`).join(",")
+      : this.bootstrap
   }
 
   member(id: number): Member {

@@ -17,7 +17,14 @@ import { Faults } from "./faults.js"
 import { LiveTime } from "./live-time.js"
 import type { TopicSpec } from "./observer.js"
 import type { RealWorld } from "./real-world.js"
-import { certificateOf, createUsersAndAcls, saslSettings, type SecurityOptions, securityProblem, usersOf } from "./security.js"
+import {
+  certificateOf,
+  createUsersAndAcls,
+  saslSettings,
+  type SecurityOptions,
+  securityProblem,
+  usersOf,
+} from "./security.js"
 import { type PortTls, TcpPort } from "./tcp-port.js"
 
 export interface BrokerOptions extends SecurityOptions {
@@ -109,7 +116,12 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
       isInMemory: storage === "memory",
       users,
       ca: certificate?.ca ?? certificate?.cert,
-      fork: (copied) => createBroker({ ...options, tls: certificate ?? false, topics: {}, ...(port !== false && { port: 0 }) }, real, copied),
+      fork: (copied) =>
+        createBroker(
+          { ...options, tls: certificate ?? false, topics: {}, ...(port !== false && { port: 0 }) },
+          real,
+          copied,
+        ),
       onClosed: endAll,
     })
     if (hasSasl && state === undefined) {

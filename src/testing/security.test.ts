@@ -16,7 +16,9 @@ for (const options of [{ brokers: 1 }, { brokers: 3 }, { clock: "manual" }] as c
     for (const mechanism of ["plain", "scram-sha-256", "scram-sha-512"] as const) {
       const producer = broker.client({ sasl: { ...broker.sasl("alice"), mechanism } }).producer({ lingerMs: 0 })
       const sent = producer.sendAll([0, 1, 2].map((partition) => ({ topic: "orders", partition, value: mechanism })))
-      const refused = assert.rejects(producer.send({ topic: "salaries", value: "x" }), { code: "TOPIC_AUTHORIZATION_FAILED" })
+      const refused = assert.rejects(producer.send({ topic: "salaries", value: "x" }), {
+        code: "TOPIC_AUTHORIZATION_FAILED",
+      })
       await broker.clock.advance(200)
       await Promise.all([sent, refused])
     }
@@ -30,7 +32,15 @@ test("a wrong password is refused, and users and ACLs survive a power cut", asyn
   await broker.restart()
   const wrong = broker.client({ sasl: { ...broker.sasl("admin"), password: "wrong" } })
   await assert.rejects(wrong.admin().describeAcls(), { name: "AuthenticationError" })
-  assert.equal((await broker.client({ sasl: broker.sasl("admin") }).admin().describeAcls()).length, 1)
+  assert.equal(
+    (
+      await broker
+        .client({ sasl: broker.sasl("admin") })
+        .admin()
+        .describeAcls()
+    ).length,
+    1,
+  )
 })
 
 test("with tls, the port of the broker and of its fork need the authority, and faults still apply", async () => {

@@ -40,12 +40,14 @@ export const usersOf = ({ users = {} }: SecurityOptions): ReadonlyMap<string, Te
 export function securityProblem(options: SecurityOptions): string | undefined {
   const { users, acls, tls } = options
   const example = 'write { alice: "secret", admin: { password: "secret", superUser: true } }'
-  if (users !== undefined && (typeof users !== "object" || users === null || Array.isArray(users))) return `users: ${example}`
+  if (users !== undefined && (typeof users !== "object" || users === null || Array.isArray(users)))
+    return `users: ${example}`
   for (const [name, user] of usersOf(options)) {
     if (typeof user?.password !== "string" || user.password === "") return `users: ${name} has no password; ${example}`
     const unknown = Object.keys(user).find((key) => key !== "password" && key !== "superUser")
     if (unknown !== undefined) return `users: ${name} has the unknown option ${unknown}; ${example}`
-    if (user.superUser && name.includes(";")) return `users: the name of the super user ${name} must not contain a semicolon`
+    if (user.superUser && name.includes(";"))
+      return `users: the name of the super user ${name} must not contain a semicolon`
   }
   if (acls !== undefined && !Array.isArray(acls)) return "acls: write an array"
   if (acls !== undefined && users === undefined) return "acls: they apply only to clients that log in; add users"

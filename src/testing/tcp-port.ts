@@ -49,7 +49,10 @@ export class TcpPort implements Port {
     this.#connections.add(connection)
     context
       .accept(connection, "none")
-      .then((secure) => this.#passOn(secure), (error: Error) => onRefused(error.message))
+      .then(
+        (secure) => this.#passOn(secure),
+        (error: Error) => onRefused(error.message),
+      )
       .finally(() => this.forget(connection))
   }
 

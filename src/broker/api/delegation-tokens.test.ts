@@ -8,9 +8,13 @@ import { describeDelegationToken } from "../../protocol/messages/describe-delega
 import { expireDelegationToken } from "../../protocol/messages/expire-delegation-token.js"
 import { renewDelegationToken } from "../../protocol/messages/renew-delegation-token.js"
 
-const create = (client: WireClient, fields: object = {}) => client.send(createDelegationToken, 3, createDelegationToken.request.create(fields))
+const create = (client: WireClient, fields: object = {}) =>
+  client.send(createDelegationToken, 3, createDelegationToken.request.create(fields))
 const describe = (client: WireClient) => client.send(describeDelegationToken, 3, { owners: null })
-const loginOf = ({ tokenId, hmac }: { tokenId: string; hmac: Buffer }) => ({ ...scram(tokenId, hmac.toString("base64")), isDelegationToken: true })
+const loginOf = ({ tokenId, hmac }: { tokenId: string; hmac: Buffer }) => ({
+  ...scram(tokenId, hmac.toString("base64")),
+  isDelegationToken: true,
+})
 
 test("a token has the permissions of its owner, also after a power cut, but cannot create or read tokens", () =>
   inSecuredWorld(async (t) => {
@@ -18,15 +22,25 @@ test("a token has the permissions of its owner, also after a power cut, but cann
     await t.crash("power")
     t.client = await connectAs(t, loginOf(token))
     await t.createTopic()
-    for (const { errorCode } of [await create(t.client), await describe(t.client)]) assert.equal(errorCode, Errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
+    for (const { errorCode } of [await create(t.client), await describe(t.client)])
+      assert.equal(errorCode, Errors.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
   }))
 
 test("only the owner and the renewers see and change a token, and a token for another user needs a permission", () =>
   inSecuredWorld(async (t) => {
     const [alice, bob] = [await connectAs(t, scram("alice")), await connectAs(t, plain("bob"))]
     const { hmac } = await create(t.client, { renewers: [{ principalType: "User", principalName: "alice" }] })
-    const seenBy = async (client: WireClient) => [(await describe(client)).tokens.length, (await client.send(renewDelegationToken, 2, { hmac, renewPeriodMs: -1 })).errorCode]
-    assert.deepEqual([await seenBy(alice), await seenBy(bob)], [[1, 0], [0, Errors.DELEGATION_TOKEN_OWNER_MISMATCH]])
+    const seenBy = async (client: WireClient) => [
+      (await describe(client)).tokens.length,
+      (await client.send(renewDelegationToken, 2, { hmac, renewPeriodMs: -1 })).errorCode,
+    ]
+    assert.deepEqual(
+      [await seenBy(alice), await seenBy(bob)],
+      [
+        [1, 0],
+        [0, Errors.DELEGATION_TOKEN_OWNER_MISMATCH],
+      ],
+    )
     const forAdmin = await create(bob, { ownerPrincipalType: "User", ownerPrincipalName: "admin" })
     assert.equal(forAdmin.errorCode, Errors.DELEGATION_TOKEN_AUTHORIZATION_FAILED)
   }))
@@ -38,7 +52,10 @@ test("a token ends its connections when it is removed or expires, and a renewal 
       const clients = [await connectAs(t, loginOf(removed)), await connectAs(t, loginOf(expiring))]
       await t.client.send(expireDelegationToken, 2, { hmac: removed.hmac, expiryTimePeriodMs: -1 })
       await t.passTime(4000)
-      assert.deepEqual(clients.map(({ isClosed }) => isClosed), [true, false])
+      assert.deepEqual(
+        clients.map(({ isClosed }) => isClosed),
+        [true, false],
+      )
       const renewed = await t.client.send(renewDelegationToken, 2, { hmac: expiring.hmac, renewPeriodMs: -1 })
       assert.equal(renewed.expiryTimestampMs, expiring.issueTimestampMs + 8000)
       await t.passTime(5000)

@@ -41,7 +41,11 @@ export class AuditLog implements Audit {
     this.#files = { changes: file("changes"), refusals: file("refusals") }
   }
 
-  record(event: AuditEvent, { principal, address, isNode }: Identity, details: Readonly<Record<string, unknown>>): void {
+  record(
+    event: AuditEvent,
+    { principal, address, isNode }: Identity,
+    details: Readonly<Record<string, unknown>>,
+  ): void {
     const entry = { event, principal, address, ...(isNode && { isNode }), ...details }
     if (event === "request refused") this.refusedRequests++
     if (event === "changed") this.#files?.changes.append(this.#line(entry))

@@ -13,11 +13,17 @@ type Name = keyof typeof ports
 /** Nodes 1 to 3 are brokers and controllers, and node 4 is a broker. Nodes connect to the first listener of a list. */
 const settingsOf = (t: ClusterWorld, id: number, brokers: Name[], controllers: Name[], password = "node-secret") => ({
   "process.roles": id === 4 ? "broker" : "broker,controller",
-  listeners: [...brokers, ...(id === 4 ? [] : controllers)].sort().map((name) => `${name}://${t.addressOf(id)}:${ports[name]}`).join(),
-  "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_PLAINTEXT,QUORUM:SASL_PLAINTEXT",
+  listeners: [...brokers, ...(id === 4 ? [] : controllers)]
+    .sort()
+    .map((name) => `${name}://${t.addressOf(id)}:${ports[name]}`)
+    .join(),
+  "listener.security.protocol.map":
+    "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_PLAINTEXT,QUORUM:SASL_PLAINTEXT",
   "inter.broker.listener.name": brokers[0]!,
   "controller.listener.names": controllers.join(),
-  "controller.quorum.voters": [1, 2, 3].map((voter) => `${voter}@${t.addressOf(voter)}:${ports[controllers[0]!]}`).join(),
+  "controller.quorum.voters": [1, 2, 3]
+    .map((voter) => `${voter}@${t.addressOf(voter)}:${ports[controllers[0]!]}`)
+    .join(),
   "sasl.enabled.mechanisms": "SCRAM-SHA-256",
   "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-256",
   "sasl.mechanism.controller.protocol": "SCRAM-SHA-256",
@@ -29,14 +35,25 @@ const settingsOf = (t: ClusterWorld, id: number, brokers: Name[], controllers: N
 })
 
 const clientOf = (t: ClusterWorld, name: Name) =>
-  new ClientCore(t.clients.env, { bootstrap: [1, 2, 3].map((id) => `${t.addressOf(id)}:${ports[name]}`), ...(name === "SECURE" && { sasl: scram("node") }) })
+  new ClientCore(t.clients.env, {
+    bootstrap: [1, 2, 3].map((id) => `${t.addressOf(id)}:${ports[name]}`),
+    ...(name === "SECURE" && { sasl: scram("node") }),
+  })
 
 test("controllers that use SCRAM form a cluster, start again after a power cut, and refuse a node with a wrong password", () =>
   inClusterWorld([1, 2, 3, 4], async (t) => {
     const first = { "ottla.initial.users": "SCRAM-SHA-256=[name=node,password=node-secret]" }
     for (const [round, users] of [first, {}].entries()) {
       for (const id of [1, 2, 3]) t.crash(id, "power")
-      await Promise.all([1, 2, 3].map((id) => t.start(id, { ...settingsOf(t, id, ["SECURE"], ["QUORUM"]), "authorizer.class.name": standardAuthorizer, ...users })))
+      await Promise.all(
+        [1, 2, 3].map((id) =>
+          t.start(id, {
+            ...settingsOf(t, id, ["SECURE"], ["QUORUM"]),
+            "authorizer.class.name": standardAuthorizer,
+            ...users,
+          }),
+        ),
+      )
       await using client = clientOf(t, "SECURE")
       await client.admin().createTopics([{ name: "t" }])
       assert.equal(Number((await client.producer().send({ topic: "t", partition: 0, value: "x" })).offset), round)
@@ -59,8 +76,14 @@ for (const seed of [1, 2, 3])
         await admin.createTopics([{ name: "t" }])
         let count = 0
         const steps: [Name[], Name[]][] = [
-          [["PLAINTEXT", "SECURE"], ["CONTROLLER", "QUORUM"]],
-          [["SECURE", "PLAINTEXT"], ["QUORUM", "CONTROLLER"]],
+          [
+            ["PLAINTEXT", "SECURE"],
+            ["CONTROLLER", "QUORUM"],
+          ],
+          [
+            ["SECURE", "PLAINTEXT"],
+            ["QUORUM", "CONTROLLER"],
+          ],
           [["SECURE"], ["QUORUM"]],
         ]
         for (const [brokers, controllers] of steps) {
@@ -70,8 +93,13 @@ for (const seed of [1, 2, 3])
           const produce = async () => {
             for (; isRolling; count++) {
               const beganMs = t.world.nowMs
-              const sent = await producer.sendAll([0, 1, 2, 3].map((partition) => ({ topic: "t", partition, value: "x" })))
-              assert.deepEqual(sent.map(({ offset }) => Number(offset)), [count, count, count, count])
+              const sent = await producer.sendAll(
+                [0, 1, 2, 3].map((partition) => ({ topic: "t", partition, value: "x" })),
+              )
+              assert.deepEqual(
+                sent.map(({ offset }) => Number(offset)),
+                [count, count, count, count],
+              )
               assert.ok(t.world.nowMs - beganMs < 2000)
               await t.passTime(200)
             }
@@ -86,7 +114,10 @@ for (const seed of [1, 2, 3])
           }
           await Promise.all([produce(), roll()])
         }
-        assert.deepEqual(t.logLines.filter((line) => / (login|request) refused|authentication with/.test(line)), [])
+        assert.deepEqual(
+          t.logLines.filter((line) => / (login|request) refused|authentication with/.test(line)),
+          [],
+        )
       },
       { seed },
     ))
@@ -106,7 +137,10 @@ test("a listener for other machines needs --insecure if strangers could use it o
     ["SASL_SSL", { "sasl.enabled.mechanisms": "PLAIN" }],
   ] as [string, object, RegExp?][]) {
     const check = (host: string, insecure = false) =>
-      checkListeners(loadServerConfig({ overrides: { listeners: `${protocol}://${host}:9092`, ...settings } }).config!, { insecure })
+      checkListeners(
+        loadServerConfig({ overrides: { listeners: `${protocol}://${host}:9092`, ...settings } }).config!,
+        { insecure },
+      )
     check("127.0.0.1")
     check("", true)
     if (danger === undefined) check("")
@@ -123,5 +157,8 @@ test("a security setting that Ottla cannot carry out prevents the start", () => 
     "sasl.enabled.mechanisms": "GSSAPI",
     "super.users": "admin",
   }))
-    assert.match(loadServerConfig({ overrides: { ...base, [name]: value } }).errors.join(), new RegExp(`^${name}: .*${value}`))
+    assert.match(
+      loadServerConfig({ overrides: { ...base, [name]: value } }).errors.join(),
+      new RegExp(`^${name}: .*${value}`),
+    )
 })

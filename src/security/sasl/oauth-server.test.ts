@@ -7,7 +7,9 @@ import { keysRetryMs } from "./signing-keys.js"
 
 const pairs = { a: await generateKeyPair("RS256"), b: await generateKeyPair("RS256") }
 const jwks = async (...ids: ("a" | "b")[]) =>
-  JSON.stringify({ keys: await Promise.all(ids.map(async (kid) => ({ ...(await exportJWK(pairs[kid].publicKey)), kid }))) })
+  JSON.stringify({
+    keys: await Promise.all(ids.map(async (kid) => ({ ...(await exportJWK(pairs[kid].publicKey)), kid }))),
+  })
 const claims = { sub: "alice", aud: "kafka", iss: "provider", iat: 990, exp: 2000 }
 const signed = (changes: object = {}, key: "a" | "b" = "a", header: object = { kid: key }) =>
   new SignJWT({ ...claims, ...changes }).setProtectedHeader({ alg: "RS256", ...header }).sign(pairs[key].privateKey)
@@ -21,7 +23,12 @@ async function open(changes: Record<string, string | undefined> = {}, body?: Buf
     disk: { readFile: async () => provider.body },
     web: { request: async () => ({ ...provider, requests: provider.requests++ }) },
   } as unknown as Env
-  const settings: typeof changes = { "jwks.endpoint.url": "https://provider.example/keys", "expected.audience": "other,kafka", "expected.issuer": "provider", ...changes }
+  const settings: typeof changes = {
+    "jwks.endpoint.url": "https://provider.example/keys",
+    "expected.audience": "other,kafka",
+    "expected.issuer": "provider",
+    ...changes,
+  }
   const { server } = await openOauthServer(env, (name) => settings[name.replace("sasl.oauthbearer.", "")])
   const step = async (token: string) => server(Buffer.from(`n,,\x01host=x\x01auth=Bearer ${token}\x01\x01`))
   const userOf = (token: string) => step(token).then((result) => (result.kind === "accepted" ? result.user : undefined))
@@ -29,7 +36,12 @@ async function open(changes: Record<string, string | undefined> = {}, body?: Buf
 }
 
 test("a valid token logs in as its subject until it expires", async () => {
-  assert.deepEqual(await (await open()).step(await signed()), { kind: "accepted", user: "alice", bytes: Buffer.alloc(0), expiresMs: 2_000_000 })
+  assert.deepEqual(await (await open()).step(await signed()), {
+    kind: "accepted",
+    user: "alice",
+    bytes: Buffer.alloc(0),
+    expiresMs: 2_000_000,
+  })
   assert.equal(await (await open({ "sub.claim.name": "email" })).userOf(await signed({ email: "a@b" })), "a@b")
 })
 
@@ -46,7 +58,10 @@ test("all invalid tokens get the same message, and the reason names the cause", 
     [await signed({}, "b"), /no applicable key/],
     [await signed({}, "b", { kid: "a", jwk: await exportJWK(pairs.b.publicKey) }), /signature/],
     [new UnsecuredJWT(claims).encode(), /"alg"/],
-    [await new SignJWT(claims).setProtectedHeader({ alg: "HS256", kid: "a" }).sign(Buffer.from(await jwks("a"))), /"alg"/],
+    [
+      await new SignJWT(claims).setProtectedHeader({ alg: "HS256", kid: "a" }).sign(Buffer.from(await jwks("a"))),
+      /"alg"/,
+    ],
     ["text", /Invalid/],
   ] as const) {
     const result = await step(token)
@@ -75,7 +90,10 @@ test("unknown key ids cause one request per second, and the keys outlast a failu
 test("a file of keys may have a byte-order mark; a damaged file or a missing URL prevents the start", async () => {
   const file = { "jwks.endpoint.url": "file:///keys.json" }
   for (const encoding of ["utf8", "utf16le"] as const)
-    assert.equal(await (await open(file, Buffer.from(`\ufeff${await jwks("a")}\r\n`, encoding))).userOf(await signed()), "alice")
+    assert.equal(
+      await (await open(file, Buffer.from(`\ufeff${await jwks("a")}\r\n`, encoding))).userOf(await signed()),
+      "alice",
+    )
   await assert.rejects(open(file, Buffer.from('{"keys')), /endpoint.url: the content is not JSON/)
   await assert.rejects(open({ "jwks.endpoint.url": undefined }), /without a signature are not accepted/)
 })

@@ -55,21 +55,36 @@ test("the repeated nonce of librdkafka before 2.6.1 is accepted", async () => {
 })
 
 test("a first message with channel binding, a required extension, a wrong escape or another identity is refused", async () => {
-  for (const first of [`p=tls-unique,,${bare}`, `n,,m=x,${bare}`, "n,,n=a=b,r=x", "n,,n=,r=x", `n,,n=${"a".repeat(500_000)}`])
+  for (const first of [
+    `p=tls-unique,,${bare}`,
+    `n,,m=x,${bare}`,
+    "n,,n=a=b,r=x",
+    "n,,n=,r=x",
+    `n,,n=${"a".repeat(500_000)}`,
+  ])
     assert.match(await resultOf(first), /malformed/)
   assert.match(await resultOf(`n,a=admin,${bare}`), /another user/)
 })
 
 test("no damaged message of SCRAM or PLAIN logs in or throws", () =>
   fc.assert(
-    fc.asyncProperty(fc.nat(), fc.nat(3), fc.string({ unit: "binary-ascii", maxLength: 3 }), async (at, count, text) => {
-      const damage = (right: string) => right.slice(0, at % right.length) + text + right.slice((at % right.length) + count)
-      // The last characters of base64 have several spellings.
-      const [head, tail, plain] = [rightFinal.slice(0, -4), rightFinal.slice(-4), "\0user\0pencil"]
-      fc.pre([head, bare, plain].every((right) => damage(right) !== right))
-      assert.doesNotMatch(await resultOf(`n,,${bare}`, damage(head) + tail), /^v=/)
-      assert.doesNotMatch(await resultOf(`n,,${damage(bare)}`, rightFinal), /^v=/)
-      assert.equal((await plainServer(new Map([["user_user", "pencil"]]))(Buffer.from(damage(plain)))).kind, "refused")
-    }),
+    fc.asyncProperty(
+      fc.nat(),
+      fc.nat(3),
+      fc.string({ unit: "binary-ascii", maxLength: 3 }),
+      async (at, count, text) => {
+        const damage = (right: string) =>
+          right.slice(0, at % right.length) + text + right.slice((at % right.length) + count)
+        // The last characters of base64 have several spellings.
+        const [head, tail, plain] = [rightFinal.slice(0, -4), rightFinal.slice(-4), "\0user\0pencil"]
+        fc.pre([head, bare, plain].every((right) => damage(right) !== right))
+        assert.doesNotMatch(await resultOf(`n,,${bare}`, damage(head) + tail), /^v=/)
+        assert.doesNotMatch(await resultOf(`n,,${damage(bare)}`, rightFinal), /^v=/)
+        assert.equal(
+          (await plainServer(new Map([["user_user", "pencil"]]))(Buffer.from(damage(plain)))).kind,
+          "refused",
+        )
+      },
+    ),
     { numRuns: 3000, seed: 1 },
   ))
