@@ -17,6 +17,7 @@ import { latency } from "./groups/latency.js"
 import { limits } from "./groups/limits.js"
 import { manyPartitions } from "./groups/many-partitions.js"
 import { manyReplicas } from "./groups/many-replicas.js"
+import { quotas } from "./groups/quotas.js"
 import { recovery } from "./groups/recovery.js"
 import { replicated } from "./groups/replicated.js"
 import { small } from "./groups/small.js"
@@ -50,6 +51,7 @@ const groups: Readonly<Record<GroupName, (context: Context) => Promise<void>>> =
   transactions,
   compaction,
   tls,
+  quotas,
   replicated,
   "many-replicas": manyReplicas,
   "catch-up": catchUp,

@@ -19,6 +19,7 @@ export interface Figure {
     | "MB"
     | "MB/s"
     | "ratio"
+    | "%"
     | "records"
   readonly better: "more" | "less"
   /** Ottla's value divided by Apache Kafka's: a minimum if more is better, a maximum if less is better. */
@@ -43,6 +44,7 @@ export const groupNames = [
   "transactions",
   "compaction",
   "tls",
+  "quotas",
   "replicated",
   "many-replicas",
   "catch-up",
@@ -469,6 +471,21 @@ export const rows: readonly { readonly row: string; readonly group: GroupName; r
           ratio: 2,
         },
         { id: "tls-logins/quiet-p99", work: "the same p99 without new connections", unit: "ms", better: "less" },
+      ],
+    },
+    {
+      row: "quota",
+      group: "quotas",
+      figures: [
+        {
+          id: "quota/error",
+          work: "quota of 10 MB/s, four producers that want more: deviation over 10 s",
+          unit: "%",
+          better: "less",
+          absolute: 5,
+        },
+        { id: "quota/p99", work: "quota: p99 of another client's fetch", unit: "ms", better: "less", ratio: 1.3 },
+        { id: "quota/quiet-p99", work: "the same p99 without the producers", unit: "ms", better: "less" },
       ],
     },
     {

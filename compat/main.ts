@@ -50,6 +50,7 @@ import { MovingCluster } from "./cluster/moving-cluster.js"
 import { killLoop } from "./kill-loop.js"
 import { librdkafkaSuite } from "./librdkafka/suite.js"
 import { parseOptions } from "./options.js"
+import { securityQuotas } from "./security/quotas.js"
 import { renewalUnderLoad } from "./security/renewal.js"
 import { tlsScan } from "./security/tls-scan.js"
 import { securityDataDirectory } from "./security/data-directory.js"
@@ -95,6 +96,7 @@ const checks: readonly Check[] = [
   streamsWordCount,
   renewalUnderLoad,
   tlsScan,
+  securityQuotas,
   busyCluster,
   manualRecovery,
 ]

@@ -102,8 +102,12 @@ async function logins({ context, name, server, client, tlsPort, saslPort }: Run)
 }
 
 /** Fetches one record again and again while `work` runs. A produce request would mostly measure the disk. */
-async function fetchDuring<T>(port: number, work: () => Promise<T>): Promise<{ result: T; p99: number | undefined }> {
-  const client = await Client.connect(host, port, { tls: true })
+export async function fetchDuring<T>(
+  port: number,
+  work: () => Promise<T>,
+  options = { tls: true },
+): Promise<{ result: T; p99: number | undefined }> {
+  const client = await Client.connect(host, port, options)
   const fetchOne = () =>
     client.fetch("one", [{ partition: 0, offset: 0 }], { maxWaitMs: 0, minBytes: 1, partitionMaxBytes: 1 << 20 })
   await fetchOne()

@@ -53,6 +53,7 @@ const inSecuredNode = (story: (s: Secured) => Promise<void>, { hasOpenListener =
         bootstrap,
         version: "0.0.0",
         isOnLoopback: false,
+        streamsMax: 4,
         access: await nodeAccess(t.node.env, loadServerConfig({ overrides }).config!, () => [bootstrap], false),
         probes: { samples: () => t.broker.metrics(), readiness: () => [{ name: "disk", isOk: true, detail: "/data" }] },
       })
@@ -239,6 +240,15 @@ test("a changed password stops working within a second, also in an open stream",
     assert.equal((await as(basic("bob", "new")).get("/topics/t")).status, 200)
     assert.equal((await old.get("/topics/t")).status, 401)
     assert.match(await stream, /event: error\n.*"status":401/)
+  }))
+
+test("one caller cannot take all streams", () =>
+  inSecuredNode(async ({ admin, as }) => {
+    await admin.createAcls([allow("read", "topic")])
+    const statuses: number[] = []
+    for (const user of ["bob", "bob", "bob", "admin"])
+      statuses.push((await call(as(basic(user)), "GET /topics/t/stream")).status)
+    assert.deepEqual(statuses, [200, 200, 429, 200])
   }))
 
 test("a delegation token acts as its owner", () =>

@@ -150,6 +150,21 @@ test("with two brokers, a consumer continues after the renewal of its token and 
   )
 })
 
+test("a stream ends when its token expires, and a consumer continues with the next token", async (t) => {
+  const { url } = await start(t, node("expiry"))
+  const store = () => curl(`${url}/topics/t/messages`, ...json({ valueText: "v" }), ...admin)
+  const poll = (login: string[]) => curl(`${url}/consumers/g/poll?timeout_ms=20000`, ...login)
+  await store()
+  await curl(`${url}/consumers/g/subscribe`, ...json({ topics: ["t"] }), ...bearer("admin", 4))
+  assert.match(await poll(bearer("admin", 4)), /"offset":0/)
+  assert.match(
+    await curl(`${url}/topics/t/stream`, "--max-time", "15", ...bearer("admin", 4)),
+    /event: error\n.*"status":401/,
+  )
+  await store()
+  assert.match(await poll(bearer("admin", 600)), /"offset":1/)
+})
+
 test("an address for other machines needs TLS and an identity of the node", async () => {
   const refusal = async (...settings: string[]) =>
     (await runProgram(process.execPath, ["dist/ottla.js", ...node("refused", ...settings)])).err

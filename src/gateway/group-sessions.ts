@@ -81,6 +81,7 @@ export class GroupSessions {
     private readonly open: OpenGroupConsumer,
     /** The consumers of all callers. */
     private readonly all: { count: number },
+    private readonly ownMax: number,
   ) {}
 
   get count(): number {
@@ -96,10 +97,10 @@ export class GroupSessions {
     readonly groupProtocol: "classic" | "consumer"
     readonly isolation: Isolation
   }): GroupSession {
-    if (this.all.count >= groupConsumersMax)
+    if (this.all.count >= groupConsumersMax || this.count >= this.ownMax)
       throw tooMany(
         "consumers",
-        groupConsumersMax,
+        this.count >= this.ownMax ? this.ownMax : groupConsumersMax,
         "delete consumers that are not used; idle ones leave after their lease",
       )
     const { group, topics, from, leaseMs, groupProtocol, isolation } = options

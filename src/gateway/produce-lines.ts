@@ -47,9 +47,7 @@ export async function storeLines(
     throw error
   })
   const { occupancy } = services
-  const answers = new LineAnswers((lines) => {
-    occupancy.unreadLines += lines
-  })
+  const answers = new LineAnswers((lines) => occupancy.addUnreadLines(lines))
   const leaving = new AbortController()
   const isReplay = keyed !== undefined && keyed.lines.count > 0
   void storeAll(services, request, { store, keyed, answers, leaving }).finally(services.hold())

@@ -129,7 +129,8 @@ export class HttpApi {
     work: Work<A>,
     answerOf: (problem: SimpleAnswer) => A,
   ): Promise<A> {
-    const { occupancy, gate } = this.options
+    const { gate } = this.options
+    let { occupancy } = this.options
     const beganMs = this.env.clock.monotonicMs()
     let bytesTaken = 0
     let isIn = false
@@ -138,6 +139,7 @@ export class HttpApi {
     try {
       if (this.#isStopping) throw stopping()
       if (gate !== undefined && route.isOpen !== true) admission = await gate.admit(sender())
+      occupancy = admission?.occupancy ?? occupancy
       occupancy.enter()
       isIn = true
       answer = await work(admission?.routes[this.routes.indexOf(route)] ?? route, (bytes) => {

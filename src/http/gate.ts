@@ -1,4 +1,5 @@
 /** Defines how an HTTP API with authentication finds the routes that act for the sender of a request. */
+import type { Occupancy } from "./occupancy.js"
 import type { Route } from "./route.js"
 
 export interface Sender {
@@ -12,6 +13,8 @@ export interface Sender {
 export interface Admission {
   /** In the order of the API's routes. */
   readonly routes: readonly Route[]
+  /** The sender's part of the limits. */
+  readonly occupancy: Occupancy
   /** Call it once, at the end of the request. */
   release(): void
 }

@@ -23,11 +23,29 @@ export class Occupancy {
   #requests = 0
   #bodyBytes = 0
   #streams = 0
-  /** Results of lines that clients have not read. */
-  unreadLines = 0
+  #unreadLines = 0
   readonly #emptied: (() => void)[] = []
 
-  constructor(private readonly streamsMax = streamsMaxDefault) {}
+  constructor(
+    private readonly streamsMax = streamsMaxDefault,
+    private readonly whole?: Occupancy,
+  ) {}
+
+  /** Limits for one caller, so that a slow or throttled one leaves room for others. Its use also counts here. */
+  half(): Occupancy {
+    return new Occupancy(this.streamsMax, this)
+  }
+
+  /** The part of a limit that applies here. */
+  shareOf(limit: number): number {
+    return this.whole === undefined ? limit : Math.ceil(limit / 2)
+  }
+
+  /** Counts results of lines that clients have not read. Negative: they are read. */
+  addUnreadLines(count: number): void {
+    this.whole?.addUnreadLines(count)
+    this.#unreadLines += count
+  }
 
   get requests(): number {
     return this.#requests
@@ -42,15 +60,18 @@ export class Occupancy {
   }
 
   get hasRoomForLines(): boolean {
-    return this.unreadLines < unreadLinesMax
+    return this.#unreadLines < this.shareOf(unreadLinesMax) && this.whole?.hasRoomForLines !== false
   }
 
   enter(): void {
-    if (this.#requests >= requestsMax) throw tooMany("requests", requestsMax, "try again later")
+    const max = this.shareOf(requestsMax)
+    if (this.#requests >= max) throw tooMany("requests", max, "try again later")
+    this.whole?.enter()
     this.#requests++
   }
 
   leave(): void {
+    this.whole?.leave()
     this.#requests--
     if (this.#requests === 0) for (const resolve of this.#emptied.splice(0)) resolve()
   }
@@ -68,22 +89,28 @@ export class Occupancy {
   }
 
   takeStream(): void {
-    if (this.#streams >= this.streamsMax) throw tooMany("streams", this.streamsMax, "close unused streams")
+    const max = this.shareOf(this.streamsMax)
+    if (this.#streams >= max) throw tooMany("streams", max, "close unused streams")
+    this.whole?.takeStream()
     this.#streams++
   }
 
   endStream(): void {
+    this.whole?.endStream()
     this.#streams--
   }
 
   /** Errors: Problem 429. */
   takeBytes(bytes: number): void {
-    if (this.#bodyBytes + bytes > bodyBytesInAllMax)
-      throw tooMany("bytes of bodies", bodyBytesInAllMax, "try again later, or send smaller bodies")
+    // One body may be larger than the share.
+    const max = this.#requests > 1 ? this.shareOf(bodyBytesInAllMax) : bodyBytesInAllMax
+    if (this.#bodyBytes + bytes > max) throw tooMany("bytes of bodies", max, "try again later, or send smaller bodies")
+    this.whole?.takeBytes(bytes)
     this.#bodyBytes += bytes
   }
 
   giveBytes(bytes: number): void {
+    this.whole?.giveBytes(bytes)
     this.#bodyBytes -= bytes
   }
 }

@@ -8,6 +8,7 @@ import { adminRoutes } from "../admin-routes.js"
 import { AtomicRecords } from "../atomic-records.js"
 import { groupRoutes } from "../group-routes.js"
 import { GroupSessions, type OpenGroupConsumer } from "../group-sessions.js"
+import { groupConsumersMax } from "../limits.js"
 import { Lookup } from "../lookup.js"
 import { MissingTopics } from "../missing-topics.js"
 import { probeRoutes } from "../probe-routes.js"
@@ -70,8 +71,10 @@ export class Caller {
     }
     // With the name in the prefix, an ACL can give each user its own transactional ids.
     const idPrefix = credentials?.user === undefined ? "ottla-http-" : `ottla-http-${credentials.user}:`
+    const occupancy = credentials === undefined ? shared.occupancy : shared.occupancy.half()
     this.services = {
       ...shared,
+      occupancy,
       owner: credentials?.owner ?? "",
       hasSecurity: security !== undefined,
       hold: () => this.hold(),
@@ -84,7 +87,7 @@ export class Caller {
         deliveryTimeoutMs,
       ),
       admin,
-      groups: new GroupSessions(env, openGroupConsumer, shared.groupConsumers),
+      groups: new GroupSessions(env, openGroupConsumer, shared.groupConsumers, occupancy.shareOf(groupConsumersMax)),
       reader: (topic, partitions, { isWhole, isolation }) => {
         const own = newClient()
         const consumer = own.consumer({

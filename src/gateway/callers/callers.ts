@@ -60,7 +60,7 @@ export class Callers implements Gate {
     const key = `${address} ${login?.sasl.mechanism} ${login?.credentials.owner}`
     const entry = this.#entries.get(key) ?? this.#add(key, address, login)
     if (login !== undefined && login.credentials.expiresMs >= entry.login!.credentials.expiresMs) entry.login = login
-    return { routes: entry.caller.routes, release: entry.caller.hold() }
+    return { routes: entry.caller.routes, occupancy: entry.caller.services.occupancy, release: entry.caller.hold() }
   }
 
   #add(key: string, address: string, login: Login | undefined): Entry {
@@ -72,7 +72,12 @@ export class Callers implements Gate {
     const { bootstrap, securityFor } = login?.path ?? this.access.anonymous!
     const newest: SaslLogin | undefined = login && {
       mechanism: login.sasl.mechanism,
-      begin: (broker) => entry.login!.sasl.begin(broker),
+      begin: (broker) => {
+        const { credentials, sasl } = entry.login!
+        // Brokers accept an expired token for some more seconds, but end its session at once.
+        if (credentials.expiresMs <= this.env.clock.wallMs()) throw new Error("the token has expired")
+        return sasl.begin(broker)
+      },
     }
     const caller = this.open({ bootstrap, security: securityFor(address, newest), credentials: login?.credentials })
     const entry: Entry = { caller, login }
