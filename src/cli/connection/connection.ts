@@ -63,7 +63,7 @@ export interface ClusterConnection {
 }
 
 /** For commands that open connections themselves. Errors: CommandError. */
-export async function connectionOf(env: Env, flags: ConnectionFlags): Promise<ClusterConnection> {
+export async function connectionOf(env: Env, flags: ConnectionChoice): Promise<ClusterConnection> {
   const { bootstrap, tls, sasl } = await clientOptionsFor(env, flags)
   const hasCertificate = typeof tls === "object" && tls.cert !== undefined
   return { bootstrap, security: connectionSecurity(env, { tls, sasl }), hasCertificate }
