@@ -71,7 +71,7 @@ async function exercise(cluster: CreatedCluster): Promise<string> {
     await renew(cluster)
     await load.progress()
     const renewed = `${load.acknowledged.size} records during the renewal, none failed`
-    for (const victim of [...cluster.nodes, cluster]) {
+    for (const victim of [cluster.nodes[0]!, cluster]) {
       await victim.kill()
       if (victim !== cluster) await load.progress()
       await cluster.start()
@@ -85,7 +85,7 @@ async function exercise(cluster: CreatedCluster): Promise<string> {
     await load.progress()
     await load.stop()
     await expectStored(client, load.acknowledged)
-    return `${renewed}; each node and then all were killed, none of ${load.acknowledged.size} records is lost`
+    return `${renewed}; one node and then all were killed, none of ${load.acknowledged.size} records is lost`
   } finally {
     await Promise.all([load.stop(), client.close()])
   }

@@ -45,7 +45,9 @@ export const tlsScan: Check = {
         findings.some(({ id }) => id === "RC4"),
         `the scan is incomplete:\n${tail(stdout)}`,
       )
-      const problems = findings.filter(({ id, severity }) => !["OK", "INFO"].includes(severity) && !ignored.test(id))
+      const problems = findings.filter(
+        ({ id, severity }) => !["OK", "INFO", "DEBUG"].includes(severity) && !ignored.test(id),
+      )
       expect(
         problems.length === 0,
         problems.map(({ id, severity, finding }) => `${severity} ${id}: ${finding}`).join("\n"),
