@@ -55,6 +55,7 @@ import { renewalUnderLoad } from "./security/renewal.js"
 import { tlsScan } from "./security/tls-scan.js"
 import { securityDataDirectory } from "./security/data-directory.js"
 import { securityMatrixChecks } from "./security/matrix.js"
+import { ownClientChecks } from "./security/own-clients/check.js"
 import { transactionChecks } from "./transactions/checks.js"
 import { copierKillLoop } from "./transactions/copier.js"
 import { streamsKillLoop } from "./transactions/streams.js"
@@ -88,6 +89,7 @@ const checks: readonly Check[] = [
   ...groupToolChecks,
   ...ownToolChecks,
   toolsCompared,
+  ...ownClientChecks,
   tap,
   answers,
   ...securityMatrixChecks,

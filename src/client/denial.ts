@@ -5,6 +5,6 @@ import { AuthenticationError } from "./errors.js"
 /** Returns a new error at each call, because a producer adds `stored` to it. Undefined: it is another error. */
 export function denialOf(error: unknown): AuthenticationError | undefined {
   if (error instanceof AuthenticationError) return new AuthenticationError(error.code, error.message)
-  if (!(error instanceof PeerError) || error.code !== "denied") return undefined
-  return new AuthenticationError(error.isAboutTls ? "TLS_FAILED" : "SASL_AUTHENTICATION_FAILED", error.message)
+  if (!(error instanceof PeerError) || error.denial === undefined) return undefined
+  return new AuthenticationError(error.denial, error.message)
 }

@@ -4,6 +4,7 @@
  * `code` is stable and meant for programs. `retriable` tells whether the same call may succeed later. The client has
  * already retried what can be retried.
  */
+import type { Denial } from "../net/peer.js"
 import { errorByCode } from "../protocol/errors.js"
 
 export class ClientError extends Error {
@@ -63,7 +64,7 @@ export class ConnectionError extends ClientError {
 export class AuthenticationError extends ClientError {
   override name = "AuthenticationError"
   constructor(
-    override readonly code: "TLS_FAILED" | "SASL_AUTHENTICATION_FAILED",
+    override readonly code: Denial,
     message: string,
   ) {
     super(code, message, false)

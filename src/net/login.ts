@@ -10,7 +10,7 @@ import { relayClient } from "../protocol/messages/relay-client.js"
 import { saslAuthenticate } from "../protocol/messages/sasl-authenticate.js"
 import { saslHandshake } from "../protocol/messages/sasl-handshake.js"
 import type { ConnectionSecurity, SaslLogin } from "../security/connection-security.js"
-import { type PeerAddress, PeerError } from "./peer.js"
+import { type Denial, type PeerAddress, PeerError } from "./peer.js"
 
 /** Messages of one login. SCRAM has two. */
 const messagesMax = 16
@@ -25,8 +25,8 @@ export interface LoginChannel {
 const nameOf = ({ address }: LoginChannel): string => `${address.host}:${address.port}`
 
 /** `what` may contain text from the peer. */
-const denied = (channel: LoginChannel, what: string): PeerError =>
-  new PeerError("denied", `${nameOf(channel)} ${what.replace(/\p{Cc}+/gu, " ")}`)
+const denied = (channel: LoginChannel, what: string, denial: Denial = "SASL_AUTHENTICATION_FAILED"): PeerError =>
+  new PeerError("denied", `${nameOf(channel)} ${what.replace(/\p{Cc}+/gu, " ")}`, denial)
 
 /** Resolves with the lifetime of the session in milliseconds, or 0 if it has no limit. Rejects with PeerError. */
 export async function logIn(channel: LoginChannel, login: SaslLogin): Promise<number> {
@@ -45,9 +45,9 @@ export async function logIn(channel: LoginChannel, login: SaslLogin): Promise<nu
 async function chooseMechanism(channel: LoginChannel, mechanism: string): Promise<void> {
   const response = channel.offers(saslAuthenticate) ? await channel.ask(saslHandshake, { mechanism }) : undefined
   if (response === undefined || response.errorCode === Errors.ILLEGAL_SASL_STATE)
-    throw denied(channel, "does not use SASL on this port, but a login is configured")
+    throw denied(channel, "does not use SASL on this port, but a login is configured", "ILLEGAL_SASL_STATE")
   if (response.errorCode !== Errors.NONE)
-    throw denied(channel, `has not enabled the mechanism ${mechanism}; it offers ${response.mechanisms.join(", ")}`)
+    throw denied(channel, `has not enabled the mechanism ${mechanism}; it offers ${response.mechanisms.join(", ")}`, "UNSUPPORTED_SASL_MECHANISM")
 }
 
 async function exchangeMessages(channel: LoginChannel, login: SaslLogin): Promise<number> {

@@ -169,7 +169,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     } catch (error) {
       const isLost = error instanceof NetworkError && error.code !== tlsErrorCode
       const message = `${this.name} did not complete the TLS handshake: ${(error as Error).message}`
-      throw new PeerError(isLost ? "unreachable" : "denied", message, !isLost)
+      throw isLost ? new PeerError("unreachable", message) : new PeerError("denied", message, "TLS_FAILED")
     }
     if (this.isClosed) this.connection.destroy()
     else this.connection.receive(this)
@@ -339,7 +339,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
   }
 
   #encode<A extends Api>(api: A, request: PeerRequest<A>) {
-    if (this.#end?.code === "denied") throw new PeerError("denied", this.#end.message, this.#end.isAboutTls)
+    if (this.#end?.code === "denied") throw new PeerError("denied", this.#end.message, this.#end.denial)
     if (this.isClosed) throw new PeerError("closed", `the connection to ${this.name} is closed`)
     const offered =
       this.#versions.get(api.key) ?? (api.isUnlisted ? { min: api.minVersion, max: api.maxVersion } : undefined)
@@ -381,9 +381,9 @@ export class OpenConnection implements Receiver, FrameConsumer {
     this.connection.destroy()
   }
 
-  #gone({ code, message, isAboutTls }: PeerError): void {
+  #gone({ code, message, denial }: PeerError): void {
     // Each request gets its own error, because `unsent` changes it.
-    const error = () => new PeerError(code, message, isAboutTls)
+    const error = () => new PeerError(code, message, denial)
     this.isClosed = true
     this.#end = error()
     this.#reader.stop()
@@ -420,7 +420,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     this.mayNeedLogin = !this.#isProven && this.#waiting.length > 0
     // With TLS 1.3, the refusal of a client certificate arrives after the handshake.
     if (this.#isSilent && error?.code === tlsErrorCode)
-      this.#gone(new PeerError("denied", `${this.name} did not complete the TLS handshake: ${error.message}`, true))
+      this.#gone(new PeerError("denied", `${this.name} did not complete the TLS handshake: ${error.message}`, "TLS_FAILED"))
     else this.#gone(new PeerError("closed", `${this.name} ${error?.message ?? "closed the connection"}`))
   }
 
@@ -476,7 +476,7 @@ export function afterInput(timers: Timers, delayMs: number, run: () => void): Ti
 function otherProtocol(name: string, bytes: Buffer): PeerError | undefined {
   if (bytes.toString("latin1", 0, 4) === "HTTP") return new PeerError("malformed", `${name} speaks HTTP`)
   return bytes[0] === 0x15 && bytes[1] === 0x03
-    ? new PeerError("denied", `${name} requires TLS, but TLS is not configured`, true)
+    ? new PeerError("denied", `${name} requires TLS, but TLS is not configured`, "TLS_FAILED")
     : undefined
 }
 

@@ -19,6 +19,9 @@ export interface PeerAddress {
  */
 export type PeerErrorCode = "refused" | "unreachable" | "closed" | "timed out" | "unsupported" | "malformed" | "denied"
 
+/** Why a connection is denied. Kafka has the names about SASL. ILLEGAL_SASL_STATE: the peer uses no SASL. */
+export type Denial = "TLS_FAILED" | "SASL_AUTHENTICATION_FAILED" | "UNSUPPORTED_SASL_MECHANISM" | "ILLEGAL_SASL_STATE"
+
 export class PeerError extends Error {
   override name = "PeerError"
   /** No part of the request was sent, so the peer has not carried it out. */
@@ -26,8 +29,8 @@ export class PeerError extends Error {
   constructor(
     readonly code: PeerErrorCode,
     message: string,
-    /** Only for `denied`: TLS has failed, not the login. */
-    readonly isAboutTls = false,
+    /** Only for `denied`. */
+    readonly denial?: Denial,
   ) {
     super(message)
   }

@@ -11,7 +11,7 @@ import type { Env } from "../../env/env.js"
 import type { MetadataImage } from "../../metadata/image.js"
 import { encodeRecord } from "../../metadata/records.js"
 import { continuation, restoredRecords } from "../../metadata/restored.js"
-import type { ConnectPeer, Peer } from "../../net/peer.js"
+import type { ConnectPeer, Peer, PeerError } from "../../net/peer.js"
 import { describeQuorum } from "../../protocol/messages/describe-quorum.js"
 import { metadataTopic } from "../../raft/raft-log.js"
 import { encodeSnapshot, type SnapshotId, writeSnapshot } from "../../raft/snapshot-file.js"
@@ -177,11 +177,22 @@ interface RunningController {
   readonly voters: readonly { readonly id: BrokerId; readonly directoryId: Uuid }[]
 }
 
+/** A controller that refuses TLS or the login is running. Taking it for stopped could start a second quorum. */
+const refusingDenials = (peer: Peer): Peer => ({
+  address: peer.address,
+  close: () => peer.close(),
+  request: (api, request, limits) =>
+    peer.request(api, request, limits).catch((error: PeerError) => {
+      if (error.code !== "denied") throw error
+      throw new RestoreRefused(`${error.message}; correct the security settings of this node, or stop that one`)
+    }),
+})
+
 async function runningControllers({ config, hostname, connect }: RestoreOptions): Promise<RunningController[]> {
   const { addresses } = quorumServers(config, hostname)
   const answers = await Promise.all(
     [...addresses].map(async ([server, address]): Promise<RunningController[]> => {
-      const peer = connect(address)
+      const peer = refusingDenials(connect(address))
       try {
         const node = await introductionOf(peer, config.nodeId)
         if (typeof node === "string" || node.clusterId === null) return []
