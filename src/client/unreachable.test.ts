@@ -14,7 +14,7 @@ const says = (bytes: string) => (connection: Connection) => {
  * What listens at the address that a client has, and the error that the client reports. `ADDRESS` stands for the
  * address.
  */
-const places: Readonly<Record<string, readonly [accept: ((connection: Connection) => void) | undefined, RegExp]>> = {
+const places: Readonly<Record<string, readonly [accept: ((connection: Connection) => void) | undefined, RegExp, string?]>> = {
   "nothing listens": [undefined, /ADDRESS: nothing listens there/],
   "a web server listens": [
     says("HTTP/1.1 400 Bad Request\r\n\r\n"),
@@ -28,7 +28,7 @@ const places: Readonly<Record<string, readonly [accept: ((connection: Connection
   ],
 }
 
-for (const [name, [accept, reason]] of Object.entries(places))
+for (const [name, [accept, reason, finalCode]] of Object.entries(places))
   test(`if ${name} at the address of a broker, all calls fail in time with an error that says so`, () =>
     inBrokerWorld(async (t) => {
       const port = 7000

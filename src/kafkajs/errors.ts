@@ -99,7 +99,7 @@ export function asKafkaJSError(error: unknown): Error {
   if (error instanceof AuthenticationError && error.code === "SASL_AUTHENTICATION_FAILED")
     return new KafkaJSSASLAuthenticationError(error, error)
   if (error instanceof AuthenticationError && error.code !== "TLS_FAILED")
- return new KafkaJSProtocolError(Object.assign(error, { errorCode: Errors[error.code] }))
+    return new KafkaJSProtocolError(Object.assign(error, { errorCode: Errors[error.code] }))
   // For kafkajs, a failure of TLS is a failure of the connection.
   if (error instanceof ConnectionError || error instanceof AuthenticationError)
     return new KafkaJSNumberOfRetriesExceeded(error, new KafkaJSConnectionError(error, { cause: error }))

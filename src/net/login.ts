@@ -47,7 +47,11 @@ async function chooseMechanism(channel: LoginChannel, mechanism: string): Promis
   if (response === undefined || response.errorCode === Errors.ILLEGAL_SASL_STATE)
     throw denied(channel, "does not use SASL on this port, but a login is configured", "ILLEGAL_SASL_STATE")
   if (response.errorCode !== Errors.NONE)
-    throw denied(channel, `has not enabled the mechanism ${mechanism}; it offers ${response.mechanisms.join(", ")}`, "UNSUPPORTED_SASL_MECHANISM")
+    throw denied(
+      channel,
+      `has not enabled the mechanism ${mechanism}; it offers ${response.mechanisms.join(", ")}`,
+      "UNSUPPORTED_SASL_MECHANISM",
+    )
 }
 
 async function exchangeMessages(channel: LoginChannel, login: SaslLogin): Promise<number> {

@@ -420,7 +420,9 @@ export class OpenConnection implements Receiver, FrameConsumer {
     this.mayNeedLogin = !this.#isProven && this.#waiting.length > 0
     // With TLS 1.3, the refusal of a client certificate arrives after the handshake.
     if (this.#isSilent && error?.code === tlsErrorCode)
-      this.#gone(new PeerError("denied", `${this.name} did not complete the TLS handshake: ${error.message}`, "TLS_FAILED"))
+      this.#gone(
+        new PeerError("denied", `${this.name} did not complete the TLS handshake: ${error.message}`, "TLS_FAILED"),
+      )
     else this.#gone(new PeerError("closed", `${this.name} ${error?.message ?? "closed the connection"}`))
   }
 

@@ -34,6 +34,10 @@ export class PeerError extends Error {
   ) {
     super(message)
   }
+
+  get isAboutTls(): boolean {
+    return this.denial === "TLS_FAILED"
+  }
 }
 
 /** A request, or a function that creates it for a version, for APIs whose versions need different formats. */

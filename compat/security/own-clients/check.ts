@@ -10,7 +10,11 @@ async function withKafka(...parts: ((kafka: SecuredKafka) => Promise<string>)[])
   const kafka = await startSecuredKafka()
   const notes: string[] = []
   const failures: Error[] = []
-  for (const part of parts) await part(kafka).then((note) => notes.push(note), (error: Error) => failures.push(error))
+  for (const part of parts)
+    await part(kafka).then(
+      (note) => notes.push(note),
+      (error: Error) => failures.push(error),
+    )
   await kafka.stop()
   if (failures.length > 0) throw failures.length === 1 ? failures[0] : new Error(failures.join("\n"))
   return notes.join(", ")

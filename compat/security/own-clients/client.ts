@@ -57,7 +57,10 @@ export async function checkClient(kafka: SecuredKafka): Promise<string> {
     [{ bootstrap: addresses.PLAINTEXT, tls: { ca } }, /does not use TLS/],
   ]
   for (const [options, cause] of refused)
-    await assert.rejects(withClient(options, (client) => client.admin().listTopics()), cause)
+    await assert.rejects(
+      withClient(options, (client) => client.admin().listTopics()),
+      cause,
+    )
   const requests = await checkSessions(kafka)
   return `${accepted.length} logins, ${refused.length} refusals, ${permissionCaseCount} sets of ACLs, ${requests} requests in 3 sessions`
 }

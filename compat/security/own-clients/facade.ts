@@ -27,15 +27,30 @@ const attemptsMax = 100
 
 async function resultsOf({ Kafka }: typeof facade, { addresses, ca, certificate }: SecuredKafka): Promise<unknown[]> {
   const results: unknown[] = []
-  const run = async (config: Partial<facade.KafkaConfig>, use = async (_: facade.Admin): Promise<unknown> => "connected") => {
-    const common = { brokers: [addresses.SASL_SSL], ssl: { ca: [ca] }, logLevel: 0, connectionTimeout: 10_000, retry: { retries: 0 } }
+  const run = async (
+    config: Partial<facade.KafkaConfig>,
+    use = async (_: facade.Admin): Promise<unknown> => "connected",
+  ) => {
+    const common = {
+      brokers: [addresses.SASL_SSL],
+      ssl: { ca: [ca] },
+      logLevel: 0,
+      connectionTimeout: 10_000,
+      retry: { retries: 0 },
+    }
     // kafkajs changes the object `sasl`.
     const admin = new Kafka({ ...common, ...config, sasl: config.sasl && { ...config.sasl } }).admin()
-    results.push(await admin.connect().then(() => use(admin)).catch(({ name, type, retriable }) => ({ name, type, retriable })))
+    results.push(
+      await admin
+        .connect()
+        .then(() => use(admin))
+        .catch(({ name, type, retriable }) => ({ name, type, retriable })),
+    )
     await admin.disconnect()
   }
   const sasl = { mechanism: "scram-sha-256", ...root } as const
-  for (const mechanism of ["plain", "scram-sha-256", "scram-sha-512"] as const) await run({ sasl: { mechanism, ...root } })
+  for (const mechanism of ["plain", "scram-sha-256", "scram-sha-512"] as const)
+    await run({ sasl: { mechanism, ...root } as facade.SASLOptions })
   await run({ sasl: { mechanism: "oauthbearer", oauthBearerProvider: async () => ({ value: unsignedToken() }) } })
   await run({ sasl: customPlain })
   await run({ brokers: [addresses.SSL], ssl: { ca, cert: [certificate.cert], key: [{ pem: certificate.key }] } })

@@ -41,8 +41,15 @@ export async function startSecuredKafka(): Promise<SecuredKafka> {
   const certificate = await issueCertificate(authority, { name: "root", hosts: ["127.0.0.1"], ...validity })
   const port = await freePort()
   const address = async () => `127.0.0.1:${await freePort()}`
-  const addresses = { PLAINTEXT: `127.0.0.1:${port}`, SSL: await address(), SASL_SSL: await address(), BRIEF: await address() }
-  const listeners = Object.entries(addresses).map(([name, at]) => `${name}://${at}`).join()
+  const addresses = {
+    PLAINTEXT: `127.0.0.1:${port}`,
+    SSL: await address(),
+    SASL_SSL: await address(),
+    BRIEF: await address(),
+  }
+  const listeners = Object.entries(addresses)
+    .map(([name, at]) => `${name}://${at}`)
+    .join()
   const controller = await address()
   const data = join(folder, "data")
   mkdirSync(data)
@@ -63,7 +70,8 @@ export async function startSecuredKafka(): Promise<SecuredKafka> {
     listeners: `${listeners},CONTROLLER://${controller}`,
     "advertised.listeners": listeners,
     "controller.quorum.voters": `1@${controller}`,
-    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL,BRIEF:SASL_PLAINTEXT",
+    "listener.security.protocol.map":
+      "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL,BRIEF:SASL_PLAINTEXT",
     "ssl.keystore.type": "PEM",
     "ssl.keystore.location": file("broker.pem", certificate.key + certificate.cert),
     "ssl.truststore.type": "PEM",

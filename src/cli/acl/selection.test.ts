@@ -3,7 +3,9 @@ import { test } from "node:test"
 import { aclsOf, type SelectionFlags } from "./selection.js"
 
 const allow = (flags: Partial<SelectionFlags>) =>
-  aclsOf({ cluster: false, producer: false, consumer: false, ...flags }, ["CN=a,O=b"], "allow").map((acl) => Object.values(acl).join(" "))
+  aclsOf({ cluster: false, producer: false, consumer: false, ...flags }, ["CN=a,O=b"], "allow").map((acl) =>
+    Object.values(acl).join(" "),
+  )
 
 test("a role has its operations for each resource, and a star at the end is a prefix", () => {
   assert.deepEqual(allow({ consumer: true, topic: ["ord*"], group: ["*"] }), [

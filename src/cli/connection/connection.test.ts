@@ -1,4 +1,6 @@
 import assert from "node:assert/strict"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
 import { statSync, writeFileSync } from "node:fs"
 import { join, relative } from "node:path"
 import { after, before, test } from "node:test"
@@ -16,7 +18,10 @@ function file(name: string, text: string | Buffer): string {
 }
 
 const ottla = (line: string, input = "", env = {}) =>
-  runProgram(process.execPath, ["dist/ottla.js", ...line.split(" ")], { input, env: { XDG_CONFIG_HOME: broker.directory, ...env } })
+  runProgram(process.execPath, ["dist/ottla.js", ...line.split(" ")], {
+    input,
+    env: { XDG_CONFIG_HOME: broker.directory, ...env },
+  })
 
 async function output(line: string, input = ""): Promise<string> {
   const { code, out, err } = await ottla(line, input)
@@ -88,7 +93,25 @@ test("the output of token create is a login until the token is expired", async (
 })
 
 test("an error of kafka-configs.sh does not repeat the password", async () => {
-  const { err } = await ottla(`kafka configs ${as("root", "wrong")} --alter --user a --add-config SCRAM-SHA-256=[password=canary]`)
+  const { err } = await ottla(
+    `kafka configs ${as("root", "wrong")} --alter --user a --add-config SCRAM-SHA-256=[password=canary]`,
+  )
   assert.match(err, /SaslAuthenticationException/)
   assert.doesNotMatch(err, /canary/)
+})
+
+test("the tap uses TLS to the brokers, and prints neither a login nor a new password", async (t) => {
+  const listen = `127.0.0.1:${await freePort()}`
+  const tap = spawn(process.execPath, ["dist/ottla.js", ...`tap --messages -l ${listen} ${as("root", "canary")}`.split(" ")])
+  t.after(() => tap.kill())
+  const printed = tap.stdout.toArray()
+  for (let said = ""; !said.includes("tap is ready"); ) said += await once(tap.stderr, "data")
+  const login = config("security.protocol=SASL_PLAINTEXT\nsasl.username=root\nsasl.password=canary")
+  await output(`user create tapped --generate -b ${listen} ${login}`)
+  tap.kill()
+  const text = (await printed).join("")
+  for (const field of ["authBytes", "saltedPassword"]) {
+    assert.match(text, new RegExp(field))
+    assert.doesNotMatch(text, new RegExp(`${field}(?!\\W+hidden)`))
+  }
 })

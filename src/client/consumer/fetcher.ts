@@ -13,7 +13,7 @@ import { fetch } from "../../protocol/messages/fetch.js"
 import { listOffsets } from "../../protocol/messages/list-offsets.js"
 import type { Cluster } from "../cluster.js"
 import { inBackground } from "../background.js"
-import { denialOf } from "../denial.js"
+import { denialOf, denialPauseMs } from "../denial.js"
 import { BrokerError, type ClientError } from "../errors.js"
 import { FetchSession, type Terms } from "./fetch-session.js"
 import { Position, type Reset } from "./position.js"
@@ -253,7 +253,7 @@ export class Fetcher {
       }
       release()
     } catch (error) {
-      for (const { position } of asked) this.#block(position)
+      for (const { position } of asked) this.#block(position, denialOf(error) && denialPauseMs)
       this.#reportIfFinal(error)
       this.cluster.refresh()
     } finally {

@@ -4,7 +4,10 @@ import type { Env, WebRequest } from "../../env/env.js"
 import { saslLoginOf } from "./login-settings.js"
 
 const url = { "sasl.oauthbearer.token.endpoint.url": "https://provider.invalid/token" }
-const java = { ...url, "sasl.jaas.config": 'M required clientId="app" clientSecret="canary" scope="a b" extension_pool="p";' }
+const java = {
+  ...url,
+  "sasl.jaas.config": 'M required clientId="app" clientSecret="canary" scope="a b" extension_pool="p";',
+}
 
 /** An identity provider whose tokens are valid for 100 seconds. */
 function scene(settings: Readonly<Record<string, string>>, mechanism = "OAUTHBEARER") {
@@ -30,7 +33,9 @@ function scene(settings: Readonly<Record<string, string>>, mechanism = "OAUTHBEA
 
 test("the settings of Java and of librdkafka give the same request and login", async () => {
   const names = { "client.id": "app", "client.secret": "canary", scope: "a b", extensions: "pool=p" }
-  const librdkafka = Object.fromEntries(Object.entries(names).map(([name, value]) => [`sasl.oauthbearer.${name}`, value]))
+  const librdkafka = Object.fromEntries(
+    Object.entries(names).map(([name, value]) => [`sasl.oauthbearer.${name}`, value]),
+  )
   for (const settings of [java, { ...url, ...librdkafka }]) {
     const { state, first } = scene(settings)
     assert.equal(await first(), "n,,\x01auth=Bearer t1\x01pool=p\x01\x01")

@@ -9,6 +9,7 @@ import type { Env, Timer } from "../../../env/env.js"
 import { Errors } from "../../../protocol/errors.js"
 import { inBackground } from "../../background.js"
 import type { Cluster } from "../../cluster.js"
+import { denialPauseMs } from "../../denial.js"
 import { AuthenticationError, ClientError, ConnectionError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { Coordinator } from "../../coordinator.js"
@@ -112,7 +113,8 @@ export class MembershipLoop {
       if (errorCode === Errors.NOT_COORDINATOR || errorCode === Errors.COORDINATOR_NOT_AVAILABLE) coordinator.moved()
     } catch (error) {
       if (this.#isEnded) return
-      membership.unanswered(this.env.clock.monotonicMs())
+      const pauseMs = error instanceof AuthenticationError ? denialPauseMs : 0
+      membership.unanswered(this.env.clock.monotonicMs() + pauseMs)
       if (error instanceof AuthenticationError) this.host.denied(error)
       else if (!(error instanceof ConnectionError)) this.#end(error)
     }
