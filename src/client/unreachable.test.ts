@@ -14,7 +14,9 @@ const says = (bytes: string) => (connection: Connection) => {
  * What listens at the address that a client has, and the error that the client reports. `ADDRESS` stands for the
  * address.
  */
-const places: Readonly<Record<string, readonly [accept: ((connection: Connection) => void) | undefined, RegExp, string?]>> = {
+const places: Readonly<
+  Record<string, readonly [accept: ((connection: Connection) => void) | undefined, RegExp, string?]>
+> = {
   "nothing listens": [undefined, /ADDRESS: nothing listens there/],
   "a web server listens": [
     says("HTTP/1.1 400 Bad Request\r\n\r\n"),
@@ -45,7 +47,7 @@ for (const [name, [accept, reason, finalCode]] of Object.entries(places))
         ["TIMED_OUT", () => client.consumer({ ...reads, groupId: "g" }).poll()],
       ] as const) {
         const beganMs = clock.monotonicMs()
-        await assert.rejects(call(), { code, message: expected })
+        await assert.rejects(call(), { code: finalCode ?? code, message: expected })
         assert.ok(clock.monotonicMs() - beganMs < 8_000, `it took ${clock.monotonicMs() - beganMs} ms`)
       }
       await client.close()

@@ -102,7 +102,10 @@ test("an error of kafka-configs.sh does not repeat the password", async () => {
 
 test("the tap uses TLS to the brokers, and prints neither a login nor a new password", async (t) => {
   const listen = `127.0.0.1:${await freePort()}`
-  const tap = spawn(process.execPath, ["dist/ottla.js", ...`tap --messages -l ${listen} ${as("root", "canary")}`.split(" ")])
+  const tap = spawn(process.execPath, [
+    "dist/ottla.js",
+    ...`tap --messages -l ${listen} ${as("root", "canary")}`.split(" "),
+  ])
   t.after(() => tap.kill())
   const printed = tap.stdout.toArray()
   for (let said = ""; !said.includes("tap is ready"); ) said += await once(tap.stderr, "data")
