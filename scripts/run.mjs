@@ -4,6 +4,8 @@ import { join } from "node:path"
 import { prepare, root } from "./prepare.mjs"
 
 prepare()
+// Commands must not reach the cluster of a developer's profile.
+process.env.OTTLA_PROFILE = ""
 const [program, ...rest] = process.argv.slice(2)
 const command =
   program === "--bin"

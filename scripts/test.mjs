@@ -4,6 +4,8 @@ import { join, relative } from "node:path"
 import { prepare, root, sourceFiles } from "./prepare.mjs"
 
 prepare()
+// Commands must not reach the cluster of a developer's profile.
+process.env.OTTLA_PROFILE = ""
 const words = process.argv.slice(2).filter((argument) => !argument.startsWith("--"))
 const options = process.argv.slice(2).filter((argument) => argument.startsWith("--"))
 const files = sourceFiles(".test.ts")

@@ -9,6 +9,9 @@ import { RunningBroker, runProgram } from "../fixtures/command.js"
 import { freePort } from "../fixtures/free-port.js"
 import { jsonKeys } from "../json-schema.js"
 
+// These tests have their own folder of profiles.
+delete process.env.OTTLA_PROFILE
+
 const broker = new RunningBroker()
 let secured = ""
 

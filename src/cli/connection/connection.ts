@@ -30,7 +30,8 @@ function chosenProperties({ bootstrapServer, commandConfig, profile, properties 
   if (commandConfig !== undefined && profile !== undefined)
     throw new UsageError("use either --command-config or --profile")
   if (commandConfig !== undefined) return propertiesFile(commandConfig)
-  const named = profile ?? (process.env.OTTLA_PROFILE || undefined)
+  const named = profile ?? process.env.OTTLA_PROFILE
+  if (named === "") return new Map()
   if (named !== undefined) return readProfile(named)
   const name = defaultProfile()
   if (name === undefined) return new Map()
