@@ -20,7 +20,7 @@ export async function gatewayAccess(
     properties.set("security.protocol", protocol.slice("SASL_".length))
     for (const name of properties.keys()) if (name.startsWith("sasl.")) properties.delete(name)
   }
-  const connection = await connectionOf(env, { bootstrapServer, properties })
+  const connection = await connectionOf(env, { ...(bootstrapServer !== undefined && { bootstrapServer }), properties })
   const bootstrap = connection.bootstrap.split(",")
   if (protocol === "PLAINTEXT") return { bootstrap, access: undefined }
   if (!hasSasl && connection.hasCertificate && !sharedLogin)
