@@ -22,7 +22,11 @@ const places: Readonly<
     says("HTTP/1.1 400 Bad Request\r\n\r\n"),
     /ADDRESS: the server there is not a Kafka broker: it speaks HTTP/,
   ],
-  "a TLS listener listens": [says("\x15\x03\x03\x00\x02\x02\x50"), /ADDRESS requires TLS, but TLS is not configured/],
+  "a TLS listener listens": [
+    says("\x15\x03\x03\x00\x02\x02\x50"),
+    /ADDRESS requires TLS, but TLS is not configured/,
+    "TLS_FAILED",
+  ],
   "a listener closes the connection": [closes, /ADDRESS: the connection was closed before a response .* TLS listener/],
   "a listener does not respond": [
     says(""),
