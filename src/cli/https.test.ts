@@ -155,6 +155,8 @@ test("a stream ends when its token expires, and a consumer continues with the ne
   const store = () => curl(`${url}/topics/t/messages`, ...json({ valueText: "v" }), ...admin)
   const poll = (login: string[]) => curl(`${url}/consumers/g/poll?timeout_ms=20000`, ...login)
   await store()
+  // The coordinator starts before the short life of the token begins.
+  await curl(`${url}/groups/g`, ...admin)
   await curl(`${url}/consumers/g/subscribe`, ...json({ topics: ["t"] }), ...bearer("admin", 4))
   assert.match(await poll(bearer("admin", 4)), /"offset":0/)
   assert.match(

@@ -5,7 +5,7 @@
  * the classic one is used.
  */
 import { ClientCore } from "../client/core.js"
-import { GroupError } from "../client/errors.js"
+import { AuthenticationError, GroupError } from "../client/errors.js"
 import { unobserved } from "../client/observer.js"
 import type { Env } from "../env/env.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
@@ -48,6 +48,8 @@ export const openGroupConsumer =
         try {
           return await consumer.poll(options)
         } catch (error) {
+          // The error can be from the time between the expiry of a token and the first request with the next one.
+          if (error instanceof AuthenticationError) return consumer.poll(options)
           if (!(error instanceof GroupError && error.code === "UNSUPPORTED_VERSION")) throw error
           await consumer.close()
           consumer = join("classic")
