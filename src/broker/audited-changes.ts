@@ -26,7 +26,7 @@ import { unregisterBroker } from "../protocol/messages/unregister-broker.js"
 import { updateFeatures } from "../protocol/messages/update-features.js"
 import { Operation, PatternType, Permission, ResourceType } from "../security/acl.js"
 import { scramMechanismOf } from "../security/sasl/scram.js"
-import type { ApiHandler, NodeServices } from "./services.js"
+import type { ApiHandler, Handled, NodeServices, ResponseOrEnd } from "./services.js"
 
 type Change = Readonly<Record<string, unknown>>
 type ChangesOf<A extends Api = Api> = (request: RequestOf<A>, response: ResponseInputOf<A>) => Change[]
@@ -147,16 +147,21 @@ export function audited<S extends NodeServices>(handler: ApiHandler<Api, S>): Ap
   if (changesOf === undefined) return handler
   return {
     ...handler,
-    handle: async (services, request, context) => {
-      const response = await handler.handle(services, request, context)
-      if (typeof response === "object" && isDone(response as object) && request.validateOnly !== true)
-        for (const change of changesOf(request, response))
-          services.audit.record("changed", context.identity, {
-            api: handler.api.name,
-            clientId: context.clientId,
-            ...change,
-          })
-      return response
+    handle: (services, request, context) => {
+      const record = async (reply: Handled<Api>): Promise<ResponseOrEnd<Api>> => {
+        const response = await reply
+        if (typeof response === "object" && isDone(response as object) && request.validateOnly !== true)
+          for (const change of changesOf(request, response))
+            services.audit.record("changed", context.identity, {
+              api: handler.api.name,
+              clientId: context.clientId,
+              ...change,
+            })
+        return response
+      }
+      const handled = handler.handle(services, request, context)
+      if (typeof handled !== "object" || !("accepted" in handled)) return record(handled)
+      return { accepted: true, reply: record(handled.reply as Handled<Api>) }
     },
   }
 }

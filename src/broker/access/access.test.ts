@@ -7,6 +7,7 @@ import { type BrokerWorld, inBrokerWorld } from "../../node/fixtures/broker-worl
 import { auditLines, connectAs, inSecuredWorld, plain } from "../../node/fixtures/secured-world.js"
 import { Errors } from "../../protocol/errors.js"
 import type { Api } from "../../protocol/message.js"
+import { addRaftVoter } from "../../protocol/messages/add-raft-voter.js"
 import { consumerGroupHeartbeat } from "../../protocol/messages/consumer-group-heartbeat.js"
 import { createAcls } from "../../protocol/messages/create-acls.js"
 import { createTopics } from "../../protocol/messages/create-topics.js"
@@ -18,6 +19,7 @@ import { findCoordinator } from "../../protocol/messages/find-coordinator.js"
 import { joinGroup } from "../../protocol/messages/join-group.js"
 import { metadata } from "../../protocol/messages/metadata.js"
 import { offsetCommit } from "../../protocol/messages/offset-commit.js"
+import { removeRaftVoter } from "../../protocol/messages/remove-raft-voter.js"
 import { aclOf, everyAcl } from "./fixtures/acl-text.js"
 import { errorCodesIn, sampleRequest } from "./fixtures/sample-requests.js"
 
@@ -54,6 +56,17 @@ test("a refused record is not stored, and the audit log names the missing permis
     assert.deepEqual(
       lines.map((line) => [line.principal, line.api, line.operation, line.resourceName]),
       [["User:bob", "Produce", "write", "t"]],
+    )
+  }))
+
+test("an allowed change of the voters that fails returns its error, and is not in the audit log", () =>
+  inSecuredWorld(async (t) => {
+    const bob = await bobWith(t, "allow alter cluster")
+    for (const api of [addRaftVoter, removeRaftVoter])
+      assert.deepEqual(errorCodesIn(await ask(bob, api)), [Errors.INCONSISTENT_CLUSTER_ID])
+    assert.deepEqual(
+      (await auditLines(t, "changes")).map(({ api }) => api),
+      ["CreateAcls"],
     )
   }))
 
