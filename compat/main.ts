@@ -60,6 +60,7 @@ import { transactionChecks } from "./transactions/checks.js"
 import { copierKillLoop } from "./transactions/copier.js"
 import { streamsKillLoop } from "./transactions/streams.js"
 import { powerCut } from "./power-cut/power-cut.js"
+import { otherClientChecks } from "./security/other-clients/checks.js"
 import { smallDisk } from "./power-cut/small-disk.js"
 import { endEverything, freePort, Skip, temporaryDirectory } from "./work.js"
 
@@ -94,6 +95,7 @@ const checks: readonly Check[] = [
   answers,
   ...securityMatrixChecks,
   securityDataDirectory,
+  ...otherClientChecks,
   connectStandalone,
   streamsWordCount,
   renewalUnderLoad,

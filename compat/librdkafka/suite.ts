@@ -26,6 +26,8 @@ import {
   temporaryDirectory,
   workDirectory,
 } from "../work.js"
+import type { Login } from "../security/other-clients/secured-broker.js"
+import { type SecuredSetup, startSecured } from "./secured.js"
 
 const npmPackage = "@confluentinc/kafka-javascript@1.10.1"
 
@@ -39,12 +41,30 @@ interface Group {
   readonly scenario?: string
   /** Runs the tests on a cluster of three nodes instead of one broker. */
   readonly place?: "cluster"
+  /** Runs the tests on a secured broker. */
+  readonly login?: Login
 }
 
 const words = (text: string): readonly string[] => text.trim().split(/\s+/)
 
 const groupTests = words(`
   0018 0019 0020 0026 0030 0033 0040 0045 0045:do_test_subscribe_many_updates 0050 0051 0056 0061 0061:without 0089 0091 0099 0102 0118 0122 0130 0132 0140`)
+
+/** Without an authorizer, the suite's tests of access control skip themselves. */
+const withAcls = {
+  "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+  "allow.everyone.if.no.acl.found": "true",
+}
+
+/** The other parts of 0126, 0135 and 0142 need share groups or the services of a cloud. */
+const loginTests: Readonly<Record<Login, string>> = {
+  certificate: "0064 0097 0133",
+  PLAIN: "0135:do_test: 0142:do_test_producer",
+  "SCRAM-SHA-256": "0135:do_test: 0142:do_test_consumer 0142:do_test_reauth_failure",
+  "SCRAM-SHA-512": "0001 0142:do_test_txn_producer",
+  OAUTHBEARER: `0142:do_test_oauthbearer 0126:do_test_produce_consumer_with_OIDC_expired_token
+    0126:do_test_produce_consumer_with_OIDC_should_fail_invalid_token_endpoint`,
+}
 
 const groups: readonly Group[] = [
   {
@@ -71,8 +91,15 @@ const groups: readonly Group[] = [
     // The test counts assignments, so members that join together must be in the same rebalance.
     settings: { "group.initial.rebalance.delay.ms": "300" },
   })),
+  { name: "acls", tests: words("0109 0115 0119"), settings: withAcls },
+  ...Object.entries(loginTests).map(([login, tests]) => ({
+    name: "security",
+    login: login as Login,
+    tests: words(tests),
+  })),
   {
     name: "admin",
+    settings: { ...withAcls, "super.users": "User:ANONYMOUS" },
     // The complete test ends at the first API that the broker does not have. A name with a colon runs only that part of
     // the test.
     tests: [
@@ -80,7 +107,9 @@ const groups: readonly Group[] = [
       ...words(`
       CreateTopics DeleteTopics CreatePartitions AlterConfigs IncrementalAlterConfigs DescribeConfigs DeleteRecords ListOffsets DescribeTopics
       DescribeCluster DeleteGroups ListConsumerGroups DescribeConsumerGroups DeleteConsumerGroupOffsets AlterConsumerGroupOffsets
-      ListConsumerGroupOffsets`).map((part) => `0081:do_test_${part}`),
+      ListConsumerGroupOffsets CreateAcls DescribeAcls DeleteAcls UserScramCredentials`).map(
+        (part) => `0081:do_test_${part}`,
+      ),
     ],
   },
 ]
@@ -106,8 +135,8 @@ const clusterGroups: readonly Group[] = [
 ]
 
 /** The name of the test in passing.txt and explained.txt. */
-const idOf = ({ groupProtocol, scenario, place }: Group, test: string): string =>
-  [test, groupProtocol === "consumer" ? groupProtocol : undefined, scenario, place].filter(Boolean).join("/")
+const idOf = ({ groupProtocol, scenario, place, login }: Group, test: string): string =>
+  [test, groupProtocol === "consumer" ? groupProtocol : undefined, scenario, place, login].filter(Boolean).join("/")
 
 const brokerSettings = {
   "num.partitions": "4",
@@ -115,13 +144,6 @@ const brokerSettings = {
   "transaction.state.log.replication.factor": "1",
   "transaction.state.log.min.isr": "1",
   "group.initial.rebalance.delay.ms": "0",
-}
-
-/** Without an authorizer, the suite's tests of access control skip themselves. */
-const kafkaSettings = {
-  "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-  "allow.everyone.if.no.acl.found": "true",
-  "super.users": "User:ANONYMOUS",
 }
 
 /**
@@ -195,22 +217,25 @@ interface Context {
   readonly logs: string
   readonly timeoutMs: number
   readonly group: Group
+  readonly secured: SecuredSetup | undefined
 }
 
 async function runTest(
   test: string,
-  { directory, bootstrap, scripts, logs, timeoutMs, group }: Context,
+  { directory, bootstrap, scripts, logs, timeoutMs, group, secured }: Context,
 ): Promise<{ verdict: Verdict; note: string }> {
-  const [number, part] = test.split(":") as [string, string | undefined]
+  const [number, part] = test.split(/:(.*)/) as [string, string | undefined]
   const name = idOf(group, test).replaceAll(/[/:]/g, "-")
   const config = join(logs, `${name}.conf`)
+  const security = Object.entries(secured?.clientSettings ?? {}).map(([key, value]) => `${key}=${value}\n`)
   writeFileSync(
     config,
-    `bootstrap.servers=${bootstrap}\ntest.topic.random=true\nbroker.address.family=v4\ntest.timeout.multiplier=2\n`,
+    `bootstrap.servers=${bootstrap}\ntest.topic.random=true\nbroker.address.family=v4\ntest.timeout.multiplier=2\n${security.join("")}`,
   )
   // The option -Q is never used, because it skips sub-tests and still prints PASSED. The version is set in the
   // environment, because the option -V ends in an invalid free().
   const environment = {
+    ...secured?.environment,
     TESTS: number,
     ...(part === undefined ? {} : { SUBTESTS: part }),
     RDKAFKA_TEST_CONF: config,
@@ -260,7 +285,7 @@ async function startBroker(
     ? place === "cluster"
       ? await MovingCluster.start(dataDirectory, all)
       : await BrokerProcess.start({ port: await freePort(), dataDirectory, settings: all })
-    : await KafkaProcess.start(dataDirectory, { ...kafkaSettings, ...all })
+    : await KafkaProcess.start(dataDirectory, all)
   const client = await WireClient.connect(parseAddress(broker.bootstrap))
   for (const group of groupsThatWakeIt) await client.coordinates(group)
   client.close()
@@ -287,14 +312,16 @@ export async function librdkafkaSuite(options: Readonly<Record<string, string>>)
   for (const group of everyGroup.filter(({ name }) => only?.includes(name) ?? true)) {
     const selected = group.tests.filter((test) => wanted?.includes(test) ?? true)
     if (selected.length === 0) continue
-    const broker = options.bootstrap === undefined ? await startBroker(isOttla, group) : undefined
-    const bootstrap = broker?.bootstrap ?? options.bootstrap
+    if (group.login !== undefined && options.bootstrap !== undefined) continue
+    const secured = group.login && (await startSecured(isOttla ? "ottla" : "kafka", group.login, brokerSettings))
+    const broker = options.bootstrap === undefined && !secured ? await startBroker(isOttla, group) : undefined
+    const bootstrap = secured?.bootstrap ?? broker?.bootstrap ?? options.bootstrap
     expect(bootstrap !== undefined, "no broker to test")
     for (const test of selected) {
       const startedMs = Date.now()
       const id = idOf(group, test)
       const { verdict, note } = await runTest(test, {
-        ...{ directory, bootstrap, scripts, logs, group },
+        ...{ directory, bootstrap, scripts, logs, group, secured },
         timeoutMs: 1000 * positive(options, "seconds", 600),
       })
       counts[verdict] += 1
@@ -312,7 +339,7 @@ export async function librdkafkaSuite(options: Readonly<Record<string, string>>)
       if (broker !== undefined && !broker.isAlive)
         throw new Error(`the broker ended by itself in test ${test}:\n${broker.output}`)
     }
-    await broker?.stop()
+    await (secured ?? broker)?.stop()
   }
   if (fresh.length > 0) {
     process.stdout.write(`newly passing: ${fresh.join(" ")}\n`)
