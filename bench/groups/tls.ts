@@ -22,6 +22,7 @@ import { host, type Server, type System, withCpu } from "../systems.js"
 
 const partitions = 4
 const recordBytes = 1000
+const warmRecords = 600_000
 const user = { mechanism: scramMechanisms["SCRAM-SHA-512"], username: "bench", password: "secret" } as const
 const loginsSource = fileURLToPath(new URL("../../../bench/logins.c", import.meta.url))
 
@@ -66,7 +67,7 @@ async function stream({ context, name, server, client, tlsPort }: Run): Promise<
   await client.createTopic("warm", partitions)
   await client.createTopic("load", partitions)
   for (const step of ["produce", "consume"] as const) {
-    await context.generator[step]({ ...load, topic: "warm" })
+    await context.generator[step]({ ...load, topic: "warm", records: warmRecords })
     if (step === "produce") warm(context, records * recordBytes)
     const { result, cpu } = await withCpu(server, () => context.generator[step](load))
     context.samples.addLoad(`tls-${step}`, name, result.rate, cpu, records * recordBytes)
