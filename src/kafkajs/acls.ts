@@ -28,10 +28,12 @@ const textFields = ["principal", "host", "resourceName"] as const
 export type AclEntry = Acl & AclResource
 export type AclFilter = Omit<AclEntry, (typeof textFields)[number]> & Partial<AclEntry>
 export type DescribeAclResource = AclResource & { acls: Acl[] }
-export type DescribeAclResponse = { resources: DescribeAclResource[] }
+/** As in kafkajs, the result has only `resources`. */
+export type DescribeAclResponse = Outcome & { throttleTime: number; resources: DescribeAclResource[] }
 export type MatchingAcl = AclEntry & Outcome
 export type DeleteAclFilterResponses = Outcome & { matchingAcls: MatchingAcl[] }
-export type DeleteAclResponse = { filterResponses: DeleteAclFilterResponses[] }
+/** As in kafkajs, the result has only `filterResponses`. */
+export type DeleteAclResponse = { throttleTime: number; filterResponses: DeleteAclFilterResponses[] }
 
 /** kafkajs returns null, although its types do not say so. */
 const succeeded = { errorCode: 0, errorMessage: null } as unknown as Outcome
@@ -89,7 +91,7 @@ export async function describeAcls(admin: Admin, filter: AclFilter): Promise<Des
     if (!resources.has(key)) resources.set(key, { ...resource, acls: [] })
     resources.get(key)!.acls.push(entryOf(acl))
   }
-  return { resources: [...resources.values()] }
+  return { resources: [...resources.values()] } as DescribeAclResponse
 }
 
 export async function deleteAcls(admin: Admin, filters: AclFilter[]): Promise<DeleteAclResponse> {
@@ -101,5 +103,5 @@ export async function deleteAcls(admin: Admin, filters: AclFilter[]): Promise<De
       matchingAcls: result.deleted.map((acl) => ({ ...succeeded, ...resourceOf(acl), ...entryOf(acl) })),
     }
   })
-  return { filterResponses }
+  return { filterResponses } as DeleteAclResponse
 }
