@@ -15,7 +15,9 @@ export async function startSecured(
   login: Login,
   settings: Readonly<Record<string, string>>,
 ): Promise<SecuredSetup> {
-  const broker = await startSecuredBroker(system, { "connections.max.reauth.ms": "10000", ...settings })
+  // Test 0097 expects the refusal of a certificate during the handshake. With TLS 1.3 it fails on Apache Kafka too.
+  const versions = login === "certificate" && { "ssl.enabled.protocols": "TLSv1.2" }
+  const broker = await startSecuredBroker(system, { "connections.max.reauth.ms": "10000", ...versions, ...settings })
   const { file, provider, stop } = broker
   const der = (name: string) => file(`${name}.der`, new X509Certificate(readFileSync(file(`${name}.pem`))).raw)
   const key = createPrivateKey(readFileSync(file("app.key"))).export({ type: "pkcs8", format: "der" })

@@ -273,6 +273,18 @@ function requests(name: string, topicId: string): Request[] {
       return [{ entries: [{}, { entity: [{ entityType: "user", entityName: "u" }], ops: [{ key: "constructor" }] }] }]
     case "DescribeClientQuotas":
       return [{}, { components: [{ entityType: "user", matchType: -1 }] }]
+    case "AlterUserScramCredentials":
+      return [{}, { deletions: [{}], upsertions: [{ name: "u", mechanism: 1, iterations: 4096, saltedPassword: Buffer.alloc(32) }] }]
+    case "DescribeUserScramCredentials":
+      return [{ users: null }, { users: [{ name: "u" }, { name: "u" }, {}] }]
+    case "CreateDelegationToken":
+      return [{}, { ownerPrincipalType: null, ownerPrincipalName: "u", renewers: [{}] }]
+    case "RenewDelegationToken":
+    case "ExpireDelegationToken":
+    case "DescribeDelegationToken":
+    case "SaslHandshake":
+    case "SaslAuthenticate":
+    case "RelayClient":
     case "ListThrottledClients":
       return [{}]
     case "ListTransactions":
