@@ -1,4 +1,4 @@
-/** Starts a secured broker for librdkafka's suite, and gives the suite its credentials in the formats that it expects. */
+/** Starts a secured broker for librdkafka's suite, and gives the suite its credentials in all formats. */
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import { readFileSync } from "node:fs"
 import { type Login, password, rdkafkaSettings, startSecuredBroker } from "../security/other-clients/secured-broker.js"

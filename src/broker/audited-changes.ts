@@ -6,6 +6,7 @@
  */
 import { configEntry } from "../config/config-tables.js"
 import { quotaKey, resourceTypes } from "../metadata/image.js"
+import { WorkSlices } from "../observe/work-slices.js"
 import { Errors } from "../protocol/errors.js"
 import type { Api, RequestOf, ResponseInputOf } from "../protocol/message.js"
 import { addRaftVoter } from "../protocol/messages/add-raft-voter.js"
@@ -150,13 +151,17 @@ export function audited<S extends NodeServices>(handler: ApiHandler<Api, S>): Ap
     handle: (services, request, context) => {
       const record = async (reply: Handled<Api>): Promise<ResponseOrEnd<Api>> => {
         const response = await reply
-        if (typeof response === "object" && isDone(response as object) && request.validateOnly !== true)
-          for (const change of changesOf(request, response))
-            services.audit.record("changed", context.identity, {
-              api: handler.api.name,
-              clientId: context.clientId,
-              ...change,
-            })
+        if (typeof response !== "object" || !isDone(response as object) || request.validateOnly === true)
+          return response
+        const slices = new WorkSlices(services.env.timers)
+        for (const change of changesOf(request, response)) {
+          services.audit.record("changed", context.identity, {
+            api: handler.api.name,
+            clientId: context.clientId,
+            ...change,
+          })
+          await slices.next()
+        }
         return response
       }
       const handled = handler.handle(services, request, context)

@@ -1,6 +1,6 @@
 /**
- * Refuses changes of another broker's settings in a request, before the rest of the request is forwarded to the
- * controller.
+ * Refuses changes of another broker's settings, and key stores that this broker cannot use, before the rest of the
+ * request is forwarded to the controller.
  *
  * The settings of a broker are changed through that broker, as in Apache Kafka. Only the broker that receives the
  * request can check this. `complete` adds the refusals to the response of the controller. Source: Kafka's
@@ -28,15 +28,21 @@ export interface CheckedRequest {
 }
 
 /** Undefined: nothing is refused. Errors: MalformedError. */
-export function checkConfigRequest(
+export async function checkConfigRequest(
   { header, bytes, bodyOffset }: ForwardedRequest,
   nodeId: BrokerId,
-): CheckedRequest | undefined {
+  problemWith: (changes: ReadonlyMap<string, string | null>) => Promise<string | undefined>,
+): Promise<CheckedRequest | undefined> {
   const { apiKey, apiVersion, correlationId, clientId } = header
   const api = [alterConfigs, incrementalAlterConfigs].find(({ key }) => key === apiKey) as AlterApi | undefined
   if (api === undefined) return undefined
   const asked = api.request.read(new Reader(bytes, bodyOffset), apiVersion) as RequestOf<AlterApi>
   const refused = new Map(asked.resources.flatMap((resource) => refusal(resource, nodeId) ?? []))
+  const own = asked.resources.find(
+    ({ resourceType, resourceName }) => resourceType === resourceTypes.broker && resourceName === String(nodeId),
+  )
+  const errorMessage = own && (await problemWith(changesOf(own)))
+  if (own && errorMessage) refused.set(own, { ...own, errorCode: Errors.INVALID_REQUEST, errorMessage })
   if (refused.size === 0) return undefined
   const left = asked.resources.filter((resource) => !refused.has(resource))
   return {
@@ -46,11 +52,22 @@ export function checkConfigRequest(
         : withoutSize(encodeRequest(api as Api, apiVersion, correlationId, clientId, { ...asked, resources: left })),
     complete: (answer) => {
       const others = answer === undefined ? [] : answersIn(answer, api, apiVersion)
-      const responses = asked.resources.map((resource) => refused.get(resource) ?? others[left.indexOf(resource)]!)
+      let next = 0
+      const responses = asked.resources.map((resource) => refused.get(resource) ?? others[next++]!)
       return withoutSize(encodeResponse(api as Api, apiVersion, correlationId, { throttleTimeMs: 0, responses }))
     },
   }
 }
+
+const deleteOperation = 1
+
+const changesOf = ({ configs }: Resource): Map<string, string | null> =>
+  new Map(
+    configs.map((each) => [
+      each.name,
+      "configOperation" in each && each.configOperation === deleteOperation ? null : each.value,
+    ]),
+  )
 
 function refusal(resource: Resource, nodeId: BrokerId): [[Resource, Answer]] | undefined {
   const { resourceType, resourceName } = resource

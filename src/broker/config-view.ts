@@ -8,7 +8,7 @@
 import { isValidTopicName, type BrokerId } from "../base/ids.js"
 import { type BrokerLayers, brokerConfigText, type ConfigValues, topicConfigText } from "../config/config-layers.js"
 import type { ConfigEntry } from "../config/config-entry.js"
-import { configEntry, type ConfigScope } from "../config/config-tables.js"
+import { configEntry, type ConfigScope, isKeySetting } from "../config/config-tables.js"
 import {
   type DescribedConfig,
   describeBroker,
@@ -188,6 +188,8 @@ export function configProblem(resourceType: number, name: string, value: string)
   if (resourceType === resourceTypes.broker && (entry.updateMode ?? "read-only") === "read-only") {
     return `Cannot update these configs dynamically: [${name}]`
   }
+  if (isKeySetting(name))
+    return `These security configs can be dynamically updated only per-listener using the listener prefix: [${name}]`
   const parsed = parseConfig(entry, value)
   if (parsed.ok && resourceType === resourceTypes.topic && name === "remote.storage.enable" && parsed.text === "true")
     return "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { zeroUuid } from "../base/ids.js"
-import { type FetchedPartition, type FetchPartition, FetchSessions } from "./fetch-sessions.js"
+import { consumerPartitionsMax, type FetchedPartition, type FetchPartition, FetchSessions } from "./fetch-sessions.js"
 
 const named = (partition: number): FetchPartition => ({
   topic: "t",
@@ -49,4 +49,19 @@ test("a partition that is added while a request waits is returned by the request
   assert.deepEqual(session.conclude(looked, [committed(5)]), [true])
   session.stir(looked[0]!)
   assert.deepEqual(session.conclude(session.takeChanged(next.number), [committed(5)]), [false])
+})
+
+test("a consumer gets no session for impossible names or too many partitions, and cannot add them later", () => {
+  const sessions = new FetchSessions(10, () => 7)
+  const common = { usesTopicIds: false, forgotten: [], owner: { kind: "consumer" }, principal: "User:a" } as const
+  const begin = (partitions: FetchPartition[]) =>
+    sessions.open({ ...common, sessionId: 0, sessionEpoch: 0, partitions }, 0).begin(partitions.map(() => committed(0)))
+  const many = Array.from({ length: consumerPartitionsMax + 1 }, (_, index) => named(index))
+  for (const partitions of [[{ ...named(0), topic: "x".repeat(250) }], many]) {
+    assert.equal(begin(partitions), 0)
+    const sessionId = begin([named(0)])
+    assert.equal(sessions.size, 1)
+    assert.notEqual(sessions.open({ ...common, sessionId, sessionEpoch: 1, partitions }, 0).errorCode, 0)
+    assert.equal(sessions.size, 0)
+  }
 })

@@ -237,6 +237,10 @@ export interface FetchContext {
   begin(results: readonly FetchedPartition[]): number
 }
 
+/** Partitions in the sessions of all consumers. Further consumers fetch without a session. */
+export const consumerPartitionsMax = 500_000
+const topicNameLengthMax = 249
+
 export class FetchSessions {
   readonly #sessions = new Map<number, FetchSession>()
   readonly #ofFollowers = new Map<BrokerId, FetchSession[]>()
@@ -282,8 +286,14 @@ export class FetchSessions {
     if (session.epoch !== sessionEpoch) return failed(Errors.INVALID_FETCH_SESSION_EPOCH)
     if (session.usesTopicIds !== usesTopicIds) return failed(Errors.FETCH_SESSION_TOPIC_ID_ERROR)
     session.requests++
+    const sizeBefore = session.partitions.size
     for (const partition of partitions) session.put(partition)
+    const hasGrown = session.partitions.size > sizeBefore
     for (const forgotten of request.forgotten) session.forget(forgotten)
+    if (hasGrown && !this.#fits(session.owner, partitions, 0)) {
+      this.#end(sessionId)
+      return failed(Errors.FETCH_SESSION_ID_NOT_FOUND)
+    }
     if (session.partitions.size === 0) {
       this.#end(sessionId)
       return sessionless([])
@@ -302,6 +312,11 @@ export class FetchSessions {
     nowMs: number,
   ): number {
     if (partitions.length === 0 || !this.#makeRoom(partitions.length, owner, nowMs)) return sessionlessId
+    if (!this.#fits(owner, partitions, partitions.length)) {
+      for (const { id, owner, lastUsedMs } of this.#sessions.values())
+        if (owner.kind === "consumer" && nowMs - lastUsedMs > sessionEvictionMs) this.#end(id)
+      return sessionlessId
+    }
     const session = new FetchSession(this.#newId(), owner, principal, usesTopicIds, nowMs, nowMs)
     partitions.forEach((request, index) => {
       const { errorCode, highWatermark, logStartOffset } = results[index]!
@@ -318,6 +333,15 @@ export class FetchSessions {
       else own.push(session)
     }
     return session.id
+  }
+
+  /** A consumer can name partitions that do not exist, and needs no permission for it. */
+  #fits(owner: SessionOwner, named: readonly FetchPartition[], added: number): boolean {
+    if (owner.kind === "follower") return true
+    let count = added
+    for (const session of this.#sessions.values())
+      if (session.owner.kind === "consumer") count += session.partitions.size
+    return count <= consumerPartitionsMax && named.every(({ topic }) => topic.length <= topicNameLengthMax)
   }
 
   #end(sessionId: number): void {

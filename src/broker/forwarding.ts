@@ -34,8 +34,9 @@ import type { ControllerChannel } from "./controller-channel.js"
 import { checkConfigRequest } from "./config-request-check.js"
 import { encodeSender } from "./envelope-sender.js"
 import type { PublishedMetadata } from "./published-metadata.js"
-import type { ForwardedRequest, Forwarding } from "./request-dispatch.js"
+import type { Forwarding } from "./request-dispatch.js"
 import type { RequestConnection } from "./services.js"
+import type { Identity } from "../security/identity.js"
 
 export const forwardedApis = [
   createTopics,
@@ -67,6 +68,8 @@ export interface ForwardingOptions {
   readonly metadata: PublishedMetadata
   /** Resolves when this broker has applied all published metadata. */
   readonly applied: () => Promise<void>
+  /** Why this broker cannot use these changes of its settings. */
+  settingsProblem(changes: ReadonlyMap<string, string | null>, sender: Identity): Promise<string | undefined>
   /** `controller.socket.timeout.ms` */
   readonly timeoutMs: number
 }
@@ -105,20 +108,16 @@ export function forwarding(options: ForwardingOptions): Forwarding {
   return {
     apis: forwardedApis,
     forward: async (request, connection) => {
-      const checked = checkRequest(request, nodeId)
+      const checked = await checkConfigRequest(request, nodeId, (changes) =>
+        options.settingsProblem(changes, connection.identity),
+      ).catch((error: unknown) => {
+        // A malformed request is forwarded, and the controller refuses it.
+        if (error instanceof MalformedError) return undefined
+        throw error
+      })
       if (checked === undefined) return forward(request.bytes, connection)
       const answer = checked.request && (await forward(checked.request, connection))
       return checked.request !== undefined && answer === undefined ? undefined : checked.complete(answer)
     },
-  }
-}
-
-/** A malformed request is forwarded, and the controller refuses it. */
-function checkRequest(request: ForwardedRequest, nodeId: BrokerId): ReturnType<typeof checkConfigRequest> {
-  try {
-    return checkConfigRequest(request, nodeId)
-  } catch (error) {
-    if (!(error instanceof MalformedError)) throw error
-    return undefined
   }
 }

@@ -38,7 +38,7 @@ export function withoutListener(name: string): string | undefined {
 }
 
 /** Of the settings of a listener, only its keys and certificates can change while the node runs. */
-const isKeySetting = (name: string): boolean => /^ssl\.(key|keystore|truststore)\./.test(name)
+export const isKeySetting = (name: string): boolean => /^ssl\.(key|keystore|truststore)\./.test(name)
 
 export function configEntry(scope: ConfigScope, name: string): ConfigEntry | undefined {
   const entry = tablesByName[scope].get(name)

@@ -58,11 +58,11 @@ for (const [scope, name, given, expected] of cases) {
   })
 }
 
-test("values have the type of their setting, and a password is unchanged", () => {
+test("values have the type of their setting, and a password is trimmed as in Kafka", () => {
   const value = (type: Parameters<typeof define>[1], text: string) => parseConfig(define("x", type, null), text)
   assert.deepEqual(value("long", "5"), { ok: true, value: 5, text: "5" })
   assert.deepEqual(value("boolean", "true"), { ok: true, value: true, text: "true" })
   assert.deepEqual(value("list", "a, b"), { ok: true, value: ["a", "b"], text: "a,b" })
-  assert.deepEqual(value("password", " s "), { ok: true, value: " s ", text: " s " })
+  assert.deepEqual(value("password", " s "), { ok: true, value: "s", text: "s" })
   assert.deepEqual(value("short", "40000").ok, false)
 })

@@ -27,7 +27,7 @@ export function parseConfig(entry: ConfigEntry, given: string | null): ParsedCon
     const nullable = entry.type === "list" ? entry.nullAllowed === true : entry.default === null
     return nullable ? { ok: true, value: null, text: null } : refuse(`a value is required${expected(entry)}`)
   }
-  const text = entry.type === "password" ? given : given.trim()
+  const text = given.trim()
   switch (entry.type) {
     case "boolean": {
       const lower = text.toLowerCase()

@@ -4,7 +4,13 @@ import type { Connection, Payload, Receiver } from "../env/env.js"
 import { FramePool } from "./frame-pool.js"
 import { SharedReceiveBuffer } from "./frame-reader.js"
 import { RequestMemory } from "./request-memory.js"
-import { type HandledRequest, type InboundFrame, type Reply, ServerConnection } from "./server-connection.js"
+import {
+  type HandledRequest,
+  type InboundFrame,
+  type Reply,
+  ServerConnection,
+  waitingBytesMax,
+} from "./server-connection.js"
 
 /** The socket of a connection, controlled by the test. */
 class Wire implements Connection {
@@ -213,4 +219,20 @@ test("a listener for the end of the connection is called once, and not after it 
   assert.equal(ran, 1)
   connection.onClosed(() => (ran += 100))
   assert.equal(ran, 101)
+})
+
+test("requests behind a slow one or on a muted connection pause only that connection", () => {
+  for (const isMuted of [false, true]) {
+    const { wire, memory, connection } = connected({ pipelinedRequestsMax: 1e6 }, 100)
+    if (isMuted) connection.mute(1000)
+    wire.request("slow", ...Array(waitingBytesMax / 8).fill("A"))
+    assert.deepEqual([wire.isPaused, memory.isFull], [true, false])
+  }
+})
+
+test("a connection is read again when its waiting requests have started", async () => {
+  const { wire, answer } = connected({ pipelinedRequestsMax: 1e6 })
+  wire.request("slow", ...Array(waitingBytesMax / 8).fill("A"))
+  await answer("slow")
+  assert.ok(!wire.isPaused)
 })

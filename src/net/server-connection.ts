@@ -52,6 +52,9 @@ export interface ConnectionLimits {
   readonly queuedReplyBytesMax: number
 }
 
+/** A connection is not read while requests of this size wait for an earlier one. */
+export const waitingBytesMax = 32 * 1024
+
 export class ServerConnection implements Receiver, FrameConsumer {
   /** For the handler: data about this client, such as software name and sessions. */
   readonly state: Record<string, unknown> = {}
@@ -70,6 +73,11 @@ export class ServerConnection implements Receiver, FrameConsumer {
   readonly #frames: { memory: Buffer; frame: Buffer; pooled: boolean }[] = []
   readonly #replies: { reply: Reply | undefined; bytes: number }[] = []
   #inFlightBytes = 0
+  /**
+   * Size of the requests that have not started. The shared memory does not count them, because a client could let them
+   * wait for a long time and so stop all others.
+   */
+  #waitingBytes = 0
   #busy = false
   #muted: { readonly untilMs: number; readonly timer: Timer } | undefined
   #paused = false
@@ -168,8 +176,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
   }
 
   frame(memory: Buffer, frame: Buffer, pooled: boolean): void {
-    this.#inFlightBytes += frame.length
-    this.memory.take(frame.length)
+    this.#waitingBytes += frame.length
     this.frameSinceMs = 0
     this.#frames.push({ memory, frame, pooled })
     this.#advance()
@@ -209,6 +216,9 @@ export class ServerConnection implements Receiver, FrameConsumer {
   #advance(): void {
     while (!this.#busy && this.#muted === undefined && !this.#isClosed && this.#frames.length > 0) {
       const { memory, frame, pooled } = this.#frames.shift()!
+      this.#waitingBytes -= frame.length
+      this.#inFlightBytes += frame.length
+      this.memory.take(frame.length)
       const slot: { reply: Reply | undefined; bytes: number } = { reply: undefined, bytes: frame.length }
       this.#replies.push(slot)
       let released = false
@@ -231,7 +241,9 @@ export class ServerConnection implements Receiver, FrameConsumer {
           if (this.#isClosed) return discard(reply)
           if (serial) this.#busy = false
           this.#flush()
-          if (serial) this.#advance()
+          if (!serial) return
+          this.#advance()
+          this.#regulate()
         })
       } else {
         slot.reply = handled.reply
@@ -278,7 +290,8 @@ export class ServerConnection implements Receiver, FrameConsumer {
     const full =
       this.#muted !== undefined ||
       this.pendingRequests >= this.limits.pipelinedRequestsMax ||
-      this.#inFlightBytes >= this.limits.inFlightBytesMax ||
+      this.#waitingBytes >= waitingBytesMax ||
+      this.#inFlightBytes + this.#waitingBytes >= this.limits.inFlightBytesMax ||
       this.#connection.queuedBytes >= this.limits.queuedReplyBytesMax
     const stop = full || this.memory.isFull
     if (stop === this.#paused) {

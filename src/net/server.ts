@@ -57,16 +57,23 @@ export class Server {
    * Its connections have the name `listenerName`. Resolves with the address (a free port for port 0). Rejects with
    * `NetworkError`.
    */
-  async listen(address: { host: string; port: number }, listenerName = ""): Promise<{ host: string; port: number }> {
-    const listener = await this.env.network.listen(address, (connection) => void this.#accept(connection, listenerName))
+  async listen(
+    address: { host: string; port: number },
+    listenerName = "",
+    memory = this.memory,
+  ): Promise<{ host: string; port: number }> {
+    const listener = await this.env.network.listen(
+      address,
+      (connection) => void this.#accept(connection, listenerName, memory),
+    )
     this.#listeners.push(listener)
     this.#sweep ??= this.env.timers.after(sweepIntervalMs, () => this.#sweepIdle())
     return { host: listener.host, port: listener.port }
   }
 
   /** Runs to its end at once, unless a hook has to wait. */
-  async #accept(plain: Connection, listenerName: string): Promise<void> {
-    const { env, pool, memory, limits, handle, hooks } = this
+  async #accept(plain: Connection, listenerName: string, memory: RequestMemory): Promise<void> {
+    const { env, pool, limits, handle, hooks } = this
     if (this.#closed || this.#connections.size + this.#opening.size >= limits.connectionsMax) return plain.destroy()
     const address = plain.remoteAddress
     const admission = hooks.admit?.(address, listenerName, this.#countsByAddress.get(address) ?? 0) ?? true
@@ -111,9 +118,11 @@ export class Server {
   #sweepIdle(): void {
     const nowMs = this.env.clock.monotonicMs()
     for (const connection of this.#connections) {
-      const idle = connection.pendingRequests === 0 && nowMs - connection.lastActiveMs > this.limits.idleMs
+      // A muted connection is not read, so its end would not be noticed.
+      const idle =
+        (connection.pendingRequests === 0 || connection.isMuted) && nowMs - connection.lastActiveMs > this.limits.idleMs
       const stuck = connection.frameSinceMs > 0 && nowMs - connection.frameSinceMs > this.limits.frameMs
-      if ((idle || stuck) && !connection.isMuted) connection.destroy()
+      if (idle || (stuck && !connection.isMuted)) connection.destroy()
     }
     if (!this.#closed) this.#sweep = this.env.timers.after(sweepIntervalMs, () => this.#sweepIdle())
   }

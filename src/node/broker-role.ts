@@ -47,6 +47,9 @@ import { type RequestDispatch, requestDispatch } from "../broker/request-dispatc
 import type { NodeServices, RequestConnection, Services } from "../broker/services.js"
 import { TopicCreation } from "../broker/topic-creation.js"
 import { TransactionConfirmations } from "../broker/transaction-confirmations.js"
+import { accessOf } from "../broker/access/access.js"
+import { alterConfigs } from "../protocol/messages/alter-configs.js"
+import type { ListenerCertificates } from "./security/listener-certificates.js"
 
 export interface BrokerRoleOptions {
   readonly config: ServerConfig
@@ -57,6 +60,7 @@ export interface BrokerRoleOptions {
   /** To other brokers. */
   readonly connect: ConnectPeer
   readonly connectController: ConnectPeer
+  readonly certificates: ListenerCertificates
   /** The controller on this node, if there is one. */
   readonly local: LocalController | undefined
   /** How long this node has not heard from a majority while it is the active controller. */
@@ -239,6 +243,11 @@ export class BrokerRole {
         channel: this.channel,
         metadata: this.#metadata,
         applied,
+        // The check reads files, so a sender without the permission must not cause it.
+        settingsProblem: async (changes, identity) =>
+          accessOf(node, { identity, api: alterConfigs, clientId: null }).allowsCluster("alterConfigs")
+            ? options.certificates.problemWith(changes)
+            : undefined,
         timeoutMs: config.int("controller.socket.timeout.ms"),
       }),
       onInvariantBroken: (error) => onFatal(textOf(error)),

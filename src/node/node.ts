@@ -67,7 +67,7 @@ export const pipelinedRequestsMax = 128
 export const inFlightBytesPerConnectionMax = 16 * 1024 * 1024
 /** Size of the responses that a client has not read, above which its requests are not read. */
 export const queuedReplyBytesMax = 16 * 1024 * 1024
-/** Size of the requests of all connections. */
+/** Size of the requests of each listener between nodes, and of all other listeners together. */
 export const requestBytesMax = 256 * 1024 * 1024
 /** Time limit for a complete frame (slowloris). */
 export const frameTimeoutMs = 30_000
@@ -223,6 +223,7 @@ export class Node {
           logs,
           connect: peers.broker,
           connectController: peers.controller,
+          certificates: security.certificates,
           local: this.#controller?.local,
           majoritySilenceMs: () => metadataLog.majoritySilenceMs,
           voters: () => metadataLog.voters.ids,
@@ -396,6 +397,7 @@ export class Node {
   async #start(): Promise<void> {
     this.lateness.start()
     await this.#loadMetadata()
+    await this.security.certificates.reload()
     const { controllerListenerNames } = this.config.listeners
     const isControllers = ({ name }: ListenerEndpoint) => controllerListenerNames.includes(name)
     if (this.#controller !== undefined) this.#controllerEndpoints = await this.#listen(isControllers)
@@ -510,12 +512,19 @@ export class Node {
   }
 
   async #listen(isWanted: (listener: ListenerEndpoint) => boolean): Promise<Endpoint[]> {
-    const { listeners, advertised, advertisedControllers } = this.config.listeners
+    const { listeners, advertised, advertisedControllers, controllerListenerNames, interBrokerListenerName } =
+      this.config.listeners
     const endPoints: Endpoint[] = []
     for (const listener of listeners) {
       if (!isWanted(listener)) continue
       const { name, host, port, protocol } = listener
-      const bound = await this.#server.listen({ host, port }, name)
+      // Clients of other listeners must not use up the memory that nodes need.
+      const isForNodes = [interBrokerListenerName, ...controllerListenerNames].includes(name)
+      const bound = await this.#server.listen(
+        { host, port },
+        name,
+        isForNodes ? new RequestMemory(requestBytesMax) : undefined,
+      )
       const endpoint = [...advertised, ...advertisedControllers].find((each) => each.name === name)
       const endpointHost = endpoint?.host ?? host
       endPoints.push({
@@ -526,8 +535,7 @@ export class Node {
       })
     }
     // Other nodes use the first of `controller.listener.names`.
-    const { controllerListenerNames: order } = this.config.listeners
-    return endPoints.sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name))
+    return endPoints.sort((a, b) => controllerListenerNames.indexOf(a.name) - controllerListenerNames.indexOf(b.name))
   }
 
   /** Requests of clients before the node is ready wait for it. Requests of other controllers must not wait. */

@@ -1,4 +1,4 @@
-/** Defines the events of the audit log. `node/audit-log.ts` writes them. */
+/** Defines the events of the audit log. `node/security/audit-log.ts` writes them. */
 import type { Identity } from "./identity.js"
 
 export type AuditEvent = "login refused" | "request refused" | "session ended" | "changed"

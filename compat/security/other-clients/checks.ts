@@ -175,8 +175,21 @@ async function kafkajs(): Promise<RoundTrip> {
 async function confluentJavascript(): Promise<RoundTrip> {
   const { KafkaJS } = createRequire(join(await confluentAddon(), "package.json"))("@confluentinc/kafka-javascript")
   return (broker, login, secret) => {
-    const kafka = new KafkaJS.Kafka({ ...rdkafkaSettings(broker, login, secret), log_level: 0 })
-    return exchange(kafka.producer(), kafka.consumer({ "group.id": login, "auto.offset.reset": "earliest" }), login)
+    // With Apache Kafka too, only the log has the reason of a failed login.
+    const lines: string[] = []
+    const ignore = () => logger
+    const logger: object = {
+      debug: ignore,
+      info: ignore,
+      warn: ignore,
+      setLogLevel: ignore,
+      namespace: ignore,
+      error: (line: string) => lines.push(line),
+    }
+    const kafkaJS = { brokers: [broker.bootstrap(login)], logger }
+    const kafka = new KafkaJS.Kafka({ ...rdkafkaSettings(broker, login, secret), kafkaJS })
+    const consumer = kafka.consumer({ "group.id": login, "auto.offset.reset": "earliest" })
+    return exchange(kafka.producer(), consumer, login).catch((error) => `${error}: ${lines.join("; ")}`)
   }
 }
 

@@ -1,4 +1,4 @@
-/** Runs a small OAuth provider on loopback. `/keys` has its JWKS, and `/token`, `/expired` and `/invalid` issue tokens. */
+/** Runs an OAuth provider on loopback. `/keys` has its JWKS, and `/token`, `/expired` and `/invalid` issue tokens. */
 import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"

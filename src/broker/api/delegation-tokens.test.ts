@@ -7,6 +7,7 @@ import { createDelegationToken } from "../../protocol/messages/create-delegation
 import { describeDelegationToken } from "../../protocol/messages/describe-delegation-token.js"
 import { expireDelegationToken } from "../../protocol/messages/expire-delegation-token.js"
 import { renewDelegationToken } from "../../protocol/messages/renew-delegation-token.js"
+import { renewersMax, tokensPerOwnerMax } from "../../controller/rules/delegation-tokens.js"
 
 const create = (client: WireClient, fields: object = {}) =>
   client.send(createDelegationToken, 3, createDelegationToken.request.create(fields))
@@ -66,3 +67,14 @@ test("a token ends its connections when it is removed or expires, and a renewal 
     },
     { "delegation.token.expiry.time.ms": "5000", "delegation.token.expiry.check.interval.ms": "20000" },
   ))
+
+test("one user cannot use up the tokens of the others", () =>
+  inSecuredWorld(async (t) => {
+    const bob = await connectAs(t, plain("bob"))
+    const renewers = Array(renewersMax + 1).fill({ principalType: "User", principalName: "a" })
+    assert.equal((await create(bob, { renewers })).errorCode, Errors.POLICY_VIOLATION)
+    const [first] = await Promise.all(Array.from({ length: tokensPerOwnerMax }, () => create(bob)))
+    assert.deepEqual([(await create(bob)).errorCode, (await create(t.client)).errorCode], [Errors.POLICY_VIOLATION, 0])
+    await bob.send(expireDelegationToken, 2, { hmac: first!.hmac, expiryTimePeriodMs: -1 })
+    assert.equal((await create(bob)).errorCode, 0)
+  }))

@@ -274,7 +274,13 @@ function requests(name: string, topicId: string): Request[] {
     case "DescribeClientQuotas":
       return [{}, { components: [{ entityType: "user", matchType: -1 }] }]
     case "AlterUserScramCredentials":
-      return [{}, { deletions: [{}], upsertions: [{ name: "u", mechanism: 1, iterations: 4096, saltedPassword: Buffer.alloc(32) }] }]
+      return [
+        {},
+        {
+          deletions: [{}],
+          upsertions: [{ name: "u", mechanism: 1, iterations: 4096, saltedPassword: Buffer.alloc(32) }],
+        },
+      ]
     case "DescribeUserScramCredentials":
       return [{ users: null }, { users: [{ name: "u" }, { name: "u" }, {}] }]
     case "CreateDelegationToken":

@@ -17,7 +17,7 @@ import { relayClient } from "../../protocol/messages/relay-client.js"
 import { saslAuthenticate } from "../../protocol/messages/sasl-authenticate.js"
 import { saslHandshake } from "../../protocol/messages/sasl-handshake.js"
 import { failuresBurstMax } from "./failed-logins.js"
-import { loginTimeoutMs } from "./sasl-session.js"
+import { loginIntervalMsMin, loginTimeoutMs } from "./sasl-session.js"
 
 const handshake = (client: WireClient, mechanism = "SCRAM-SHA-256", version = 1) =>
   client.send(saslHandshake, version, { mechanism })
@@ -205,4 +205,11 @@ test("only a node can relay its connection, which then needs a new login and has
     assert.equal(await relay(t.client), Errors.CLUSTER_AUTHORIZATION_FAILED)
     const { principal, address } = (await auditLines(t, "refusals")).at(-1)!
     assert.deepEqual([principal, address], ["User:alice", "192.0.2.7"])
+  }))
+
+test("repeated logins on one connection are slowed down", () =>
+  inSecuredWorld(async (t) => {
+    const beganMs = t.world.nowMs
+    for (let count = 0; count < 5; count++) assert.equal((await logIn(t, t.client, plain("admin"))).errorCode, 0)
+    assert.ok(t.world.nowMs - beganMs >= 4 * loginIntervalMsMin)
   }))

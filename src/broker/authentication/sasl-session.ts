@@ -50,6 +50,8 @@ export interface SaslListener {
 
 /** Time limit for the first login of a connection. */
 export const loginTimeoutMs = 10_000
+/** Time between repeated logins on a connection, which no quota counts. */
+export const loginIntervalMsMin = 250
 /** ApiVersions requests before a login. A client repeats it if its version is too new. */
 const versionRequestsMax = 4
 
@@ -69,6 +71,7 @@ export class SaslSession {
   #login: { readonly mechanism: string; readonly endMs: number; readonly isRevoked: Accepted["isRevoked"] } | undefined
   #hasEnded = false
   #versionRequests = 0
+  #nextLoginMs = 0
   readonly #openedMs: number
 
   constructor(
@@ -146,6 +149,11 @@ export class SaslSession {
       before === mechanism ? found.begin() : () => ({ kind: "refused", reason: message, message })
     this.#exchange = { mechanism, server, isRaw: apiVersion === 0 }
     this.connection.limitFrames(1, this.listener.frameBytesMax)
+    if (this.#login !== undefined) {
+      const nowMs = this.listener.env.clock.monotonicMs()
+      this.connection.mute(this.#nextLoginMs - nowMs)
+      this.#nextLoginMs = Math.max(nowMs, this.#nextLoginMs) + loginIntervalMsMin
+    }
     return { payloads }
   }
 

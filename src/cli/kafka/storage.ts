@@ -5,8 +5,7 @@
  * files. It is for users who want to choose the cluster id, the first voters or the first users.
  */
 import { findMetadataDirectory } from "../../node/log-directories.js"
-import { propertiesText } from "../../config/properties.js"
-import { loadServerConfig, type ServerConfig } from "../../config/server-config.js"
+import type { ServerConfig } from "../../config/server-config.js"
 import type { Env } from "../../env/env.js"
 import { createNodeEnv } from "../../env/node/index.js"
 import { writeFirstVoters } from "../../raft/first-voters.js"
@@ -24,12 +23,12 @@ import {
   lockDirectory,
   promisedDirectoryId,
 } from "../../storage/directory-identity.js"
-import { CommandError } from "../errors.js"
-import { readText } from "./client-properties.js"
+import { CommandError, UsageError } from "../errors.js"
 import { firstUsersOf, writeFirstUsers } from "./first-users.js"
 import { OptionError, type Options, readOptions, required } from "./options.js"
 import { latestRelease, levelsOf, mappingLines } from "./release-versions.js"
 import { print } from "./tool.js"
+import { readServerConfig } from "../server-settings.js"
 
 const spec = {
   config: "value",
@@ -67,11 +66,11 @@ export async function storage([action = "", ...args]: readonly string[]): Promis
 }
 
 function readConfig(options: Options): ServerConfig {
-  const path = required(options, "config")
-  const properties = readText(path, propertiesText)
-  const { config, errors } = loadServerConfig({ properties, overrides: {} })
-  if (config === undefined || errors.length > 0) throw new CommandError(errors.join("\n"))
-  return config
+  try {
+    return readServerConfig({ config: required(options, "config") })
+  } catch (error) {
+    throw error instanceof UsageError ? new CommandError(error.message) : error
+  }
 }
 
 /** Returns all directories of the node. `home` is the one that has the metadata log, or will have it. */

@@ -15,6 +15,8 @@ export interface TokenRules {
 
 /** Every authenticated client may create tokens, so their number and their size have limits. */
 export const tokensMax = 100_000
+export const tokensPerOwnerMax = 2000
+export const renewersMax = 32
 export const renewerCharactersMax = 4096
 const removalsPerPass = 1000
 
@@ -39,7 +41,12 @@ export function createToken(
   lifetimeMs: number,
   nowMs: number,
 ): Outcome<TokenChange> {
-  if (image.tokens.size >= tokensMax || names.renewers.join().length > renewerCharactersMax)
+  if (
+    image.tokens.size >= tokensMax ||
+    rules.secrets.countOf(image, names.owner) >= tokensPerOwnerMax ||
+    names.renewers.length > renewersMax ||
+    names.renewers.join().length > renewerCharactersMax
+  )
     return failure(Errors.POLICY_VIOLATION)
   const maxTimestamp = Math.min(Number.MAX_SAFE_INTEGER, nowMs + limited(lifetimeMs, rules.lifetimeMsMax))
   const expirationTimestamp = Math.min(maxTimestamp, nowMs + rules.renewalMsMax)

@@ -2,6 +2,7 @@
 import { listenerSetting, type SecurityConfig } from "../../config/security.js"
 import type { Env } from "../../env/env.js"
 import type { CertificateStore } from "../../security/tls/certificate-store.js"
+import type { Settings } from "../../security/settings.js"
 
 export class ListenerCertificates {
   readonly stores = new Map<string, CertificateStore>()
@@ -16,16 +17,38 @@ export class ListenerCertificates {
   /** Errors: SecuritySettingError. */
   async open(listenerName: string): Promise<CertificateStore> {
     const { CertificateStore } = await import("../../security/tls/certificate-store.js")
-    const configured = this.config.settingsOf(listenerName)
     const store =
       this.stores.get(listenerName) ??
-      (await CertificateStore.open(
-        this.env,
-        (name) => this.changed(listenerSetting(listenerName, undefined, name)) ?? configured(name),
-        { name: `listener ${listenerName}`, needsKey: this.config.listeners.has(listenerName) },
-      ))
+      (await CertificateStore.open(this.env, this.#settings(listenerName), {
+        name: `listener ${listenerName}`,
+        needsKey: this.config.listeners.has(listenerName),
+      }))
     this.stores.set(listenerName, store)
     return store
+  }
+
+  /** Applies changed files and settings now. Otherwise this happens within a second. */
+  async reload(): Promise<void> {
+    for (const store of this.stores.values()) await store.reload()
+  }
+
+  /** Why a listener could not use these changes of settings. Null removes a changed setting. */
+  async problemWith(changes: ReadonlyMap<string, string | null>): Promise<string | undefined> {
+    for (const [listenerName, store] of this.stores) {
+      const prefix = listenerSetting(listenerName, undefined, "")
+      if (![...changes.keys()].some((name) => name.startsWith(`${prefix}ssl.`))) continue
+      const problem = await store.problemWith(this.#settings(listenerName, changes))
+      if (problem !== undefined) return `listener ${listenerName}: ${problem}`
+    }
+    return undefined
+  }
+
+  #settings(listenerName: string, changes?: ReadonlyMap<string, string | null>): Settings {
+    const configured = this.config.settingsOf(listenerName)
+    return (name) => {
+      const full = listenerSetting(listenerName, undefined, name)
+      return (changes?.has(full) ? changes.get(full) : this.changed(full))?.trim() ?? configured(name)
+    }
   }
 
   close(): void {

@@ -45,7 +45,7 @@ export class NodeSecurity {
   /** The records of `ottla.initial.users`. */
   readonly initialUsers: readonly MetadataRecord[]
   readonly #listeners = new Map<string, ListenerRules>()
-  readonly #certificates: ListenerCertificates
+  readonly certificates: ListenerCertificates
   readonly #failedLogins: FailedLogins
   readonly #counts = { accepted: 0, refused: 0 }
   readonly #oauthServers: { close(): void }[] = []
@@ -61,10 +61,10 @@ export class NodeSecurity {
     this.audit = new AuditLog(env, config.nodeId)
     this.authenticator = new Authenticator(env, this.#listeners, this.audit, this.#counts)
     this.#failedLogins = new FailedLogins(env.clock)
-    this.#certificates = new ListenerCertificates(env, config.security, (name) =>
+    this.certificates = new ListenerCertificates(env, config.security, (name) =>
       configOverrides(this.#metadata.head, resourceTypes.broker, String(config.nodeId)).get(name),
     )
-    const key = config.string("delegation.token.secret.key")?.trim()
+    const key = config.string("delegation.token.secret.key")
     this.tokens = !key
       ? undefined
       : {
@@ -94,7 +94,7 @@ export class NodeSecurity {
         sasl: hasSasl(listener.protocol) ? await this.#sasl(listener, isForControllers, hasOnlyNodes) : undefined,
       })
     }
-    return NodeLinks.open(this.env, this.config, this.#certificates)
+    return NodeLinks.open(this.env, this.config, this.certificates)
   }
 
   /** Errors: DiskError. */
@@ -114,19 +114,19 @@ export class NodeSecurity {
   collect(samples: Samples): void {
     for (const [result, count] of Object.entries(this.#counts)) samples.add("ottla_logins_total", count, { result })
     samples.add("ottla_refused_operations_total", this.audit.refusedRequests)
-    for (const [listener, { expiresMs }] of this.#certificates.stores)
+    for (const [listener, { expiresMs }] of this.certificates.stores)
       if (expiresMs !== undefined)
         samples.add("ottla_certificate_expiry_timestamp_seconds", expiresMs / 1000, { listener })
   }
 
   async close(): Promise<void> {
-    for (const part of [this.authenticator, this.#certificates, ...this.#oauthServers]) part.close()
+    for (const part of [this.authenticator, this.certificates, ...this.#oauthServers]) part.close()
     await this.audit.close()
   }
 
   async #tls({ name, clientAuth }: ListenerSecurity, hasOnlyNodes: boolean): Promise<TlsListener> {
     const { settingsOf, assumedNodes } = this.config.security
-    const store = await this.#certificates.open(name)
+    const store = await this.certificates.open(name)
     const { principalMapper } = await import("../../security/tls/principal-mapping.js")
     const userOf = principalMapper(settingsOf(name)("ssl.principal.mapping.rules") ?? "DEFAULT")
     return {

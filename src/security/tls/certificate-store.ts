@@ -98,6 +98,16 @@ export class CertificateStore {
     return this.#reloading
   }
 
+  /** Why `reload` would refuse these settings. */
+  async problemWith(settings: Settings): Promise<string | undefined> {
+    try {
+      this.#checkRenewal(await this.#load(await readTlsSources(this.#env.disk, settings)))
+      return undefined
+    } catch (error) {
+      return (error as Error).message
+    }
+  }
+
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()
@@ -128,9 +138,7 @@ export class CertificateStore {
 
   #use(next: Loaded): void {
     if (next !== this.#current && !this.#isClosed) {
-      const { own } = this.#current
-      if (own !== undefined && next.own !== undefined && !own.raw.equals(next.own.raw))
-        this.#checkRenewal(own, next.own)
+      this.#checkRenewal(next)
       this.#current = next
       this.#warnedMs = Number.NEGATIVE_INFINITY
       this.#env.log.log("info", "the new TLS files or settings are in use", this.#fields())
@@ -140,7 +148,9 @@ export class CertificateStore {
   }
 
   /** The subject is the principal of the node, and clients depend on the host names. */
-  #checkRenewal(old: X509Certificate, next: X509Certificate): void {
+  #checkRenewal({ own: next }: Loaded): void {
+    const old = this.#current.own
+    if (old === undefined || next === undefined || old.raw.equals(next.raw)) return
     const nowMs = this.#env.clock.wallMs()
     if (Date.parse(next.validTo) < nowMs) throw new Error(`the certificate has expired on ${next.validTo}`)
     if (Date.parse(next.validFrom) > nowMs) throw new Error(`the certificate is not valid before ${next.validFrom}`)
