@@ -108,7 +108,7 @@ A broker serves metrics for Prometheus at \`http://127.0.0.1:8082/metrics\`. [da
 |---|---|
 | \`/healthz\` | Status 200 if the process runs. |
 | \`/readyz\` | Status 200 if requests can be served. Otherwise status 503 with the checks that fail. |
-| \`/metrics\` | Metrics in Prometheus' text format. |
+| \`/metrics\` | Metrics in Prometheus' text format. On a secured node it [needs a login](http-api.md#security). |
 
 \`ottla cluster health\` checks a whole cluster: partitions without a leader, replicas that are out of sync, fenced brokers, the metadata quorum, settings without effect and differing clocks. Its exit code is 1 if it finds a problem.
 

@@ -11,6 +11,7 @@ import { Gateway } from "../gateway/gateway.js"
 import { type BrokerWorld, inBrokerWorld } from "../node/fixtures/broker-world.js"
 import { auditLines, plain } from "../node/fixtures/secured-world.js"
 import { nodeAccess } from "./http-access.js"
+import { createNodeEnv } from "../env/node/index.js"
 
 const basic = (user: string, password = `${user}-secret`) =>
   `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`
@@ -312,3 +313,12 @@ test("the quota of a user applies to its HTTP requests, and a throttled page is 
       assert.equal((await as(basic("bob"), address).get("/topics/t/partitions/0/records")).json.messages.length, 1)
     assert.ok(t.world.nowMs - beganMs > 5000)
   }))
+
+test("if users can log in, a request without credentials is a super user only with --insecure", async () => {
+  const properties =
+    "listeners=PLAINTEXT://127.0.0.1:1,SASL_PLAINTEXT://127.0.0.1:2\nsasl.enabled.mechanisms=SCRAM-SHA-256"
+  for (const isInsecure of [false, true]) {
+    const access = await nodeAccess(createNodeEnv(), loadServerConfig({ properties }).config!, () => [], isInsecure)
+    assert.equal(access!.anonymous !== undefined, isInsecure)
+  }
+})

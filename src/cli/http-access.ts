@@ -6,6 +6,7 @@
  * address.
  */
 import { X509Certificate } from "node:crypto"
+import { isLoopbackHost } from "../config/http-listeners.js"
 import { hasSasl, hasTls, type ListenerSecurity } from "../config/security.js"
 import type { ServerConfig } from "../config/server-config.js"
 import type { Env } from "../env/env.js"
@@ -23,12 +24,19 @@ export interface OpenAccess extends GatewayAccess {
 const brokerListeners = ({ security, listeners }: ServerConfig): ListenerSecurity[] =>
   [...security.listeners.values()].filter(({ name }) => !listeners.controllerListenerNames.includes(name))
 
-/** The listener between brokers is used only if there is no other, because its users may be meant for nodes. */
+/**
+ * The listener between brokers and those on loopback are used only if there is no other, because their users may be
+ * meant for nodes or for this machine.
+ */
 function loginListeners(config: ServerConfig): ListenerSecurity[] {
   const all = brokerListeners(config).filter(
     ({ protocol, clientAuth }) => hasSasl(protocol) && clientAuth !== "required",
   )
-  return all.filter(({ name }) => all.length === 1 || name !== config.listeners.interBrokerListenerName)
+  const ofClients = all.filter(({ name }) => all.length === 1 || name !== config.listeners.interBrokerListenerName)
+  const remote = ofClients.filter(({ name }) =>
+    config.listeners.listeners.some((each) => each.name === name && !isLoopbackHost(each.host)),
+  )
+  return remote.length > 0 ? remote : ofClients
 }
 
 function canRelay({ security: { links, listeners, policy } }: ServerConfig): boolean {
@@ -50,11 +58,12 @@ export async function nodeAccess(
   config: ServerConfig,
   addressesOf: (listenerName: string) => string[],
   isInsecure: boolean,
+  changedSetting?: (name: string) => string | undefined,
 ): Promise<OpenAccess | undefined> {
   const listeners = brokerListeners(config)
   if (!config.security.policy.isConfigured && listeners.every(({ protocol }) => protocol === "PLAINTEXT"))
     return undefined
-  const certificates = new ListenerCertificates(env, config.security)
+  const certificates = new ListenerCertificates(env, config.security, changedSetting)
   const links = canRelay(config) ? await NodeLinks.open(env, config, certificates) : undefined
   const paths = new Map<string, BrokerPath>()
   for (const { name, protocol } of listeners) {
@@ -68,7 +77,11 @@ export async function nodeAccess(
           : { ...links.broker, relay: { listenerName: name, clientAddress, login } },
     })
   }
-  const open = listeners.find(({ authenticates }) => !authenticates)
+  // Behind a proxy on this machine, every stranger has a loopback address.
+  const { isEnforced, superUsers, allowsWithoutAcl } = config.security.policy
+  const isRestricted = isEnforced && !superUsers.has(anonymous) && !allowsWithoutAcl
+  const allowsAnonymous = isInsecure || isRestricted || loginListeners(config).length === 0
+  const open = listeners.find(({ authenticates }) => allowsAnonymous && !authenticates)
   return {
     methods: mechanismOrder.flatMap((mechanism) =>
       loginListeners(config)

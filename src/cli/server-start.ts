@@ -94,7 +94,8 @@ async function startNode(env: Env, config: ServerConfig, { insecure }: StartOpti
   })
   announce([node], http.urls)
   const ownProcess = new ProcessMetrics()
-  http.serve(addressesOf([node]), () => nodeAccess(env, config, (name) => addressesOf([node], name), insecure), {
+  const access = () => nodeAccess(env, config, (name) => addressesOf([node], name), insecure, node.changedSetting)
+  http.serve(addressesOf([node]), access, {
     samples: async () => [...ownProcess.samples(), ...(await node.metrics())],
     readiness: () => node.readiness(),
   })

@@ -80,6 +80,7 @@ export function resolveListeners(settings: ListenerSettings, errors: string[]): 
   ).toUpperCase()
   if (
     settings.interBrokerListenerName !== undefined &&
+    advertised.length > 0 &&
     !advertised.some(({ name }) => name === interBrokerListenerName)
   ) {
     const known = advertised.map(({ name }) => name).join(", ")

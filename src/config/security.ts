@@ -41,10 +41,10 @@ export interface SecurityConfig {
   /** The principals with which this node logs in by password. */
   readonly ownPrincipals: ReadonlySet<string>
   /**
-   * Which principals of certificates and OAuth tokens are nodes, besides those of ACLs and `super.users`. `own`: that
-   * of the node's own certificate. `all`: all on the listeners between nodes, because the settings do not name them.
+   * Which certificates are nodes without an ACL. `own`: those with the principal of the node's own certificate.
+   * `controllers`: also those for the host of a controller, because `super.users` names no nodes.
    */
-  readonly assumedNodes: "none" | "own" | "all"
+  readonly assumedNodes: "none" | "own" | "controllers"
   settingsOf(listenerName: string, mechanism?: string): Settings
 }
 
@@ -86,6 +86,9 @@ const settingsIn =
 export function resolveSecurity(input: Input): SecurityConfig {
   const { values, listeners, isBroker, hasPeers, errors, warnings } = input
   const own = new Map(listeners.listeners.map(({ name, protocol }) => [name, listenerSecurity(input, name, protocol)]))
+  for (const name of values.keys())
+    if (name.startsWith(listenerPrefix) && name !== name.toLowerCase())
+      warnings.push(`${name} has no effect; write it in lower case`)
   const links = {
     broker: linkSecurity(
       input,
@@ -119,10 +122,15 @@ export function resolveSecurity(input: Input): SecurityConfig {
       `authorizer.class.name: ${authorizer} is not available; use ${standardAuthorizer}`,
     )
   const isImplied = authorizer === undefined
-  const assumedNodes = !isImplied ? "none" : named.length === 0 && hasPeers ? "all" : "own"
+  const assumedNodes = !isImplied ? "none" : named.length === 0 && hasPeers ? "controllers" : "own"
   if (isImplied && identifies && named.length === 0)
     warnings.push(
-      `super.users is not set: authenticated clients may do only what ACLs allow${hasPeers ? ", and every certificate or OAuth token on the listeners between nodes counts as a node" : ""}. Name the administrators and nodes in super.users, or allow everything with an empty authorizer.class.name`,
+      `super.users is not set: authenticated clients may do only what ACLs allow${hasPeers ? ", and a certificate for the host of a controller counts as a node" : ""}. Name the administrators and nodes in super.users, or allow everything with an empty authorizer.class.name`,
+    )
+  const open = [...own.values()].filter(({ authenticates }) => !authenticates).map(({ name }) => name)
+  if (isImplied && (identifies || named.length > 0) && open.length > 0)
+    warnings.push(
+      `anonymous clients may do everything on the listeners ${open.join(", ")}. Require SASL or ssl.client.auth=required there, or set authorizer.class.name=${standardAuthorizer}`,
     )
   return {
     isSecured: identifies || isStandard || named.length > 0,

@@ -128,8 +128,10 @@ test("an invalid value is an error with the setting, the value and the range", (
   ])
 })
 
-test("settings of single listeners and plugins are warnings", () => {
-  const { errors, warnings } = loadServerConfig({ properties: "listener.name.external.ssl.keystore.location=/k" })
+test("a setting that a single listener cannot have is a warning", () => {
+  const { errors, warnings } = loadServerConfig({
+    properties: "listener.name.external.ssl.keystore.location=/k\nlistener.name.external.max.connections=1",
+  })
   assert.deepEqual(errors, [])
   assert.equal(warnings.length, 1)
 })

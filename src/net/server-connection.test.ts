@@ -138,9 +138,9 @@ test("a peer that has closed its side receives all responses before the connecti
 test("the memory of requests is counted while they are processed and released once, however they end", async () => {
   const { wire, memory, answer } = connected()
   wire.request("A", "b", "c")
-  assert.equal(memory.used, 24)
-  await answer("A")
   assert.equal(memory.used, 16)
+  await answer("A")
+  assert.equal(memory.used, 8)
   wire.receiver.closed()
   assert.equal(memory.used, 0)
   await answer("b")

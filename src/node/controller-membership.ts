@@ -188,12 +188,10 @@ export class ControllerMembership {
   ): Promise<string | undefined> {
     const { nodeId, directoryId, clusterId, quorum } = this.options
     const listeners = this.#listeners()
-    const isSame = listeners.every((own) =>
-      recorded.some(
-        ({ name, host, port }) => name.toUpperCase() === own.name && host === own.host && port === own.port,
-      ),
-    )
-    if (isSame) return undefined
+    // The order matters too, because tools show the first address.
+    const textOf = (endpoints: typeof recorded) =>
+      endpoints.map(({ name, host, port }) => `${name.toUpperCase()}://${host}:${port}`).join()
+    if (listeners.length === 0 || textOf(listeners) === textOf(recorded)) return undefined
     const range = supportedFeatures.find(({ name }) => name === "kraft.version")!
     const { errorCode } = await this.#channel.request(
       updateRaftVoter,

@@ -334,6 +334,9 @@ export class Node {
     return this.#endpoints
   }
 
+  /** Returns a setting of this node that was changed while it runs. */
+  readonly changedSetting = (name: string): string | undefined => this.security.certificates.changed(name)
+
   get directories(): readonly string[] {
     return this.logs.directories.map(({ path }) => path)
   }
@@ -397,7 +400,7 @@ export class Node {
   async #start(): Promise<void> {
     this.lateness.start()
     await this.#loadMetadata()
-    await this.security.certificates.reload()
+    await this.security.certificates.onMetadataLoaded()
     const { controllerListenerNames } = this.config.listeners
     const isControllers = ({ name }: ListenerEndpoint) => controllerListenerNames.includes(name)
     if (this.#controller !== undefined) this.#controllerEndpoints = await this.#listen(isControllers)

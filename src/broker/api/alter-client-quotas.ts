@@ -8,7 +8,6 @@ import { alterQuotas, repeatedEntities } from "../../controller/rules/quotas.js"
 import { quotaKey } from "../../metadata/image.js"
 import { Errors } from "../../protocol/errors.js"
 import { alterClientQuotas } from "../../protocol/messages/alter-client-quotas.js"
-import { entityOf } from "../../protocol/quotas.js"
 import { accessOf } from "../access/access.js"
 import { controllerHandler } from "../services.js"
 
@@ -25,12 +24,9 @@ export const alterClientQuotasHandler = controllerHandler(alterClientQuotas, asy
         validateOnly,
       )
     : entries.map(() => failure(Errors.CLUSTER_AUTHORIZATION_FAILED, "Cluster authorization failed."))
-  const answers = entries.map(({ entity, ops }, index) => {
+  const answers = entries.map(({ entity }, index) => {
     const result = results[index]!
     if ("failure" in result) return { entity, ...result.failure }
-    const quotas = Object.fromEntries(ops.map(({ key, value, remove }) => [key, remove ? null : value]))
-    if (!validateOnly)
-      services.audit.record("changed", context.identity, { api: context.api.name, entity: entityOf(entity), quotas })
     return { entity, errorCode: Errors.NONE, errorMessage: null }
   })
   // A repeated entity has one result.

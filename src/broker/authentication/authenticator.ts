@@ -28,12 +28,17 @@ export const handshakeTimeoutMs = 10_000
 /** A session whose credential is revoked takes no requests after one interval, and is closed after two. */
 export const sessionCheckIntervalMs = 400
 
+/** Connections without a request are logged once for each address in this time. */
+const earlyEndIntervalMs = 3_600_000
+const earlyEndAddressesMax = 100
+
 /** The first two bytes of a TLS handshake. */
 const tlsHandshakeStart = 0x1603
 
 export class Authenticator {
   readonly #sessions = new Map<ServerConnection, SaslSession>()
   #checks: Timer | undefined
+  #early = { untilMs: 0, addresses: new Set<string>() }
 
   constructor(
     private readonly env: Env,
@@ -54,9 +59,9 @@ export class Authenticator {
       .context()
       .accept(connection, tls.clientAuth)
       .catch((error: Error) => {
-        // Health checks open a connection and close it.
         if (!(error instanceof NetworkError) || error.code === tlsErrorCode)
           this.#refused(connection.remoteAddress, listenerName, error.message)
+        else this.#leftEarly(connection.remoteAddress, listenerName)
         return undefined
       })
       .finally(() => timer.cancel())
@@ -64,9 +69,10 @@ export class Authenticator {
 
   /** See `ServerHooks`. */
   readonly opened = (connection: ServerConnection, certificate: Buffer | undefined): void => {
-    const { listenerName, remoteAddress: address } = connection
+    const { listenerName, remoteAddress: address, lastActiveMs: openedMs } = connection
     const { tls, sasl } = this.listeners.get(listenerName)!
     connection.onClosed(() => {
+      if (tls !== undefined && connection.lastActiveMs === openedMs) this.#leftEarly(address, listenerName)
       const { invalidLength = 0 } = connection
       const hadSession = this.#sessions.delete(connection)
       if (invalidLength >> 16 === tlsHandshakeStart)
@@ -107,7 +113,7 @@ export class Authenticator {
     if (rules === undefined || rules.isForControllers || rules.tls?.clientAuth === "required") return false
     connection.identity = { principal: anonymous, address }
     this.#sessions.delete(connection)
-    if (rules.sasl !== undefined) this.#expectLogin(connection, rules.sasl)
+    if (rules.sasl !== undefined) this.#expectLogin(connection, { ...rules.sasl, ownPrincipals: new Set() })
     return true
   }
 
@@ -126,6 +132,18 @@ export class Authenticator {
       for (const session of this.#sessions.values()) session.check()
       if (this.#sessions.size > 0) this.#checkLater()
     })
+  }
+
+  /** Some clients refuse a certificate without a TLS alert. */
+  #leftEarly(address: string, listener: string): void {
+    const nowMs = this.env.clock.monotonicMs()
+    if (nowMs >= this.#early.untilMs) this.#early = { untilMs: nowMs + earlyEndIntervalMs, addresses: new Set() }
+    const { addresses } = this.#early
+    if (addresses.has(address) || addresses.size >= earlyEndAddressesMax) return
+    addresses.add(address)
+    const reason =
+      "it is a health check, or the client does not accept the certificate: its authority, host name or expiry"
+    this.env.log.log("info", "a TLS connection has ended before its first request", { address, listener, reason })
   }
 
   #refused(address: string, listener: string, reason: string): void {

@@ -213,3 +213,19 @@ test("repeated logins on one connection are slowed down", () =>
     for (let count = 0; count < 5; count++) assert.equal((await logIn(t, t.client, plain("admin"))).errorCode, 0)
     assert.ok(t.world.nowMs - beganMs >= 4 * loginIntervalMsMin)
   }))
+
+test("a new password of the nodes' user keeps their connections, but not those that the HTTP API has relayed", () =>
+  inSecuredWorld(
+    async (t) => {
+      const [node, relayed] = [await connectAs(t, scram("alice")), await connectAs(t, scram("alice"))]
+      await relayed.send(relayClient, 0, { listenerName: "PLAINTEXT", clientAddress: "192.0.2.7" })
+      await logIn(t, relayed, scram("alice"))
+      await setUser(t.client, "alice", "new")
+      await t.passTime(1000)
+      assert.deepEqual([node.isClosed, relayed.isClosed], [false, true])
+    },
+    {
+      "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-256",
+      "sasl.jaas.config": 'ScramLoginModule required username="alice" password="alice-secret";',
+    },
+  ))

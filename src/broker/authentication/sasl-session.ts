@@ -28,8 +28,6 @@ export interface SaslMechanism {
   begin(): SaslServer
   /** `connections.max.reauth.ms`. 0: no limit. */
   readonly sessionMsMax: number
-  /** Every principal that logs in with this mechanism counts as a node. */
-  readonly hasOnlyNodes: boolean
 }
 
 /** What the sessions of a listener share. */
@@ -192,7 +190,7 @@ export class SaslSession {
   /** Returns the lifetime of the session. 0: no limit. */
   #accept(mechanism: string, { user, hasToken = false, expiresMs = Infinity, isRevoked }: Accepted): number {
     const { env, mechanisms, ownPrincipals, counts } = this.listener
-    const { sessionMsMax, hasOnlyNodes } = mechanisms.get(mechanism)!
+    const { sessionMsMax } = mechanisms.get(mechanism)!
     const principal = userPrincipal(user)
     const lifetimeMs = Math.max(
       1,
@@ -201,7 +199,7 @@ export class SaslSession {
     const isOwn = ownPrincipals.has(principal) && !hasToken
     this.#login = { mechanism, endMs: env.clock.monotonicMs() + lifetimeMs, isRevoked: isOwn ? undefined : isRevoked }
     this.#exchange = undefined
-    this.connection.identity = { principal, address: this.connection.identity.address, hasToken, isNode: hasOnlyNodes }
+    this.connection.identity = { principal, address: this.connection.identity.address, hasToken }
     this.connection.limitFrames()
     counts.accepted++
     return Number.isSafeInteger(lifetimeMs) ? lifetimeMs : 0

@@ -6,7 +6,7 @@
  */
 import type { Env, Timer } from "../../env/env.js"
 import type { Audit, AuditEvent } from "../../security/audit.js"
-import type { Identity } from "../../security/identity.js"
+import { anonymous, type Identity } from "../../security/identity.js"
 import { RotatingFile } from "./rotating-file.js"
 
 /** Equal refusals in this time have one line at once, and one with their number at its end. */
@@ -46,7 +46,13 @@ export class AuditLog implements Audit {
     { principal, address, isNode }: Identity,
     details: Readonly<Record<string, unknown>>,
   ): void {
-    const entry = { event, principal, address, ...(isNode && { isNode }), ...details }
+    // Requests of a node to itself have no login.
+    const entry = {
+      event,
+      principal: isNode && principal === anonymous ? `Node:${this.nodeId}` : principal,
+      address,
+      ...details,
+    }
     if (event === "request refused") this.refusedRequests++
     if (event === "changed") this.#files?.changes.append(this.#line(entry))
     else this.#refusal(entry, `${address} ${principal}`)

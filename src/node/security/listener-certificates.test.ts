@@ -10,7 +10,11 @@ import { SharedReceiveBuffer } from "../../net/frame-reader.js"
 import { PeerConnection } from "../../net/peer-connection.js"
 import { incrementalAlterConfigs } from "../../protocol/messages/incremental-alter-configs.js"
 import { createAuthority, issueCertificate } from "../../security/tls/issue-certificates.js"
+import { freePort } from "../../cli/fixtures/free-port.js"
+import { Client } from "../../client/index.js"
 import { Node } from "../node.js"
+import { Errors } from "../../protocol/errors.js"
+import { readClusterMetadata } from "../../protocol/messages/read-cluster-metadata.js"
 
 test("a changed store is checked before it is accepted, and applies from the first connection after a restart", async (t) => {
   const validity = { nowMs: Date.now(), days: 1 }
@@ -57,4 +61,46 @@ test("a changed store is checked before it is accepted, and applies from the fir
   node = await start()
   await assert.rejects(set(old, "admin", name, next.cert), { name: "PeerError" })
   assert.equal(await set(next, "admin", name, next.cert), "null")
+})
+
+test("without super.users, certificates for the controllers' hosts are nodes and others are not", async (t) => {
+  const validity = { nowMs: Date.now(), days: 1 }
+  const authority = await createAuthority({ name: "ca", ...validity })
+  const [folder, ports] = [mkdtempSync(join(tmpdir(), "ottla-")), [await freePort(), await freePort()]]
+  const env = createNodeEnv({ level: "error" })
+  // The timers of nodes do not keep the process alive.
+  const alive = setInterval(() => {}, 60_000)
+  const nodes = await Promise.all(
+    ports.map(async (port, id) => {
+      const { key, cert } = await issueCertificate(authority, { name: `node-${id}`, hosts: ["127.0.0.1"], ...validity })
+      const overrides = {
+        "node.id": String(id),
+        listeners: `SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:${port}`,
+        "listener.security.protocol.map": "SSL:SSL,CONTROLLER:SSL",
+        "controller.quorum.voters": ports.map((each, voter) => `${voter}@127.0.0.1:${each}`).join(),
+        "log.dirs": join(folder, String(id)),
+        "ssl.client.auth": "required",
+        "ssl.keystore.key": key,
+        "ssl.keystore.certificate.chain": cert,
+        "ssl.truststore.certificates": authority.cert,
+      }
+      return Node.start(env, loadServerConfig({ overrides }).config!, { onFatal: assert.fail })
+    }),
+  )
+  t.after(() => Promise.all(nodes.map((node) => node.stop())).then(() => rmSync(folder, { recursive: true })))
+  t.after(() => clearInterval(alive))
+  for (const [hosts, expected] of [
+    [[], Errors.CLUSTER_AUTHORIZATION_FAILED],
+    [["127.0.0.1"], Errors.NONE],
+  ] as const) {
+    const tls = { ...(await issueCertificate(authority, { name: "other", hosts, ...validity })), ca: authority.cert }
+    const address = nodes[0]!.endpoints[0]!
+    await using client = new Client({ bootstrap: `127.0.0.1:${address.port}`, tls })
+    const peer = client.admin().connectTo(address)
+    const { response } = await peer.request(readClusterMetadata, readClusterMetadata.request.create(), {
+      timeoutMs: 30_000,
+    })
+    peer.close()
+    assert.equal(response.errorCode, expected)
+  }
 })

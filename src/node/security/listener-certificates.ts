@@ -11,7 +11,7 @@ export class ListenerCertificates {
     private readonly env: Env,
     private readonly config: SecurityConfig,
     /** Returns a setting that was changed while the node runs. */
-    private readonly changed: (name: string) => string | undefined = () => undefined,
+    readonly changed: (name: string) => string | undefined = () => undefined,
   ) {}
 
   /** Errors: SecuritySettingError. */
@@ -27,9 +27,9 @@ export class ListenerCertificates {
     return store
   }
 
-  /** Applies changed files and settings now. Otherwise this happens within a second. */
-  async reload(): Promise<void> {
-    for (const store of this.stores.values()) await store.reload()
+  /** Applies the changed settings in the metadata, before the listeners open. */
+  async onMetadataLoaded(): Promise<void> {
+    for (const store of this.stores.values()) await store.reload(true)
   }
 
   /** Why a listener could not use these changes of settings. Null removes a changed setting. */

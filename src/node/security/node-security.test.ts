@@ -6,6 +6,7 @@ import { loadServerConfig } from "../../config/server-config.js"
 import { type ClusterWorld, inClusterWorld } from "../fixtures/cluster-world.js"
 import { scram } from "../fixtures/secured-world.js"
 import { checkListeners } from "../start-checks.js"
+import { describeQuorum } from "../../protocol/messages/describe-quorum.js"
 
 const ports = { PLAINTEXT: 9092, CONTROLLER: 9093, SECURE: 9094, QUORUM: 9095 }
 type Name = keyof typeof ports
@@ -113,6 +114,14 @@ for (const seed of [1, 2, 3])
             isRolling = false
           }
           await Promise.all([produce(), roll()])
+          if (controllers.length === 1) continue
+          const { nodes } = await t.ask(1, describeQuorum, {
+            topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
+          })
+          assert.deepEqual(
+            nodes.map(({ listeners }) => listeners.map(({ name }) => name)),
+            [controllers, controllers, controllers],
+          )
         }
         assert.deepEqual(
           t.logLines.filter((line) => / (login|request) refused|authentication with/.test(line)),
@@ -161,4 +170,22 @@ test("a security setting that Ottla cannot carry out prevents the start", () => 
       loadServerConfig({ overrides: { ...base, [name]: value } }).errors.join(),
       new RegExp(`^${name}: .*${value}`),
     )
+})
+
+test("a node that is only a controller may name the listener between brokers", () => {
+  const properties = "process.roles=controller\nlisteners=CONTROLLER://:9093\ninter.broker.listener.name=BROKER"
+  assert.deepEqual(loadServerConfig({ properties }).errors, [])
+})
+
+test("a secured node warns of the listeners on which anonymous clients may do everything", () => {
+  const properties = "listeners=SASL_SSL://:1,SSL://:2\nsasl.enabled.mechanisms=PLAIN\nsuper.users=User:a\n"
+  assert.match(loadServerConfig({ properties }).warnings.join(), /everything on the listeners SSL\./)
+  assert.deepEqual(loadServerConfig({ properties: `${properties}ssl.client.auth=required` }).warnings, [])
+})
+
+test("a prefix of a listener in upper case is reported", () => {
+  assert.match(
+    loadServerConfig({ properties: "listener.name.SSL.ssl.client.auth=required" }).warnings.join(),
+    /lower case/,
+  )
 })

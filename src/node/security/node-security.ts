@@ -4,6 +4,7 @@
  *
  * They exist before the node has metadata, because new controllers authenticate each other while they form a cluster.
  */
+import { X509Certificate } from "node:crypto"
 import { Authenticator, type ListenerRules, type TlsListener } from "../../broker/authentication/authenticator.js"
 import { FailedLogins } from "../../broker/authentication/failed-logins.js"
 import type { SaslListener, SaslMechanism } from "../../broker/authentication/sasl-session.js"
@@ -27,6 +28,7 @@ import { SecuritySettingError } from "../../security/settings.js"
 import { AuditLog } from "./audit-log.js"
 import { ListenerCertificates } from "./listener-certificates.js"
 import { NodeLinks } from "./node-links.js"
+import { hostAddress } from "../../security/ip-address.js"
 
 /** Largest request before a login, unless `sasl.server.max.receive.size` is set. */
 export const loginFrameBytesMax = 65_536
@@ -87,11 +89,10 @@ export class NodeSecurity {
     for (const listener of security.listeners.values()) {
       const isForControllers = listeners.controllerListenerNames.includes(listener.name)
       const isBetweenNodes = isForControllers || listener.name === listeners.interBrokerListenerName
-      const hasOnlyNodes = isBetweenNodes && security.assumedNodes === "all"
       this.#listeners.set(listener.name, {
         isForControllers,
-        tls: hasTls(listener.protocol) ? await this.#tls(listener, hasOnlyNodes) : undefined,
-        sasl: hasSasl(listener.protocol) ? await this.#sasl(listener, isForControllers, hasOnlyNodes) : undefined,
+        tls: hasTls(listener.protocol) ? await this.#tls(listener, isBetweenNodes) : undefined,
+        sasl: hasSasl(listener.protocol) ? await this.#sasl(listener, isForControllers, isBetweenNodes) : undefined,
       })
     }
     return NodeLinks.open(this.env, this.config, this.certificates)
@@ -124,38 +125,41 @@ export class NodeSecurity {
     await this.audit.close()
   }
 
-  async #tls({ name, clientAuth }: ListenerSecurity, hasOnlyNodes: boolean): Promise<TlsListener> {
+  async #tls({ name, clientAuth }: ListenerSecurity, isBetweenNodes: boolean): Promise<TlsListener> {
     const { settingsOf, assumedNodes } = this.config.security
     const store = await this.certificates.open(name)
     const { principalMapper } = await import("../../security/tls/principal-mapping.js")
     const userOf = principalMapper(settingsOf(name)("ssl.principal.mapping.rules") ?? "DEFAULT")
+    const { voters, bootstrapServers } = this.config.quorum
+    const hosts =
+      isBetweenNodes && assumedNodes === "controllers" ? [...voters, ...bootstrapServers].map(({ host }) => host) : []
     return {
       clientAuth,
       context: () => store.context,
       identify(certificate) {
         const user = userOf(certificate)
         if (user === undefined) return undefined
-        const isNode = hasOnlyNodes || (assumedNodes !== "none" && user === userOf(store.certificate!))
+        const isNode =
+          assumedNodes !== "none" &&
+          (user === userOf(store.certificate!) || hosts.some((host) => isFor(certificate, host)))
         return { principal: userPrincipal(user), isNode }
       },
     }
   }
 
-  async #sasl(listener: ListenerSecurity, isForControllers: boolean, hasOnlyNodes: boolean): Promise<SaslListener> {
+  async #sasl(listener: ListenerSecurity, isForControllers: boolean, isBetweenNodes: boolean): Promise<SaslListener> {
     const { name } = listener
-    const { settingsOf, ownPrincipals, links } = this.config.security
+    const { settingsOf, ownPrincipals } = this.config.security
     // Controllers must log in to each other before they can commit anything.
     const image = (): MetadataImage => {
       const { committed, head } = this.#metadata
       return !isForControllers ? committed : head.features.size > 0 ? head : this.#initial
     }
-    const ofNodes = links[isForControllers ? "controller" : "broker"].mechanism
     const mechanisms = new Map<string, SaslMechanism>()
     for (const mechanism of listener.mechanisms)
       mechanisms.set(mechanism, {
         begin: await this.#mechanism(name, mechanism, image),
         sessionMsMax: Number(settingsOf(name, mechanism)("connections.max.reauth.ms") ?? 0),
-        hasOnlyNodes: hasOnlyNodes && mechanism === "OAUTHBEARER" && mechanism === ofNodes,
       })
     return {
       env: this.env,
@@ -163,7 +167,7 @@ export class NodeSecurity {
       mechanisms,
       frameBytesMax: Number(settingsOf(name)("sasl.server.max.receive.size") ?? loginFrameBytesMax),
       failureDelayMs: this.config.int("connection.failed.authentication.delay.ms"),
-      ownPrincipals,
+      ownPrincipals: isBetweenNodes ? ownPrincipals : new Set(),
       failedLogins: this.#failedLogins,
       audit: this.audit,
       counts: this.#counts,
@@ -197,4 +201,9 @@ export class NodeSecurity {
     this.#oauthServers.push(oauth)
     return () => oauth.server
   }
+}
+
+function isFor(certificate: Buffer, host: string): boolean {
+  const [parsed, address] = [new X509Certificate(certificate), hostAddress(host)]
+  return (parsed.checkHost(host) ?? (address && parsed.checkIP(address))) !== undefined
 }

@@ -83,10 +83,10 @@ export class CertificateStore {
     this.#observers.push(run)
   }
 
-  /** Reads files and settings now. It logs problems and does not reject. */
-  reload(): Promise<void> {
+  /** Reads files and settings now. It logs problems and does not reject. `isStart`: the subject may change. */
+  reload(isStart = false): Promise<void> {
     this.#reloading = this.#reloading
-      .then(async () => this.#use(await this.#read()))
+      .then(async () => this.#use(await this.#read(), isStart))
       .catch(({ message }: Error) => {
         if (message !== this.#problem && !this.#isClosed)
           this.#env.log.log("warn", "cannot use the new TLS files or settings; the previous ones stay in use", {
@@ -136,9 +136,9 @@ export class CertificateStore {
     return { context: await tls.context(material), material, own }
   }
 
-  #use(next: Loaded): void {
+  #use(next: Loaded, isStart: boolean): void {
     if (next !== this.#current && !this.#isClosed) {
-      this.#checkRenewal(next)
+      if (!isStart) this.#checkRenewal(next)
       this.#current = next
       this.#warnedMs = Number.NEGATIVE_INFINITY
       this.#env.log.log("info", "the new TLS files or settings are in use", this.#fields())
