@@ -6,6 +6,7 @@
 import { failure } from "../../controller/rules/outcome.js"
 import { alterQuotas, repeatedEntities } from "../../controller/rules/quotas.js"
 import { quotaKey } from "../../metadata/image.js"
+import { shortened } from "../../controller/rules/name-length.js"
 import { Errors } from "../../protocol/errors.js"
 import { alterClientQuotas } from "../../protocol/messages/alter-client-quotas.js"
 import { accessOf } from "../access/access.js"
@@ -26,7 +27,14 @@ export const alterClientQuotasHandler = controllerHandler(alterClientQuotas, asy
     : entries.map(() => failure(Errors.CLUSTER_AUTHORIZATION_FAILED, "Cluster authorization failed."))
   const answers = entries.map(({ entity }, index) => {
     const result = results[index]!
-    if ("failure" in result) return { entity, ...result.failure }
+    if ("failure" in result)
+      return {
+        entity: entity.map(({ entityType, entityName }) => ({
+          entityType: shortened(entityType),
+          entityName: entityName && shortened(entityName),
+        })),
+        ...result.failure,
+      }
     return { entity, errorCode: Errors.NONE, errorMessage: null }
   })
   // A repeated entity has one result.

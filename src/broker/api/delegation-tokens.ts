@@ -14,6 +14,7 @@ import {
 import { failure, type Outcome } from "../../controller/rules/outcome.js"
 import type { MetadataImage } from "../../metadata/image.js"
 import type { DelegationToken } from "../../metadata/token-secrets.js"
+import { shortened } from "../../controller/rules/name-length.js"
 import { Errors } from "../../protocol/errors.js"
 import { createDelegationToken } from "../../protocol/messages/create-delegation-token.js"
 import { describeDelegationToken } from "../../protocol/messages/describe-delegation-token.js"
@@ -78,6 +79,8 @@ const createHandler = controllerHandler(createDelegationToken, async (services, 
   const failed = (errorCode: number, timeMs = -1) => ({
     errorCode,
     ...principals,
+    principalType: shortened(principals.principalType),
+    principalName: shortened(principals.principalName),
     issueTimestampMs: timeMs,
     expiryTimestampMs: timeMs,
     maxTimestampMs: timeMs,

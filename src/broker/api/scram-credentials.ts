@@ -6,6 +6,7 @@
 import { alterCredential, type CredentialChange } from "../../controller/rules/credentials.js"
 import { recordsPerStep } from "../../controller/metadata-controller.js"
 import { credentialKey } from "../../metadata/image.js"
+import { shortened } from "../../controller/rules/name-length.js"
 import { Errors } from "../../protocol/errors.js"
 import { alterUserScramCredentials } from "../../protocol/messages/alter-user-scram-credentials.js"
 import { describeUserScramCredentials } from "../../protocol/messages/describe-user-scram-credentials.js"
@@ -59,14 +60,14 @@ export const alterUserScramCredentialsHandler = controllerHandler(
     }
     const users = [...changes.keys()]
     if (!accessOf(services, context).mayCluster("alter"))
-      return { results: users.sort().map((user) => ({ user, ...refused })) }
+      return { results: users.sort().map((user) => ({ user: shortened(user), ...refused })) }
     const outcomes = await services.controller.submitSteps(users.length, (image, from) => {
       const results = users.slice(from, from + recordsPerStep).map((user) => alterCredential(image, changes.get(user)!))
       return { results, records: results.flatMap((result) => ("ok" in result ? [result.ok] : [])) }
     })
     return {
       results: outcomes.map((outcome, index) => ({
-        user: users[index]!,
+        user: shortened(users[index]!),
         ...("ok" in outcome ? done : outcome.failure),
       })),
     }

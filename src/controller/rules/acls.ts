@@ -12,6 +12,7 @@ import { Errors } from "../../protocol/errors.js"
 import type { RequestOf } from "../../protocol/message.js"
 import type { describeAcls } from "../../protocol/messages/describe-acls.js"
 import { clusterResource, Operation, PatternType, Permission, ResourceType } from "../../security/acl.js"
+import { isTooLong, tooLongMessage } from "./name-length.js"
 import type { Failure } from "./outcome.js"
 
 export type AclFilter = RequestOf<typeof describeAcls>
@@ -34,6 +35,7 @@ const quotedCharactersMax = 1000
 export function aclProblem(acl: Acl): Failure | undefined {
   if (acl.resourceType === ResourceType.cluster && acl.resourceName !== clusterResource)
     return invalid(`The only valid name for the CLUSTER resource is ${clusterResource}`)
+  if ([acl.resourceName, acl.principal, acl.host].some(isTooLong)) return invalid(tooLongMessage)
   if (acl.resourceName === "") return invalid("Invalid empty resource name")
   for (const [field, codes] of codedFields) {
     const name = nameOf(codes, acl[field]) ?? "unknown"

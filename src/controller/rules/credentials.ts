@@ -5,6 +5,7 @@ import { Errors } from "../../protocol/errors.js"
 import type { RequestOf } from "../../protocol/message.js"
 import type { alterUserScramCredentials } from "../../protocol/messages/alter-user-scram-credentials.js"
 import { iterationsMax, iterationsMin, scramKeys, scramMechanismOf } from "../../security/sasl/scram.js"
+import { isTooLong, tooLongMessage } from "./name-length.js"
 import { failure, type Outcome } from "./outcome.js"
 
 type Request = RequestOf<typeof alterUserScramCredentials>
@@ -24,6 +25,7 @@ function decide(image: MetadataImage, change: CredentialChange): Outcome<Metadat
   const { name, mechanism } = change
   const known = scramMechanismOf(mechanism)
   if (name === "") return failure(Errors.UNACCEPTABLE_CREDENTIAL, "Username must not be empty")
+  if (isTooLong(name)) return failure(Errors.INVALID_REQUEST, tooLongMessage)
   if (known === undefined) return failure(Errors.UNSUPPORTED_SASL_MECHANISM, "Unknown SCRAM mechanism")
   if (!("salt" in change))
     return image.credentials.has(credentialKey(mechanism, name))

@@ -3,6 +3,7 @@ import type { MetadataImage } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { type DelegationToken, isExpired, type TokenSecrets } from "../../metadata/token-secrets.js"
 import { Errors } from "../../protocol/errors.js"
+import { isTooLong, tooLongMessage } from "./name-length.js"
 import { failure, type Outcome } from "./outcome.js"
 
 export interface TokenRules {
@@ -41,6 +42,7 @@ export function createToken(
   lifetimeMs: number,
   nowMs: number,
 ): Outcome<TokenChange> {
+  if ([names.owner, names.requester].some(isTooLong)) return failure(Errors.INVALID_REQUEST, tooLongMessage)
   if (
     image.tokens.size >= tokensMax ||
     rules.secrets.countOf(image, names.owner) >= tokensPerOwnerMax ||

@@ -4,6 +4,7 @@ import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors } from "../../protocol/errors.js"
 import { type EntityPart, entityOf, isEntityType, partsOf, type QuotaName, quotaKinds } from "../../protocol/quotas.js"
 import { hostAddress } from "../../security/ip-address.js"
+import { isTooLong, shortened, tooLongMessage } from "./name-length.js"
 import { failure, type Outcome } from "./outcome.js"
 
 export interface QuotaAlteration {
@@ -27,7 +28,7 @@ export function alterQuotas(
   const records: MetadataRecord[] = []
   const results = entries.map((entry): Outcome<void> => {
     const problem = problemOf(entry, repeated)
-    if (problem !== undefined) return failure(Errors.INVALID_REQUEST, problem)
+    if (problem !== undefined) return failure(Errors.INVALID_REQUEST, shortened(problem))
     const entity = partsOf(entityOf(entry.entity))
     for (const { key, value, remove } of entry.ops)
       if (image.quotas.get(quotaKey(entity, key))?.value !== (remove ? undefined : value))
@@ -45,6 +46,7 @@ function problemOf({ entity, ops }: QuotaAlteration, repeated: ReadonlySet<strin
   if (entity.length === 0) return "Invalid empty client quota entity"
   for (const { entityType, entityName } of entity) {
     if (!isEntityType(entityType)) return `Unhandled client quota entity type: ${entityType}`
+    if (isTooLong(entityName ?? "")) return tooLongMessage
     if (entityName === "") return `Empty ${entityType} not supported`
   }
   const { user, clientId, ip } = entityOf(entity)
