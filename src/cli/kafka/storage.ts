@@ -53,6 +53,11 @@ const short = {
   S: "add-scram",
 }
 
+const quorumOptions = ["standalone", "initial-controllers", "no-initial-controllers"]
+
+const staticVotersWarning =
+  "Warning: format a controller only for a new cluster. If you replace its disk later, start it without formatting: a formatted disk votes although it has no metadata, so committed changes can be lost."
+
 const uuid = /^[A-Za-z0-9_-]{22}$/
 
 export async function storage([action = "", ...args]: readonly string[]): Promise<void> {
@@ -141,6 +146,9 @@ async function format(env: Env, config: ServerConfig, options: Options): Promise
   const initial = initialControllers(options.value("initial-controllers"))
   checkQuorum(config, options, initial)
   if (fresh.length === 0) return print("All of the log directories are already formatted.")
+  const isStaticVoter =
+    config.isController && config.quorum.voters.length > 1 && !quorumOptions.some((name) => options.has(name))
+  if (isStaticVoter && fresh.includes(home)) process.stderr.write(`${staticVotersWarning}\n`)
   for (const path of fresh) {
     const isHome = path === home
     const lock = await lockDirectory(env, path)
@@ -150,7 +158,8 @@ async function format(env: Env, config: ServerConfig, options: Options): Promise
       const voters = options.has("standalone") ? standalone(config, directoryId) : initial
       // The order is that of a first start: first the voters, then the file that assigns the directory to a cluster.
       if (isHome && voters.length > 0) await writeFirstVoters(env, path, voters)
-      if (isHome && users.length > 0) await writeFirstUsers(env, path, users)
+      // The voters of the settings count only on a disk with this file (raft/own-voters.ts).
+      if (isHome && (users.length > 0 || isStaticVoter)) await writeFirstUsers(env, path, users)
       const properties = { clusterId, nodeId: config.nodeId, directoryId }
       await replaceFile(env.disk, path, metaPropertiesFile, encodeMetaProperties(properties))
       print(`Formatting ${isHome ? "metadata" : "data"} directory ${path}.`)
@@ -212,15 +221,11 @@ function standalone(config: ServerConfig, directoryId: string): FirstVoter[] {
 function checkQuorum(config: ServerConfig, options: Options, initial: readonly FirstVoter[]): void {
   if (!config.isController) return
   const { voters, bootstrapServers } = config.quorum
-  const ways = ["standalone", "initial-controllers", "no-initial-controllers"].filter((way) => options.has(way))
+  const ways = quorumOptions.filter((way) => options.has(way))
   if (ways.length > 1) throw new OptionError(`use only one of ${ways.map((way) => `--${way}`).join(", ")}`)
   if (initial.length > 0 && !initial.some(({ id }) => id === config.nodeId))
     throw new OptionError(`--initial-controllers does not contain node ${config.nodeId}, which is a controller`)
-  if (voters.length > 1 && ways.length === 0)
-    throw new OptionError(
-      "controller.quorum.voters contains several controllers: start the nodes without formatting them, and they form the cluster; or use --initial-controllers id@host:port:directory-id,...",
-    )
-  if (bootstrapServers.length > 0 && ways.length === 0)
+  if (voters.length <= 1 && bootstrapServers.length > 0 && ways.length === 0)
     throw new OptionError(
       "Because controller.quorum.voters is not set on this controller, you must specify one of the following: --standalone, --initial-controllers, or --no-initial-controllers; or start the nodes without formatting them, and they form the cluster",
     )
