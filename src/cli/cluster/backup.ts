@@ -1,5 +1,6 @@
 /** `ottla cluster backup`, and `restore` on a stopped node: the metadata or, with `--logs`, the logs of one node. */
 import { hostname } from "node:os"
+import { ClientError } from "../../client/errors.js"
 import { findMetadataDirectory } from "../../node/log-directories.js"
 import { backUpLogs, restoreLogs } from "../../node/restore/logs-copy.js"
 import { CopyError, makeBackupFolder, writeBackup } from "../../node/restore/metadata-copy.js"
@@ -24,6 +25,8 @@ export interface BackupFlags extends SettingsFlags {
 }
 
 export async function backup({ admin, env }: Session, flags: BackupFlags, folder: string): Promise<CommandResult> {
+  // A backup contains records or the keys of users.
+  process.umask(0o077)
   if (flags.logs) {
     const { logs, bytes } = await forUser(backUpLogs(env, readServerConfig(flags), folder))
     return { data: { folder, logs, bytes }, text: [`${some(logs, "log")} of this node, ${bytes} bytes, in ${folder}`] }
@@ -31,8 +34,14 @@ export async function backup({ admin, env }: Session, flags: BackupFlags, folder
   if (flags.config !== undefined || flags.set !== undefined)
     throw new UsageError("--config and --set can only be used with --logs")
   // Checked first, so that a wrong folder is reported even if the cluster does not respond.
+  const isNew = (await env.disk.stat(folder).catch(() => null)) === undefined
   await forUser(makeBackupFolder(env.disk, folder))
-  const { clusterId, endOffset, epoch, snapshot } = await admin.readClusterMetadata()
+  const { clusterId, endOffset, epoch, snapshot } = await admin.readClusterMetadata().catch(async (error: unknown) => {
+    if (isNew && (await env.disk.list(folder)).length === 0) await env.disk.removeDirectory(folder)
+    if (error instanceof ClientError && error.code === "CLUSTER_AUTHORIZATION_FAILED")
+      throw new CommandError("the user lacks ClusterAction on the cluster, which a backup needs")
+    throw error
+  })
   const createdMs = env.clock.wallMs()
   const { file } = await forUser(
     writeBackup(env.disk, folder, { clusterId, endOffset: Number(endOffset), epoch, snapshot, createdMs }),

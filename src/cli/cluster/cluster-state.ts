@@ -5,6 +5,7 @@
  */
 import type { BrokerId, Uuid } from "../../base/ids.js"
 import { type Admin, ClientError, type QuorumDescription, type QuorumMember } from "../../client/index.js"
+import { expectNoHiddenTopic, expectPermitted } from "./permissions.js"
 
 export interface BrokerState {
   readonly id: BrokerId
@@ -44,6 +45,8 @@ export interface VoterState {
   /** Time since the last fetch. 0 for the leader; undefined if unknown. */
   readonly silentMs: number | undefined
   readonly endpoint: { readonly host: string; readonly port: number } | undefined
+  /** Of all its controller listeners. */
+  readonly addresses?: readonly string[]
 }
 
 export interface QuorumState {
@@ -71,22 +74,23 @@ const describedTopicsMax = 500
 /** Time limit for a question to one broker. */
 export const brokerTimeoutMs = 5_000
 
-export async function readState(admin: Admin): Promise<ClusterState> {
+/** Errors: CommandError if ACLs hide a part of the state, unless `acceptHidden` is set. */
+export async function readState(admin: Admin, { acceptHidden = false } = {}): Promise<ClusterState> {
+  const check = acceptHidden ? () => {} : expectPermitted
   const topics = await admin.describeTopics()
+  const names = topics.filter(({ error }) => error === undefined).map(({ name }) => name)
+  if (!acceptHidden) await expectNoHiddenTopic(admin, new Set(names), brokerTimeoutMs)
   const described = await admin.describeCluster({ includeFenced: true })
   const [minIsrs, reassignments, quorum, brokers] = await Promise.all([
-    minIsrsOf(
-      admin,
-      topics.map(({ name }) => name),
-    ),
+    minIsrsOf(admin, names, check),
     admin.listPartitionReassignments().catch((error: unknown) => {
       if (error instanceof ClientError) return error
       throw error
     }),
-    readQuorum(admin),
+    readQuorum(admin, check),
     Promise.all(
       described.brokers.map(async ({ id, host, port, rack, isFenced }): Promise<BrokerState> => {
-        const machine = isFenced ? undefined : await machineOf(admin, id)
+        const machine = isFenced ? undefined : await machineOf(admin, id, check)
         return { id, host, port, rack, machine: machine || `broker ${id}`, fenced: isFenced }
       }),
     ),
@@ -126,7 +130,11 @@ export async function readState(admin: Admin): Promise<ClusterState> {
 }
 
 /** `min.insync.replicas` by topic, without topics that were deleted in the meantime. */
-async function minIsrsOf(admin: Admin, topics: readonly string[]): Promise<Map<string, number>> {
+async function minIsrsOf(
+  admin: Admin,
+  topics: readonly string[],
+  check: typeof expectPermitted,
+): Promise<Map<string, number>> {
   const setting = "min.insync.replicas"
   const found = new Map<string, number>()
   for (let from = 0; from < topics.length; from += describedTopicsMax) {
@@ -134,6 +142,7 @@ async function minIsrsOf(admin: Admin, topics: readonly string[]): Promise<Map<s
       .slice(from, from + describedTopicsMax)
       .map((name) => ({ type: "topic", name, keys: [setting] }) as const)
     for (const { name, error, ...each } of await admin.describeConfigs(resources)) {
+      check(error, `DescribeConfigs on topic ${name}`)
       const value = "configs" in each ? each.configs.find((config) => config.name === setting)?.value : undefined
       if (value != null) found.set(name, Number(value))
     }
@@ -142,20 +151,22 @@ async function minIsrsOf(admin: Admin, topics: readonly string[]): Promise<Map<s
 }
 
 /** Undefined: the broker has no such setting or does not respond. */
-async function machineOf(admin: Admin, id: BrokerId): Promise<string | undefined> {
+async function machineOf(admin: Admin, id: BrokerId, check: typeof expectPermitted): Promise<string | undefined> {
   const resources = [{ type: "broker", name: String(id), keys: [machineSetting] }] as const
   const [described] = await admin.describeConfigs(resources, { timeoutMs: brokerTimeoutMs })
+  check(described?.error, "DescribeConfigs on the cluster")
   if (described === undefined || described.error !== undefined) return undefined
   return described.configs.find(({ name }) => name === machineSetting)?.value ?? undefined
 }
 
 /** The quorum, or the reason why it is unknown. */
-export async function readQuorum(admin: Admin): Promise<QuorumState | string> {
+export async function readQuorum(admin: Admin, check = expectPermitted): Promise<QuorumState | string> {
   let quorum: QuorumDescription
   try {
     quorum = await admin.describeQuorum()
   } catch (error) {
     if (!(error instanceof ClientError)) throw error
+    check(error, "Describe on the cluster")
     return error.message
   }
   const { leaderId, leaderEpoch, highWatermark, voters, observers, clocks } = quorum
@@ -169,6 +180,7 @@ export async function readQuorum(admin: Admin): Promise<QuorumState | string> {
     lag: Math.max(0, Number(end - logEndOffset)),
     silentMs: id === leaderId ? 0 : lastFetchTimestamp < 0 ? undefined : nowMs - lastFetchTimestamp,
     endpoint: endpoints[0],
+    addresses: endpoints.map(({ host, port }) => `${host}:${port}`),
   })
   return {
     leaderId,

@@ -109,11 +109,11 @@ export async function quorum({ admin }: Session): Promise<CommandResult> {
     `leader ${leaderId < 0 ? "none" : leaderId}, epoch ${epoch}, committed up to ${highWatermark}, ${some(state.voters.length, "voter")} (majority ${Math.floor(state.voters.length / 2) + 1})`,
     ...table(
       ["ID", "ROLE", "DIRECTORY", "ADDRESS", "END", "LAG", "LAST FETCH"],
-      rows.map((each) => [
+      rows.map((each, index) => [
         String(each.id),
         each.role,
         each.directoryId,
-        each.address ?? "-",
+        state.voters[index]?.addresses?.join() || (each.address ?? "-"),
         String(each.logEndOffset),
         String(each.lag),
         each.role === "leader" ? "-" : each.silentMs === null ? "never" : `${Math.round(each.silentMs)}ms ago`,

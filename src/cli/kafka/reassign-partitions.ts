@@ -125,7 +125,7 @@ async function generate({ admin }: Session, options: Options): Promise<undefined
   if (new Set(brokers).size !== brokers.length || brokers.some((id) => !Number.isInteger(id)))
     throw new OptionError(`--broker-list ${required(options, "broker-list")}: write different broker ids, as in 0,1,2`)
   const now = await current(admin, topics)
-  const seen = await readState(admin)
+  const seen = await readState(admin, { acceptHidden: true })
   const state = options.has("disable-rack-aware")
     ? { ...seen, brokers: seen.brokers.map((broker) => ({ ...broker, rack: null })) }
     : seen

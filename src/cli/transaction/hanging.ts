@@ -1,5 +1,8 @@
 /** Finds open transactions that no coordinator will end. Readers of committed records wait for them. */
 import type { Admin, HangingTransaction, TopicPartition } from "../../client/index.js"
+import { brokerTimeoutMs } from "../cluster/cluster-state.js"
+import { expectNoHiddenTopic, unusedName } from "../cluster/permissions.js"
+import { CommandError } from "../errors.js"
 
 export interface OpenTransaction extends HangingTransaction {
   readonly startOffset: bigint
@@ -17,6 +20,18 @@ export async function partitionsOf(admin: Admin, topics?: readonly string[]): Pr
   })
 }
 
+/** Errors: CommandError if ACLs hide topics or transactional ids. */
+export async function findAllHanging(admin: Admin): Promise<OpenTransaction[]> {
+  const partitions = await partitionsOf(admin)
+  await expectNoHiddenTopic(admin, new Set(partitions.map(({ topic }) => topic)), brokerTimeoutMs)
+  const hanging = await findHanging(admin, partitions)
+  if (hanging.length === 0) return []
+  const [probe] = await admin.describeTransactions([unusedName])
+  if (probe?.error?.code === "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
+    throw new CommandError("the user lacks Describe on all transactional ids, so running transactions appear to hang")
+  return hanging
+}
+
 /** `broker`: asks this replica, not the leaders. */
 export async function findHanging(
   admin: Admin,
@@ -26,6 +41,8 @@ export async function findHanging(
   const openIn = async (places: readonly TopicPartition[]): Promise<OpenTransaction[]> => {
     const described = await admin.describeProducers(places, broker === undefined ? {} : { broker })
     return described.flatMap(({ topic, partition, ...result }) => {
+      if (result.error?.code === "TOPIC_AUTHORIZATION_FAILED")
+        throw new CommandError(`the user lacks Read on topic ${topic}, so its transactions are unknown`)
       if (result.error !== undefined) return []
       return result.producers.flatMap(({ transactionStartOffset: startOffset, ...producer }) =>
         startOffset === undefined ? [] : [{ topic, partition, startOffset, ...producer }],

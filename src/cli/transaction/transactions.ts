@@ -6,7 +6,7 @@ import { partitionsText } from "../group/groups.js"
 import { exitCodeOfAll, printChanges, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { durationText } from "../text.js"
-import { findHanging, partitionsOf } from "./hanging.js"
+import { findAllHanging } from "./hanging.js"
 
 export interface DescribeFlags extends SessionFlags {
   readonly output: OutputForm
@@ -27,7 +27,7 @@ export const list = (flags: ListFlags): Promise<void> =>
     if (flags.hanging) {
       printListing(
         {
-          rows: await findHanging(admin, await partitionsOf(admin)),
+          rows: await findAllHanging(admin),
           columns: [
             { head: "TOPIC", of: ({ topic }) => topic },
             { head: "PARTITION", of: ({ partition }) => String(partition) },
@@ -93,7 +93,7 @@ export const abort = (flags: AbortFlags, ids: readonly string[]): Promise<void> 
   runSession(flags, async ({ admin, say }) => {
     if (flags.hanging === ids.length > 0) throw new UsageError("name transactional ids, or give --hanging")
     if (flags.hanging) {
-      const hanging = await findHanging(admin, await partitionsOf(admin))
+      const hanging = await findAllHanging(admin)
       const places = hanging.map(({ topic, partition }) => `${topic}-${partition}`).join(", ")
       if (hanging.length === 0) say("no transaction hangs")
       else await confirm(`Abort the open transactions in ${places}?`, flags.yes)

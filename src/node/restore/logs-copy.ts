@@ -6,6 +6,7 @@
  * `ottla cluster recover` compares the replicas and chooses one. Errors: CopyError, RestoreRefused, DirectoryError,
  * DiskError.
  */
+import { resolve } from "node:path"
 import type { ServerConfig } from "../../config/server-config.js"
 import type { Disk, Env } from "../../env/env.js"
 import { metadataTopic } from "../../raft/raft-log.js"
@@ -31,7 +32,7 @@ export async function backUpLogs(env: Env, config: ServerConfig, to: string): Pr
   const properties = bytes && decodeMetaProperties(bytes)
   if (properties === undefined)
     throw new CopyError(
-      `${config.logDirs[0]} does not belong to a cluster: set log.dirs to the directories of the node`,
+      `${resolve(config.logDirs[0]!)} does not belong to a cluster: set log.dirs to the directories of the node`,
     )
   await makeBackupFolder(disk, to)
   const folders = config.logDirs.map((_, index) => `logs-${index + 1}`)

@@ -1,0 +1,48 @@
+/**
+ * Checks that the user can see the whole cluster.
+ *
+ * A broker omits hidden topics without an error. A command would then report that a broker has no partitions, or that
+ * it can stop, although this is not true.
+ */
+import { type Admin, ClientError } from "../../client/index.js"
+import { CommandError } from "../errors.js"
+
+const remedy = "ottla acl allow USER --operation describe,describe-configs --cluster --topic '*'"
+
+/** Errors: CommandError if `error` says that a permission is missing. */
+export function expectPermitted(error: unknown, permission: string): void {
+  if (error instanceof ClientError && error.code.endsWith("_AUTHORIZATION_FAILED"))
+    throw new CommandError(
+      `the user lacks ${permission}, so the state of the cluster is unknown. To allow it: ${remedy}`,
+    )
+}
+
+/** Errors: CommandError, ClientError. */
+export async function expectNoHiddenTopic(
+  admin: Admin,
+  visible: ReadonlySet<string>,
+  timeoutMs: number,
+): Promise<void> {
+  const others = (await allTopicNames(admin, timeoutMs)).filter((name) => !visible.has(name))
+  if (others.length === 0) return
+  // A topic that was created or deleted in the meantime is not refused.
+  for (const { error } of await admin.describeTopics(others)) expectPermitted(error, "Describe on all topics")
+}
+
+/** Only a user with an ACL for all names may describe this name. */
+export const unusedName = "-ottla-permission-check"
+
+/** Permissions on the cluster also show the names of hidden topics. */
+async function allTopicNames(admin: Admin, timeoutMs: number): Promise<string[]> {
+  try {
+    return (await admin.listConfigResources(["topic"])).map(({ name }) => name)
+  } catch (error) {
+    expectPermitted(error, "DescribeConfigs on the cluster")
+    if (!(error instanceof ClientError) || error.code !== "UNSUPPORTED_VERSION") throw error
+  }
+  // Before Apache Kafka 4.1, only the log directories of running brokers show the names.
+  const directories = (await admin.describeLogDirs(undefined, { timeoutMs })).flatMap((each) =>
+    each.error === undefined ? each.directories : [],
+  )
+  return [unusedName, ...new Set(directories.flatMap(({ replicas }) => replicas.map(({ topic }) => topic)))]
+}
