@@ -4,7 +4,7 @@
  * Data is written to stdout, everything else to stderr. The exit code tells whether all, some or none of the items
  * succeeded.
  */
-import { BrokerError, type ClientError } from "../client/errors.js"
+import { BrokerError, type ClientError, withSecurityAdvice } from "../client/errors.js"
 import { isNotFound } from "../client/admin/routing.js"
 import { exitCodes } from "./errors.js"
 import type { OutputForm } from "./forms.js"
@@ -77,7 +77,7 @@ export const changeData = ({ name, data, error }: Change): object => ({
 
 /** Prints the result of each item. Refusals are written to stderr. Returns the exit code. */
 export function printChanges(changes: readonly Change[], form: OutputForm, say: (line: string) => void): number {
-  for (const { error } of changes) if (error !== undefined) say(error.message)
+  for (const { error } of changes) if (error !== undefined) say(withSecurityAdvice(error.code, error.message))
   const done = changes.filter(({ error }) => error === undefined)
   if (form === "json") printLines([jsonText(changes.map(changeData), 2)])
   else if (form === "jsonl") printLines(changes.map((each) => jsonText(changeData(each))))

@@ -1,5 +1,6 @@
 /** Reads the settings of a node from `--config` and `--set`, which has priority. Errors: UsageError. */
-import { readFileSync } from "node:fs"
+import { existsSync, readFileSync } from "node:fs"
+import { dirname, isAbsolute, resolve } from "node:path"
 import { parseProperties, propertiesText } from "../config/properties.js"
 import { loadServerConfig, type ServerConfig } from "../config/server-config.js"
 import { UsageError } from "./errors.js"
@@ -31,11 +32,23 @@ export function readSettings({ config, set = [] }: SettingsFlags): SettingsInput
     throw new UsageError(`--config ${config} cannot be read: ${(error as Error).message}`)
   }
   const given = [...parseProperties(properties).map(({ name, value }) => [name, value] as const), ...overrides]
+  if (config !== undefined) checkWorkingDirectory(config, new Map(given))
   const used = given.filter(([name]) => isSupported(name) || name.startsWith("config.providers."))
   return {
     ...(config !== undefined && { properties }),
     overrides: Object.fromEntries([...overrides, ...providedSettings(new Map(used))]),
   }
+}
+
+/** In another folder, a node with relative paths would find neither its key nor its data. */
+function checkWorkingDirectory(config: string, settings: ReadonlyMap<string, string>): void {
+  const keyStore = settings.get("ssl.keystore.location")?.trim()
+  const logDirs = settings.get("log.dirs")
+  if (!keyStore || !logDirs || isAbsolute(logDirs) || existsSync(keyStore)) return
+  if (existsSync(resolve(dirname(config), keyStore)))
+    throw new UsageError(
+      `${config} has relative paths, such as ${keyStore}, which start at the working directory: run the command in ${dirname(config)}, or make the paths absolute`,
+    )
 }
 
 /** Only the owner can read the files that a secured node creates. They contain records and the keys of users. */

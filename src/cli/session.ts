@@ -5,7 +5,7 @@
  */
 import { type Admin, Client, type ClientOptions } from "../client/index.js"
 import { isNotFound } from "../client/admin/routing.js"
-import { ClientError, ConfigError, TimeoutError } from "../client/errors.js"
+import { ClientError, ConfigError, TimeoutError, withSecurityAdvice } from "../client/errors.js"
 import type { Env } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { type ConnectionChoice, type ConnectionFlags, clientOptionsFor } from "./connection/connection.js"
@@ -78,7 +78,7 @@ export async function runToExitCode(
 
 /** Errors of the client name its options. Here they become flags. */
 export const reasonOf = (error: unknown): string =>
-  (error as Error).message
+  withSecurityAdvice(error instanceof ClientError ? error.code : "", (error as Error).message)
     .replace(/^bootstrap:/, "--bootstrap-server:")
     .replace(/, but (none is|TLS is not) configured$/, "$&; set security.protocol in the file of --command-config")
 

@@ -112,6 +112,8 @@ export class Coordinator {
       port: 0,
     }
     if (errorCode !== Errors.NONE) {
+      if (errorByCode(errorCode)?.name.endsWith("_AUTHORIZATION_FAILED"))
+        throw this.#refusal(errorCode, this.#name, null)
       const what = `${this.#name}: its coordinator is not known`
       if (errorByCode(errorCode)?.retriable !== true) throw this.#refusal(errorCode, what, errorMessage)
       this.env.log.log("debug", what, { errorCode })

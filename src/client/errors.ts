@@ -28,6 +28,27 @@ export class ClientError extends Error {
 /** Marks the error of a record that is certainly not stored. */
 export const notStored = <E extends ClientError>(error: E): E => Object.assign(error, { stored: "no" as const })
 
+/** A broker does not tell which permission or setting is missing. */
+const securityAdvice: Readonly<Record<string, string>> = {
+  TOPIC_AUTHORIZATION_FAILED:
+    "The user needs an ACL on the topic: Write to produce, Read to consume, or Describe, Create, Alter, Delete, DescribeConfigs or AlterConfigs for that operation.",
+  GROUP_AUTHORIZATION_FAILED:
+    "The user needs an ACL on the group: Read to consume or commit, or Describe or Delete for that operation.",
+  CLUSTER_AUTHORIZATION_FAILED:
+    "The user needs an ACL on the cluster: Describe to read, Alter to change, or DescribeConfigs or AlterConfigs for settings and quotas.",
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: "The user needs an ACL on the transactional id: Write to use it, or Describe.",
+  DELEGATION_TOKEN_AUTHORIZATION_FAILED: "The user needs an ACL that allows CreateTokens for the owner.",
+  DELEGATION_TOKEN_AUTH_DISABLED: "Set the same delegation.token.secret.key on all nodes.",
+}
+
+/** Adds the missing permission or setting to the message of an error with this code. */
+export function withSecurityAdvice(code: string, message: string): string {
+  const advice = securityAdvice[code]
+  return advice === undefined || message.includes("needs an ACL") || message.includes(advice)
+    ? message
+    : `${message.replace(/\.$/, "")}. ${advice}`
+}
+
 /** A broker refused the request. */
 export class BrokerError extends ClientError {
   override name = "BrokerError"
@@ -38,9 +59,11 @@ export class BrokerError extends ClientError {
     detail?: string | null,
   ) {
     const info = errorByCode(errorCode)
+    const text =
+      info !== undefined && (!detail || detail === info.message) ? withSecurityAdvice(info.name, info.message) : detail
     super(
       info?.name ?? `ERROR_${errorCode}`,
-      detail && namesItem(detail, what) ? detail : `${what}: ${detail || info?.message || `error ${errorCode}`}`,
+      detail && namesItem(detail, what) ? detail : `${what}: ${text || `error ${errorCode}`}`,
       info?.retriable ?? false,
     )
   }

@@ -193,3 +193,14 @@ test("neither the client nor the errors about its options show a secret", async 
       (error: Error) => error.name === "ConfigError" && !inspect(error).includes("canary"),
     )
 })
+
+test(
+  "a refused transactional id names the permission, not the coordinator",
+  secured(async ({ connect }) => {
+    const producer = connect(alice).producer({ transactionalId: "other" })
+    await assert.rejects(
+      producer.transaction(async () => {}),
+      { message: /^(?!.*coordinator).*ACL on the transactional id: Write/ },
+    )
+  }),
+)

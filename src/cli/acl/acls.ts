@@ -41,6 +41,13 @@ export async function findAcls(admin: Admin, filters: readonly AclFilter[]): Pro
   return [...found.keys()].sort().map((key) => found.get(key)!)
 }
 
+/** Empty if the cluster has no SCRAM users or does not list them. Names of certificates are not checked. */
+async function unknownUsers(admin: Admin, acls: readonly Acl[]): Promise<string[]> {
+  const known = new Set((await admin.describeUsers().catch(() => [])).map(({ name }) => name))
+  const names = new Set(acls.flatMap(({ principal }) => /^User:([^=*]+)$/.exec(principal)?.[1] ?? []))
+  return known.size === 0 ? [] : [...names].filter((name) => name !== "ANONYMOUS" && !known.has(name))
+}
+
 const add =
   (permission: Acl["permission"]) =>
   (flags: AddFlags, ...users: string[]): Promise<void> =>
@@ -48,6 +55,11 @@ const add =
       const { dryRun } = flags
       const acls = aclsOf(flags, users, permission)
       const results = dryRun ? [] : await admin.createAcls(acls)
+      if (permission === "allow" && flags.consumer && !flags.group?.length)
+        say("note: a consumer in a group also needs --consumer --group NAME")
+      if (!dryRun)
+        for (const name of await unknownUsers(admin, acls))
+          say(`note: there is no SCRAM user ${name}; check the name, unless the user logs in in another way`)
       const changes = acls.map((acl, index) => ({
         name: aclText(acl),
         done: `${dryRun ? "would add" : "added"}: ${aclText(acl)}`,

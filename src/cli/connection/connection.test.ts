@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { statSync, writeFileSync } from "node:fs"
+import { existsSync, statSync, writeFileSync } from "node:fs"
 import { join, relative } from "node:path"
 import { after, before, test } from "node:test"
 import { createAuthority, issueCertificate } from "../../security/tls/issue-certificates.js"
@@ -120,4 +120,24 @@ test("the tap uses TLS to the brokers, and prints neither a login nor a new pass
     assert.match(text, new RegExp(field))
     assert.doesNotMatch(text, new RegExp(`${field}(?!\\W+hidden)`))
   }
+})
+
+test("a refusal names the missing permission, and a new ACL that seems incomplete gets a note", async () => {
+  const { err } = await ottla("acl allow bbo --consumer --topic orders")
+  assert.match(err, /also needs --consumer --group.*no SCRAM user bbo/s)
+  await output("user create bob", "pw")
+  assert.match((await ottla(`produce orders ${as("bob", "pw")}`, "one\n")).err, /Write to produce/)
+  assert.match((await ottla(`acl list ${as("bob", "pw")}`)).err, /ACL on the cluster: Describe/)
+})
+
+test("only the owner can read a backup, and a refused backup leaves no folder", async () => {
+  const folder = join(broker.directory, "backup")
+  await output("user create carol", "pw")
+  assert.match((await ottla(`cluster backup ${folder} ${as("carol", "pw")}`)).err, /lacks ClusterAction/)
+  assert.ok(!existsSync(folder))
+  const { file } = JSON.parse(await output(`cluster backup ${folder} -o json`))
+  assert.deepEqual(
+    [folder, join(folder, file)].map((path) => statSync(path).mode & 0o777),
+    [0o700, 0o600],
+  )
 })

@@ -14,6 +14,8 @@ export type Files = Readonly<Record<string, string>>
 export interface Cluster {
   readonly authority: KeyAndCertificate
   readonly nodes: readonly PlannedNode[]
+  /** `delegation.token.secret.key`, which must be the same on all nodes. */
+  readonly tokenKey: string
 }
 
 const nodeList = v.array(v.object({ id: v.number(), host: v.string(), port: v.number(), isController: v.boolean() }))
@@ -37,6 +39,7 @@ export function readCluster(folder: string): Cluster {
   if (!certificate.checkPrivateKey(key)) throw new CommandError(`${join(folder, "ca.key")} does not belong to ca.pem`)
   return {
     authority: { cert: String(certificate), key: String(key.export({ type: "pkcs8", format: "pem" })) },
+    tokenKey: read("token.key", (text) => v.parse(v.pipe(v.string(), v.trim(), v.regex(/^\S+$/)), text)),
     nodes: read("nodes.json", (text) => v.parse(nodeList, JSON.parse(text))),
   }
 }

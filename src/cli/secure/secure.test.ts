@@ -25,12 +25,13 @@ test("the settings of first and further nodes are valid, and each listener authe
     })
     assert.deepEqual([...errors, ...warnings], [])
     assert.ok([...config!.security.listeners.values()].every(({ authenticates }) => authenticates))
+    assert.ok(read(`node-${id}/server.properties`).includes(`delegation.token.secret.key=${read("token.key")}`))
     assert.equal(config!.quorum.voters.length, 3)
   }
 })
 
 test("only the owner can read secrets, and only admin.properties has the password", () => {
-  for (const name of ["ca.key", "admin.properties", "node-1/node.pem", "node-1/server.properties"])
+  for (const name of ["ca.key", "token.key", "admin.properties", "node-1/node.pem", "node-1/server.properties"])
     assert.equal(modeOf(name), 0o600)
   const password = /password="(\w{32})"/.exec(read("admin.properties"))![1]!
   assert.ok(!(created.out + created.err + read("node-1/server.properties")).includes(password))
@@ -69,4 +70,14 @@ test("nodes on one host get different ports", () => {
   assert.equal(addressesOf(planNodes("localhost,127.0.0.1,::1"), "CLIENT"), "localhost:9092,127.0.0.1:9192,[::1]:9292")
   for (const hosts of ["a:9092,a:9094", "a,localhost", "a,", "0.0.0.0", "a:65535"])
     assert.throws(() => planNodes(hosts), { name: "UsageError" })
+})
+
+test("a command that needs the folder of a node names that folder", async () => {
+  for (const command of [
+    ["server", "start"],
+    ["cluster", "restore"],
+  ]) {
+    const args = ["dist/ottla.js", ...command, "--config", join(folder, "node-1/server.properties")]
+    assert.match((await runProgram(process.execPath, args)).err, /relative paths.*run the command in .*node-1,/)
+  }
 })

@@ -37,15 +37,17 @@ export const init = ({ hosts, out, days }: InitFlags): Promise<void> =>
     const name = `Ottla CA ${randomBytes(4).toString("hex")}`
     const authority = await createAuthority({ name, nowMs: Date.now(), days: authorityDays })
     const password = randomBytes(16).toString("hex")
+    const tokenKey = randomBytes(32).toString("hex")
     const users = initialUsers(password)
     const files: Record<string, string> = {
       "ca.key": authority.key,
       "ca.pem": authority.cert,
+      "token.key": `${tokenKey}\n`,
       "nodes.json": nodesText(nodes),
       "admin.properties": adminProperties(nodes, authority.cert, password),
     }
     for (const node of nodes)
-      for (const [file, text] of Object.entries(await nodeFiles({ authority, nodes }, node, days, users)))
+      for (const [file, text] of Object.entries(await nodeFiles({ authority, nodes, tokenKey }, node, days, users)))
         files[join(folderOf(node), file)] = text
     createFolder(normalize(out), files)
     return [
@@ -57,7 +59,7 @@ export const init = ({ hosts, out, days }: InitFlags): Promise<void> =>
       `  ottla cluster health ${connection(addressesOf(nodes, "CLIENT"), join(out, "admin.properties"))}`,
       `Other clients need SASL_SSL, SCRAM-SHA-512 and ${join(out, "ca.pem")}. The HTTP API is at https://${addressOf(nodes[0]!, "HTTPS")}.`,
       "",
-      `Keep ${join(out, "ca.key")} secret. Renew the certificates before ${expiryDate(days)}:`,
+      `Keep ${join(out, "ca.key")} and token.key secret. Renew the certificates before ${expiryDate(days)}:`,
       `  ottla security renew --dir ${shellWord(out)}`,
     ]
   })
@@ -158,5 +160,5 @@ const nodeFiles = async (
 ): Promise<Files> => ({
   "ca.pem": cluster.authority.cert,
   "node.pem": await nodeKeyStore(cluster, node, days),
-  "server.properties": serverProperties(node, cluster.nodes, users),
+  "server.properties": serverProperties(node, cluster, users),
 })

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto"
 import { standardAuthorizer } from "../../config/security.js"
 import { iterationsMin, saltOf, saltPassword, scramMechanisms } from "../../security/sasl/scram.js"
 import type { KeyAndCertificate } from "../../security/tls/issue-certificates.js"
+import type { Cluster } from "./cluster-folder.js"
 import { addressesOf, addressOf, boundAddressOf, type ListenerName, type PlannedNode } from "./nodes.js"
 
 /** All nodes have this name in their certificates, so a further node needs no change of `super.users`. */
@@ -19,7 +20,7 @@ export const initialUsers = (password: string): string =>
     })
     .join(";")
 
-export function serverProperties(node: PlannedNode, nodes: readonly PlannedNode[], users: string | undefined): string {
+export function serverProperties(node: PlannedNode, { nodes, tokenKey }: Cluster, users: string | undefined): string {
   const names: ListenerName[] = node.isController ? ["CLIENT", "BROKER", "CONTROLLER"] : ["CLIENT", "BROKER"]
   const controllers = nodes.filter(({ isController }) => isController)
   const replicas = controllers.length
@@ -46,6 +47,7 @@ ssl.truststore.location=ca.pem
 listener.name.broker.ssl.client.auth=required
 listener.name.controller.ssl.client.auth=required
 sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256
+delegation.token.secret.key=${tokenKey}
 
 authorizer.class.name=${standardAuthorizer}
 super.users=User:${adminName};User:CN=${nodeName}
