@@ -16,7 +16,7 @@ import { partitions } from "./stream.js"
 
 const aclCount = 100_000
 const recordBytes = 1000
-const turns = 4
+const turns = 10
 /** The cluster has no ACL, so the principal can create ACLs and topics. The topic of the load has ACLs. */
 const settings = [`authorizer.class.name=${standardAuthorizer}`, "allow.everyone.if.no.acl.found=true"]
 
@@ -58,7 +58,8 @@ async function compare(context: Context, servers: readonly [open: Server, guarde
   const bytes = records * recordBytes
   const produce = ({ port }: Server) =>
     context.generator.produce({ port, topic: "load", partitions, records, recordBytes })
-  for (const server of servers) await produce(server)
+  // The code is compiled, and the garbage of creating the ACLs is collected.
+  for (const server of [...servers, ...servers]) await produce(server)
   const sides = servers.map((server) => ({ server, rates: [] as number[], cpu: 0 }))
   for (let turn = 0; turn < turns; turn++)
     for (const side of turn % 2 === 0 ? sides : [...sides].reverse()) {
@@ -70,5 +71,9 @@ async function compare(context: Context, servers: readonly [open: Server, guarde
   const [open, guarded] = sides.map(({ rates, cpu }) => ({ rate: median(rates)!, cpu }))
   context.samples.addLoad("produce-no-acls", "ottla", open!.rate, open!.cpu, turns * bytes)
   context.samples.addLoad("produce-acls", "ottla", guarded!.rate, guarded!.cpu, turns * bytes)
-  context.samples.add("produce-acls/ratio", "ottla", guarded!.rate / open!.rate)
+  context.samples.add(
+    "produce-acls/ratio",
+    "ottla",
+    median(sides[1]!.rates.map((rate, turn) => rate / sides[0]!.rates[turn]!)),
+  )
 }

@@ -22,7 +22,7 @@ import { host, type Server, type System, withCpu } from "../systems.js"
 
 const partitions = 4
 const recordBytes = 1000
-const warmRecords = 600_000
+const warmRecords = 1_500_000
 const user = { mechanism: scramMechanisms["SCRAM-SHA-512"], username: "bench", password: "secret" } as const
 const loginsSource = fileURLToPath(new URL("../../../bench/logins.c", import.meta.url))
 
