@@ -7,7 +7,7 @@ import { UsageError } from "./errors.js"
 import type { GatewayStartOptions } from "./gateway-start.js"
 import { propertiesFile } from "./kafka/client-properties.js"
 
-/** `access` is undefined if the brokers identify nobody and need no TLS. Errors: CommandError, ConfigError. */
+/** `access` is undefined if the brokers need no login and no TLS. Errors: CommandError, ConfigError. */
 export async function gatewayAccess(
   env: Env,
   { bootstrapServer, commandConfig, sharedLogin, insecure }: GatewayStartOptions,

@@ -30,7 +30,7 @@ type Pem = string | Uint8Array
 
 /** Keys and certificates of one side. The names are those of Node's `tls.createSecureContext`. */
 export interface TlsMaterial {
-  /** Trusted certificates. Absent: a client trusts the public authorities of Node.js, and a server trusts nobody. */
+  /** Trusted certificates. Absent: a client trusts the public authorities of Node.js, and a server trusts none. */
   readonly ca?: Pem | readonly Pem[] | undefined
   /** The own certificate, followed by its chain. */
   readonly cert?: Pem | undefined

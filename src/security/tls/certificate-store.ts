@@ -14,7 +14,7 @@ import { materialOf, readTlsSources, type TlsSources } from "./material.js"
 
 export const checkIntervalMs = 1000
 const warningIntervalMs = 86_400_000
-/** Warnings start this long before a certificate expires, but not before the last fifth of its life. */
+/** Warnings start this long before a certificate expires, but not before the last fifth of its validity. */
 const warningAheadMs = 30 * 86_400_000
 
 type StoreEnv = Pick<Env, "clock" | "disk" | "log" | "timers" | "tls">
