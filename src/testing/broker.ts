@@ -21,6 +21,15 @@ import { Observer, type RecordsOptions, type TopicSpec, type TopicState } from "
 import { Until } from "./until.js"
 import type { TestUser } from "./security.js"
 
+/** The HTTP API of a test broker. */
+export interface HttpApi {
+  readonly url: string
+  /** Refuses new connections, finishes the accepted requests and leaves the consumer groups. */
+  finish(): Promise<void>
+  /** Closes the sockets. */
+  close(): void
+}
+
 export interface BrokerParts {
   readonly world: World
   readonly cluster: TestCluster
@@ -33,6 +42,7 @@ export interface BrokerParts {
   readonly users?: ReadonlyMap<string, TestUser>
   /** The authority of the ports' certificate. */
   readonly ca?: string | undefined
+  readonly http?: HttpApi | undefined
   fork(state: BrokerState): Promise<Broker>
   onClosed(): Promise<void>
 }
@@ -96,7 +106,7 @@ export class Broker implements AsyncDisposable {
 
   constructor(private readonly parts: BrokerParts) {
     const { cluster, time, faults } = parts
-    this.#observer = new Observer(cluster, () => this.#envOf("observer").network)
+    this.#observer = new Observer(cluster, () => cluster.envOf("observer").network)
     this.clock = {
       get nowMs() {
         return time.envOf(cluster.observer).clock.wallMs()
@@ -105,13 +115,7 @@ export class Broker implements AsyncDisposable {
     }
     this.faults = faults
     this.disk = this.diskOf()
-    this.until = new Until(this.#observer, time, () => this.#envOf("observer").clock.monotonicMs())
-  }
-
-  #envOf(machine: "clients" | "observer"): Env {
-    const { cluster, time } = this.parts
-    const env = time.envOf(cluster[machine])
-    return { ...env, network: cluster.networkFor(env.network) }
+    this.until = new Until(this.#observer, time, () => cluster.envOf("observer").clock.monotonicMs())
   }
 
   /**
@@ -120,6 +124,13 @@ export class Broker implements AsyncDisposable {
    */
   get bootstrap(): string {
     return this.parts.cluster.bootstrap
+  }
+
+  /** The address of the HTTP API: "http://127.0.0.1:PORT". Errors: ConfigError if the broker does not serve it. */
+  get httpUrl(): string {
+    const { http } = this.parts
+    if (http === undefined) throw new ConfigError("this broker has no HTTP API; create it with http: true")
+    return http.url
   }
 
   /** The option `tls` of a client for the port, and `ssl` of kafkajs. Errors: ConfigError if the broker has no TLS. */
@@ -159,7 +170,7 @@ export class Broker implements AsyncDisposable {
     this.#mustBeOpen()
     const forget = (closed: ClientCore) => void this.#clients.delete(closed)
     const client = new BrokerClient(
-      this.#envOf("clients"),
+      this.parts.cluster.envOf("clients"),
       { ...options, tls: false, bootstrap: this.bootstrap },
       forget,
     )
@@ -196,7 +207,7 @@ export class Broker implements AsyncDisposable {
   produce(topic: string, ...records: readonly (RecordToStore | readonly RecordToStore[])[]): Promise<RecordMetadata[]> {
     this.#mustBeOpen()
     if (this.#own === undefined) {
-      const client = new ClientCore(this.#envOf("observer"), {
+      const client = new ClientCore(this.parts.cluster.envOf("observer"), {
         bootstrap: this.parts.cluster.internalBootstrap,
         clientId: "ottla-testing",
       })
@@ -299,7 +310,7 @@ export class Broker implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    const { cluster, time, onClosed } = this.parts
+    const { cluster, time, http, onClosed } = this.parts
     this.#observer.close()
     const clients = [...this.#clients, ...(this.#own === undefined ? [] : [this.#own.client])]
     // Closing waits for a producer's records and for the leave request of a group member. No broker may be running to
@@ -307,8 +318,8 @@ export class Broker implements AsyncDisposable {
     const patience = new Promise<void>((resolve) =>
       time.envOf(cluster.observer).timers.after(clientCloseMsMax, () => resolve()),
     )
-    const closed = Promise.allSettled(clients.map((client) => client.close()))
-    if (clients.length > 0) await time.passUntil(Promise.race([closed, patience]))
+    const closing = [...clients.map((client) => client.close()), ...(http === undefined ? [] : [http.finish()])]
+    if (closing.length > 0) await time.passUntil(Promise.race([Promise.allSettled(closing), patience]))
     await onClosed()
   }
 

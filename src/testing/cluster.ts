@@ -284,6 +284,12 @@ export class TestCluster {
     for (const [index, { machine }] of this.members.entries()) machine.disk.replaceWith(disks[index]!.copy())
   }
 
+  /** The environment of a client on this machine. */
+  envOf(machine: "clients" | "observer"): Env {
+    const env = this.time.envOf(this[machine])
+    return { ...env, network: this.networkFor(env.network) }
+  }
+
   /** Returns a network that connects to a broker by its advertised address. */
   networkFor(network: Network): Network {
     return {
@@ -296,7 +302,8 @@ export class TestCluster {
   }
 }
 
-function configOf(settings: Readonly<Record<string, string>>): ServerConfig {
+/** Errors: ConfigError. */
+export function configOf(settings: Readonly<Record<string, string>>): ServerConfig {
   const { config, errors } = loadServerConfig({ overrides: settings })
   if (config === undefined) throw new ConfigError(`settings: ${errors.join("; ")}`)
   return config

@@ -7,9 +7,10 @@
  */
 import { ClientCore } from "../client/core.js"
 import { ConfigError } from "../client/errors.js"
+import { isLoopbackHost, resolveHttpListeners } from "../config/http-listeners.js"
 import { wallStartMs } from "../sim/clock.js"
 import { World } from "../sim/world.js"
-import { Broker, type BrokerState, healDisks } from "./broker.js"
+import { Broker, type BrokerState, type HttpApi, healDisks } from "./broker.js"
 import { TestCluster, type WorldTime } from "./cluster.js"
 import { directoryFiles } from "./directory-files.js"
 import { exemptFrom, faultGate } from "./fault-gate.js"
@@ -25,6 +26,7 @@ import {
   securityProblem,
   usersOf,
 } from "./security.js"
+import { settingsProblem, type TestSettings, textsOf } from "./settings.js"
 import { type PortTls, TcpPort } from "./tcp-port.js"
 
 export interface BrokerOptions extends SecurityOptions {
@@ -33,10 +35,15 @@ export interface BrokerOptions extends SecurityOptions {
    * Default: no port, and only `client()` connects, in memory.
    */
   readonly port?: number | false
+  /**
+   * Serves the HTTP API at `httpUrl`. `true` chooses a free port of 127.0.0.1, a number chooses that port. The setting
+   * `ottla.http.listeners` does the same. Default: no HTTP API.
+   */
+  readonly http?: boolean | number
   /** Default: "memory". `{ directory }` keeps the data as a server would, in one folder for each broker. */
   readonly storage?: "memory" | { readonly directory: string }
-  /** Broker settings with Kafka's names, as in server.properties. */
-  readonly settings?: Readonly<Record<string, string | number | boolean>>
+  /** Broker settings with Kafka's names, as in server.properties. A setting without effect is refused. */
+  readonly settings?: TestSettings
   /** Topics to create at the start: a number of partitions, or partitions and configs. */
   readonly topics?: Readonly<Record<string, number | TopicSpec>>
   /** Number of brokers. Default: 1. */
@@ -57,6 +64,8 @@ export interface BrokerOptions extends SecurityOptions {
 export async function createBroker(options: BrokerOptions, real: RealWorld, state?: BrokerState): Promise<Broker> {
   check(options)
   const { brokers = 1, seed = 1, storage = "memory", port = options.tls ? 0 : false } = options
+  const settings = settingsOf(options)
+  const hasHttp = Boolean(settings[httpListeners])
   const users = usersOf(options)
   const hasSasl = options.users !== undefined
   const certificate = options.tls ? await certificateOf(options.tls, real.wallMs()) : undefined
@@ -66,7 +75,7 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
     }),
     onRefused: (reason) => cluster.observer.env.log.log("warn", "a TLS handshake has failed", { reason }),
   }
-  const hasRealWork = storage !== "memory" || port !== false
+  const hasRealWork = storage !== "memory" || port !== false || hasHttp
   const wallMs = state?.wallMs ?? real.wallMs()
   const world = quietWorld(seed, wallMs)
   const live = new LiveTime(world.scheduler, real, options.clock === "manual", hasRealWork)
@@ -78,7 +87,9 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
     () => healDisks(cluster, noTime),
   )
   const ports: TcpPort[] = []
+  let http: HttpApi | undefined
   const endAll = async () => {
+    http?.close()
     if (storage === "memory") for (const { id } of cluster.members) cluster.crash(id)
     else await Promise.all(cluster.members.map(({ id }) => cluster.stop(id)))
     for (const { files } of cluster.members) await files?.abandon()
@@ -90,7 +101,7 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
     for (let index = 0; index < brokers; index++) ports.push(await takePort(real, port, index, ports, track, tls))
   const cluster: TestCluster = new TestCluster(world, time, {
     count: brokers,
-    settings: { ...(hasSasl && saslSettings(users)), ...textsOf(options.settings ?? {}) },
+    settings: { ...(hasSasl && saslSettings(users)), ...settings },
     hasSasl,
     ports,
     files: storage === "memory" ? undefined : directoryFiles(real.disk, storage.directory, track),
@@ -107,6 +118,7 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
     // The start of the nodes moves the virtual time forward. Set the clocks back, so that the broker's date equals the
     // test's.
     for (const { clock } of world.nodes.values()) clock.jump(startedMs - live.nowMs)
+    if (hasHttp) http = await (await import("./http-api.js")).serveHttp(cluster, hasSasl)
     const broker = new Broker({
       world,
       cluster,
@@ -116,9 +128,17 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
       isInMemory: storage === "memory",
       users,
       ca: certificate?.ca ?? certificate?.cert,
+      http,
       fork: (copied) =>
         createBroker(
-          { ...options, tls: certificate ?? false, topics: {}, ...(port !== false && { port: 0 }) },
+          {
+            ...options,
+            tls: certificate ?? false,
+            topics: {},
+            ...(port !== false && { port: 0 }),
+            http: hasHttp,
+            settings: withoutHttpListeners(settings),
+          },
           real,
           copied,
         ),
@@ -176,20 +196,45 @@ async function takePort(
   }
 }
 
-const textsOf = (settings: NonNullable<BrokerOptions["settings"]>): Record<string, string> =>
-  Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)]))
+const httpListeners = "ottla.http.listeners"
 
-const known = ["port", "storage", "settings", "topics", "brokers", "seed", "clock", "users", "acls", "tls"]
+const withoutHttpListeners = ({ [httpListeners]: _, ...others }: TestSettings): TestSettings => others
+
+/** The option `settings`, with the option `http` as a setting. Errors: ConfigError. */
+function settingsOf(options: BrokerOptions): Record<string, string> {
+  const { http, brokers = 1, storage = "memory" } = options
+  const settings = textsOf(options.settings)
+  if (http !== undefined && httpListeners in settings)
+    fail(`http and the setting ${httpListeners} do the same; leave one of them out`)
+  if (http !== undefined && http !== false) settings[httpListeners] = `http://127.0.0.1:${http === true ? 0 : http}`
+  const urls = settings[httpListeners]?.split(",").map((url) => url.trim()) ?? []
+  if (resolveHttpListeners(urls, []).some(({ host, hasTls }) => hasTls || !isLoopbackHost(host)))
+    fail(`settings: ${httpListeners}: the test broker serves only http:// on this machine; write http: true`)
+  const problem = settingsProblem(settings, {
+    brokers,
+    hasHttp: Boolean(settings[httpListeners]),
+    hasUsers: options.users !== undefined,
+    hasFiles: storage !== "memory",
+  })
+  return problem === undefined ? settings : fail(problem)
+}
+
+function fail(message: string): never {
+  throw new ConfigError(`createBroker: ${message}`)
+}
+
+const isPort = (port: number): boolean => Number.isInteger(port) && port >= 0 && port <= 65_535
+
+const known = ["port", "http", "storage", "settings", "topics", "brokers", "seed", "clock", "users", "acls", "tls"]
 
 function check(options: BrokerOptions): void {
-  const { port = false, storage = "memory", brokers = 1, clock = "real" } = options
-  const fail = (message: string): never => {
-    throw new ConfigError(`createBroker: ${message}`)
-  }
+  const { port = false, http = false, storage = "memory", brokers = 1, clock = "real" } = options
   for (const name of Object.keys(options))
     if (!known.includes(name)) fail(`unknown option ${name}; the options are ${known.join(", ")}`)
-  if (port !== false && !(Number.isInteger(port) && port >= 0 && port <= 65_535))
+  if (port !== false && !isPort(port))
     fail(`port: ${String(port)} is not a port number; write 0 for a free port, or false for none`)
+  if (typeof http !== "boolean" && !isPort(http))
+    fail(`http: ${String(http)} is not a port number; write true for a free port`)
   const problem = securityProblem(options)
   if (problem !== undefined) fail(problem)
   if (options.tls && options.port === false) fail("tls: it needs a port; leave port out")

@@ -20,6 +20,7 @@ import { exemptFrom, faultGate } from "./fault-gate.js"
 import { Faults } from "./faults.js"
 import type { TopicSpec } from "./observer.js"
 import type { RealWorld } from "./real-world.js"
+import { settingsProblem, type TestSettings, textsOf } from "./settings.js"
 import { type Misfortune, WorldFaults } from "./world-faults.js"
 import { worldGlobals } from "./world-globals.js"
 
@@ -32,7 +33,7 @@ export interface SimulateOptions {
   readonly minutes?: number
   readonly brokers?: 1 | 3
   readonly topics?: Readonly<Record<string, number | TopicSpec>>
-  readonly settings?: Readonly<Record<string, string | number | boolean>>
+  readonly settings?: TestSettings
   /** Maximum virtual time of one seed. Default: 1 hour. */
   readonly virtualTimeMax?: Duration
 }
@@ -86,6 +87,9 @@ export async function simulate(
   wantedSeed?: string,
 ): Promise<{ readonly seeds: number }> {
   const { first, count } = seedsOf(options, wantedSeed)
+  const uses = { brokers: options.brokers ?? 1, hasHttp: false, hasUsers: false, hasFiles: false }
+  const problem = settingsProblem(textsOf(options.settings), uses)
+  if (problem !== undefined) throw new ConfigError(`simulate: ${problem}`)
   const endMs = real.monotonicMs() + (options.minutes ?? Number.POSITIVE_INFINITY) * 60_000
   // A run ends inside the world, where the globals are virtual. This returns to the real event loop.
   const leaveWorld = () => new Promise<void>((resolve) => real.inOwnTurn(resolve))
@@ -147,7 +151,7 @@ async function runSeed(
   )
   const cluster: TestCluster = new TestCluster(world, time, {
     count: options.brokers ?? 1,
-    settings: Object.fromEntries(Object.entries(options.settings ?? {}).map(([name, value]) => [name, String(value)])),
+    settings: textsOf(options.settings),
     ports: [],
     files: undefined,
     gate: faultGate(faults, time, () => exempt),

@@ -1,0 +1,11 @@
+/** Turns the settings `ottla.http.*` into options of the gateway, for a server and for the test broker. */
+import { isLoopbackHost } from "../config/http-listeners.js"
+import type { ServerConfig } from "../config/server-config.js"
+import type { GatewayOptions } from "./gateway.js"
+
+export type GatewaySettings = Required<Pick<GatewayOptions, "isOnLoopback" | "bodyBytesMax">>
+
+export const gatewaySettings = (config: ServerConfig): GatewaySettings => ({
+  isOnLoopback: config.httpListeners.every(({ host }) => isLoopbackHost(host)),
+  bodyBytesMax: config.int("ottla.http.body.bytes.max"),
+})

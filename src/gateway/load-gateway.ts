@@ -1,0 +1,18 @@
+/**
+ * Creates the gateway and its listener function. Server and test broker load this file only when they need it, because
+ * its modules would delay the start.
+ */
+import type { Env } from "../env/env.js"
+import { Gateway, type GatewayOptions } from "./gateway.js"
+import { httpListener } from "../http/sockets/listener.js"
+import type { HttpListenerFunction } from "../http/sockets/server.js"
+
+export interface LoadedGateway {
+  readonly listener: HttpListenerFunction
+  close(): Promise<void>
+}
+
+export function loadGateway(env: Env, options: GatewayOptions): LoadedGateway {
+  const gateway = new Gateway(env, options)
+  return { listener: httpListener(gateway), close: () => gateway.close() }
+}

@@ -1,0 +1,82 @@
+/**
+ * Serves the HTTP API of a test broker on ports of this machine.
+ *
+ * The gateway is a client of the brokers in memory. So faults apply to its requests, and it keeps running when brokers
+ * are killed. `create-broker.ts` loads this file only on request, because its modules would delay the start.
+ */
+import type { HttpListener } from "../config/http-listeners.js"
+import type { ServerConfig } from "../config/server-config.js"
+import { NetworkError } from "../env/env.js"
+import { type BrokerPath, type GatewayAccess, mechanismOrder } from "../gateway/callers/access.js"
+import { gatewaySettings } from "../gateway/gateway-settings.js"
+import type { ProbeSource } from "../gateway/gateway.js"
+import { loadGateway } from "../gateway/load-gateway.js"
+import { version } from "../gateway/version.js"
+import { HttpServer } from "../http/sockets/server.js"
+import type { HttpApi } from "./broker.js"
+import { configOf, type TestCluster } from "./cluster.js"
+
+/** Errors: NetworkError for a port that is in use. */
+export async function serveHttp(cluster: TestCluster, hasUsers: boolean): Promise<HttpApi> {
+  const config = configOf(cluster.member(1).settings)
+  const settings = gatewaySettings(config)
+  const server = new HttpServer()
+  const opened: HttpListener[] = []
+  try {
+    for (const listener of config.httpListeners) opened.push(await server.listen(listener, settings.bodyBytesMax))
+  } catch (error) {
+    server.close()
+    const { code = "EINVAL", message } = error as NodeJS.ErrnoException
+    throw new NetworkError(code, `the HTTP API cannot listen: ${message}; write http: true for a free port`)
+  }
+  const bootstrap = cluster.bootstrap.split(",")
+  const gateway = keepingGlobals(() =>
+    loadGateway(cluster.envOf("clients"), {
+      ...settings,
+      bootstrap,
+      version,
+      access: hasUsers ? accessOf(config, bootstrap) : undefined,
+      probes: probesOf(cluster),
+    }),
+  )
+  server.handle(gateway.listener)
+  const { host, port } = opened[0]!
+  return {
+    url: `http://${host.includes(":") ? `[${host}]` : host}:${port}`,
+    finish: () => {
+      server.stopAccepting()
+      return gateway.close()
+    },
+    close: () => server.close(),
+  }
+}
+
+/** The listener replaces `Request` and `Response` by faster classes. The code under test must keep the originals. */
+function keepingGlobals<T>(create: () => T): T {
+  const originals = { Request: { value: Request }, Response: { value: Response } }
+  try {
+    return create()
+  } finally {
+    Object.defineProperties(globalThis, originals)
+  }
+}
+
+/** Each caller logs in at the listener of clients. */
+function accessOf(config: ServerConfig, bootstrap: readonly string[]): GatewayAccess {
+  const path: BrokerPath = { bootstrap, securityFor: (_, login) => ({ login }) }
+  const enabled = config.list("sasl.enabled.mechanisms")
+  return {
+    methods: mechanismOrder.filter((name) => enabled.includes(name)).map((mechanism) => ({ mechanism, path })),
+    anonymous: undefined,
+    isInsecure: false,
+    endsRevokedSessions: true,
+  }
+}
+
+const probesOf = ({ members }: TestCluster): ProbeSource => ({
+  samples: async () => (await Promise.all(members.map(({ node }) => node?.metrics() ?? []))).flat(),
+  readiness: () =>
+    members.flatMap(
+      ({ id, node }) => node?.readiness() ?? [{ name: "started", isOk: false, detail: `node ${id} is not running` }],
+    ),
+})

@@ -1,0 +1,44 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { configTables } from "../config/config-tables.js"
+import { isSupported } from "../config/supported-configs.js"
+import { createBroker, simulate } from "./index.js"
+import { settingsProblem } from "./settings.js"
+
+test("a setting that the test broker would ignore is refused with the reason", async () => {
+  for (const [name, value, reason] of [
+    ["listeners", "PLAINTEXT://127.0.0.1:9092", /option port/],
+    ["log.dirs", "/tmp/data", /option storage/],
+    ["ottla.audit.log.dir", "/tmp/audit", /option storage/],
+    ["node.id", 7, /option brokers/],
+    ["ssl.keystore.location", "broker.pem", /option tls/],
+    ["listener.name.plaintext.ssl.client.auth", "required", /option tls/],
+    ["sasl.enabled.mechanisms", "PLAIN", /option users/],
+    ["metric.reporters", "x.Reporter", /no effect in this version/],
+    ["ottla.http.body.bytes.max", 4096, /http: true/],
+    ["ottla.http.listeners", "https://127.0.0.1:0", /only http:/],
+    ["ottla.http.listeners", "http://example.invalid:0", /only http:/],
+  ] as const) {
+    const message = new RegExp(`settings: ${name}: .*${reason.source}`)
+    await assert.rejects(createBroker({ settings: { [name]: value } }), { name: "ConfigError", message })
+  }
+  const settings = { "ottla.http.listeners": "http://127.0.0.1:0" }
+  await assert.rejects(createBroker({ http: false, settings }), /leave one of them out/)
+  await assert.rejects(createBroker({ http: "yes" as never }), /http: yes is not a port number/)
+  await assert.rejects(
+    simulate({ settings }, async () => {}),
+    { name: "ConfigError", message: /simulate: settings: ottla.http.listeners/ },
+  )
+})
+
+test("every setting that has no effect in a server is refused", () => {
+  const uses = { hasHttp: true, hasUsers: true, hasFiles: true, brokers: 1 }
+  for (const { name } of configTables.broker)
+    if (!isSupported(name)) assert.match(settingsProblem({ [name]: "1" }, uses) ?? "", /no effect/, name)
+})
+
+test("settings that only repeat what the test broker does are accepted", async () => {
+  const settings = { "node.id": 1, "process.roles": "broker,controller", "ottla.http.listeners": "" }
+  await using broker = await createBroker({ settings })
+  assert.throws(() => broker.httpUrl, { name: "ConfigError", message: /http: true/ })
+})

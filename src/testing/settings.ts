@@ -1,0 +1,77 @@
+/**
+ * Finds broker settings that would have no effect in a test broker, and gives the reason.
+ *
+ * `loadServerConfig` checks names and values when a node starts.
+ */
+import { configEntry, withoutListener } from "../config/config-tables.js"
+import { isSupported } from "../config/supported-configs.js"
+
+export type TestSettings = Readonly<Record<string, string | number | boolean>>
+
+/** The parts that a test broker has. */
+export interface BrokerUses {
+  readonly brokers: number
+  readonly hasHttp: boolean
+  readonly hasUsers: boolean
+  readonly hasFiles: boolean
+}
+
+interface Refusal {
+  readonly names: RegExp
+  readonly reason: string
+  allows?(value: string, uses: BrokerUses): boolean
+}
+
+const refusals: readonly Refusal[] = [
+  {
+    names: /^(listeners|socket\.listen\.backlog\.size)$/,
+    reason: "the test broker opens its own listeners; use the option port of createBroker",
+  },
+  {
+    names: /^(log\.dirs?)$/,
+    reason: "the test broker chooses its folders; use the option storage: { directory } of createBroker",
+  },
+  {
+    names: /^(metadata\.log\.dir|ottla\.audit\.log\.dir)$/,
+    reason: "the files are in memory; add the option storage: { directory } of createBroker",
+    allows: (value, { hasFiles }) => hasFiles || value === "",
+  },
+  {
+    names: /^(node|broker)\.id$/,
+    reason: "the ids are 1 to the number in the option brokers",
+    allows: (value, { brokers }) => brokers === 1 && value === "1",
+  },
+  {
+    names: /^(process\.roles|controller\.quorum\.(voters|bootstrap\.servers))$/,
+    reason: "each node is a broker and a controller; the option brokers sets their number",
+    allows: (value) => /^(broker,\s*controller|controller,\s*broker)$/.test(value),
+  },
+  { names: /^ssl\./, reason: "TLS ends at the port of the test broker; use the option tls of createBroker" },
+  {
+    names: /^sasl\./,
+    reason: "clients do not log in; add the option users of createBroker",
+    allows: (_, { hasUsers }) => hasUsers,
+  },
+  { names: /^config\.providers/, reason: "only the command ottla replaces variables; write the values themselves" },
+  {
+    names: /^ottla\.http\./,
+    reason: "this broker has no HTTP API; use createBroker({ http: true })",
+    allows: (value, { hasHttp }) => hasHttp || value === "",
+  },
+]
+
+export const textsOf = (settings: TestSettings = {}): Record<string, string> =>
+  Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)]))
+
+/** Names the first setting without effect. Undefined: there is none. */
+export function settingsProblem(settings: Readonly<Record<string, string>>, uses: BrokerUses): string | undefined {
+  for (const [name, value] of Object.entries(settings)) {
+    const refusal = refusals.find(({ names }) => names.test(withoutListener(name) ?? name))
+    if (refusal !== undefined && !refusal.allows?.(value, uses))
+      return `settings: ${name}: it has no effect here: ${refusal.reason}`
+    const isKnown =
+      configEntry("broker", name) !== undefined || /^(listener\.name|rsm\.config|rlmm\.config)\./.test(name)
+    if (isKnown && !isSupported(name)) return `settings: ${name}: it has no effect in this version; leave it out`
+  }
+  return undefined
+}
