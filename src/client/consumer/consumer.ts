@@ -70,6 +70,8 @@ export class Consumer extends RecordReader {
 
   protected override handedOut(): void {}
 
+  protected override waitsForRecords(): void {}
+
   async close(): Promise<void> {
     if (this.isClosed) return
     this.#timer?.cancel()

@@ -35,7 +35,7 @@ export interface FetcherOptions {
 }
 
 export interface FetcherEvents {
-  /** There may be records for the program. */
+  /** There may be records for the program, or a position is known. */
   arrived(): void
   failed(error: ClientError): void
 }
@@ -252,6 +252,7 @@ export class Fetcher {
         else position.seek(Math.max(0, answer.offset))
       }
       release()
+      this.events.arrived()
     } catch (error) {
       for (const { position } of asked) this.#block(position, denialOf(error) && denialPauseMs)
       this.#reportIfFinal(error)

@@ -75,6 +75,8 @@ export abstract class RecordReader implements AsyncDisposable {
    * list is empty if only offsets without records were skipped.
    */
   protected abstract handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void
+  /** Called when the program asks for records and there are none. */
+  protected abstract waitsForRecords(): void
 
   /**
    * Returns up to `max` records of one partition as soon as there are any. Their size is limited by `bufferBytes`, but
@@ -100,7 +102,9 @@ export abstract class RecordReader implements AsyncDisposable {
     try {
       for (;;) {
         const records = this.#takeOut(max)
-        if (records.length > 0 || isOver) return records
+        if (records.length > 0) return records
+        this.waitsForRecords()
+        if (isOver) return records
         if (this.#wake !== undefined) throw new ConfigError("poll: another poll or an iteration is already waiting")
         await new Promise<void>((resolve) => {
           this.#wake = resolve

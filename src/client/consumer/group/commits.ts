@@ -1,6 +1,6 @@
 /**
  * Decides when a consumer commits the offsets of its group, and which ones: when the program asks for it, periodically,
- * before partitions are given up, and when the consumer is closed.
+ * when it has nothing to do, before partitions are given up, and when the consumer is closed.
  *
  * `offsets.ts` sends the requests. Invariant: a failed commit is not retried for a partition that was given up in the
  * meantime.
@@ -26,6 +26,8 @@ export interface CommitsOptions {
   readonly requestTimeoutMs: number
   /** Undefined: there are no automatic commits. */
   readonly autoCommitIntervalMs: number | undefined
+  /** Also commits before the interval is over, when all records are processed and no more arrive. */
+  readonly commitsWhenIdle: boolean
 }
 
 /**
@@ -33,9 +35,18 @@ export interface CommitsOptions {
  * closed.
  */
 export const goodbyeMs = 5_000
+/** A consumer is idle after this time without a record. So a busy consumer commits only periodically. */
+const idleMs = 50
+/** Shortest time between two commits of an idle consumer. It limits the load that occasional records cause. */
+const idleCommitGapMs = 500
 
 export class Commits {
   #timer: Timer | undefined
+  #idleTimer: Timer | undefined
+  /** Undefined: the program has records. */
+  #idleSinceMs: number | undefined
+  #idleCommitMs = Number.NEGATIVE_INFINITY
+  #isEnded = false
   #isCommitting = false
 
   constructor(
@@ -92,14 +103,43 @@ export class Commits {
     if (autoCommitIntervalMs === undefined) return
     this.#timer = this.env.timers.after(autoCommitIntervalMs, () => {
       this.#commitLater()
-      if (this.#isCommitting || this.membership.identity.epoch < 0) return
-      this.#isCommitting = true
-      // A request that times out closes its connection. So a short interval must not lead to a short timeout.
-      const withinMs = Math.max(autoCommitIntervalMs, goodbyeMs)
-      const committed = this.#orLog(this.#commitProcessed(this.processed.all, withinMs)).finally(() => {
-        this.#isCommitting = false
-      })
-      inBackground(this.env, "committing offsets", committed)
+      this.#commitInBackground()
+    })
+  }
+
+  #commitInBackground(): void {
+    if (this.#isCommitting || this.membership.identity.epoch < 0) return
+    this.#isCommitting = true
+    // A request that times out closes its connection. So a short interval must not lead to a short timeout.
+    const withinMs = Math.max(this.options.autoCommitIntervalMs ?? 0, goodbyeMs)
+    const committed = this.#orLog(this.#commitProcessed(this.processed.all, withinMs)).finally(() => {
+      this.#isCommitting = false
+    })
+    inBackground(this.env, "committing offsets", committed)
+  }
+
+  /** The program has got records. */
+  busy(): void {
+    this.#idleSinceMs = undefined
+  }
+
+  /** The program has processed its records and waits for more. */
+  idle(): void {
+    if (!this.options.commitsWhenIdle || this.#isEnded) return
+    this.#idleSinceMs ??= this.env.clock.monotonicMs()
+    if (this.#idleTimer === undefined) this.#commitIfIdleAfter(idleMs)
+  }
+
+  #commitIfIdleAfter(delayMs: number): void {
+    this.#idleTimer = this.env.timers.after(delayMs, () => {
+      this.#idleTimer = undefined
+      if (this.#idleSinceMs === undefined) return
+      const nowMs = this.env.clock.monotonicMs()
+      const leftMs = Math.max(this.#idleSinceMs + idleMs, this.#idleCommitMs + idleCommitGapMs) - nowMs
+      if (leftMs >= 1 || this.#isCommitting) return this.#commitIfIdleAfter(leftMs >= 1 ? leftMs : idleMs)
+      if (this.processed.toCommit(this.processed.all).length === 0) return
+      this.#idleCommitMs = nowMs
+      this.#commitInBackground()
     })
   }
 
@@ -129,8 +169,10 @@ export class Commits {
     }
   }
 
-  /** Stops the periodic commits. */
+  /** Stops the commits in the background. */
   end(): void {
+    this.#isEnded = true
+    this.#idleTimer?.cancel()
     this.#timer?.cancel()
   }
 }

@@ -16,7 +16,7 @@ import type { Position, Reset } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import { type PollOptions, RecordReader, type TopicPartition } from "../record-reader.js"
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic-membership.js"
-import { Commits, goodbyeMs, type OffsetAndMetadata } from "./commits.js"
+import { Commits, type CommitsOptions, goodbyeMs, type OffsetAndMetadata } from "./commits.js"
 import { ConsumerMembership } from "./consumer-membership.js"
 import { Coordinator } from "../../coordinator.js"
 import type { Joined, Membership, MembershipOptions } from "./membership.js"
@@ -28,14 +28,12 @@ import { type RecordHandler, RecordWork, type RecordWorkOptions } from "./record
 import { TransactionalReading } from "./transactional-reading.js"
 import { deferred, within } from "./waiting.js"
 
-export interface GroupConsumerOptions extends FetcherOptions, MembershipOptions {
+export interface GroupConsumerOptions extends FetcherOptions, MembershipOptions, CommitsOptions {
   readonly from: Reset
   readonly protocol:
     | { readonly name: "classic"; readonly assignors: ClassicMembershipOptions["assignors"] }
     | { readonly name: "consumer"; readonly serverAssignor: string | null }
   readonly maxPollIntervalMs: number
-  /** Undefined: there are no automatic commits. */
-  readonly autoCommitIntervalMs: number | undefined
   readonly maxBlockMs: number
 }
 
@@ -191,6 +189,11 @@ export class GroupConsumer extends RecordReader {
 
   protected override handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void {
     this.#processed.handedOut(position, fromOffset, records)
+    if (records.length > 0) this.#commits.busy()
+  }
+
+  protected override waitsForRecords(): void {
+    if (this.#processed.work?.oldestStartMs === undefined) this.#commits.idle()
   }
 
   protected override async take(options: PollOptions): Promise<ConsumerRecord[]> {

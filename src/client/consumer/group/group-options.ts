@@ -43,6 +43,7 @@ export function groupConsumerOptions(
     maxPollIntervalMs,
     rebalanceTimeoutMs: limitOption("rebalanceTimeoutMs", config.rebalanceTimeoutMs, maxPollIntervalMs, 1),
     autoCommitIntervalMs: autoCommit ? autoCommitIntervalMs : undefined,
+    commitsWhenIdle: autoCommit && config.autoCommitIntervalMs === undefined,
     protocol: protocolOf(config),
   }
 }
