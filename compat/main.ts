@@ -19,6 +19,7 @@ import { compactionChecks } from "./clients/compaction.js"
 import { compactionComparedChecks } from "./clients/compaction-compared.js"
 import { dataDirectoryChecks } from "./clients/data-directory.js"
 import { dataDirectoryTransactionChecks } from "./clients/data-directory-transactions.js"
+import { examples } from "./clients/examples.js"
 import { franzGo } from "./clients/franz-go.js"
 import { groupToolChecks } from "./clients/group-tools.js"
 import { kafkaPython } from "./clients/kafka-python.js"
@@ -67,6 +68,7 @@ import { endEverything, freePort, Skip, temporaryDirectory } from "./work.js"
 const checks: readonly Check[] = [
   wire,
   ...readmeChecks,
+  examples,
   kcat,
   ottlaClient,
   unknownOutcomes,

@@ -31,7 +31,6 @@ export async function* readToEnd(
   while (open.size > 0) {
     for (const record of await consumer.poll({ timeoutMs: 500 }))
       if (record.offset < (open.get(record.partition) ?? 0n)) yield record
-    for (const [partition, end] of open)
-      if ((consumer.position(topic, partition) ?? -1n) >= end) open.delete(partition)
+    for (const [partition, end] of open) if ((consumer.position(topic, partition) ?? -1n) >= end) open.delete(partition)
   }
 }

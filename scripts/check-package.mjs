@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, 
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { buildSync } from "esbuild"
+import { brokenLinks } from "./links.mjs"
 import { root } from "./prepare.mjs"
 
 /** A program for each entry; it must compile against the shipped types with libraries checked, and run. */
@@ -174,7 +175,7 @@ try {
   }
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions, include: ["*.ts", "*.cts"] }))
   writeFileSync(join(folder, "required.cts"), required)
-  for (const [entry, targets] of Object.entries(exports).filter(([entry]) => entry !== "./package.json")) {
+  for (const [entry, targets] of Object.entries(exports).filter(([entry]) => !/^\.(\/package\.json)?$/.test(entry))) {
     for (const path of Object.values(targets))
       if (!existsSync(join(folder, "package", path))) problems.push(`${entry}: ${path} is not in the package`)
     const program = programs[entry.slice(2)]
@@ -182,8 +183,10 @@ try {
     else writeFileSync(join(folder, `${entry.slice(2).replaceAll("/", "-")}.ts`), program)
   }
   for (const { path } of files)
-    if (/\.test\.|testing\/|node_modules/.test(path) && !path.startsWith("dist/types/testing/"))
+    if (/\.test\.|testing\/|node_modules/.test(path) && !/^(dist\/types\/testing\/|examples\/[^/]+$)/.test(path))
       problems.push(`${path} does not belong in the package`)
+  const pages = files.map(({ path }) => path).filter((path) => path.endsWith(".md"))
+  problems.push(...brokenLinks(join(folder, "package"), pages))
   if (problems.length === 0) {
     run(process.execPath, [join(root, "node_modules/typescript/bin/tsc"), "-p", folder], root)
     for (const entry of Object.keys(programs)) run(process.execPath, [`${entry.replaceAll("/", "-")}.js`], folder)
@@ -204,7 +207,7 @@ try {
     if (!output.includes(version)) problems.push(`ottla --version says ${output.trim()}, not ${version}`)
   }
   process.stdout.write(
-    `package: ${files.length} files, ${Math.round(size / 1024)} KiB packed, ${Math.round(unpackedSize / 1024)} KiB unpacked\n`,
+    `package: ${files.length} files, ${Math.round(size / 1024)} KiB packed, ${Math.round(unpackedSize / 1024)} KiB unpacked, links of ${pages.length} pages checked\n`,
   )
 } catch (error) {
   problems.push(`${error.message}\n${error.stdout ?? ""}`)

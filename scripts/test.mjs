@@ -1,5 +1,6 @@
 // `npm test [-- words]`: builds, then runs all test files whose path contains all the words.
 import { spawnSync } from "node:child_process"
+import { readFileSync } from "node:fs"
 import { join, relative } from "node:path"
 import { prepare, root, sourceFiles } from "./prepare.mjs"
 
@@ -8,8 +9,12 @@ prepare()
 process.env.OTTLA_PROFILE = ""
 const words = process.argv.slice(2).filter((argument) => !argument.startsWith("--"))
 const options = process.argv.slice(2).filter((argument) => argument.startsWith("--"))
+// These examples need other packages. `npm run compat -- examples` installs them, checks the types and runs the tests.
+const { exclude } = JSON.parse(readFileSync(join(root, "tsconfig.json"), "utf8"))
+const needsPackages = (file) => exclude.includes(file.replaceAll("\\", "/").replace(/test\.ts$/, "*"))
 const files = sourceFiles(".test.ts")
   .map((file) => relative(root, file))
+  .filter((file) => !needsPackages(file))
   .filter((file) => words.every((word) => file.includes(word)))
   .map((file) => join("build", file.replace(/\.ts$/, ".js")))
 if (files.length === 0) {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict"
 import { execFile, type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { dirname, join } from "node:path"
+import { join } from "node:path"
 import { after, before, test } from "node:test"
 import { promisify } from "node:util"
 import { transformSync } from "esbuild"
@@ -87,27 +87,6 @@ test("every page that contains a program is tested", () => {
   const names = readdirSync("docs").map((name) => name.replace(/\.md$/, ""))
   const withPrograms = names.filter((name) => blocksOf("ts", page(name)).length > 0)
   assert.deepEqual(withPrograms.sort(), [...pagesWithPrograms].sort())
-})
-
-test("every link in the manual leads to an existing file and heading", () => {
-  const pages = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", ...readdirSync("docs").map((name) => `docs/${name}`)]
-  const anchorsOf = (text: string) =>
-    new Set(
-      [...text.matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
-        title!
-          .toLowerCase()
-          .replace(/[^\w\- ]/g, "")
-          .replaceAll(" ", "-"),
-      ),
-    )
-  for (const path of pages)
-    for (const [, link] of readFileSync(path, "utf8").matchAll(/\]\(([^)\s]+)\)/g)) {
-      if (/^https?:/.test(link!)) continue
-      const [file = "", anchor] = link!.split("#")
-      const target = file === "" ? path : join(dirname(path), file)
-      assert.ok(existsSync(target), `${path}: ${link}`)
-      if (anchor !== undefined) assert.ok(anchorsOf(readFileSync(target, "utf8")).has(anchor), `${path}: ${link}`)
-    }
 })
 
 test("the client's page describes every option", () => {

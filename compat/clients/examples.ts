@@ -1,0 +1,61 @@
+/**
+ * Runs the tests of the examples as a user would: with the packed package, under node:test, vitest and jest.
+ *
+ * The other packages of `examples/package.json` are installed once. The package is packed and unpacked in each run.
+ */
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import type { Check } from "../check.js"
+import { expect, repository, run, runOk, Skip, tail, temporaryDirectory, workDirectory } from "../work.js"
+
+const project = join(workDirectory, "examples")
+const timeoutMs = 300_000
+/** The script of each runner, and how its output states the number of tests that passed. */
+const runners = {
+  "node:test": ["test:node", /^(?:#|ℹ) pass (\d+)/m],
+  vitest: ["test:vitest", /Tests +(\d+) passed/],
+  jest: ["test:jest", /Tests: +(\d+) passed/],
+} as const
+
+/** Creates the project from the examples in the package, with the package file in place of the checkout. */
+async function installExamples(): Promise<void> {
+  const packed = temporaryDirectory("examples")
+  const pack = ["pack", "--loglevel=error", "--pack-destination", packed]
+  const file = (await runOk("npm", pack, { cwd: repository, timeoutMs })).trim().split("\n").at(-1)!
+  await runOk("tar", ["xzf", file], { cwd: packed })
+  mkdirSync(project, { recursive: true })
+  for (const name of readdirSync(project))
+    if (name !== "node_modules") rmSync(join(project, name), { recursive: true, force: true })
+  // npm would keep the earlier package, because the version is the same.
+  for (const name of ["ottla", "kafkajs", ".package-lock.json"])
+    rmSync(join(project, "node_modules", name), { recursive: true, force: true })
+  cpSync(join(packed, "package", "examples"), project, { recursive: true })
+  const manifest = join(project, "package.json")
+  writeFileSync(manifest, readFileSync(manifest, "utf8").replaceAll("file:..", `file:${join(packed, file)}`))
+  const install = ["install", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund", "--loglevel=error"]
+  const { code, stderr } = await run("npm", install, { cwd: project, timeoutMs })
+  if (code !== 0 && /ENOTFOUND|ECONNREFUSED|EAI_AGAIN|ETIMEDOUT/.test(stderr))
+    throw new Skip(`npm could not reach its registry: ${tail(stderr, 2)}`)
+  expect(code === 0 && existsSync(join(project, "node_modules", "ottla")), `npm install: ${tail(stderr, 20)}`)
+}
+
+export const examples: Check = {
+  name: "examples",
+  about: "the packed package",
+  needsBroker: false,
+  async run() {
+    await installExamples()
+    const counts = new Set<string | undefined>()
+    for (const [runner, [script, passed]] of Object.entries(runners)) {
+      const { code, stdout, stderr } = await run("npm", ["run", script], {
+        cwd: project,
+        env: { NO_COLOR: "1" },
+        timeoutMs,
+      })
+      expect(code === 0, `${runner}: exit code ${code}\n${tail(stdout + stderr, 80)}`)
+      counts.add(passed.exec(stdout + stderr)?.[1])
+    }
+    expect(counts.size === 1 && !counts.has(undefined), `the runners passed ${[...counts].join(", ")} tests`)
+    return `${[...counts][0]} tests pass under each of ${Object.keys(runners).join(", ")}`
+  },
+}
