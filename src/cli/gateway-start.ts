@@ -4,6 +4,7 @@
  * Exit codes: 0 stopped, 1 failed, 2 an invalid argument.
  */
 import { parseBootstrap } from "../client/options.js"
+import { type HttpAllowed, resolveHttpAllowed } from "../config/http-allowed.js"
 import { type HttpListener, resolveHttpListeners } from "../config/http-listeners.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { bodyBytesMaxDefault } from "../http/request-body.js"
@@ -12,6 +13,7 @@ import type { Settings } from "../security/settings.js"
 import { outliveReaders } from "./broken-pipe.js"
 import { exitCodes, UsageError } from "./errors.js"
 import { gatewayAccess } from "./gateway-access.js"
+import type { AllowedFlags } from "./gateway-flags.js"
 import { HttpGateway, HttpStartError } from "./http-gateway.js"
 import { ProcessMetrics } from "./process-metrics.js"
 import { runUntilStopped } from "./run-until-stopped.js"
@@ -32,17 +34,22 @@ export interface GatewayStartOptions {
 /** Errors name the settings of a node. Here they become flags. */
 const flagNames = [
   ["ottla.http.listeners", "--listen"],
+  ["ottla.http.allowed.hosts", "--allowed-hosts"],
+  ["ottla.http.allowed.origins", "--allowed-origins"],
   ["use https", "give --tls-cert"],
   [/ssl\.keystore\.(location|certificate\.chain)/, "--tls-cert"],
   ["ssl.keystore.key", "--tls-key"],
   [/ssl\.key(store)?\.password/, "OTTLA_TLS_PASSWORD"],
 ] as const
+const withFlagNames = (message: string): string =>
+  flagNames.reduce((text, [name, flag]) => text.replace(name, flag), message)
 
-export async function startGateway(options: GatewayStartOptions): Promise<void> {
+export async function startGateway(options: GatewayStartOptions & AllowedFlags): Promise<void> {
   outliveReaders()
   const env = createNodeEnv({ json: options.log === "json" })
   try {
     const listeners = listenersOf(options)
+    const allowed = allowedOf(options)
     const { bootstrap, access } = await gatewayAccess(env, options)
     parseBootstrap(bootstrap)
     await prepareCompression()
@@ -50,6 +57,7 @@ export async function startGateway(options: GatewayStartOptions): Promise<void> 
       listeners,
       areSet: true,
       insecure: options.insecure,
+      allowed,
       bodyBytesMax: bodyBytesMaxDefault,
       tls: tlsSettings(options),
       danger: access?.methods.length
@@ -63,11 +71,7 @@ export async function startGateway(options: GatewayStartOptions): Promise<void> 
   } catch (error) {
     const exitCode = error instanceof HttpStartError ? exitCodes.failed : exitCodeOf(error)
     if (exitCode === undefined) throw error
-    say(
-      !(error instanceof HttpStartError)
-        ? reasonOf(error)
-        : flagNames.reduce((text, [name, flag]) => text.replace(name, flag), reasonOf(error)),
-    )
+    say(!(error instanceof HttpStartError) ? reasonOf(error) : withFlagNames(reasonOf(error)))
     process.exit(exitCode)
   }
 }
@@ -77,6 +81,14 @@ function listenersOf({ listen, tlsCert, tlsKey }: GatewayStartOptions): HttpList
   const listeners = resolveHttpListeners([`${tlsCert === undefined ? "http" : "https"}://${listen}`], [])
   if (listeners.length === 0) throw new UsageError(`--listen ${listen} is not host:port, for example 127.0.0.1:8082`)
   return listeners
+}
+
+function allowedOf({ allowedHosts = [], allowedOrigins = [] }: AllowedFlags): HttpAllowed {
+  const listOf = (values: readonly string[]) => values.flatMap((value) => value.split(/[\s,]+/).filter(Boolean))
+  const errors: string[] = []
+  const allowed = resolveHttpAllowed(listOf(allowedHosts), listOf(allowedOrigins), errors)
+  if (errors.length > 0) throw new UsageError(withFlagNames(errors[0]!))
+  return allowed
 }
 
 /** The files are read at each call, so that a renewal is noticed. */

@@ -159,6 +159,21 @@ test("/metrics has every declared metric, with a label for each broker of a mach
   child.kill("SIGTERM")
 })
 
+test("an allowed page can read responses of a broker behind a proxy, and others get no permission", async () => {
+  const origin = "https://app.example.com"
+  const allowed = ["ottla.http.allowed.hosts=dash.example.com", `ottla.http.allowed.origins=${origin}`]
+  const { child, ready } = broker("proxied", "ottla.http.listeners=http://127.0.0.1:0", ...allowed)
+  const url = urlIn(await ready)
+  const ask = async (headers: Record<string, string>) => {
+    const [response] = await once(request(`${url}/docs`, { headers, agent: false }).end(), "response")
+    return [response.resume().statusCode, response.headers["access-control-allow-origin"]]
+  }
+  assert.deepEqual(await ask({ host: "dash.example.com", origin }), [200, origin])
+  assert.deepEqual(await ask({ host: "dash.example.com" }), [200, undefined])
+  assert.deepEqual(await ask({ host: "other.example.com" }), [403, undefined])
+  child.kill("SIGKILL")
+})
+
 test("a configured port in use stops the start; if the default port is in use, the HTTP API is disabled with a warning", async () => {
   const holder = createServer().listen(0, "127.0.0.1")
   await once(holder, "listening")

@@ -4,12 +4,14 @@
  * The sockets open first, so that a port in use is reported early and probes get a response during the start. `serve`
  * starts the gateway. For the HTTP API of a node, it is called when the node is ready.
  */
+import type { HttpAllowed } from "../config/http-allowed.js"
 import { type HttpListener, isLoopbackHost } from "../config/http-listeners.js"
 import type { ServerConfig } from "../config/server-config.js"
 import type { Env } from "../env/env.js"
 import type { GatewayOptions } from "../gateway/gateway.js"
+import { gatewaySettings } from "../gateway/gateway-settings.js"
 import type { LoadedGateway } from "./load-gateway.js"
-import { HttpServer } from "../http/sockets/server.js"
+import { HttpServer, notReady } from "../http/sockets/server.js"
 import type { HttpTls } from "../http/sockets/tls-server.js"
 import { Samples, type Series } from "../observe/exposition.js"
 import type { Settings } from "../security/settings.js"
@@ -23,6 +25,7 @@ export interface HttpSettings {
   readonly areSet: boolean
   /** Allows listeners without TLS or authentication on addresses that other machines can reach. */
   readonly insecure: boolean
+  readonly allowed: HttpAllowed
   readonly bodyBytesMax: number
   /** The `ssl.*` settings of listeners with TLS. */
   readonly tls: Settings
@@ -35,7 +38,7 @@ export const httpSettings = (config: ServerConfig, insecure: boolean): HttpSetti
   listeners: config.isBroker ? config.httpListeners : [],
   areSet: config.values.has("ottla.http.listeners"),
   insecure,
-  bodyBytesMax: config.int("ottla.http.body.bytes.max"),
+  ...gatewaySettings(config),
   tls: config.security.settingsOf("HTTP"),
   danger: remoteDanger(config),
 })
@@ -66,6 +69,7 @@ export class HttpGateway {
   /** Resolves when all listeners are open or their problems are logged. Errors: HttpStartError. */
   static async listen(env: Env, settings: HttpSettings): Promise<HttpGateway> {
     const gateway = new HttpGateway(env, settings)
+    gateway.#server.handle(notReady(settings.allowed))
     for (const listener of settings.listeners) await gateway.#listen(listener)
     return gateway
   }
@@ -142,6 +146,7 @@ export class HttpGateway {
         bootstrap,
         version,
         isOnLoopback: settings.listeners.every(({ host }) => isLoopbackHost(host)),
+        allowed: settings.allowed,
         bodyBytesMax: settings.bodyBytesMax,
         access: this.#access,
         probes: { ...probes, samples: async () => [...((await probes?.samples?.()) ?? []), ...this.#samples()] },

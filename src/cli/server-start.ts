@@ -10,7 +10,6 @@ import { startError } from "../node/start-checks.js"
 import { loadServerConfig, type ServerConfig } from "../config/server-config.js"
 import type { Env, LogLevel } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
-import { gatewaySettings } from "../gateway/gateway-settings.js"
 import { prepareCompression } from "../protocol/compression/compression.js"
 import { outliveReaders } from "./broken-pipe.js"
 import { UsageError } from "./errors.js"
@@ -58,10 +57,7 @@ export async function startServer(options: StartOptions): Promise<void> {
   let count = 1
   try {
     count = await brokersToRun(env, config, options.brokers, availableParallelism())
-    const http = await HttpGateway.listen(env, {
-      ...httpSettings(config, options.insecure),
-      ...gatewaySettings(config),
-    })
+    const http = await HttpGateway.listen(env, httpSettings(config, options.insecure))
     if (count === 1) await startNode(env, config, options, http)
     else await startMachine(env, config, input, options, count, http)
   } catch (thrown) {

@@ -421,6 +421,10 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "ottla.flush.policy":
       "When a record is acknowledged: `flush` on disk, `replicated` in the operating system's cache, `memory` in the broker.",
     "ottla.frame.buffer.pool.bytes": "Memory that is reused for large requests.",
+    "ottla.http.allowed.hosts":
+      "Host names of the HTTP API besides `localhost`, such as those that a proxy forwards: `kafka.example.com` or `*.example.com`.",
+    "ottla.http.allowed.origins":
+      "Origins of web pages that may use the HTTP API: `https://app.example.com` or `https://*.example.com`.",
     "ottla.http.body.bytes.max": "Largest body of an HTTP request.",
     "ottla.http.listeners":
       "Addresses of the HTTP API, as `http://host:port` or `https://host:port`, separated by commas; empty disables it.",

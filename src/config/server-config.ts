@@ -10,6 +10,7 @@ import { closestName } from "../base/closest-name.js"
 import { type BrokerLayers, brokerConfigText, type ConfigValues } from "./config-layers.js"
 import { configEntry, configTables } from "./config-tables.js"
 import { groupLimitErrors } from "./group-limits.js"
+import { type HttpAllowed, resolveHttpAllowed } from "./http-allowed.js"
 import { type HttpListener, resolveHttpListeners } from "./http-listeners.js"
 import { type Listeners, resolveListeners } from "./listeners.js"
 import { parseConfig } from "./parse.js"
@@ -44,6 +45,7 @@ export interface ServerConfig {
   readonly security: SecurityConfig
   /** Listeners of the HTTP API. Empty: it is disabled. */
   readonly httpListeners: readonly HttpListener[]
+  readonly httpAllowed: HttpAllowed
   /** Explicit values and Ottla's own defaults, as DescribeConfigs returns them. The static layer of `BrokerLayers`. */
   readonly values: ConfigValues
   /** The value of a setting, or its default. An unknown name or another type is a defect of the caller. */
@@ -137,6 +139,11 @@ export function loadServerConfig(input: {
     errors,
   )
   const httpListeners = resolveHttpListeners(config.list("ottla.http.listeners"), errors)
+  const httpAllowed = resolveHttpAllowed(
+    config.list("ottla.http.allowed.hosts"),
+    config.list("ottla.http.allowed.origins"),
+    errors,
+  )
   const logDirs = config.list(config.values.has("log.dirs") ? "log.dirs" : "log.dir")
   if (roles.includes("broker") && listeners.advertised.length === 0 && errors.length === 0) {
     errors.push("listeners: a broker needs a listener that is not a controller listener (controller.listener.names)")
@@ -173,6 +180,7 @@ export function loadServerConfig(input: {
       quorum,
       security,
       httpListeners,
+      httpAllowed,
     }),
     warnings,
     errors,

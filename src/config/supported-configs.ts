@@ -123,6 +123,8 @@ export const supportedConfigs: ReadonlySet<string> = new Set([
   "ottla.flush.policy",
   "ottla.frame.buffer.pool.bytes",
   "ottla.hot.cache.bytes",
+  "ottla.http.allowed.hosts",
+  "ottla.http.allowed.origins",
   "ottla.http.body.bytes.max",
   "ottla.http.listeners",
   "ottla.initial.users",

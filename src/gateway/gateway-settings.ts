@@ -3,9 +3,10 @@ import { isLoopbackHost } from "../config/http-listeners.js"
 import type { ServerConfig } from "../config/server-config.js"
 import type { GatewayOptions } from "./gateway.js"
 
-export type GatewaySettings = Required<Pick<GatewayOptions, "isOnLoopback" | "bodyBytesMax">>
+export type GatewaySettings = Required<Pick<GatewayOptions, "isOnLoopback" | "allowed" | "bodyBytesMax">>
 
 export const gatewaySettings = (config: ServerConfig): GatewaySettings => ({
   isOnLoopback: config.httpListeners.every(({ host }) => isLoopbackHost(host)),
+  allowed: config.httpAllowed,
   bodyBytesMax: config.int("ottla.http.body.bytes.max"),
 })

@@ -5,6 +5,7 @@
  * broker, or alone for any cluster.
  */
 import type { Buffer } from "node:buffer"
+import { type HttpAllowed, nothingAllowed } from "../config/http-allowed.js"
 import type { Env } from "../env/env.js"
 import { HttpApi } from "../http/api.js"
 import { Idempotency } from "../http/idempotency.js"
@@ -27,6 +28,8 @@ export interface GatewayOptions {
   readonly version: string
   /** Only this machine can reach the listener. */
   readonly isOnLoopback: boolean
+  /** Further host names, and origins of pages. Default: none. */
+  readonly allowed?: HttpAllowed
   readonly bodyBytesMax?: number
   /** Largest number of open event streams. */
   readonly streamsMax?: number
@@ -83,6 +86,7 @@ export class Gateway {
     this.#api = new HttpApi(env, this.#common.routes, {
       version,
       isOnLoopback,
+      allowed: options.allowed ?? nothingAllowed,
       bodyBytesMax,
       occupancy,
       gate: this.#callers,

@@ -16,7 +16,7 @@ import { badField, Problem } from "../http/problem.js"
 import { resultOf } from "./produce-routes.js"
 import { check } from "../http/route.js"
 import type { Services } from "./services.js"
-import { streamOf } from "../http/streams.js"
+import { streamHeaders, streamOf } from "../http/streams.js"
 
 /** Lines whose result is not known yet. */
 export const linesInFlightMax = 2_000
@@ -58,7 +58,11 @@ export async function storeLines(
     }),
     {
       status: 200,
-      headers: { "content-type": "application/x-ndjson", ...(isReplay && { "idempotency-replayed": "true" }) },
+      headers: {
+        "content-type": "application/x-ndjson",
+        ...streamHeaders,
+        ...(isReplay && { "idempotency-replayed": "true" }),
+      },
     },
   )
 }

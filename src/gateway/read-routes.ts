@@ -3,7 +3,7 @@
  * lines).
  *
  * The client keeps the position: `next_offset` of a page, or the id of the last event, which it sends as
- * `Last-Event-ID`. The gateway stores nothing between requests.
+ * `Last-Event-ID` or `last_event_id`. The gateway stores nothing between requests.
  */
 import { Buffer } from "node:buffer"
 import * as v from "valibot"
@@ -18,19 +18,20 @@ import {
   type ValueForm,
   valueForms,
 } from "./payload.js"
-import { badField, problemOf, defect } from "../http/problem.js"
+import { badField, type ProblemBody, problemOf, defect } from "../http/problem.js"
 import { accepts, integerText, type Route, route, textAnswer } from "../http/route.js"
 import type { Services } from "./services.js"
-import { streamOf } from "../http/streams.js"
+import { streamHeaders, streamOf } from "../http/streams.js"
 
 export const offsetMax = Number.MAX_SAFE_INTEGER
 const limitDefault = 100
-/** Time between comments that keep an event stream open. */
+/** Time between comments that keep an event stream open. Proxies end a response after 30 to 60 silent seconds. */
 export const heartbeatIntervalMs = 15_000
 const streamRecordsMax = 500
 
 const ndjson = "application/x-ndjson"
 const cursorPattern = /^(?:\d{1,10}:\d{1,16}(?:,\d{1,10}:\d{1,16})*)?$/
+const unchangedId = "send the id of an event unchanged, or omit it"
 export const partitionText = integerText("partition", 0, 0x7fffffff)
 export const timestampText = integerText("timestamp", 0, 8.64e15)
 export const valueFormSchema = v.pipe(
@@ -135,10 +136,14 @@ export function readRoutes(services: Services): Route[] {
       tag: "Read",
       summary: "Follow a topic",
       description:
-        "Sends server-sent events. `event: record` has a record as data. Its id contains the position of every partition, and Last-Event-ID continues there. New partitions of the topic are read from their start. `event: error` with a problem ends the stream. A comment is sent every 15 seconds. With Accept: application/x-ndjson the response has one record per line instead.",
+        "Sends server-sent events. The first is `position`, each `record` has a record as data, and `problem` has a problem as data and ends the stream. The id of an event contains the position of every partition, and Last-Event-ID or last_event_id continues there. New partitions of the topic are read from their start. If an event has two `event` fields, the last one is its name. A comment is sent every 15 seconds. With Accept: application/x-ndjson the response has one record per line instead.",
       params: v.strictObject({ topic: topicNameSchema }),
       query: v.strictObject({
         from: v.optional(v.picklist(["earliest", "latest"], "from: write earliest or latest"), "latest"),
+        last_event_id: v.pipe(
+          v.optional(v.pipe(v.string(), v.regex(cursorPattern, unchangedId))),
+          v.description("Like Last-Event-ID, for a new EventSource, which cannot set it. The header has priority."),
+        ),
         partition: v.optional(partitionText),
         value: valueFormSchema,
         isolation: isolationSchema,
@@ -154,7 +159,7 @@ export function readRoutes(services: Services): Route[] {
         200: { description: "The stream.", schema: outputRecordSchema, contentTypes: ["text/event-stream", ndjson] },
       },
       problems: {
-        400: "a field is invalid, or Last-Event-ID is invalid or after the end",
+        400: "a field is invalid, or the id of the last event is invalid or after the end",
         404: "the topic or the partition does not exist",
         429: "too many streams are open",
         503: "no broker can be reached",
@@ -163,7 +168,13 @@ export function readRoutes(services: Services): Route[] {
         const { partitions } =
           query.partition === undefined ? await lookup.find(topic) : await lookup.findPartition(topic, query.partition)
         const wanted = query.partition === undefined ? partitions.map((_, index) => index) : [query.partition]
-        const cursor = await startOf(services, topic, wanted, context.req.header("last-event-id"), query)
+        // An EventSource that reconnects sends its first URL again, and the newest id in the header.
+        const header = context.req.header("last-event-id") ?? ""
+        const lastEvent =
+          header === ""
+            ? { id: query.last_event_id ?? "", field: "last_event_id" }
+            : { id: header, field: "header Last-Event-ID" }
+        const cursor = await startOf(services, topic, wanted, lastEvent, query)
         if (services.hasSecurity) await checkMayRead(services, topic, cursor)
         services.occupancy.takeStream()
         const { consumer, close } = services.reader(topic, wanted, {
@@ -180,7 +191,7 @@ export function readRoutes(services: Services): Route[] {
             services.occupancy.endStream()
             void close()
           }),
-          { headers: { "content-type": asLines ? ndjson : "text/event-stream", "cache-control": "no-store" } },
+          { headers: { "content-type": asLines ? ndjson : "text/event-stream", ...streamHeaders } },
         )
       },
     }),
@@ -189,6 +200,13 @@ export function readRoutes(services: Services): Route[] {
 
 /** The next offset of each partition. Each event contains it, because the client may continue there. */
 type Cursor = Map<number, number>
+
+interface LastEvent {
+  /** Empty: there was none. */
+  readonly id: string
+  /** The part of the request that has the id. */
+  readonly field: string
+}
 
 /** The status cannot change after the stream has begun. Other errors become events of the stream. */
 async function checkMayRead({ lookup }: Services, topic: string, [first]: Cursor): Promise<void> {
@@ -201,10 +219,10 @@ async function startOf(
   { lookup }: Services,
   topic: string,
   partitions: readonly number[],
-  lastEventId: string | undefined,
+  lastEvent: LastEvent,
   { from, isolation }: { readonly from: "earliest" | "latest"; readonly isolation: Isolation },
 ): Promise<Cursor> {
-  const cursor = lastEventId === undefined || lastEventId === "" ? new Map<number, number>() : parseCursor(lastEventId)
+  const cursor = lastEvent.id === "" ? new Map<number, number>() : parseCursor(lastEvent)
   const timestamp = from === "earliest" ? earliestTimestamp : latestTimestamp
   const starts = await Promise.all(
     partitions.map(async (partition) => {
@@ -223,26 +241,30 @@ async function startOf(
         lookup.offsetAt(topic, partition, earliestTimestamp),
         lookup.offsetAt(topic, partition, latestTimestamp),
       ])
-      if (offset > end) throw offsetOutOfRange("header Last-Event-ID", offset, first, end)
+      if (offset > end) throw offsetOutOfRange(lastEvent.field, offset, first, end)
       return [partition, Math.max(first, offset)] as const
     }),
   )
   return new Map(starts)
 }
 
-function parseCursor(text: string): Cursor {
-  const places = text.split(",").map((place) => place.split(":").map(Number) as [number, number])
-  if (!cursorPattern.test(text) || places.some(([, offset]) => offset > offsetMax))
-    throw badField(
-      "header Last-Event-ID",
-      "it is not the id of an event of this stream",
-      "send the id unchanged, or omit the header",
-    )
+function parseCursor({ id, field }: LastEvent): Cursor {
+  const places = id.split(",").map((place) => place.split(":").map(Number) as [number, number])
+  if (!cursorPattern.test(id) || places.some(([, offset]) => offset > offsetMax))
+    throw badField(field, "it is not the id of an event of this stream", unchangedId)
   return new Map(places)
 }
 
 const cursorText = (cursor: Cursor): string =>
   [...cursor].map(([partition, offset]) => `${partition}:${offset}`).join(",")
+
+/**
+ * EventSource has its own events `open`, `error` and `message`, so the stream must not use these names.
+ * The last `event` field of an event is its name. The first is for programs that search the text for it.
+ */
+const positionEvent = (cursor: Cursor): string =>
+  `id: ${cursorText(cursor)}\nevent: open\ndata: {}\nevent: position\n\n`
+const problemEvent = (body: ProblemBody): string => `event: error\ndata: ${JSON.stringify(body)}\nevent: problem\n\n`
 
 async function* follow(
   consumer: Consumer,
@@ -252,7 +274,7 @@ async function* follow(
   signal: AbortSignal,
 ): AsyncGenerator<Buffer> {
   // The first event confirms the connection and contains the position.
-  if (!asLines) yield Buffer.from(`id: ${cursorText(cursor)}\nevent: open\ndata: {}\n\n`)
+  if (!asLines) yield Buffer.from(positionEvent(cursor))
   while (!signal.aborted) {
     let text = ""
     try {
@@ -267,9 +289,7 @@ async function* follow(
     } catch (error) {
       if (signal.aborted) return
       const { body } = problemOf(error) ?? defect()
-      yield Buffer.from(
-        asLines ? `${JSON.stringify({ error: body })}\n` : `event: error\ndata: ${JSON.stringify(body)}\n\n`,
-      )
+      yield Buffer.from(asLines ? `${JSON.stringify({ error: body })}\n` : problemEvent(body))
       return
     }
     yield Buffer.from(text)

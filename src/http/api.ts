@@ -1,8 +1,8 @@
 /**
  * Serves a list of routes by HTTP, with their OpenAPI document and its page.
  *
- * Does for each request what does not depend on the route: limits, checks of the origin, errors as problem responses,
- * counters. It has no sockets: `fetch` answers one request.
+ * Does for each request what does not depend on the route: limits, checks of the origin, CORS, errors as problem
+ * responses, counters. It has no sockets: `fetch` answers one request.
  */
 import type { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
@@ -10,20 +10,19 @@ import { type Context, Hono } from "hono"
 import type { Env } from "../env/env.js"
 import type { Samples } from "../observe/exposition.js"
 import { docsPage, docsPolicy, docsStyle } from "./docs-page.js"
+import { corsOf } from "./cors.js"
 import { RouteCounts } from "./counts.js"
 import type { Admission, Gate, Sender } from "./gate.js"
 import type { Occupancy } from "./occupancy.js"
 import { openApiDocument } from "./openapi.js"
-import { checkOrigin } from "./origin.js"
+import { checkOrigin, type OriginRules } from "./origin.js"
 import { senderOf, type SimpleAnswer, type SimpleRequest, SimpleRoutes } from "./simple-requests.js"
 import { defect, Problem, problemOf, stopping } from "./problem.js"
 import { cutBody, readWhole } from "./request-body.js"
 import { plainProblem, problemAnswer, responseOf, type Route } from "./route.js"
 
-export interface HttpApiOptions {
+export interface HttpApiOptions extends OriginRules {
   readonly version: string
-  /** Only this machine can reach the listener. */
-  readonly isOnLoopback: boolean
   readonly bodyBytesMax: number
   readonly occupancy: Occupancy
   /** Undefined: there is no authentication. */
@@ -41,18 +40,22 @@ export class HttpApi {
     readonly routes: readonly Route[],
     private readonly options: HttpApiOptions,
   ) {
-    this.#plainRoutes = new SimpleRoutes(routes, options.isOnLoopback, options.bodyBytesMax)
+    this.#plainRoutes = new SimpleRoutes(routes, options, options.bodyBytesMax)
     this.#serve()
   }
 
   /** Answers one request. Never rejects. */
   async fetch(request: Request, socket?: SimpleRequest["socket"]): Promise<Response> {
+    const cors = corsOf(this.options.allowed, request.method, (name) => request.headers.get(name) ?? undefined)
+    let response: Response
     try {
-      checkOrigin(request, this.options.isOnLoopback, (path) => this.#isPage(path))
-      return await this.#app.fetch(request, { socket })
+      checkOrigin(request, this.options, (path) => this.#isPage(path))
+      response = cors.isPreflight ? new Response(null, { status: 204 }) : await this.#app.fetch(request, { socket })
     } catch (error) {
-      return problemAnswer(this.#problemOf(error))
+      response = problemAnswer(this.#problemOf(error))
     }
+    for (const name in cors.headers) response.headers.set(name, cors.headers[name]!)
+    return response
   }
 
   /**

@@ -1,9 +1,10 @@
 /**
  * Refuses requests that a web page of another site sends through a user's browser.
  *
- * Refused are requests of another origin, requests to a loopback address with a foreign host name (DNS rebinding), and
- * ambiguous paths. A link on another site may open a path if reading it changes nothing.
+ * Refused are requests of another origin and requests with a foreign host name (DNS rebinding), unless the settings
+ * allow them, and ambiguous paths. A link on another site may open a path if reading it changes nothing.
  */
+import { type HttpAllowed, hostNameOf, isAllowedHost, isAllowedOrigin, isWebOrigin } from "../config/http-allowed.js"
 import { Problem } from "./problem.js"
 
 const loopbackNames = new Set(["localhost", "127.0.0.1", "[::1]"])
@@ -11,32 +12,58 @@ const loopbackNames = new Set(["localhost", "127.0.0.1", "[::1]"])
 /** Names that always mean this machine. */
 export const isNameOfThisMachine = (host: string): boolean => loopbackNames.has(host.replace(/:\d+$/, "").toLowerCase())
 
+export interface OriginRules {
+  /** Only this machine can reach the listener. */
+  readonly isOnLoopback: boolean
+  readonly allowed: HttpAllowed
+}
+
+const ipAddress = /^(?:[\d.]+|\[[\da-f:.]+\])(?::\d+)?$/i
+
+/** The names of a listener for other machines are unknown until they are listed. Probes send its IP address. */
+export const acceptsHost = ({ isOnLoopback, allowed }: OriginRules, host: string): boolean =>
+  isNameOfThisMachine(host) ||
+  (!isOnLoopback && (allowed.hosts.length === 0 || ipAddress.test(host))) ||
+  isAllowedHost(allowed, host)
+
 const refused = (field: string, detail: string, remedy: string, status = 403): Problem =>
   new Problem({ status, slug: "refused-origin", title: "The request is refused", field, detail, remedy })
 
-/**
- * Errors: Problem 400, 403. `isOnLoopback`: only this machine can reach the listener. `isPage`: a GET of the path shows
- *         something and changes nothing.
- */
-export function checkOrigin(request: Request, isOnLoopback: boolean, isPage: (path: string) => boolean): void {
+function foreignHost(host: string): Problem {
+  const name = hostNameOf(host)
+  const remedy =
+    name === undefined
+      ? "use localhost, 127.0.0.1 or a name in ottla.http.allowed.hosts"
+      : `if the name is yours, add ${name} to ottla.http.allowed.hosts (ottla gateway: --allowed-hosts); otherwise use localhost or 127.0.0.1`
+  return refused("header Host", `${host} is not an allowed name of this server`, remedy)
+}
+
+function foreignOrigin(origin: string): Problem {
+  const remedy = isWebOrigin(origin)
+    ? `if the page is yours, add ${origin} to ottla.http.allowed.origins (ottla gateway: --allowed-origins)`
+    : "serve the page by HTTP or HTTPS from an origin in ottla.http.allowed.origins"
+  return refused("header Origin", `pages of ${origin} must not use this API`, remedy)
+}
+
+/** Errors: Problem 400, 403. `isPage`: a GET of the path shows something and changes nothing. */
+export function checkOrigin(request: Request, rules: OriginRules, isPage: (path: string) => boolean): void {
   const { url, headers } = request
   const pathStart = url.indexOf("/", url.indexOf("://") + 3)
   const path = pathStart < 0 ? "/" : url.slice(pathStart, endOfPath(url))
   if (path.includes("//") || (path.includes("%") && /%(2f|5c|00|2e)/i.test(path)))
     throw refused("path", "the path has an empty part, or an encoded separator", "write the path without them", 400)
   const host = headers.get("host")
-  if (isOnLoopback && host !== null && !isNameOfThisMachine(host))
-    throw refused("header Host", `${host} is not a name of this machine`, "use localhost or 127.0.0.1")
+  if (host !== null && !acceptsHost(rules, host)) throw foreignHost(host)
   const origin = headers.get("origin")
-  if (origin !== null && origin !== `http://${host}` && origin !== `https://${host}`)
-    throw refused(
-      "header Origin",
-      `pages of ${origin} must not use this API`,
-      "call it from a program, or from a page of this server",
-    )
+  if (origin !== null && isAllowedOrigin(rules.allowed, origin)) return
+  if (origin !== null && origin !== `http://${host}` && origin !== `https://${host}`) throw foreignOrigin(origin)
   const site = headers.get("sec-fetch-site")
   if ((site === "cross-site" || site === "same-site") && !(isNavigation(request) && isPage(path)))
-    throw refused("header Sec-Fetch-Site", "pages of other sites must not use this API", "call it from a program")
+    throw refused(
+      "header Sec-Fetch-Site",
+      "pages of other sites must not use this API",
+      "call it from a program, or with fetch or EventSource from an origin in ottla.http.allowed.origins",
+    )
 }
 
 /** The user follows a link: the user sees the response, and the site with the link does not. */

@@ -8,7 +8,7 @@
 import type { Buffer } from "node:buffer"
 import { isValidTopicName } from "../base/ids.js"
 import type { Sender } from "./gate.js"
-import { isNameOfThisMachine } from "./origin.js"
+import { acceptsHost, type OriginRules } from "./origin.js"
 import type { Route } from "./route.js"
 
 export interface SimpleRequest {
@@ -65,7 +65,7 @@ export class SimpleRoutes {
 
   constructor(
     routes: readonly Route[],
-    private readonly isOnLoopback: boolean,
+    private readonly rules: OriginRules,
     private readonly bodyBytesMax: number,
   ) {
     this.#places = routes
@@ -102,8 +102,7 @@ export class SimpleRoutes {
       else if (name === "content-length" && length === undefined) length = value
       else if (name === "host" || name === "content-type" || unusual.has(name)) return undefined
     }
-    if (host === undefined || !plainHost.test(host) || (this.isOnLoopback && !isNameOfThisMachine(host)))
-      return undefined
+    if (host === undefined || !plainHost.test(host) || !acceptsHost(this.rules, host)) return undefined
     if (type !== "application/json" || length === undefined) return undefined
     const bodyBytes = Number(length)
     return bodyBytes > 0 && bodyBytes <= this.bodyBytesMax ? bodyBytes : undefined

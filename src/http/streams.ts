@@ -4,6 +4,9 @@
  */
 import type { Buffer } from "node:buffer"
 
+/** Headers of a response that is sent piece by piece. Proxies must neither buffer nor compress it. */
+export const streamHeaders = { "cache-control": "no-store, no-transform", "x-accel-buffering": "no" } as const
+
 /**
  * `gone` is called once, when the stream has ended or the client has disconnected, before the generator's own
  * `finally`.

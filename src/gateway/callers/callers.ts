@@ -54,7 +54,8 @@ export class Callers implements Gate {
       if (login === undefined) throw this.#unauthenticated("the credentials are not accepted")
     } else if (anonymous === undefined || !(isInsecure || (isLoopbackHost(address) && isNameOfThisMachine(host))))
       throw this.#unauthenticated(
-        methods.length > 0 ? "the request has no credentials" : "the brokers accept no passwords or tokens",
+        (methods.length > 0 ? "the request has no credentials" : "the brokers accept no passwords or tokens") +
+          (anonymous === undefined ? "" : "; anonymous requests from other machines or host names need --insecure"),
       )
     if (this.#isClosed) throw stopping()
     const key = `${address} ${login?.sasl.mechanism} ${login?.credentials.owner}`

@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { once } from "node:events"
 import { connect } from "node:net"
 import { test } from "node:test"
-import { HttpServer } from "./server.js"
+import { HttpServer, notReady } from "./server.js"
 
 test("an incomplete body ends after a time limit, a stream of lines does not", async () => {
   const server = new HttpServer(50)
@@ -30,4 +30,22 @@ test("an incomplete body ends after a time limit, a stream of lines does not", a
   assert.match(answer, /^HTTP\/1.1 200 .*whole/s)
   assert.deepEqual(received.sort(), ["[]\n", "{}\n", "{}\n"])
   server.close()
+})
+
+test("a page of an allowed origin can read that the server is starting", async () => {
+  const origin = "https://app.example.com"
+  const server = new HttpServer()
+  server.handle(notReady({ hosts: [], origins: [origin] }))
+  const { port } = await server.listen({ host: "127.0.0.1", port: 0 }, 1000)
+  const ask = async (method: string) => {
+    const sent = { origin, "access-control-request-method": "POST" }
+    const { status, headers } = await fetch(`http://127.0.0.1:${port}/topics`, { method, headers: sent })
+    return [status, headers.get("access-control-allow-origin")]
+  }
+  const answers = [await ask("OPTIONS"), await ask("POST")]
+  server.close()
+  assert.deepEqual(answers, [
+    [204, origin],
+    [503, origin],
+  ])
 })

@@ -6,8 +6,10 @@
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from "node:http"
 import type { AddressInfo } from "node:net"
 import type { Duplex } from "node:stream"
+import { type HttpAllowed, nothingAllowed } from "../../config/http-allowed.js"
 import type { HttpListener } from "../../config/http-listeners.js"
 import { listenAtEach } from "../../env/node/listen-addresses.js"
+import { corsOf } from "../cors.js"
 import {
   asBytes,
   headersTooLarge,
@@ -52,7 +54,15 @@ function limitBody(incoming: IncomingMessage, timeoutMs: number): void {
 const answer = (outgoing: ServerResponse, { status, body }: Refusal, headers = {}): void => {
   outgoing.writeHead(status, { "content-type": problemType, "content-length": body.length, ...headers }).end(body)
 }
-const notReady: HttpListenerFunction = (_incoming, outgoing) => answer(outgoing, starting, { "retry-after": "1" })
+
+/** Responds while the server starts. Pages of allowed origins can read the response. */
+export const notReady =
+  (allowed: HttpAllowed): HttpListenerFunction =>
+  ({ method = "", headers }, outgoing) => {
+    const cors = corsOf(allowed, method, (name) => headers[name]?.toString())
+    if (cors.isPreflight) outgoing.writeHead(204, cors.headers).end()
+    else answer(outgoing, starting, { "retry-after": "1", ...cors.headers })
+  }
 
 /** Responds to malformed or slow requests and closes the connection. */
 function refuse(error: NodeJS.ErrnoException, socket: Duplex): void {
@@ -69,7 +79,7 @@ function refuse(error: NodeJS.ErrnoException, socket: Duplex): void {
 
 export class HttpServer {
   readonly #servers: Server[] = []
-  #listener = notReady
+  #listener = notReady(nothingAllowed)
 
   constructor(private readonly bodyTimeoutMs = bodyTimeoutMsDefault) {}
 
