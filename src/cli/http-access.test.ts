@@ -214,6 +214,28 @@ test("without credentials a request is anonymous, and is served only from this m
     { hasOpenListener: true },
   ))
 
+test("the name of a consumer belongs to its user: other callers get their own consumer with it", () =>
+  inSecuredNode(
+    async ({ admin, as }) => {
+      const acls = [allow("read", "topic"), allow("read", "group")]
+      await admin.createAcls([...acls, ...acls.map((acl) => ({ ...acl, principal: "User:ANONYMOUS" }))])
+      const join = async (g: GatewayWorld) => {
+        assert.equal((await g.post("/consumers/g/subscribe", { topics: ["t"], name: "report" })).status, 200)
+        assert.equal((await g.get("/consumers/g/poll")).status, 200)
+        return ((await g.get("/groups/g")).json.members as unknown[]).length
+      }
+      const bob = as(basic("bob"), "192.0.2.1")
+      assert.deepEqual(
+        [await join(bob), await join(as(basic("admin"))), await join(as(undefined, "127.0.0.1"))],
+        [1, 2, 3],
+      )
+      assert.equal((await bob.get("/consumers/g/poll")).status, 200)
+      assert.equal(await join(as(basic("bob"), "192.0.2.2")), 3)
+      assert.equal((await bob.get("/consumers/g/poll?timeout_ms=10000")).status, 409)
+    },
+    { hasOpenListener: true },
+  ))
+
 test("ACLs and the audit log have the address of the caller, and changes of ACLs apply at once", () =>
   inSecuredNode(async ({ t, admin, as }) => {
     const acl = { ...allow("write", "topic"), host: "192.0.2.1" }

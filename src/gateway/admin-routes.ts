@@ -10,7 +10,8 @@ import { Errors } from "../protocol/errors.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
 import { deleteTopics } from "../protocol/messages/delete-topics.js"
 import { groupNameSchema } from "./group-routes.js"
-import { deleteGroup, describeGroup, groupLag, listAllGroups } from "./groups-of-cluster.js"
+import { groupLag } from "./group-lag.js"
+import { deleteGroup, describeGroup, listAllGroups } from "./groups-of-cluster.js"
 import { earliestTimestamp, latestTimestamp } from "./lookup.js"
 import { namedValues, strictObject } from "../http/objects.js"
 import { topicNameSchema } from "./payload.js"
@@ -50,7 +51,7 @@ const lagSchema = v.array(
   v.strictObject({
     topic: v.string(),
     partition: integer,
-    committed_offset: integer,
+    committed_offset: v.pipe(integer, v.description("-1: nothing is committed")),
     end_offset: integer,
     lag: integer,
   }),
@@ -256,7 +257,8 @@ function topicRoutes({ lookup }: Services): Route[] {
   ]
 }
 
-function clusterGroupRoutes({ admin, lookup }: Services): Route[] {
+function clusterGroupRoutes(services: Services): Route[] {
+  const { admin } = services
   const groupParams = v.strictObject({ group: groupNameSchema })
   return [
     route({
@@ -313,14 +315,14 @@ function clusterGroupRoutes({ admin, lookup }: Services): Route[] {
       params: groupParams,
       answers: {
         200: {
-          description: "One entry for each partition with a committed offset. `lag` is a number of records.",
+          description:
+            "One entry for each partition of the topics that the group reads or has offsets for. `lag` counts from the committed offset, or from the first record if there is none or it is deleted. `total_lag` is the sum.",
           schema: v.strictObject({ group: v.string(), total_lag: integer, partitions: lagSchema }),
         },
       },
       problems: { 404: "the group does not exist", 503: "its coordinator cannot be reached" },
       async handle({ params: { group } }) {
-        await describeGroup(admin, group)
-        const partitions = await groupLag(admin, lookup, group)
+        const partitions = await groupLag(services, group)
         return jsonAnswer({ group, total_lag: partitions.reduce((sum, { lag }) => sum + lag, 0), partitions })
       },
     }),

@@ -43,6 +43,9 @@ export const openGroupConsumer =
       get assignment() {
         return consumer.assignment
       },
+      get memberId() {
+        return consumer.memberId
+      },
       position: (topic, partition) => consumer.position(topic, partition),
       async poll(options) {
         try {

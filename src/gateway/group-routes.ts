@@ -7,6 +7,7 @@
 import * as v from "valibot"
 import { isValidTopicName } from "../base/ids.js"
 import type { Env } from "../env/env.js"
+import { consumerStates, stateAfterEmptyPoll } from "./consumer-state.js"
 import type { GroupConsumer, GroupSession } from "./group-sessions.js"
 import { leaseMsDefault, leaseMsMax, leaseMsMin } from "./group-sessions.js"
 import { protocolToJoin } from "./groups-of-cluster.js"
@@ -35,6 +36,21 @@ const consumerIdSchema = v.pipe(
   v.optional(v.pipe(v.string(), v.maxLength(64))),
   v.description("The id that subscribe has returned. Optional while the group has one consumer in this gateway."),
 )
+const consumerNameSchema = v.pipe(
+  v.optional(
+    v.pipe(
+      v.string("name: write a text"),
+      v.regex(/^[A-Za-z0-9._-]{1,100}$/, "name: write 1 to 100 letters, digits, dots, underscores or hyphens"),
+    ),
+  ),
+  v.description(
+    "The new consumer replaces the caller's earlier one with this name in the group, also on another gateway, and continues with its partitions from the committed offsets.",
+  ),
+)
+const stateSchema = v.pipe(
+  v.picklist(consumerStates),
+  v.description("Whether more records are to be read; see the description of the request"),
+)
 const offsetSchema = v.pipe(
   v.number("offset: write a whole number from 0"),
   v.integer("offset: write a whole number from 0"),
@@ -50,10 +66,11 @@ const partitionSchema = v.pipe(
   v.maxValue(0x7fffffff),
 )
 const assignedSchema = v.array(v.strictObject({ topic: v.string(), partition: v.pipe(v.number(), v.integer()) }))
+const replacedProblem = "another consumer with the same name has replaced this one"
 const consumerProblems = {
   400: "a field is invalid: `field` names it; nothing is committed",
   404: "the consumer no longer exists; subscribe again",
-  409: "the group has several consumers here and the request names none, or the group is rebalancing, or another request polls",
+  409: `the group has several consumers here and the request names none, or the group is rebalancing, or another request polls, or ${replacedProblem}`,
   503: "no broker can be reached",
 }
 
@@ -98,7 +115,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Add a consumer to a group",
       description:
-        "Each call adds one consumer; a group may have several. It leaves when it is deleted, or after lease_ms without a request. If the group has no committed offset, it starts at `from`.",
+        "Each call adds one consumer, or replaces the one with the same `name`; a group may have several. It leaves when it is deleted, or after lease_ms without a request. If the group has no committed offset, it starts at `from`.",
       params,
       body: strictObject({
         topics: v.pipe(
@@ -106,6 +123,7 @@ export function groupRoutes(services: Services): Route[] {
           v.minLength(1, "topics: write at least one name"),
           v.maxLength(subscribedTopicsMax, `topics: write at most ${subscribedTopicsMax} names`),
         ),
+        name: consumerNameSchema,
         from: v.optional(v.picklist(["earliest", "latest"], "from: write earliest or latest"), "earliest"),
         lease_ms: v.optional(
           v.pipe(v.number("lease_ms: write a number"), v.integer(), v.minValue(leaseMsMin), v.maxValue(leaseMsMax)),
@@ -118,6 +136,7 @@ export function groupRoutes(services: Services): Route[] {
           description: "The consumer is created.",
           schema: v.strictObject({
             consumer_id: v.string(),
+            name: v.optional(v.string()),
             group: v.string(),
             topics: v.array(v.string()),
             lease_ms: v.pipe(v.number(), v.integer()),
@@ -127,6 +146,7 @@ export function groupRoutes(services: Services): Route[] {
       problems: {
         400: "a field is invalid",
         404: "a topic does not exist, and the cluster does not create it",
+        409: replacedProblem,
         429: "this gateway has too many consumers",
         503: "no broker can be reached",
       },
@@ -134,10 +154,9 @@ export function groupRoutes(services: Services): Route[] {
         const topics = [...new Set(body.topics)]
         await Promise.all(topics.map((topic) => services.missingTopics.findOrCreate(topic)))
         const groupProtocol = await protocolToJoin(admin, group)
-        const { from, lease_ms: leaseMsWanted, isolation } = body
-        const session = groups.subscribe({ group, topics, from, leaseMs: leaseMsWanted, groupProtocol, isolation })
-        const { consumerId, leaseMs } = session
-        return jsonAnswer({ consumer_id: consumerId, group, topics, lease_ms: leaseMs })
+        const { name, from, lease_ms: leaseMs, isolation } = body
+        const { consumerId } = await groups.subscribe({ group, name, topics, from, leaseMs, groupProtocol, isolation })
+        return jsonAnswer({ consumer_id: consumerId, name, group, topics, lease_ms: leaseMs })
       },
     }),
     route({
@@ -147,7 +166,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Read the next records",
       description:
-        "Responds when there are records, or with none after timeout_ms. Nothing is committed. If the client disconnects, the next poll returns the same records.",
+        "Responds when there are records, or with none after timeout_ms. Nothing is committed. If the client disconnects, the next poll returns the same records. `state` is `unassigned` if the consumer has no partitions, `reading` if there may be more records, `assigned_read` if it has read its partitions but has not all of its topics, and `all_read` if it has read all partitions of its topics. With Accept: application/x-ndjson the state is in the header Consumer-State.",
       params,
       query: v.strictObject({
         max_records: v.optional(integerText("max_records", 1, pollRecordsMax)),
@@ -158,22 +177,23 @@ export function groupRoutes(services: Services): Route[] {
       answers: {
         200: {
           description: "The records; an empty list if there were none in time.",
-          schema: v.strictObject({ messages: v.array(outputRecordSchema) }),
+          schema: v.strictObject({ messages: v.array(outputRecordSchema), state: stateSchema }),
           contentTypes: ["application/json", ndjson],
         },
       },
       problems: consumerProblems,
-      async handle({ context, params: { group }, query, signal }) {
-        const session = groups.get(group, query.consumer_id)
-        const records = await poll(session, {
-          max: query.max_records ?? pollRecordsDefault,
-          timeoutMs: query.timeout_ms ?? pollTimeoutMsDefault,
-          signal: signal(),
-        })
-        const messages = records.map((record) => outputText(record, query.value))
-        if (accepts(context, ndjson)) return new Response(linesOf(messages), { headers: { "content-type": ndjson } })
-        return messagesAnswer(messages)
-      },
+      handle: ({ context, params: { group }, query, signal }) =>
+        groups.use(group, query.consumer_id, async (session) => {
+          const records = await poll(session, {
+            max: query.max_records ?? pollRecordsDefault,
+            timeoutMs: query.timeout_ms ?? pollTimeoutMsDefault,
+            signal: signal(),
+          })
+          const messages = records.map((record) => outputText(record, query.value))
+          const state = records.length > 0 ? "reading" : await stateAfterEmptyPoll(services, session)
+          if (!accepts(context, ndjson)) return messagesAnswer(messages, { state })
+          return new Response(linesOf(messages), { headers: { "content-type": ndjson, "consumer-state": state } })
+        }),
     }),
     route({
       method: "POST",
@@ -195,21 +215,21 @@ export function groupRoutes(services: Services): Route[] {
         },
       },
       problems: consumerProblems,
-      async handle({ params: { group }, query, body }) {
-        const session = groups.get(group, body.consumer_id ?? query.consumer_id)
-        const offsets =
-          body.offsets === undefined ? [...session.polled.values()] : await checkOffsets(session, body.offsets)
-        if (offsets.length > 0) await session.consumer.commit(offsets)
-        const committed = new Map<string, Record<string, number>>()
-        for (const { topic, partition, offset } of offsets) {
-          committed.set(topic, { ...committed.get(topic), [partition]: Number(offset) })
-          const name = `${topic}-${partition}`
-          const polled = session.polled.get(name)
-          // A poll may have returned more records in the meantime.
-          if (polled !== undefined && polled.offset <= offset) session.polled.delete(name)
-        }
-        return jsonAnswer({ offsets: Object.fromEntries(committed) })
-      },
+      handle: ({ params: { group }, query, body }) =>
+        groups.use(group, body.consumer_id ?? query.consumer_id, async (session) => {
+          const offsets =
+            body.offsets === undefined ? [...session.polled.values()] : await checkOffsets(session, body.offsets)
+          if (offsets.length > 0) await session.consumer.commit(offsets)
+          const committed = new Map<string, Record<string, number>>()
+          for (const { topic, partition, offset } of offsets) {
+            committed.set(topic, { ...committed.get(topic), [partition]: Number(offset) })
+            const name = `${topic}-${partition}`
+            const polled = session.polled.get(name)
+            // A poll may have returned more records in the meantime.
+            if (polled !== undefined && polled.offset <= offset) session.polled.delete(name)
+          }
+          return jsonAnswer({ offsets: Object.fromEntries(committed) })
+        }),
     }),
     route({
       method: "POST",
@@ -245,34 +265,34 @@ export function groupRoutes(services: Services): Route[] {
         },
       },
       problems: consumerProblems,
-      async handle({ params: { group }, query, body }) {
-        const session = groups.get(group, body.consumer_id ?? query.consumer_id)
-        const { topic, partition, offset, timestamp } = body
-        if ((offset === undefined) === (timestamp === undefined))
-          throw badField(
-            "offset",
-            "write exactly one of offset and timestamp",
-            'write {"offset": 0}, {"offset": "earliest"} or {"timestamp": 0}',
-          )
-        await lookup.findPartition(topic, partition)
-        await mustBeAssigned(env, session.consumer, topic, partition, "partition")
-        const [first, end] = await Promise.all([
-          lookup.offsetAt(topic, partition, earliestTimestamp),
-          lookup.offsetAt(topic, partition, latestTimestamp),
-        ])
-        const target =
-          typeof offset === "number"
-            ? offset
-            : timestamp !== undefined
-              ? await lookup.offsetAt(topic, partition, timestamp)
-              : offset === "latest"
-                ? end
-                : first
-        if (target < first || target > end) throw offsetOutOfRange("offset", target, first, end)
-        session.consumer.seek(topic, partition, BigInt(target))
-        session.polled.delete(`${topic}-${partition}`)
-        return jsonAnswer({ topic, partition, offset: target })
-      },
+      handle: ({ params: { group }, query, body }) =>
+        groups.use(group, body.consumer_id ?? query.consumer_id, async (session) => {
+          const { topic, partition, offset, timestamp } = body
+          if ((offset === undefined) === (timestamp === undefined))
+            throw badField(
+              "offset",
+              "write exactly one of offset and timestamp",
+              'write {"offset": 0}, {"offset": "earliest"} or {"timestamp": 0}',
+            )
+          await lookup.findPartition(topic, partition)
+          await mustBeAssigned(env, session.consumer, topic, partition, "partition")
+          const [first, end] = await Promise.all([
+            lookup.offsetAt(topic, partition, earliestTimestamp),
+            lookup.offsetAt(topic, partition, latestTimestamp),
+          ])
+          const target =
+            typeof offset === "number"
+              ? offset
+              : timestamp !== undefined
+                ? await lookup.offsetAt(topic, partition, timestamp)
+                : offset === "latest"
+                  ? end
+                  : first
+          if (target < first || target > end) throw offsetOutOfRange("offset", target, first, end)
+          session.consumer.seek(topic, partition, BigInt(target))
+          session.polled.delete(`${topic}-${partition}`)
+          return jsonAnswer({ topic, partition, offset: target })
+        }),
     }),
     route({
       method: "GET",
@@ -285,6 +305,7 @@ export function groupRoutes(services: Services): Route[] {
           description: "Its topics and its assigned partitions.",
           schema: v.strictObject({
             consumer_id: v.string(),
+            name: v.optional(v.string()),
             group: v.string(),
             topics: v.array(v.string()),
             lease_ms: v.pipe(v.number(), v.integer()),
@@ -292,11 +313,12 @@ export function groupRoutes(services: Services): Route[] {
           }),
         },
       },
-      problems: { 404: consumerProblems[404] },
-      handle({ params: { group, consumerId } }) {
-        const { topics, leaseMs, consumer } = groups.get(group, consumerId)
+      problems: { 404: consumerProblems[404], 409: replacedProblem },
+      async handle({ params: { group, consumerId } }) {
+        const { name, topics, leaseMs, consumer } = await groups.use(group, consumerId, (session) => session)
         return jsonAnswer({
           consumer_id: consumerId,
+          name,
           group,
           topics,
           lease_ms: leaseMs,
@@ -312,7 +334,7 @@ export function groupRoutes(services: Services): Route[] {
       description: "The consumer leaves its group. Records that it has not committed go to other members.",
       params: v.strictObject({ group: groupNameSchema, consumerId: v.string() }),
       answers: { 204: { description: "The consumer is deleted." } },
-      problems: { 404: consumerProblems[404] },
+      problems: { 404: consumerProblems[404], 409: replacedProblem },
       async handle({ params: { group, consumerId } }) {
         await groups.remove(group, consumerId)
         return new Response(null, { status: 204 })

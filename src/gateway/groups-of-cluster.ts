@@ -1,11 +1,10 @@
 /**
- * Lists, describes and deletes groups of the cluster for the routes, and finds their lag and the protocol of new
- * members. An incomplete list is an error.
+ * Lists, describes and deletes groups of the cluster for the routes, and finds the protocol of new members.
+ * An incomplete list is an error.
  */
 import type { Admin } from "../client/admin/admin.js"
 import type { GroupDescription } from "../client/admin/groups.js"
 import type { ClientError } from "../client/errors.js"
-import { latestTimestamp, type Lookup } from "./lookup.js"
 import { Problem } from "../http/problem.js"
 
 export interface ListedGroup {
@@ -28,14 +27,6 @@ export interface DescribedGroup {
   }[]
 }
 
-export interface PartitionLag {
-  readonly topic: string
-  readonly partition: number
-  readonly committed_offset: number
-  readonly end_offset: number
-  readonly lag: number
-}
-
 /** Errors: ConnectionError, BrokerError. */
 export async function listAllGroups(admin: Admin): Promise<ListedGroup[]> {
   const groups = await admin.listGroups()
@@ -47,8 +38,13 @@ export async function listAllGroups(admin: Admin): Promise<ListedGroup[]> {
   }))
 }
 
-async function find(admin: Admin, group: string): Promise<GroupDescription | undefined> {
-  const [found] = await admin.describeGroups([group])
+/** Undefined: the group does not exist. Errors: BrokerError, ConnectionError. */
+export async function findGroup(
+  admin: Admin,
+  group: string,
+  timeoutMs?: number,
+): Promise<GroupDescription | undefined> {
+  const [found] = await admin.describeGroups([group], timeoutMs === undefined ? {} : { timeoutMs })
   if (found!.error === undefined) return found
   if (isAbsent(found!.error)) return undefined
   throw found!.error
@@ -58,7 +54,7 @@ const isAbsent = (error: ClientError): boolean => error.code === "GROUP_ID_NOT_F
 
 /** Errors: Problem 404, BrokerError. */
 export async function describeGroup(admin: Admin, group: string): Promise<DescribedGroup> {
-  const found = await find(admin, group)
+  const found = await findGroup(admin, group)
   if (found === undefined) throw unknownGroup(group)
   const { type, state, assignor, members } = found
   return {
@@ -81,21 +77,8 @@ export async function describeGroup(admin: Admin, group: string): Promise<Descri
  * Errors: BrokerError, ConnectionError.
  */
 export async function protocolToJoin(admin: Admin, group: string): Promise<"classic" | "consumer"> {
-  const found = await find(admin, group)
+  const found = await findGroup(admin, group)
   return found === undefined || found.members.length === 0 ? "consumer" : found.type
-}
-
-/** The lag of each partition with a committed offset. Errors: BrokerError, as `Lookup.offsetAt`. */
-export async function groupLag(admin: Admin, lookup: Lookup, group: string): Promise<PartitionLag[]> {
-  const committed = await admin.listGroupOffsets(group)
-  const ends = await lookup.offsetsAt(committed, latestTimestamp)
-  return Promise.all(
-    committed.map(async ({ topic, partition, offset }, index) => {
-      const end = ends[index] ?? (await lookup.offsetAt(topic, partition, latestTimestamp))
-      const lag = Math.max(0, end - Number(offset))
-      return { topic, partition, committed_offset: Number(offset), end_offset: end, lag }
-    }),
-  )
 }
 
 /** Errors: Problem 404, BrokerError. */
@@ -105,7 +88,7 @@ export async function deleteGroup(admin: Admin, group: string): Promise<void> {
   throw isAbsent(deleted!.error) ? unknownGroup(group) : deleted!.error
 }
 
-const unknownGroup = (group: string): Problem =>
+export const unknownGroup = (group: string): Problem =>
   new Problem({
     status: 404,
     slug: "unknown-group",

@@ -24,11 +24,8 @@ const poll = async (g: GatewayWorld, query = "value=text"): Promise<unknown[]> =
 
 const lag = async (g: GatewayWorld) => (await g.get("/groups/g/lag")).json
 
-/** A group exists when it has members or offsets. */
-const committed = async (g: GatewayWorld): Promise<unknown> => {
-  const { status, json } = await g.get("/groups/g/lag")
-  return status === 404 ? [] : json.partitions
-}
+const committed = async (g: GatewayWorld): Promise<unknown> =>
+  ((await lag(g)).partitions as { committed_offset: number }[]).filter((each) => each.committed_offset >= 0)
 
 test("subscribe, poll and commit: only the given offsets are committed, and polling commits none", () =>
   inWorld(async (g) => {

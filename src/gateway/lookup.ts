@@ -165,6 +165,7 @@ export class Lookup {
   async offsetsAt(
     wanted: readonly { readonly topic: string; readonly partition: number }[],
     timestamp: number,
+    isolation: Isolation = "read_uncommitted",
   ): Promise<(number | undefined)[]> {
     const byLeader = new Map<number, Map<string, number[]>>()
     for (const { topic, partition } of wanted) {
@@ -178,7 +179,7 @@ export class Lookup {
       [...byLeader].map(async ([leaderId, topics]) => {
         const answer = await this.#askBroker(leaderId, listOffsets, {
           replicaId: -1,
-          isolationLevel: 0,
+          isolationLevel: levelOf(isolation),
           topics: [...topics].map(([name, partitions]) => ({
             name,
             partitions: partitions.map((partitionIndex) => ({ partitionIndex, timestamp })),

@@ -11,6 +11,7 @@ import { GroupSessions, type OpenGroupConsumer } from "../group-sessions.js"
 import { groupConsumersMax } from "../limits.js"
 import { Lookup } from "../lookup.js"
 import { MissingTopics } from "../missing-topics.js"
+import { NamedMembers } from "../named-members.js"
 import { probeRoutes } from "../probe-routes.js"
 import { produceRoutes } from "../produce-routes.js"
 import { readRoutes } from "../read-routes.js"
@@ -72,6 +73,7 @@ export class Caller {
     // With the name in the prefix, an ACL can give each user its own transactional ids.
     const idPrefix = credentials?.user === undefined ? "ottla-http-" : `ottla-http-${credentials.user}:`
     const occupancy = credentials === undefined ? shared.occupancy : shared.occupancy.half()
+    const members = new NamedMembers(env, admin, lookup.cluster, credentials?.identity)
     this.services = {
       ...shared,
       occupancy,
@@ -87,7 +89,13 @@ export class Caller {
         deliveryTimeoutMs,
       ),
       admin,
-      groups: new GroupSessions(env, openGroupConsumer, shared.groupConsumers, occupancy.shareOf(groupConsumersMax)),
+      groups: new GroupSessions(
+        env,
+        openGroupConsumer,
+        members,
+        shared.groupConsumers,
+        occupancy.shareOf(groupConsumersMax),
+      ),
       reader: (topic, partitions, { isWhole, isolation }) => {
         const own = newClient()
         const consumer = own.consumer({

@@ -6,6 +6,8 @@ import type { PasswordOptions, SaslOptions } from "../../security/sasl/logins.js
 export interface Credentials {
   /** A digest that is equal for credentials with the same rights: a token and its renewals, or one password. */
   readonly owner: string
+  /** Like `owner`, but it does not depend on a password. So it stays the same after a change, and others may see it. */
+  readonly identity: string
   readonly user: string | undefined
   /** Wall-clock time. Infinite if it is not known. */
   readonly expiresMs: number
@@ -31,6 +33,7 @@ function basic(text: string): Credentials | undefined {
   const mayBeToken = /^[\w-]{22}:[A-Za-z0-9+/]{86}==$/.test(text)
   return {
     owner: digestOf(`basic ${text}`),
+    identity: `basic ${username}`,
     user: username,
     expiresMs: Number.POSITIVE_INFINITY,
     loginsFor(name) {
@@ -44,8 +47,10 @@ function basic(text: string): Credentials | undefined {
 function bearer(token: string): Credentials {
   const { sub, exp, lasting } = claimsOf(token)
   const user = typeof sub === "string" ? sub : undefined
+  const owner = digestOf(`bearer ${user === undefined ? token : lasting}`)
   return {
-    owner: digestOf(`bearer ${user === undefined ? token : lasting}`),
+    owner,
+    identity: owner,
     user,
     expiresMs: typeof exp === "number" ? exp * 1000 : Number.POSITIVE_INFINITY,
     loginsFor: (name) => (name === "OAUTHBEARER" ? [{ mechanism: "oauthbearer", token }] : []),
