@@ -28,10 +28,11 @@ import {
 import { strictObject } from "../http/objects.js"
 import {
   badField,
-  defect,
   isSurelyNotStored,
   Problem,
   problemOf,
+  storedOf,
+  storingProblem,
   unknownPartition,
   problemSchema,
 } from "../http/problem.js"
@@ -105,8 +106,8 @@ const problems = {
   415: "the body is not JSON",
   422: "the Idempotency-Key was used with another body",
   429: "too many requests are in progress; Retry-After has the time to wait",
-  503: "no broker can be reached, or too few replicas are in sync; nothing is stored",
-  504: "the time limit is exceeded; the records may be stored",
+  503: "no broker can be reached, or too few replicas are in sync; `stored` tells whether records may be stored",
+  504: "the time limit is exceeded; `stored` tells whether records may be stored",
 }
 const headers = {
   "Idempotency-Key": v.pipe(
@@ -161,7 +162,7 @@ export function produceRoutes(services: Services): Route[] {
   const checked = (topic: string, count: number, message: RecordInput, index: number): ProducerRecord => {
     const { partition } = message
     if (partition !== undefined && partition >= count)
-      throw at(unknownPartition(topic, partition, count), `messages.${index}.partition`)
+      throw unknownPartition(topic, partition, count).with({ field: `messages.${index}.partition` })
     return toProducerRecord(topic, message, `messages.${index}.`)
   }
 
@@ -208,7 +209,11 @@ export function produceRoutes(services: Services): Route[] {
     const settled = await producer.sendAllSettled(records)
     const { offsets, partitions, failed } = settled
     if (failed.size === 0) return done(200, JSON.stringify({ topic, offsets, partitions }))
-    if (failed.size === messages.length) throw problemFor(await whyFailed(topic, failed.get(0)))
+    if (failed.size === messages.length) {
+      const error = await whyFailed(topic, failed.get(0))
+      const isAlike = new Set([...failed.values()].map(storedOf)).size === 1
+      throw storingProblem(error, isAlike || error instanceof Problem ? storedOf(error) : "maybe")
+    }
     const results = messages.map(({ id }, index) =>
       resultOf(index, id, failed.has(index) ? undefined : placeIn(settled, index), failed.get(index)),
     )
@@ -225,8 +230,8 @@ export function produceRoutes(services: Services): Route[] {
     // A problem is a result too, and the next request with this key gets the same one.
     const { outcome, isReplay } = await services.idempotency.once(scopeOf(services, call.context), key, bytes, () =>
       work().catch((error: unknown) => {
-        const problem = problemOf(error)
-        if (problem === undefined) throw error
+        if (problemOf(error) === undefined) throw error
+        const problem = storingProblem(error)
         const body = JSON.stringify(problem.body)
         return done(problem.status, body, "application/problem+json", isSurelyNotStored(error))
       }),
@@ -238,6 +243,7 @@ export function produceRoutes(services: Services): Route[] {
     route({
       method: "POST",
       path: "/topics/{topic}/messages",
+      isStoring: true,
       tag: "Produce",
       summary: "Store one record, or a stream of records",
       description:
@@ -277,6 +283,7 @@ export function produceRoutes(services: Services): Route[] {
     route({
       method: "POST",
       path: "/topics/{topic}/messages/batch",
+      isStoring: true,
       tag: "Produce",
       summary: "Store many records",
       description:
@@ -331,10 +338,6 @@ const placeIn = ({ partitions, offsets, timestamps }: Settled, index: number): P
   timestamp: timestamps[index]!,
 })
 
-const problemFor = (error: unknown): Problem => problemOf(error) ?? defect()
-
-const at = (problem: Problem, field: string): Problem => Object.assign(problem, { body: { ...problem.body, field } })
-
 export function resultOf(
   index: number,
   id: string | undefined,
@@ -346,6 +349,6 @@ export function resultOf(
     const { partition, offset, timestamp } = stored
     return { index, ...named, status: 200, partition, offset: Number(offset), timestamp }
   }
-  const { status, body } = problemFor(error)
+  const { status, body } = storingProblem(error)
   return { index, ...named, status, error: body }
 }

@@ -17,7 +17,7 @@ import type { Occupancy } from "./occupancy.js"
 import { openApiDocument } from "./openapi.js"
 import { checkOrigin, type OriginRules } from "./origin.js"
 import { senderOf, type SimpleAnswer, type SimpleRequest, SimpleRoutes } from "./simple-requests.js"
-import { defect, Problem, problemOf, stopping } from "./problem.js"
+import { defect, Problem, problemOf, stopping, storedOf, storingProblem } from "./problem.js"
 import { cutBody, readWhole } from "./request-body.js"
 import { plainProblem, problemAnswer, responseOf, type Route } from "./route.js"
 
@@ -150,7 +150,8 @@ export class HttpApi {
         bytesTaken += bytes
       })
     } catch (error) {
-      answer = answerOf(plainProblem(this.#problemOf(error)))
+      const problem = this.#problemOf(error)
+      answer = answerOf(plainProblem(route.isStoring === true ? storingProblem(problem, storedOf(error)) : problem))
     } finally {
       admission?.release()
       if (isIn) occupancy.leave()

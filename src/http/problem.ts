@@ -8,6 +8,10 @@ import * as v from "valibot"
 import { BrokerError, ClientError, UnreadableError } from "../client/errors.js"
 import { type ErrorName, Errors, errorByCode } from "../protocol/errors.js"
 
+const storedValues = ["no", "maybe", "yes"] as const
+/** Whether the records of a failed request are in the topic. */
+export type Stored = (typeof storedValues)[number]
+
 export interface ProblemInput {
   readonly status: number
   /** Last part of the problem's type. It is stable, for programs. */
@@ -24,6 +28,7 @@ export interface ProblemInput {
   /** Whether the same request can succeed later. Default: as Kafka defines for its error. */
   readonly retriable?: boolean
   readonly retryAfterS?: number
+  readonly stored?: Stored
   /** The methods that the path supports. */
   readonly allow?: string
   /** For status 401. Default: all. */
@@ -38,6 +43,7 @@ export interface ProblemBody {
   readonly detail: string
   readonly field?: string
   readonly remedy?: string
+  readonly stored?: Stored
   readonly kafka_error: { readonly code: number; readonly name: string; readonly retriable: boolean }
 }
 
@@ -51,6 +57,12 @@ export const problemSchema = v.strictObject({
   detail: v.string(),
   field: v.optional(v.string()),
   remedy: v.optional(v.string()),
+  stored: v.pipe(
+    v.optional(v.picklist(storedValues)),
+    v.description(
+      "For requests that store records: whether they are in the topic. Only after `no` is sending them again safe without an Idempotency-Key.",
+    ),
+  ),
   kafka_error: v.strictObject({ code: integer, name: v.string(), retriable: v.boolean() }),
 })
 
@@ -73,7 +85,7 @@ export class Problem extends Error {
   readonly allow: string | undefined
   readonly challenge: string | undefined
 
-  constructor(input: ProblemInput) {
+  constructor(private readonly input: ProblemInput) {
     super(shortened(input.detail))
     const kafka = errorByCode(Errors[input.kafka ?? "INVALID_REQUEST"])!
     const retriable = input.retriable ?? kafka.retriable
@@ -88,8 +100,14 @@ export class Problem extends Error {
       detail: shortened(input.detail),
       ...(input.field !== undefined && { field: shortened(input.field) }),
       ...(input.remedy !== undefined && { remedy: input.remedy }),
+      ...(input.stored !== undefined && { stored: input.stored }),
       kafka_error: { code: kafka.code, name: kafka.name, retriable },
     }
+  }
+
+  /** A copy with other values. */
+  with(changes: Partial<ProblemInput>): Problem {
+    return new Problem({ ...this.input, ...changes })
   }
 }
 
@@ -151,6 +169,10 @@ interface Mapping {
 }
 
 const later = "try again; nothing was done"
+const storedRemedies = {
+  maybe: "the request may have been carried out: check, or send it with an Idempotency-Key",
+  yes: "the record is stored; do not send it again",
+}
 const mappings: Readonly<Record<string, Mapping>> = {
   INVALID_CONFIG: { status: 400, slug: "invalid-request", title: "The request is invalid", kafka: "INVALID_REQUEST" },
   RECORD_TOO_LARGE: {
@@ -179,13 +201,13 @@ const mappings: Readonly<Record<string, Mapping>> = {
     slug: "timed-out",
     title: "The time limit is exceeded",
     kafka: "REQUEST_TIMED_OUT",
-    remedy: "the request may have been carried out: check, or send it with an Idempotency-Key",
+    remedy: storedRemedies.maybe,
   },
   REQUEST_TIMED_OUT: {
     status: 504,
     slug: "timed-out",
     title: "The time limit is exceeded",
-    remedy: "the request may have been carried out: check, or send it with an Idempotency-Key",
+    remedy: storedRemedies.maybe,
   },
   CONNECTION_FAILED: {
     status: 503,
@@ -274,9 +296,21 @@ export function problemOf(error: unknown): Problem | undefined {
   })
 }
 
+/** Errors from before a record is sent have no `stored`. After a defect nothing is known. */
+export function storedOf(error: unknown): Stored {
+  if (error instanceof Problem) return error.body.stored ?? "no"
+  return error instanceof ClientError ? (error.stored ?? "no") : "maybe"
+}
+
 /** Whether a record was certainly not stored, so that it can be sent again. */
-export const isSurelyNotStored = (error: unknown): boolean =>
-  error instanceof Problem || (error instanceof ClientError && error.stored !== "maybe")
+export const isSurelyNotStored = (error: unknown): boolean => storedOf(error) === "no"
+
+/** The problem of a record or of a request that stores records. It always has `stored`. */
+export function storingProblem(error: unknown, stored: Stored = storedOf(error)): Problem {
+  const problem = problemOf(error) ?? defect()
+  if (stored !== "no") return problem.with({ stored, remedy: storedRemedies[stored] })
+  return problem.with({ stored, ...(problem.body.remedy === storedRemedies.maybe && { remedy: later }) })
+}
 
 /** The response for a defect of the gateway. */
 export const defect = (): Problem =>

@@ -56,6 +56,8 @@ interface Declaration<P, Q, B> {
    * The response takes something away, such as records of a consumer. HEAD, which discards the response, is refused.
    */
   readonly isAnswerTaken?: boolean
+  /** The route stores records, so its problems have the field `stored`. */
+  readonly isStoring?: boolean
   /** The route needs no credentials. */
   readonly isOpen?: boolean
   /** Headers that the route uses, with their schemas. */
@@ -81,6 +83,7 @@ export interface Route {
   readonly body?: AnySchema
   readonly isBodyOptional?: boolean
   readonly isOpen?: boolean
+  readonly isStoring?: boolean
   readonly isAnswerTaken?: boolean
   readonly headers?: Readonly<Record<string, AnySchema>>
   readonly otherBodies?: Readonly<Record<string, { readonly description: string }>>
