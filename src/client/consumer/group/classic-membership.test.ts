@@ -6,6 +6,7 @@ import type { Api, RequestInputOf } from "../../../protocol/message.js"
 import type { joinGroup } from "../../../protocol/messages/join-group.js"
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic-membership.js"
 import { readMember, writeAssignments } from "./classic-payloads.js"
+import { builtIn } from "./group-assignor.js"
 import type { Outgoing } from "./membership.js"
 
 /** One member. The test is its coordinator. */
@@ -28,7 +29,7 @@ class MemberTest {
       rebalanceTimeoutMs: 60_000,
       requestTimeoutMs: 30_000,
       retryBackoffMs: 100,
-      assignors: [classicAssignorNamed(assignor)!],
+      assignors: [builtIn(classicAssignorNamed(assignor)!)],
       ...options,
     })
   }
@@ -55,7 +56,7 @@ class MemberTest {
   does(): string | undefined {
     const work = this.membership.work()
     if (work === undefined) return undefined
-    this.membership.done(new Map([["t", 4]]))
+    this.membership.done()
     const isLost = work.type === "revoke" && work.isLost
     const what = "partitions" in work ? work.partitions.map(({ partition }) => partition) : []
     return [isLost ? "lose" : work.type, ...what].join(" ")
@@ -84,7 +85,7 @@ test("KIP-394: a member that receives an id joins again with it immediately", ()
   assert.equal(t.sends<typeof joinGroup>("JoinGroup").memberId, "m")
 })
 
-test("the leader requests the partition counts of all topics and computes the assignment", () => {
+test("the leader requests the partition counts of all topics and computes the assignment", async () => {
   const t = new MemberTest("range")
   const { protocols } = t.sends<typeof joinGroup>("JoinGroup")
   const metadata = protocols![0]!.metadata
@@ -95,7 +96,12 @@ test("the leader requests the partition counts of all topics and computes the as
     protocolName: "range",
     members: ["m", "n"].map((memberId) => ({ memberId, groupInstanceId: null, metadata })),
   })
-  assert.equal(t.does(), "look up")
+  const work = t.membership.work()
+  assert.ok(work?.type === "lead")
+  assert.deepEqual(work.topics, ["t"])
+  const counts = new Map([["t", 4]])
+  const assignments = await work.assignor.assign({ members: work.members, topics: ["t"], partitionCounts: counts })
+  t.membership.done({ counts, assignments })
   const request = t.sends("SyncGroup") as { assignments: { memberId: string }[] }
   assert.deepEqual(
     request.assignments.map(({ memberId }) => memberId),
@@ -109,7 +115,6 @@ test("a member with an eager assignor gives up all partitions before it joins ag
   assert.equal(t.does(), "assign 0 1")
   t.waitsUntil(3_000)
   t.beat("REBALANCE_IN_PROGRESS")
-  t.membership.next(t.nowMs)
   assert.equal(t.does(), "revoke 0 1")
   t.join(2, [1])
   assert.equal(t.does(), "assign 1")
@@ -148,11 +153,10 @@ test("heartbeats continue while partitions are being given up", () => {
   t.join(1, [0])
   assert.equal(t.does(), "assign 0")
   t.beat("REBALANCE_IN_PROGRESS")
-  t.membership.next(t.nowMs)
   assert.equal(t.membership.work()?.type, "revoke")
   t.beat("REBALANCE_IN_PROGRESS")
   t.beat("REBALANCE_IN_PROGRESS")
-  t.membership.done(new Map())
+  t.membership.done()
   t.sends("JoinGroup")
 })
 
@@ -167,6 +171,34 @@ test("if the program does not poll, the member leaves, loses its partitions, and
   t.waitsUntil(Number.POSITIVE_INFINITY)
   assert.equal(t.membership.polled(), true)
   t.sends("JoinGroup")
+})
+
+test("a join is reported with its partitions, also if the next rebalance begins while they are taken", () => {
+  const t = new MemberTest("range")
+  t.join(1, [0])
+  assert.equal(t.membership.work()?.type, "assign")
+  t.beat("REBALANCE_IN_PROGRESS")
+  const before = t.membership.joined
+  t.membership.done()
+  assert.equal(t.membership.work()?.type, "revoke")
+  assert.deepEqual([before, t.membership.joined?.generationId], [undefined, 1])
+})
+
+test("a member does not take partitions of topics that it does not subscribe to", () => {
+  const t = new MemberTest("range", { topics: ["other"] })
+  t.join(1, [0])
+  assert.equal(t.does(), undefined)
+  assert.deepEqual(t.membership.joined?.ignoredTopics, ["t"])
+})
+
+test("a member that cannot read its assignment ends and leaves, so that the group does not wait for it", () => {
+  const t = new MemberTest("range")
+  t.sends("JoinGroup")
+  t.answer("NONE", { memberId: "m", generationId: 1, leader: "other", protocolName: "range", members: [] })
+  t.sends("SyncGroup")
+  t.answer("NONE", { assignment: Buffer.from("x") })
+  assert.equal(t.membership.failure?.code, "INCONSISTENT_GROUP_PROTOCOL")
+  assert.equal(t.membership.leave("closed")?.api.name, "LeaveGroup")
 })
 
 test("KIP-345: a static member does not leave", () => {

@@ -9,7 +9,6 @@
  * KIP-814; Kafka's AbstractCoordinator, ConsumerCoordinator.
  */
 import { type Assignment, emptyAssignment } from "../../../assignment/assignor.js"
-import type { ClassicAssignor } from "../../../assignment/classic-assignors.js"
 import { Errors, errorByCode } from "../../../protocol/errors.js"
 import type { ResponseOf } from "../../../protocol/message.js"
 import { heartbeat } from "../../../protocol/messages/heartbeat.js"
@@ -18,18 +17,14 @@ import { leaveGroup } from "../../../protocol/messages/leave-group.js"
 import { syncGroup } from "../../../protocol/messages/sync-group.js"
 import { type ClientError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
+import { assignmentOf, partitionsOf, readAssignment, subscribedTopics } from "./classic-payloads.js"
+import type { GroupAssignor, MemberAssignment } from "./group-assignor.js"
 import {
-  assignmentOf,
-  partitionsOf,
-  readAssignment,
-  readMember,
-  writeAssignments,
-  writeSubscription,
-} from "./classic-payloads.js"
-import {
+  heartbeatDueMs,
   heartbeatTimeoutMs,
   type Identity,
   type Joined,
+  type Led,
   type Membership,
   type MembershipOptions,
   type Outgoing,
@@ -41,26 +36,17 @@ import {
 
 export interface ClassicMembershipOptions extends MembershipOptions {
   /** In order of preference, at least one. */
-  readonly assignors: readonly ClassicAssignor[]
+  readonly assignors: readonly GroupAssignor[]
 }
 
 /**
- * `outside`: joins when it has given up its partitions, if it must. `leading`: has joined as the leader and needs the
- * partition counts of the topics. `syncing`: has joined and requests its partitions. `inside`: has its partitions or is
+ * `outside`: joins when it has given up its partitions, if it must. `leading`: has joined as the leader and computes
+ * the assignment. `syncing`: has joined and requests its partitions. `inside`: has its partitions or is
  * taking them. `resting`: has left the group because the program does not poll.
  */
 type State = "outside" | "leading" | "syncing" | "inside" | "resting"
 
 type JoinAnswer = ResponseOf<typeof joinGroup>
-interface Led {
-  readonly assignor: ClassicAssignor
-  readonly members: readonly {
-    readonly memberId: string
-    readonly groupInstanceId: string | null
-    readonly metadata: Buffer
-  }[]
-  readonly isSkipped: boolean
-}
 
 const protocolType = "consumer"
 const noGeneration = -1
@@ -85,7 +71,14 @@ export class ClassicMembership implements Membership {
   #heardMs = Number.NEGATIVE_INFINITY
   #last: Assignment = emptyAssignment
   #lastGenerationId = noGeneration
-  #led: Led | undefined
+  /** The work of the state `leading`. */
+  #lead: Work | undefined
+  /** What the leader sends in SyncGroup. */
+  #assignments: readonly MemberAssignment[] = []
+  /** Becomes `joined` when the partitions are taken. */
+  #synced: Joined | undefined
+  /** When a cooperative member has received its assignment. Another rebalance follows if partitions move. */
+  #handOverSinceMs = Number.NEGATIVE_INFINITY
   #leaderId = ""
   #joiningSinceMs: number | undefined
   #assigned: PartitionCounts | undefined
@@ -118,19 +111,24 @@ export class ClassicMembership implements Membership {
     }
     if (nowMs < this.#retryAtMs) return this.#retryAtMs
     if (this.#state === "syncing") return this.#sync()
-    const isBusy = this.#working !== undefined || this.#workToDo() !== undefined
-    if (this.#state === "inside" && this.#wantsRejoin && !isBusy) {
-      this.#state = "outside"
-      this.#wantsRejoin = false
-    }
+    this.#settle()
     // With an eager assignor, the partitions must be given up first.
     if (this.#state === "outside" && this.#working === undefined && this.#workToDo() === undefined) {
       this.#joiningSinceMs ??= nowMs
       return this.#join()
     }
     if (this.#generationId === noGeneration || this.#state === "resting") return Number.POSITIVE_INFINITY
-    const dueMs = this.#heardMs + this.options.heartbeatIntervalMs
+    const dueMs = heartbeatDueMs(this.#heardMs, this.options.heartbeatIntervalMs, this.#handOverSinceMs)
     return nowMs < dueMs ? dueMs : this.#heartbeat(nowMs)
+  }
+
+  /** Completes the join when its partitions are taken, and then begins the next one if it is wanted. */
+  #settle(): void {
+    if (this.#state !== "inside" || this.#working !== undefined || this.#workToDo() !== undefined) return
+    if (this.failure === undefined) this.joined = this.#synced
+    if (!this.#wantsRejoin) return
+    this.#state = "outside"
+    this.#wantsRejoin = false
   }
 
   unanswered(nowMs: number): void {
@@ -176,7 +174,7 @@ export class ClassicMembership implements Membership {
         protocolType,
         protocols: assignors.map((assignor) => ({
           name: assignor.name,
-          metadata: writeSubscription(assignor, subscription),
+          metadata: assignor.subscription(subscription),
         })),
         reason: this.#reason,
       },
@@ -228,31 +226,25 @@ export class ClassicMembership implements Membership {
     this.#target = undefined
     this.#assigned = undefined
     this.#leaderId = leader
-    this.#led = undefined
+    this.#assignments = []
     this.#state = "syncing"
     if (!this.#isLeader) return
     // The memory of the response is reused, so the metadata is copied.
     const kept = members.map((member) => ({ ...member, metadata: Buffer.from(member.metadata) }))
-    this.#led = { assignor, members: kept, isSkipped: skipAssignment }
+    const { topics, sessionTimeoutMs, rebalanceTimeoutMs } = this.options
+    this.#lead = {
+      ...{ type: "lead", assignor, members: kept, isSkipped: skipAssignment },
+      topics: [...new Set([...topics, ...kept.flatMap(({ metadata }) => subscribedTopics(metadata))])],
+      // After this time the other members or the coordinator stop waiting for the assignment.
+      withinMs: Math.min(sessionTimeoutMs, rebalanceTimeoutMs),
+    }
     this.#state = "leading"
-  }
-
-  #ledMembers() {
-    const { assignor, members } = this.#led!
-    return members.map(({ memberId, groupInstanceId, metadata }) =>
-      readMember(assignor, memberId, groupInstanceId, metadata),
-    )
   }
 
   // Syncing
 
   #sync(): Outgoing {
     const { groupId, instanceId } = this.options
-    const led = this.#led
-    const assignments =
-      led === undefined || led.isSkipped
-        ? []
-        : writeAssignments(led.assignor.assign({ members: this.#ledMembers(), partitionCounts: this.#assigned! }))
     return outgoing(
       syncGroup,
       {
@@ -262,14 +254,14 @@ export class ClassicMembership implements Membership {
         groupInstanceId: instanceId,
         protocolType,
         protocolName: this.#protocolName,
-        assignments,
+        assignments: [...this.#assignments],
       },
       this.#parkedMs,
-      (answer, nowMs) => this.#synced(answer, nowMs),
+      (answer, nowMs) => this.#onSynced(answer, nowMs),
     )
   }
 
-  #synced({ errorCode, assignment }: ResponseOf<typeof syncGroup>, nowMs: number): number {
+  #onSynced({ errorCode, assignment }: ResponseOf<typeof syncGroup>, nowMs: number): number {
     this.#heardMs = nowMs
     switch (errorCode) {
       case Errors.NONE: {
@@ -278,16 +270,7 @@ export class ClassicMembership implements Membership {
           this.#end(Errors.INCONSISTENT_GROUP_PROTOCOL, "the assignment of the group's leader cannot be read")
           break
         }
-        this.#state = "inside"
-        this.#led = undefined
-        this.joined = {
-          ...{ generationId: this.#generationId, leaderId: this.#leaderId, assignor: this.#protocolName },
-          durationMs: nowMs - (this.#joiningSinceMs ?? nowMs),
-        }
-        this.#joiningSinceMs = undefined
-        this.#last = given
-        this.#lastGenerationId = this.#generationId
-        this.#target = new Map(partitionsOf(given).map((each) => [partitionKey(each.topic, each.partition), each]))
+        this.#take(given, nowMs)
         break
       }
       case Errors.REBALANCE_IN_PROGRESS:
@@ -303,6 +286,25 @@ export class ClassicMembership implements Membership {
         if (this.failure === undefined) this.#rejoin(`SyncGroup was refused: ${errorByCode(errorCode)?.name}`)
     }
     return errorCode
+  }
+
+  #take(given: Assignment, nowMs: number): void {
+    // A leader that uses kafkajs assigns its own topics to all members, whatever they subscribe to.
+    const topics = new Set(this.options.topics)
+    const ignoredTopics = [...given.keys()].filter((topic) => !topics.has(topic))
+    const own = new Map([...given].filter(([topic]) => topics.has(topic)))
+    this.#state = "inside"
+    this.#assignments = []
+    this.#synced = {
+      ...{ generationId: this.#generationId, leaderId: this.#leaderId, assignor: this.#protocolName },
+      durationMs: nowMs - (this.#joiningSinceMs ?? nowMs),
+      ...(ignoredTopics.length > 0 && { ignoredTopics }),
+    }
+    this.#joiningSinceMs = undefined
+    if (this.#isCooperative) this.#handOverSinceMs = nowMs
+    this.#last = own
+    this.#lastGenerationId = this.#generationId
+    this.#target = new Map(partitionsOf(own).map((each) => [partitionKey(each.topic, each.partition), each]))
   }
 
   // Heartbeats
@@ -360,7 +362,7 @@ export class ClassicMembership implements Membership {
     this.#last = emptyAssignment
     this.#lastGenerationId = noGeneration
     this.#target = undefined
-    this.#led = undefined
+    this.#lead = undefined
     this.joined = undefined
     this.#leaderId = ""
     this.#wantsRejoin = false
@@ -383,6 +385,7 @@ export class ClassicMembership implements Membership {
   // Partitions
 
   work(): Work | undefined {
+    this.#settle()
     const work = this.#workToDo()
     this.#working = work
     return work
@@ -394,10 +397,7 @@ export class ClassicMembership implements Membership {
       if (owned.length > 0) return { type: "revoke", partitions: owned, isLost: true }
       this.#isLost = false
     }
-    if (this.#state === "leading") {
-      const topics = [...new Set(this.#ledMembers().flatMap((member) => member.topics))]
-      return { type: "look up", topics }
-    }
+    if (this.#state === "leading") return this.failure === undefined ? this.#lead : undefined
     if (this.#state === "outside" && !this.#isCooperative && owned.length > 0)
       return { type: "revoke", partitions: owned, isLost: false }
     if (this.#state !== "inside" || this.#target === undefined) return undefined
@@ -408,7 +408,7 @@ export class ClassicMembership implements Membership {
     return given.length > 0 ? { type: "assign", partitions: given } : undefined
   }
 
-  done(counts: PartitionCounts): void {
+  done(led?: Led): void {
     const work = this.#working
     this.#working = undefined
     if (work?.type === "revoke") {
@@ -418,8 +418,10 @@ export class ClassicMembership implements Membership {
     }
     if (work?.type === "assign")
       for (const each of work.partitions) this.#owned.set(partitionKey(each.topic, each.partition), each)
-    if (work?.type === "look up" && this.#state === "leading") {
-      this.#assigned = new Map(work.topics.map((topic) => [topic, counts.get(topic) ?? 0]))
+    if (led !== undefined && this.#state === "leading") {
+      this.#assigned = led.counts
+      this.#assignments = led.assignments
+      this.#lead = undefined
       this.#state = "syncing"
     }
   }
@@ -460,7 +462,7 @@ export class ClassicMembership implements Membership {
   leave(reason: string): Outgoing | undefined {
     const { groupId, instanceId, requestTimeoutMs } = this.options
     // A static member does not leave, because it may come back before its session ends.
-    if (instanceId !== null || this.#memberId === "" || this.failure !== undefined) return undefined
+    if (instanceId !== null || this.#memberId === "") return undefined
     return outgoing(
       leaveGroup,
       { groupId, memberId: "", members: [{ memberId: this.#memberId, groupInstanceId: null, reason }] },

@@ -73,6 +73,14 @@ export function writeSubscription({ name }: ClassicAssignor, subscription: Subsc
   return writer.finishBuffer()
 }
 
+const readSubscription = (metadata: Buffer) =>
+  read(metadata, (reader) => {
+    const version = reader.int16()
+    return consumerProtocolSubscription.read(reader, Math.min(Math.max(0, version), subscriptionVersion))
+  })
+
+export const subscribedTopics = (metadata: Buffer): readonly string[] => readSubscription(metadata)?.topics ?? []
+
 export function readMember(
   { name }: ClassicAssignor,
   memberId: string,
@@ -87,10 +95,7 @@ export function readMember(
     owned: emptyAssignment,
     generationId: noGeneration,
   }
-  const subscription = read(metadata, (reader) => {
-    const version = reader.int16()
-    return consumerProtocolSubscription.read(reader, Math.min(Math.max(0, version), subscriptionVersion))
-  })
+  const subscription = readSubscription(metadata)
   if (subscription === undefined) return withoutTopics
   const member = { ...withoutTopics, topics: [...new Set(subscription.topics)], rackId: subscription.rackId }
   const userData = subscription.userData === null ? undefined : Buffer.from(subscription.userData)

@@ -79,14 +79,14 @@ test("the first heartbeat contains all fields, later ones only changes, and chan
   const t = new MemberTest()
   assert.equal(t.says(), "0 all has nothing")
   t.answer("NONE", 1, [0, 1])
-  t.waitsUntil(5_000)
+  t.waitsUntil(500)
   assert.equal(t.does(), "assign 0 1")
   assert.equal(t.says(), "1 has 0,1")
   t.answer("NONE", 1)
-  t.nowMs = 5_000
+  t.nowMs = 5_500
   assert.equal(t.says(), "1 has as before")
   t.answer("NONE", 1)
-  t.waitsUntil(10_000)
+  t.waitsUntil(10_500)
 })
 
 test("partitions are given up, then reported, and only then are new ones taken", () => {

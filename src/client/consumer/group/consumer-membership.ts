@@ -12,6 +12,7 @@ import { consumerGroupHeartbeat } from "../../../protocol/messages/consumer-grou
 import { type ClientError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import {
+  heartbeatDueMs,
   heartbeatTimeoutMs,
   type Identity,
   type Membership,
@@ -54,6 +55,7 @@ export class ConsumerMembership implements Membership {
   #hasNews = true
   #intervalMs: number
   #sentMs = Number.NEGATIVE_INFINITY
+  #joinedMs = Number.NEGATIVE_INFINITY
   #retryAtMs = Number.NEGATIVE_INFINITY
   #instanceHeldSinceMs: number | undefined
   #owned = new Map<string, Held>()
@@ -89,7 +91,8 @@ export class ConsumerMembership implements Membership {
       return this.#working !== undefined || this.#owned.size > 0
         ? Number.POSITIVE_INFINITY
         : this.#heartbeat(nowMs, true)
-    const dueMs = this.#hasNews || !this.#hasSentAll ? nowMs : this.#sentMs + this.#intervalMs
+    const dueMs =
+      this.#hasNews || !this.#hasSentAll ? nowMs : heartbeatDueMs(this.#sentMs, this.#intervalMs, this.#joinedMs)
     return nowMs < dueMs ? dueMs : this.#heartbeat(nowMs, !this.#hasSentAll)
   }
 
@@ -139,6 +142,7 @@ export class ConsumerMembership implements Membership {
       this.#onRefusal(errorCode, nowMs, errorMessage)
       return
     }
+    if (this.#epoch === joiningEpoch) this.#joinedMs = nowMs
     this.#epoch = memberEpoch
     this.#intervalMs = Math.max(1, heartbeatIntervalMs)
     this.#instanceHeldSinceMs = undefined

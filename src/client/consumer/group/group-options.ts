@@ -8,10 +8,19 @@ import { ConfigError } from "../../errors.js"
 import { type GroupConsumerConfig, limitOption, numberOption } from "../../options.js"
 import type { FetcherOptions } from "../fetcher.js"
 import type { Reset } from "../position.js"
+import { builtIn, type GroupAssignor } from "./group-assignor.js"
 import type { GroupConsumerOptions } from "./group-consumer.js"
 
+/** The key of an option that only the API of kafkajs uses. It is not exported from the package. */
+export const ownAssignors: unique symbol = Symbol("ownAssignors")
+
+export interface InternalGroupConfig extends GroupConsumerConfig {
+  /** Replaces `assignors`. Such a member may have no topics, as in kafkajs. */
+  readonly [ownAssignors]?: readonly GroupAssignor[]
+}
+
 export function groupConsumerOptions(
-  config: GroupConsumerConfig,
+  config: InternalGroupConfig,
   reading: FetcherOptions & { readonly from: Reset; readonly maxBlockMs: number },
 ): GroupConsumerOptions {
   const { groupId, topics = [], groupInstanceId, autoCommit = true } = config
@@ -20,7 +29,8 @@ export function groupConsumerOptions(
     throw new ConfigError(
       "partitions: a consumer with groupId reads whole topics. Use topics, or omit groupId to read single partitions",
     )
-  if (topics.length === 0) throw new ConfigError("topics: name at least one topic")
+  if (topics.length === 0 && config[ownAssignors] === undefined)
+    throw new ConfigError("topics: name at least one topic")
   if (groupInstanceId === "")
     throw new ConfigError("groupInstanceId: it is empty. Omit it, or use a different one for each member")
   const sessionTimeoutMs = limitOption("sessionTimeoutMs", config.sessionTimeoutMs, 45_000, 1)
@@ -48,7 +58,9 @@ export function groupConsumerOptions(
   }
 }
 
-function protocolOf(config: GroupConsumerConfig): GroupConsumerOptions["protocol"] {
+function protocolOf(config: InternalGroupConfig): GroupConsumerOptions["protocol"] {
+  const own = config[ownAssignors]
+  if (own !== undefined) return { name: "classic", assignors: own }
   const { groupProtocol = "classic", assignors, groupRemoteAssignor } = config
   if (groupProtocol === "consumer") {
     if (assignors !== undefined)
@@ -71,7 +83,7 @@ function protocolOf(config: GroupConsumerConfig): GroupConsumerOptions["protocol
       const assignor = classicAssignorNamed(name)
       if (assignor === undefined)
         throw new ConfigError(`assignors: "${name}" is not one of ${classicAssignorNames.join(", ")}`)
-      return assignor
+      return builtIn(assignor)
     }),
   }
 }

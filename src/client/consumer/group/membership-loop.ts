@@ -13,7 +13,8 @@ import { denialPauseMs } from "../../denial.js"
 import { AuthenticationError, ClientError, ConnectionError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { Coordinator } from "../../coordinator.js"
-import type { Joined, Membership, Outgoing, PartitionCounts, Work } from "./membership.js"
+import { assignWithin } from "./group-assignor.js"
+import type { Joined, Led, Membership, Outgoing, PartitionCounts, Work } from "./membership.js"
 
 /** Functions of the consumer that the loop calls. Their promises never reject. */
 export interface MembershipHost {
@@ -35,12 +36,20 @@ export interface MembershipHost {
 
 /** How long the leader of a group waits for the metadata of topics that its members have subscribed to. */
 const lookUpMs = 5_000
+/**
+ * How long after its start the leader waits for missing topics that the broker may be creating. Apache Kafka reports
+ * such a topic as unknown at first.
+ */
+const topicCreationMs = 2_000
+const creationErrors: readonly number[] = [Errors.UNKNOWN_TOPIC_OR_PARTITION, Errors.LEADER_NOT_AVAILABLE]
 
 export class MembershipLoop {
   #isAsking = false
   #isWorking = false
   #isPumping = false
-  #isEnded = false
+  #awaitsTopics = false
+  readonly #ended = new AbortController()
+  readonly #startMs: number
   #hasFailed = false
   #lastJoined: Joined | undefined
   #timer: Timer | undefined
@@ -52,7 +61,13 @@ export class MembershipLoop {
     private readonly membership: Membership,
     private readonly host: MembershipHost,
     private readonly topics: readonly string[],
-  ) {}
+  ) {
+    this.#startMs = env.clock.monotonicMs()
+  }
+
+  get #isEnded(): boolean {
+    return this.#ended.signal.aborted
+  }
 
   /** Something has changed that the membership may react to. */
   stir(): void {
@@ -66,9 +81,17 @@ export class MembershipLoop {
 
   #pump(): void {
     if (this.#isEnded) return
+    try {
+      this.#step()
+    } catch (error) {
+      this.#end(error)
+    }
+  }
+
+  #step(): void {
     const { membership, host } = this
     const nowMs = this.env.clock.monotonicMs()
-    membership.seen(this.#counts(membership.watchedTopics))
+    this.#watchTopics()
     const deadlineMs = host.deadlineMs()
     if (nowMs >= deadlineMs) {
       membership.pollTimedOut()
@@ -76,6 +99,7 @@ export class MembershipLoop {
     }
     if (!this.#isWorking) {
       const work = membership.work()
+      this.#reportJoin()
       if (work !== undefined)
         inBackground(this.env, "taking and giving up partitions", this.#perform(work), (error) => this.#end(error))
     }
@@ -93,10 +117,25 @@ export class MembershipLoop {
     }
     if (dueMs < Number.POSITIVE_INFINITY)
       this.#timer = this.env.timers.after(Math.max(1, dueMs - nowMs), () => this.#pump())
-    const { joined } = membership
-    if (this.#isWorking || joined === undefined || joined === this.#lastJoined) return
+  }
+
+  #reportJoin(): void {
+    const { joined } = this.membership
+    if (joined === undefined || joined === this.#lastJoined) return
     this.#lastJoined = joined
-    host.joined(joined)
+    this.host.joined(joined)
+  }
+
+  #watchTopics(): void {
+    const counts = this.#counts(this.membership.watchedTopics)
+    this.membership.seen(counts)
+    if (this.#awaitsTopics || ![...counts.values()].includes(0)) return
+    // The cluster requests missing topics again and again.
+    this.#awaitsTopics = true
+    this.cluster.onRefreshed(() => {
+      this.#awaitsTopics = false
+      this.stir()
+    })
   }
 
   #counts(topics: readonly string[]): PartitionCounts {
@@ -124,6 +163,7 @@ export class MembershipLoop {
 
   /** Ends the membership after an error that a retry does not help against. */
   #end(error: unknown): void {
+    if (this.#isEnded) return
     this.end()
     const message = `the consumer cannot continue: ${error instanceof Error ? error.message : String(error)}`
     this.host.failed(error instanceof ClientError ? error : new ClientError("INTERNAL", message, false, error))
@@ -131,7 +171,7 @@ export class MembershipLoop {
 
   async #perform(work: Work): Promise<void> {
     this.#isWorking = true
-    let counts: PartitionCounts = new Map()
+    let led: Led | undefined
     switch (work.type) {
       case "revoke":
         await this.host.revoke(work.partitions, work.isLost)
@@ -139,26 +179,37 @@ export class MembershipLoop {
       case "assign":
         await this.host.assign(work.partitions)
         break
-      case "look up":
-        counts = await this.#lookUp(work.topics)
+      case "lead":
+        led = await this.#lead(work)
         break
       case "refresh":
         await this.#refreshed()
         break
     }
     if (this.#isEnded) return
-    this.membership.done(counts)
+    this.membership.done(led)
     this.#isWorking = false
     this.stir()
   }
 
+  async #lead({ topics, assignor, members, withinMs, isSkipped }: Work & { readonly type: "lead" }): Promise<Led> {
+    const counts = await this.#lookUp(topics)
+    if (isSkipped || this.#isEnded) return { counts, assignments: [] }
+    const group = { members, topics: this.topics, partitionCounts: counts }
+    return { counts, assignments: await assignWithin(this.env, assignor, group, withinMs, this.#ended.signal) }
+  }
+
   async #lookUp(topics: readonly string[]): Promise<PartitionCounts> {
-    const endMs = this.env.clock.monotonicMs() + lookUpMs
+    const { clock } = this.env
+    const endMs = clock.monotonicMs() + lookUpMs
     for (;;) {
-      const views = topics.map((topic) => this.cluster.topic(topic))
+      const mayBeCreated =
+        this.cluster.options.allowAutoTopicCreation && clock.monotonicMs() < this.#startMs + topicCreationMs
       // A topic with an error in the metadata does not exist.
-      if (this.#isEnded || views.every((view) => view !== undefined) || this.env.clock.monotonicMs() >= endMs)
-        return this.#counts(topics)
+      const isKnown = topics
+        .map((topic) => this.cluster.topic(topic))
+        .every((view) => view !== undefined && !(mayBeCreated && creationErrors.includes(view.errorCode)))
+      if (this.#isEnded || isKnown || clock.monotonicMs() >= endMs) return this.#counts(topics)
       await this.#refreshed()
     }
   }
@@ -171,7 +222,7 @@ export class MembershipLoop {
   }
 
   end(): void {
-    this.#isEnded = true
+    this.#ended.abort()
     this.#timer?.cancel()
     this.#timer = undefined
     // Metadata of topics that only other members read is no longer needed.

@@ -8,6 +8,7 @@
 import type { Api, RequestInputOf, ResponseOf } from "../../../protocol/message.js"
 import type { ClientError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
+import type { GroupAssignor, JoinedMember, MemberAssignment } from "./group-assignor.js"
 
 export interface MembershipOptions {
   readonly groupId: string
@@ -52,13 +53,27 @@ export type Work =
   /** Give up partitions. `isLost`: other members may have them already, so nothing is committed. */
   | { readonly type: "revoke"; readonly partitions: readonly TopicPartition[]; readonly isLost: boolean }
   | { readonly type: "assign"; readonly partitions: readonly TopicPartition[] }
-  /** Find out how many partitions these topics have. A topic that does not exist has none. */
-  | { readonly type: "look up"; readonly topics: readonly string[] }
+  /** Find out how many partitions `topics` have, and let the assignor compute the assignment within `withinMs`. */
+  | {
+      readonly type: "lead"
+      readonly topics: readonly string[]
+      readonly assignor: GroupAssignor
+      readonly members: readonly JoinedMember[]
+      readonly withinMs: number
+      /** The group keeps its assignment (KIP-814), so only the numbers of partitions are needed. */
+      readonly isSkipped: boolean
+    }
   /** Request the current metadata of the topics. */
   | { readonly type: "refresh" }
 
 /** Number of partitions of each topic, as far as it is known. */
 export type PartitionCounts = ReadonlyMap<string, number>
+
+/** The result of the work "lead". */
+export interface Led {
+  readonly counts: PartitionCounts
+  readonly assignments: readonly MemberAssignment[]
+}
 
 /** Identifies the member in commits. */
 export interface Identity {
@@ -76,11 +91,16 @@ export interface Joined {
   readonly assignor: string
   /** Time from the first request to join until the assignment arrived. */
   readonly durationMs: number
+  /** Topics that the leader has assigned although this member does not subscribe to them. They are not read. */
+  readonly ignoredTopics?: readonly string[]
 }
 
 export interface Membership {
   readonly identity: Identity
-  /** Result of the last join, a new object for each. Undefined: not a member, or a member of the consumer protocol. */
+  /**
+   * Result of the last join whose partitions were taken, a new object for each. Undefined: not a member, or a member of
+   * the consumer protocol.
+   */
   readonly joined: Joined | undefined
   /** Requests for committed offsets contain the member epoch (KIP-848). */
   readonly fetchesWithEpoch: boolean
@@ -88,14 +108,14 @@ export interface Membership {
   readonly failure: ClientError | undefined
   /**
    * Returns the request to send now, or the monotonic time of the next call. Infinite: only an event can change the
-   * result. Not called while a request is in flight.
+   * result. Not called while a request is in flight. Errors: those of an assignor.
    */
   next(nowMs: number): Outgoing | number
   /** The request got no response, because the connection was closed or the time was over. */
   unanswered(nowMs: number): void
   /** Returns the next change of partitions. Not called while one is being carried out. */
   work(): Work | undefined
-  done(counts: PartitionCounts): void
+  done(led?: Led): void
   /** A commit of a member with this epoch was refused. */
   refused(errorCode: number, epoch: number): void
   /** The number of partitions of watched topics may have changed. */
@@ -116,6 +136,18 @@ export interface Membership {
 /** A third of the session, so that after a lost heartbeat there is time for another one. */
 export const heartbeatTimeoutMs = ({ sessionTimeoutMs, requestTimeoutMs }: MembershipOptions): number =>
   Math.min(requestTimeoutMs, Math.max(1, Math.floor(sessionTimeoutMs / 3)))
+
+/** How many heartbeats a member sends in one interval while it expects partitions from other members. */
+const handOverHeartbeats = 10
+
+/**
+ * When the next heartbeat is due. A member that has joined at `joinedMs` may get partitions that others must give up
+ * first. They do so within one interval, and only a heartbeat shows it. So heartbeats are more frequent in this time.
+ */
+export function heartbeatDueMs(lastMs: number, intervalMs: number, joinedMs: number): number {
+  const shortMs = Math.ceil(intervalMs / handOverHeartbeats)
+  return lastMs + (lastMs < joinedMs + intervalMs + shortMs ? shortMs : intervalMs)
+}
 
 export const partitionKey = (topic: string, partition: number): string => `${topic}/${partition}`
 
