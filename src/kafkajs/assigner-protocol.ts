@@ -20,6 +20,11 @@ export interface MemberAssignment {
   userData: Buffer
 }
 
+export interface ISerializer<T> {
+  encode(value: T): Buffer
+  decode(bytes: Buffer): T | null
+}
+
 /** Later versions only add fields at the end, so all versions can be read as the first one. */
 const firstVersion = 0
 

@@ -12,11 +12,11 @@ import { Errors } from "../protocol/errors.js"
 import { type AssignedPartition, type AssignedPartitions, isKept } from "./assigned-partitions.js"
 import { type Batch, batchOf } from "./batch.js"
 import type { consumerEvents } from "./consumer-events.js"
-import type { ConsumerRunConfig, TopicPartitionOffsetAndMetadata } from "./consumer-types.js"
-import { asKafkaJSError, KafkaJSProtocolError } from "./errors.js"
+import type { ConsumerRunConfig, EachBatchPayload, TopicPartitionOffsetAndMetadata } from "./consumer-types.js"
+import { KafkaJSProtocolError } from "./errors.js"
 import type { Events } from "./events.js"
 import { clientFailure, type Failure, functionFailure } from "./failures.js"
-import type { Logger } from "./logger.js"
+import { type Logger, logThrown } from "./logger.js"
 import { messageOf } from "./messages.js"
 import { type OffsetCommits, uncommitted } from "./offset-commits.js"
 
@@ -44,7 +44,7 @@ export class BatchProcessing {
 
   /** Processes batches until the consumer is stopped or something fails. */
   async run(): Promise<Failure | undefined> {
-    const { core, config, partitions, offsets, logger, signal } = this.parts
+    const { core, config, partitions, offsets, signal } = this.parts
     const concurrency = Math.max(1, config.partitionsConsumedConcurrently ?? 1)
     const inWork = new Set<Promise<void>>()
     let failure: Failure | undefined
@@ -67,20 +67,17 @@ export class BatchProcessing {
         await offsets.commitIfDue(core, partitions.all)
         continue
       }
-      // The next batch of this partition is read when this one is processed.
-      core.pause(assigned.topic, assigned.partition)
+      // The next poll must not return this partition before its batch is processed. Without concurrency there is no
+      // such poll, and the client can read ahead.
+      if (concurrency > 1) core.pause(assigned.topic, assigned.partition)
       const work = this.#process(assigned, records).then(
         () => {
           assigned.failures = 0
         },
         (thrown: unknown) => {
           if (thrown instanceof Rebalancing) return
-          const error = asKafkaJSError(thrown)
           assigned.failures++
-          failure ??= functionFailure(error, assigned.failures)
-          const what = `${config.eachBatch === undefined ? "eachMessage" : "eachBatch"} has failed: ${error.message}`
-          const { topic, partition } = assigned
-          logger.error(what, { topic, partition, stack: error.stack })
+          failure ??= functionFailure(thrown, assigned.failures)
         },
       )
       assigned.work = work
@@ -139,8 +136,17 @@ export class BatchProcessing {
       // member.
       if (core.awaitedForMs(topic, partition) > rebalanceTimeoutMs / 2) throw new Rebalancing(topic, partition)
     }
+    const call = async <Payload>(run: (payload: Payload) => unknown, offset: string | null, payload: Payload) => {
+      try {
+        await run(payload)
+      } catch (thrown) {
+        const what = `${eachBatch === undefined ? "eachMessage" : "eachBatch"} has failed`
+        if (!(thrown instanceof Rebalancing)) logThrown(this.parts.logger, what, thrown, { topic, partition, offset })
+        throw thrown
+      }
+    }
     if (eachBatch !== undefined) {
-      await eachBatch({
+      await call<EachBatchPayload>(eachBatch, batch.firstOffset(), {
         ...{ batch, heartbeat, pause },
         resolveOffset: (offset) => {
           core.keepAlive()
@@ -160,7 +166,7 @@ export class BatchProcessing {
     } else if (eachMessage !== undefined)
       for (const message of batch.messages) {
         if (this.#isOver(assigned)) break
-        await eachMessage({ topic, partition, message, heartbeat, pause })
+        await call(eachMessage, message.offset, { topic, partition, message, heartbeat, pause })
         core.keepAlive()
         resolve(assigned, message.offset)
         await offsets.commitIfDue(core, partitions.all)

@@ -10,7 +10,7 @@ import type { Clock, Timers } from "../env/env.js"
 import { KafkaJSConnectionError, KafkaJSError, translated } from "./errors.js"
 import type { RequestPayload } from "./event-payloads.js"
 import type { Logger } from "./logger.js"
-import { pauseAfterMs, type RetryOptions, retriesOf } from "./retry.js"
+import { pause, pauseAfterMs, type RetryOptions, retriesOf } from "./retry.js"
 
 export interface ConnectionParts {
   /** Name for error messages, such as "producer". */
@@ -63,7 +63,7 @@ export class Connection {
       if (tries > retriesOf(retry) || !(error.cause instanceof KafkaJSConnectionError)) throw error
       const pauseMs = pauseAfterMs(retry, tries)
       logger.warn(`Cannot connect. Next attempt in ${pauseMs} ms: ${error.message}`)
-      await this.#pause(pauseMs, stop)
+      await pause(this.parts.timers, pauseMs, stop)
       if (stop.aborted) throw this.#disconnected()
     }
   }
@@ -88,18 +88,6 @@ export class Connection {
     } finally {
       stop.removeEventListener("abort", end)
     }
-  }
-
-  #pause(delayMs: number, stop: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const end = () => {
-        timer.cancel()
-        stop.removeEventListener("abort", end)
-        resolve()
-      }
-      const timer = this.parts.timers.after(delayMs, end)
-      stop.addEventListener("abort", end)
-    })
   }
 
   #disconnected(): KafkaJSError {

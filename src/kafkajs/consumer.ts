@@ -2,13 +2,16 @@
  * The consumer of kafkajs, on top of Ottla's client: subscriptions, start, stop, retries and the methods that programs
  * call.
  */
+import type { GroupAssignor } from "../client/consumer/group/group-assignor.js"
 import type { GroupConsumer } from "../client/consumer/group/group-consumer.js"
+import { type InternalGroupConfig, ownAssignors } from "../client/consumer/group/group-options.js"
 import type { Joined } from "../client/consumer/group/membership.js"
 import type { RebalanceEvent } from "../client/consumer/group/rebalance-listeners.js"
-import type { ClientCore } from "../client/core.js"
+import { type Deferred, deferred } from "../client/consumer/group/waiting.js"
 import type { Env } from "../env/env.js"
 import { AssignedPartitions } from "./assigned-partitions.js"
-import { type Assigner, assignorNames } from "./assigners.js"
+import { Cluster } from "./assigner-cluster.js"
+import { assignorsOf } from "./assigners.js"
 import { BatchProcessing } from "./batch-processing.js"
 import type { Connection } from "./connection.js"
 import { consumerEvents } from "./consumer-events.js"
@@ -21,13 +24,13 @@ import type {
   TopicPartitionOffsetAndMetadata,
   TopicPartitions,
 } from "./consumer-types.js"
-import { asKafkaJSError, KafkaJSNonRetriableError, KafkaJSNumberOfRetriesExceeded, translated } from "./errors.js"
+import { asKafkaJSError, KafkaJSNonRetriableError, translated } from "./errors.js"
 import { Events } from "./events.js"
-import { isFinal } from "./failures.js"
+import type { Failure } from "./failures.js"
 import { describedGroups, type GroupDescriptions } from "./group-descriptions.js"
-import type { Logger } from "./logger.js"
+import { type Logger, logThrown } from "./logger.js"
 import { OffsetCommits } from "./offset-commits.js"
-import { pauseAfterMs, retriesOf } from "./retry.js"
+import { pause, pauseAfterMs, retriesOf } from "./retry.js"
 import { partitionsByTopic } from "./topic-partitions.js"
 
 /**
@@ -47,7 +50,7 @@ export interface ConsumerParts {
 export class Consumer {
   readonly events = consumerEvents
   readonly #events: Events<typeof consumerEvents>
-  readonly #assignors: Assigner["assignorName"][]
+  readonly #assignors: readonly GroupAssignor[]
   /** For each topic, whether it is read from the beginning. */
   readonly #subscriptions = new Map<string, boolean>()
   readonly #offsets: OffsetCommits
@@ -55,8 +58,12 @@ export class Consumer {
   #core: GroupConsumer | undefined
   #joined: Joined | undefined
   #loop: Promise<void> | undefined
-  /** Resolves when the consumer has joined its group or has stopped. */
-  #joining: Promise<void> | undefined
+  /** Resolves when the consumer has joined its group, has crashed or has stopped. */
+  #joining: Deferred = deferred()
+  /** Memberships that have ended since the last successful join. */
+  #failedJoins = 0
+  /** The event `consumer.rebalancing` was emitted since the last join. */
+  #isRebalancing = false
   #stop = new AbortController()
   #stopping: Promise<void> | undefined
 
@@ -66,7 +73,10 @@ export class Consumer {
   ) {
     if (typeof config.groupId !== "string" || config.groupId === "")
       throw new KafkaJSNonRetriableError("Consumer groupId must be a non-empty string.")
-    this.#assignors = assignorNames(config.partitionAssigners)
+    this.#assignors = assignorsOf(
+      { cluster: new Cluster(parts.connection), groupId: config.groupId, logger: parts.logger },
+      config.partitionAssigners,
+    )
     this.#events = new Events(consumerEvents, parts.env.clock, parts.logger)
     this.#offsets = new OffsetCommits({
       clock: parts.env.clock,
@@ -128,49 +138,50 @@ export class Consumer {
   }
 
   /**
-   * Resolves when the consumer has joined its group. It runs until `stop` or `disconnect`. If the program's function
-   * fails, the batch is retried. If it still fails, the event `consumer.crash` is emitted and the consumer restarts.
+   * Resolves when the consumer has joined its group or has crashed. It runs until `stop` or `disconnect`. If the
+   * program's function fails, the batch is retried. If it still fails, `consumer.crash` is emitted and it restarts.
    * `seek`, `pause` and `commitOffsets` can be called immediately, without waiting for this promise.
    */
   async run(config: ConsumerRunConfig = {}): Promise<void> {
-    const { client } = this.parts.connection
     if (this.#core !== undefined) {
       this.parts.logger.warn("consumer#run was called, but the consumer is already running", {
         groupId: this.config.groupId,
       })
       return
     }
-    if (this.#subscriptions.size === 0)
-      throw new KafkaJSNonRetriableError("The consumer group is not subscribed to any topic")
+    const core = this.#join()
+    const joining = deferred()
+    this.#joining = joining
+    this.#failedJoins = 0
+    this.#stop = new AbortController()
+    this.#offsets.begin(config)
+    this.#loop = this.#runWithRetries(core, config, this.#stop.signal)
+    await Promise.race([joining.promise, this.#loop.finally(joining.resolve)])
+  }
+
+  /** Starts a new member of the group. */
+  #join(): GroupConsumer {
+    const beginnings = new Map(this.#subscriptions)
     let core: GroupConsumer
     try {
-      core = this.#makeCore(client, this.#subscriptions)
+      core = this.parts.connection.client.consumer(this.#coreConfig(beginnings))
     } catch (error) {
       throw asKafkaJSError(error)
     }
     this.#core = core
-    this.#stop = new AbortController()
-    this.#offsets.begin(config)
-    core.onRebalance((event) => this.#rebalanced(core, event, new Map(this.#subscriptions)))
-    const joined = new Promise<void>((resolve) => {
-      core.onJoin((each) => {
-        this.#hasJoined(core, each)
-        resolve()
-      })
-    })
-    this.#loop = this.#runWithRetries(core, config)
-    this.#joining = Promise.race([joined, this.#loop])
-    await this.#joining
+    core.onRebalance((event) => this.#rebalanced(core, event, beginnings))
+    core.onJoin((joined) => this.#hasJoined(core, joined))
+    return core
   }
 
-  #makeCore(client: ClientCore, beginnings: ReadonlyMap<string, boolean>): GroupConsumer {
+  #coreConfig(beginnings: ReadonlyMap<string, boolean>): InternalGroupConfig {
     const { config } = this
-    return client.consumer({
+    return {
       groupId: config.groupId,
       topics: [...beginnings.keys()],
       autoCommit: false,
       from: [...beginnings.values()].some(Boolean) ? "earliest" : "latest",
-      assignors: this.#assignors,
+      [ownAssignors]: this.#assignors,
       sessionTimeoutMs: config.sessionTimeout ?? 30_000,
       heartbeatIntervalMs: config.heartbeatInterval ?? 3_000,
       rebalanceTimeoutMs: this.#rebalanceTimeoutMs,
@@ -181,18 +192,40 @@ export class Consumer {
       ...(config.maxBytesPerPartition !== undefined && { maxPartitionBytes: config.maxBytesPerPartition }),
       ...(config.rackId !== undefined && { rack: config.rackId }),
       isolationLevel: config.readUncommitted === true ? "read_uncommitted" : "read_committed",
-    })
+    }
   }
 
   #hasJoined(core: GroupConsumer, joined: Joined): void {
+    // A member without partitions has nothing to give up, so it learns about the rebalance only now.
+    if (this.#joined !== undefined && !this.#isRebalancing) this.#emitRebalancing(core)
+    this.#isRebalancing = false
+    this.#failedJoins = 0
     this.#joined = joined
     const memberAssignment = partitionsByTopic(core.assignment)
     const { memberId } = core
-    const { leaderId, assignor, durationMs } = joined
+    const { leaderId, assignor, durationMs, generationId, ignoredTopics } = joined
+    if (ignoredTopics !== undefined) {
+      const payload = {
+        ...{ groupId: this.config.groupId, memberId, generationId },
+        assignedTopics: [...Object.keys(memberAssignment), ...ignoredTopics],
+        ...{ topicsSubscribed: [...this.#subscriptions.keys()], topicsNotSubscribed: [...ignoredTopics] },
+      }
+      this.#events.emit("consumer.received_unsubscribed_topics", payload)
+      this.parts.logger.warn(
+        "The leader has assigned topics that this consumer does not subscribe to. No member reads these partitions",
+        payload,
+      )
+    }
     this.#events.emit("consumer.group_join", {
       ...{ groupId: this.config.groupId, memberId, leaderId, isLeader: leaderId === memberId },
       ...{ groupProtocol: assignor, duration: Math.round(durationMs), memberAssignment },
     })
+    this.#joining.resolve()
+  }
+
+  #emitRebalancing({ memberId }: GroupConsumer): void {
+    this.#isRebalancing = true
+    this.#events.emit("consumer.rebalancing", { groupId: this.config.groupId, memberId })
   }
 
   async #rebalanced(
@@ -206,74 +239,66 @@ export class Consumer {
       await this.#partitions.add(core, partitions, beginnings)
       return
     }
-    this.#events.emit("consumer.rebalancing", { groupId: this.config.groupId, memberId: core.memberId })
+    this.#emitRebalancing(core)
     await this.#partitions.remove(core, partitions, type === "lost")
   }
 
-  async #runWithRetries(core: GroupConsumer, config: ConsumerRunConfig): Promise<void> {
-    const { retry = {}, groupId } = this.config
+  async #runWithRetries(first: GroupConsumer, config: ConsumerRunConfig, signal: AbortSignal): Promise<void> {
+    const { retry = {} } = this.config
     const { env, logger } = this.parts
-    const batches = new BatchProcessing({
-      ...{ core, config, logger, clock: env.clock, signal: this.#stop.signal },
-      ...{ partitions: this.#partitions, offsets: this.#offsets, events: this.#events },
-      rebalanceTimeoutMs: this.#rebalanceTimeoutMs,
-      commitOffsets: (offsets) => this.commitOffsets(offsets),
-      pause: (topic, partition) => this.#pauseOne(topic, partition),
-    })
-    for (;;) {
-      const failure = await batches.run()
-      if (failure === undefined || this.#stop.signal.aborted) return
-      const { error, tries } = failure
-      if (tries > retriesOf(retry)) {
-        const crash = Number.isFinite(tries) ? new KafkaJSNumberOfRetriesExceeded(error, error) : error
-        logger.error(`Crash: ${crash.name}: ${crash.message}`, { groupId })
-        const restart = await this.#restarts(crash)
-        // A listener of this event may start the consumer again immediately.
-        if (!restart) await this.#giveUp(core)
-        this.#events.emit("consumer.crash", { error: crash, groupId, restart })
-        if (!restart) return
-        for (const each of this.#partitions.all) each.failures = 0
-      }
-      await this.#pause(pauseAfterMs(retry, Math.min(tries, retriesOf(retry))))
+    for (let core = first; ; ) {
+      const failure = await new BatchProcessing({
+        ...{ core, config, logger, clock: env.clock, signal },
+        ...{ partitions: this.#partitions, offsets: this.#offsets, events: this.#events },
+        rebalanceTimeoutMs: this.#rebalanceTimeoutMs,
+        commitOffsets: (offsets) => this.commitOffsets(offsets),
+        pause: (topic, partition) => this.#pauseOne(topic, partition),
+      }).run()
+      if (failure === undefined || signal.aborted) return
+      const isCrash = failure.tries > retriesOf(retry)
+      if (isCrash && !(await this.#crash(core, failure))) return
+      const tries = failure.endsMembership ? ++this.#failedJoins : failure.tries
+      await pause(env.timers, pauseAfterMs(retry, Math.min(tries, retriesOf(retry))), signal)
+      if (signal.aborted) return
+      if (failure.endsMembership) core = this.#join()
+      // Health checks, such as the status of NestJS, learn from this event that the crash is over.
+      if (isCrash) this.#events.emit("consumer.connect", null)
     }
   }
 
-  async #giveUp(core: GroupConsumer): Promise<void> {
+  /** Returns true if the consumer restarts. */
+  async #crash(core: GroupConsumer, { crash, isFinal, endsMembership }: Failure): Promise<boolean> {
+    const { groupId } = this.config
+    const { logger } = this.parts
+    const joining = this.#joining
+    logger.error(`Crash: ${crash.name}: ${crash.message}`, { groupId })
+    const restart = !isFinal && (await this.#wantsRestart(crash))
     try {
-      await this.#end(core)
-      await this.#close()
+      // A listener of the event may start the consumer again immediately.
+      if (!restart) await this.#end(core).then(() => this.#close())
+      else if (endsMembership) await this.#leave(core)
     } catch (error) {
-      this.parts.logger.error(`The consumer could not be stopped cleanly: ${String(error)}`, {
-        groupId: this.config.groupId,
-      })
+      logThrown(logger, "The consumer could not be stopped cleanly", error, { groupId })
     }
+    for (const each of this.#partitions.all) each.failures = 0
+    this.#events.emit("consumer.crash", { error: crash, groupId, restart })
+    joining.resolve()
+    return restart
   }
 
-  async #restarts(error: Error): Promise<boolean> {
+  async #wantsRestart(error: Error): Promise<boolean> {
     const { restartOnFailure } = this.config.retry ?? {}
-    if (isFinal(error)) return false
     try {
       return restartOnFailure === undefined || (await restartOnFailure(error))
-    } catch (failure) {
-      this.parts.logger.error(`restartOnFailure has failed, so the consumer restarts: ${String(failure)}`)
+    } catch (thrown) {
+      logThrown(this.parts.logger, "restartOnFailure has failed, so the consumer restarts", thrown)
       return true
     }
   }
 
-  #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.parts.env.timers.after(delayMs, resolve)
-      const end = () => {
-        timer.cancel()
-        resolve()
-      }
-      this.#stop.signal.addEventListener("abort", end, { once: true })
-    })
-  }
-
   async commitOffsets(topicPartitions: TopicPartitionOffsetAndMetadata[]): Promise<void> {
     const core = this.#running("commitOffsets")
-    await this.#joining
+    await this.#joining.promise
     await translated(
       core.commit(
         topicPartitions.map(({ topic, partition, offset, metadata }) => ({
@@ -341,10 +366,14 @@ export class Consumer {
   async #end(core: GroupConsumer): Promise<void> {
     await this.#offsets.commit(core, this.#partitions.all)
     this.#core = undefined
+    await this.#leave(core)
+    this.#events.emit("consumer.stop", null)
+  }
+
+  #leave(core: GroupConsumer): Promise<void> {
     this.#joined = undefined
     this.#partitions.clear()
-    await translated(core.close())
-    this.#events.emit("consumer.stop", null)
+    return translated(core.close())
   }
 
   async #close(): Promise<void> {

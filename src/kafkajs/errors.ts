@@ -1,4 +1,5 @@
 /** The error classes of kafkajs, and the conversion of errors of Ottla's client, which become the `cause`. */
+import { inspect } from "node:util"
 import { Errors } from "../protocol/errors.js"
 import {
   AuthenticationError,
@@ -90,12 +91,20 @@ export class KafkaJSDeleteGroupsError extends KafkaJSError {
   }
 }
 
-/** Converts an error of the client. Other errors are returned unchanged. */
+/** The message of an error, or the content of another thrown value in one line. */
+export const contentOf = (thrown: unknown): string =>
+  thrown instanceof Error
+    ? thrown.message
+    : typeof thrown === "string"
+      ? thrown
+      : inspect(thrown, { breakLength: Number.POSITIVE_INFINITY, compact: true })
+
+/** Converts an error of the client, or a thrown value that is no error. Other errors are returned unchanged. */
 export function asKafkaJSError(error: unknown): Error {
   if (error instanceof TransactionError) return ofTransaction(error)
   if (error instanceof BrokerError) return new KafkaJSProtocolError(error)
   if (error instanceof ConfigError) return new KafkaJSNonRetriableError(error, error)
-  if (error instanceof GroupError && error.code.endsWith("AUTHORIZATION_FAILED")) return new KafkaJSProtocolError(error)
+  if (error instanceof GroupError) return ofGroup(error)
   if (error instanceof AuthenticationError && error.code === "SASL_AUTHENTICATION_FAILED")
     return new KafkaJSSASLAuthenticationError(error, error)
   if (error instanceof AuthenticationError && error.code !== "TLS_FAILED")
@@ -109,7 +118,15 @@ export function asKafkaJSError(error: unknown): Error {
   if (error instanceof ClientError && error.code === "RECORD_TOO_LARGE")
     return new KafkaJSProtocolError(new BrokerError(Errors.MESSAGE_TOO_LARGE, "the messages", error.message))
   if (error instanceof ClientError) return new KafkaJSError(error, { retriable: error.retriable, cause: error })
-  return error instanceof Error ? error : new KafkaJSError(String(error))
+  if (error instanceof Error) return error
+  const { message } = (error ?? {}) as { readonly message?: unknown }
+  return new KafkaJSError(typeof message === "string" ? message : contentOf(error), { cause: error })
+}
+
+function ofGroup(error: GroupError): Error {
+  const converted = new KafkaJSProtocolError(error)
+  converted.message = error.message.replace("option assignors", "option partitionAssigners")
+  return converted
 }
 
 function ofTransaction(error: TransactionError): Error {

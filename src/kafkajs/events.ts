@@ -1,8 +1,8 @@
 /** Calls the listeners of kafkajs's instrumentation events, which programs add with `on(name, listener)`. */
 import type { Clock } from "../env/env.js"
-import { asKafkaJSError, KafkaJSNonRetriableError } from "./errors.js"
+import { KafkaJSNonRetriableError } from "./errors.js"
 import type { EventPayloads } from "./event-payloads.js"
-import type { Logger } from "./logger.js"
+import { type Logger, logThrown } from "./logger.js"
 
 export interface InstrumentationEvent<T> {
   readonly id: string
@@ -52,7 +52,7 @@ export class Events<Names extends Readonly<Record<string, keyof EventPayloads>>>
     try {
       await listener(event)
     } catch (error) {
-      this.logger.error(`A listener of ${event.type} has failed: ${asKafkaJSError(error).message}`)
+      logThrown(this.logger, `A listener of ${event.type} has failed`, error, { eventName: event.type })
     }
   }
 }

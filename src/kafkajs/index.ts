@@ -6,16 +6,13 @@
 import { createNodeEnv } from "../env/node/index.js"
 import { KafkaCore, type KafkaConfig } from "./kafka.js"
 import { logLevel } from "./constants.js"
-import type { LogEntry } from "./logger.js"
+import { type LogEntry, lineOf } from "./logger.js"
 
 export class Kafka extends KafkaCore {
   constructor(config: KafkaConfig) {
-    const write = ({ level, namespace, label, log }: LogEntry): void => {
-      const line = JSON.stringify({
-        level: label,
-        ...log,
-        message: namespace === "" ? log.message : `[${namespace}] ${log.message}`,
-      })
+    const write = (entry: LogEntry): void => {
+      const { level } = entry
+      const line = lineOf(entry)
       if (level === logLevel.ERROR) console.error(line)
       else if (level === logLevel.WARN) console.warn(line)
       else console.log(line)
@@ -27,8 +24,18 @@ export class Kafka extends KafkaCore {
 export type * from "./acls.js"
 export { Admin } from "./admin.js"
 export type * from "./admin.js"
-export { AssignerProtocol, type MemberAssignment, type MemberMetadata } from "./assigner-protocol.js"
-export { type Assigner, PartitionAssigners } from "./assigners.js"
+export type { BrokerMetadata, Cluster } from "./assigner-cluster.js"
+export { AssignerProtocol, type ISerializer, type MemberAssignment, type MemberMetadata } from "./assigner-protocol.js"
+export {
+  type Assigner,
+  type Assignment,
+  type GroupMember,
+  type GroupMemberAssignment,
+  type GroupState,
+  type NamedAssigner,
+  type PartitionAssigner,
+  PartitionAssigners,
+} from "./assigners.js"
 export type { Batch } from "./batch.js"
 export * from "./constants.js"
 export { Consumer } from "./consumer.js"

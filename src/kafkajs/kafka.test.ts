@@ -1,45 +1,16 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type BrokerWorld, type BrokerWorldOptions, inBrokerWorld } from "../node/fixtures/broker-world.js"
+import { inBrokerWorld } from "../node/fixtures/broker-world.js"
 import { AssignerProtocol } from "./assigner-protocol.js"
 import { CompressionTypes, ConfigResourceTypes, logLevel } from "./constants.js"
 import type { Consumer } from "./consumer.js"
 import type { ConsumerRunConfig } from "./consumer-types.js"
 import { KafkaJSConnectionError, KafkaJSNumberOfRetriesExceeded } from "./errors.js"
+import { inWorld, produce, type Stage, until } from "./fixtures/stage.js"
 import { KafkaCore } from "./kafka.js"
 import type { LogEntry } from "./logger.js"
 import { Partitioners } from "./partitioners.js"
 import type { RetryOptions } from "./retry.js"
-
-interface Stage {
-  readonly t: BrokerWorld
-  readonly kafka: KafkaCore
-  readonly logged: LogEntry[]
-}
-
-const inWorld = (story: (stage: Stage) => Promise<void>, options: BrokerWorldOptions = {}): Promise<void> =>
-  inBrokerWorld(
-    async (t) => {
-      const logged: LogEntry[] = []
-      const kafka = new KafkaCore(
-        t.clients.env,
-        { brokers: [`${t.node.address}:9092`], logLevel: logLevel.WARN },
-        (entry) => logged.push(entry),
-      )
-      await story({ t, kafka, logged })
-    },
-    { ...options, settings: { "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "1" } },
-  )
-
-async function produce(kafka: KafkaCore, values: readonly string[], partition?: number): Promise<void> {
-  const producer = kafka.producer()
-  await producer.connect()
-  await producer.send({
-    topic: "t",
-    messages: values.map((value) => ({ value, ...(partition !== undefined && { partition }) })),
-  })
-  await producer.disconnect()
-}
 
 const begin = async (kafka: KafkaCore, run: ConsumerRunConfig, groupId = "g"): Promise<Consumer> => {
   const consumer = kafka.consumer({ groupId })
@@ -47,14 +18,6 @@ const begin = async (kafka: KafkaCore, run: ConsumerRunConfig, groupId = "g"): P
   await consumer.subscribe({ topics: ["t"], fromBeginning: true })
   await consumer.run(run)
   return consumer
-}
-
-/** Waits until the condition holds. */
-async function until(t: BrokerWorld, holds: () => boolean): Promise<void> {
-  for (let tries = 0; !holds(); tries++) {
-    assert.ok(tries < 1000, "it does not come to hold")
-    await t.passTime(50)
-  }
 }
 
 test("messages have the types of kafkajs: offsets and timestamps are strings, headers are buffers, keys may be null", () =>
@@ -602,3 +565,24 @@ for (const [level, expected] of [
       )
       await producer.disconnect()
     }))
+
+test("the next message of a partition does not wait for a fetch of the other partitions", () =>
+  inWorld(async ({ t, kafka }) => {
+    await t.createTopic("t", 2)
+    const producer = kafka.producer()
+    await producer.connect()
+    let count = 0
+    const eachMessage = async (): Promise<void> => {
+      await t.passTime(10)
+      count++
+    }
+    const consumer = await begin(kafka, { eachMessage })
+    await t.passTime(1_000)
+    const beganMs = t.world.nowMs
+    for (let sent = 1; sent <= 5; sent++) {
+      await producer.send({ topic: "t", messages: [{ partition: 0, value: "v" }] })
+      await until(t, () => count === sent)
+    }
+    assert.ok(t.world.nowMs - beganMs < 500, `took ${t.world.nowMs - beganMs} ms`)
+    await Promise.all([consumer.disconnect(), producer.disconnect()])
+  }))

@@ -1,6 +1,7 @@
 /** The loggers of kafkajs, with levels and namespaces. Programs can replace the output with a `logCreator`. */
 import type { Clock } from "../env/env.js"
 import { logLevel } from "./constants.js"
+import { contentOf } from "./errors.js"
 
 export interface LoggerEntryContent {
   readonly timestamp: string
@@ -38,6 +39,26 @@ export const levelNamed = (name: string): logLevel | undefined =>
   Object.entries(logLevel).find(([key, value]) => key === name.toUpperCase() && typeof value === "number")?.[1] as
     | logLevel
     | undefined
+
+/** Logs an error or another value that a function of the program has thrown. */
+export function logThrown(logger: Logger, what: string, thrown: unknown, extra: object = {}): void {
+  const { stack } = (thrown ?? {}) as { readonly stack?: unknown }
+  logger.error(`${what}: ${contentOf(thrown)}`, { ...extra, stack, error: thrown })
+}
+
+/** An entry as the line of JSON that kafkajs writes. A field that JSON cannot represent is written as text. */
+export function lineOf({ namespace, label, log }: LogEntry): string {
+  const fields = Object.entries(log).map(([name, value]) => {
+    try {
+      JSON.stringify(value)
+      return [name, value]
+    } catch {
+      return [name, contentOf(value)]
+    }
+  })
+  const message = namespace === "" ? log.message : `[${namespace}] ${log.message}`
+  return JSON.stringify({ level: label, ...Object.fromEntries(fields), message })
+}
 
 export function createLogger(parts: LoggerParts, namespace = "", own?: logLevel): Logger {
   let level = own

@@ -1,7 +1,6 @@
 /** Further names of types that kafkajs exports, so that programs that use them compile. */
 
 import type { Admin, IResourceConfig, ITopicConfig } from "./admin.js"
-import type { Assigner } from "./assigners.js"
 import type { Consumer } from "./consumer.js"
 import type { ConsumerRunConfig, EachBatchPayload, EachMessagePayload, Offsets } from "./consumer-types.js"
 import type { EventPayloads } from "./event-payloads.js"
@@ -16,7 +15,6 @@ export type EachBatchHandler = NonNullable<ConsumerRunConfig["eachBatch"]>
 export type ConsumerEachMessagePayload = EachMessagePayload
 export type ConsumerEachBatchPayload = EachBatchPayload
 export type RecordBatchEntry = KafkaMessage
-export type PartitionAssigner = Assigner
 
 export type ConsumerEvents = Consumer["events"]
 export type ProducerEvents = Producer["events"]
