@@ -1,14 +1,16 @@
 /**
  * Runs programs written for kafkajs twice, with kafkajs and with `ottla/compat/kafkajs`. Both runs must print the same.
  *
- * Also compares the exported names and types. The programs in `kafkajs-samples/` follow pages of kafkajs's
- * documentation. Only their import is changed.
+ * Also compares the exported names and types, and runs the checks of mixed groups and of NestJS. The programs in
+ * `kafkajs-samples/` follow pages of kafkajs's documentation. Only their import is changed.
  */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { pathToFileURL } from "node:url"
 import type { Check } from "../check.js"
 import { expectEqual, npmPackages, repository, runOk } from "../work.js"
+import { checkMixedGroups } from "./kafkajs-mixed-groups.js"
+import { compareNest } from "./kafkajs-nest.js"
 
 const samples = join(repository, "compat/clients/kafkajs-samples")
 
@@ -26,7 +28,8 @@ export const admin: theirs.Admin = kafka.admin()
 export const written = {
   config: (given: theirs.KafkaConfig): ours.KafkaConfig => given,
   producer: (given: theirs.ProducerConfig): ours.ProducerConfig => given,
-  consumer: (given: Omit<theirs.ConsumerConfig, "partitionAssigners">): ours.ConsumerConfig => given,
+  consumer: (given: theirs.ConsumerConfig): ours.ConsumerConfig => given,
+  assigner: (given: theirs.PartitionAssigner): ours.PartitionAssigner => given,
   record: (given: theirs.ProducerRecord): ours.ProducerRecord => given,
   batch: (given: theirs.ProducerBatch): ours.ProducerBatch => given,
   run: (given: theirs.ConsumerRunConfig): ours.ConsumerRunConfig => given,
@@ -35,6 +38,8 @@ export const written = {
   topic: (given: theirs.ITopicConfig): ours.ITopicConfig => given,
 }
 export const read = {
+  assigner: (given: ours.Assigner): theirs.Assigner => given,
+  cluster: (given: ours.Cluster): theirs.Cluster => given,
   message: (given: ours.KafkaMessage): theirs.KafkaMessage => given,
   stored: (given: ours.RecordMetadata): theirs.RecordMetadata => given,
 }
@@ -111,7 +116,8 @@ export const kafkajsFacade: Check = {
   name: "kafkajs-facade",
   about: "kafkajs 2.2.4 and ottla/compat/kafkajs, the same programs",
   needsCalm: "kafkajs does not retry when a leader has moved",
-  async run({ bootstrap, topic }) {
+  async run(context) {
+    const { bootstrap, topic } = context
     const directory = await npmPackages("npm", ["kafkajs@2.2.4"])
     const modules = {
       kafkajs: pathToFileURL(join(directory, "node_modules/kafkajs/index.js")).href,
@@ -135,7 +141,8 @@ export const kafkajsFacade: Check = {
       for (const [line, text] of theirs.entries()) expectEqual(ours[line], text, `${name}, line ${line + 1}`)
       expectEqual(ours.length, theirs.length, `${name}: lines`)
     }
+    const [groups, steps] = await Promise.all([checkMixedGroups(context, modules), compareNest(context)])
     await compareTypes(directory)
-    return `${programs.length} programs, and the types`
+    return `${programs.length} programs, ${groups} mixed groups, ${steps} steps of NestJS, and the types`
   },
 }
