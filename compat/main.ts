@@ -17,6 +17,7 @@ import { parseAddress } from "./client.js"
 import { connectStandalone } from "./clients/connect.js"
 import { compactionChecks } from "./clients/compaction.js"
 import { compactionComparedChecks } from "./clients/compaction-compared.js"
+import { dashboardBrowser } from "./clients/dashboard-browser.js"
 import { dataDirectoryChecks } from "./clients/data-directory.js"
 import { dataDirectoryTransactionChecks } from "./clients/data-directory-transactions.js"
 import { examples } from "./clients/examples.js"
@@ -75,6 +76,7 @@ const checks: readonly Check[] = [
   ottlaClientUnderFaults,
   openapi,
   schemathesis,
+  dashboardBrowser,
   kafkajs,
   kafkajsFacade,
   platformaticKafka,

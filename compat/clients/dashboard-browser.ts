@@ -1,0 +1,228 @@
+/**
+ * Tests the dashboard example in Chromium behind nginx, while the broker is killed and started again.
+ *
+ * nginx has its default settings, and one host name for each kind of proxy. Chromium resolves these names to this
+ * machine and resolves no others.
+ */
+import { once } from "node:events"
+import { mkdirSync, writeFileSync } from "node:fs"
+import { createRequire } from "node:module"
+import type { AddressInfo } from "node:net"
+import { join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
+import { serveDashboard } from "../../examples/live-dashboard.js"
+import { Client } from "../../src/client/index.js"
+import { BrokerProcess } from "../broker-process.js"
+import type { Check } from "../check.js"
+import { expect, expectEqual, freePort, npmPackages, run, Skip, start, temporaryDirectory } from "../work.js"
+
+/** The used parts of playwright-core. */
+interface Page {
+  goto(url: string): Promise<{ status(): number }>
+  evaluate<T>(expression: string): Promise<T>
+  fill(selector: string, text: string): Promise<void>
+  click(selector: string): Promise<void>
+  on(event: "response", listener: (response: { status(): number }) => void): void
+}
+interface Browser {
+  newPage(): Promise<Page>
+  close(): Promise<void>
+}
+
+const playwright = "playwright-core@1.64.1"
+const topic = "events"
+const waitMsMax = 15_000
+const pauseMs = 25
+const chromiumFlags = [
+  ...["--disable-gpu", "--disable-quic", "--disable-background-networking", "--no-proxy-server"],
+  "--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND",
+]
+
+export const dashboardBrowser: Check = {
+  name: "dashboard-browser",
+  about: `Chromium, nginx, ${playwright}`,
+  needsBroker: false,
+  async run({ against }) {
+    if (against === "kafka") return "Apache Kafka has no HTTP API"
+    const [executablePath, nginx] = [
+      await pathOf("chromium", "chromium-browser"),
+      await pathOf("nginx", "/usr/sbin/nginx"),
+    ]
+    const { chromium } = createRequire(join(await npmPackages("playwright", [playwright]), "/"))("playwright-core") as {
+      chromium: { launch(options: object): Promise<Browser> }
+    }
+    const [port, apiPort, proxyPort] = [await freePort(), await freePort(), await freePort()]
+    const originOf = (name: string): string => `http://${name}.test:${proxyPort}`
+    const settings = {
+      "ottla.http.listeners": `http://127.0.0.1:${apiPort}`,
+      "ottla.http.allowed.hosts": "forwarded.test",
+      "ottla.http.allowed.origins": `${originOf("replaced")},${originOf("allowed")}`,
+    }
+    const options = { port, dataDirectory: temporaryDirectory("dashboard"), settings }
+    const closers: (() => unknown)[] = []
+    try {
+      let broker = await BrokerProcess.start(options)
+      closers.push(() => broker.kill())
+      const client = new Client({ bootstrap: broker.bootstrap, logger: {} })
+      closers.push(() => client.close())
+      await client.admin().createTopics([{ name: topic, partitions: 3 }])
+      const server = await serveDashboard(topic, 0)
+      closers.push(() => server.close().closeAllConnections())
+      closers.push(await startNginx(nginx, proxyPort, (server.address() as AddressInfo).port, apiPort))
+      const browser = await chromium.launch({ executablePath, args: chromiumFlags })
+      closers.push(() => browser.close())
+
+      const pages = [
+        await openDashboard(browser, originOf("replaced")),
+        await openDashboard(browser, originOf("forwarded")),
+      ]
+      const producer = client.producer()
+      const values: string[] = []
+      const send = (): Promise<unknown> => {
+        const value = `<b>${values.length}</b>`
+        return producer.send({ topic, value, partition: values.push(value) % 3 })
+      }
+      // At the first kill the pages have not received a record yet.
+      for (const countBefore of [0, 20]) {
+        const sent = Array.from({ length: countBefore }, send)
+        await sent[0]
+        await broker.kill()
+        for (const each of pages) each.badGateways = 0
+        await until("each page gets status 502", () => {
+          sent.push(send())
+          return pages.every(({ badGateways }) => badGateways > 0)
+        })
+        if (countBefore === 0) {
+          // Without the HTTP API, the pages cannot connect before the records are stored.
+          broker = await BrokerProcess.start({ ...options, settings: { "ottla.http.listeners": "" } })
+          await Promise.all(sent)
+          await broker.kill()
+        }
+        broker = await BrokerProcess.start(options)
+        await Promise.all(sent)
+        for (const { page } of pages) await untilRows(page, values)
+      }
+      for (const [index, { page }] of pages.entries()) {
+        values.push(`note ${index}`)
+        await page.fill("#note", values.at(-1)!)
+        await page.click("button")
+        await until("the page has a result", async () => (await textOf(page, "result")) !== "")
+        expectEqual(await textOf(page, "result"), "stored", "the result of a POST")
+      }
+      await checkOtherOrigins(browser, originOf)
+      values.push("from allowed")
+      for (const { page } of pages) await untilRows(page, values)
+      return `2 kinds of proxy, 2 failures with status 502: each page shows ${values.length} records once; only allowed origins get access`
+    } finally {
+      for (const close of closers.reverse()) await close()
+    }
+  },
+}
+
+/** Errors: Skip. */
+async function pathOf(...names: string[]): Promise<string> {
+  for (const name of names) {
+    const { code, stdout } = await run("sh", ["-c", `command -v ${name}`])
+    if (code === 0) return stdout.trim()
+  }
+  throw new Skip(`${names[0]} is missing`)
+}
+
+async function until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
+  for (const endMs = Date.now() + waitMsMax; !(await isDone()); await sleep(pauseMs))
+    expect(Date.now() < endMs, `not within ${waitMsMax} ms: ${what}`)
+}
+
+/** Returns a function that stops it. */
+async function startNginx(program: string, port: number, pagePort: number, apiPort: number): Promise<() => unknown> {
+  const directory = temporaryDirectory("nginx")
+  mkdirSync(join(directory, "temp"))
+  const server = (names: string, more: string): string => `server {
+    listen 127.0.0.1:${port};
+    server_name ${names};
+    location / { proxy_pass http://127.0.0.1:${pagePort}; }
+    location /api/ { proxy_pass http://127.0.0.1:${apiPort}/; ${more} }
+    location /blank { default_type text/html; return 200 ""; }
+  }`
+  const config = `daemon off; master_process off; pid nginx.pid; events {}
+  http {
+    access_log off;
+    ${["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path temp;`).join(" ")}
+    server { listen 127.0.0.1:${port} default_server; return 421; }
+    ${server("replaced.test allowed.test other.test", "")}
+    ${server("forwarded.test unknown.test", "proxy_set_header Host $http_host;")}
+  }`
+  writeFileSync(join(directory, "nginx.conf"), config)
+  const child = start(program, ["-p", directory, "-c", "nginx.conf", "-e", "stderr"], {
+    stdio: ["ignore", "ignore", "pipe"],
+  })
+  const ended = once(child, "close")
+  let output = ""
+  child.stderr!.on("data", (bytes: Buffer) => {
+    output ||= String(bytes)
+  })
+  await until("nginx responds", () => {
+    expect(child.exitCode === null, `nginx has ended: ${output}`)
+    return fetch(`http://127.0.0.1:${port}`).then(Boolean, () => false)
+  })
+  return () => child.kill("SIGKILL") && ended
+}
+
+const textOf = (page: Page, id: string): Promise<string> =>
+  page.evaluate(`document.getElementById("${id}").textContent`)
+
+async function openDashboard(browser: Browser, origin: string): Promise<{ page: Page; badGateways: number }> {
+  const opened = { page: await browser.newPage(), badGateways: 0 }
+  opened.page.on("response", (response) => {
+    if (response.status() === 502) opened.badGateways++
+  })
+  await opened.page.goto(origin)
+  await until(`${origin} is live`, async () => (await textOf(opened.page, "status")) === "live")
+  return opened
+}
+
+async function untilRows(page: Page, values: readonly string[]): Promise<void> {
+  const rows = (): Promise<string[]> =>
+    page.evaluate('[...document.querySelectorAll("li")].map((row) => row.textContent)')
+  await until(`the page shows ${values.length} records`, async () => (await rows()).length >= values.length)
+  expectEqual((await rows()).sort(), [...values].sort(), "the records of the page")
+}
+
+/** Only the allowed page stores a record: "from allowed". */
+async function checkOtherOrigins(browser: Browser, originOf: (name: string) => string): Promise<void> {
+  const page = await browser.newPage()
+  const url = `${originOf("forwarded")}/api/topics/${topic}`
+  const attempts = async (name: string): Promise<unknown> => {
+    await page.goto(`${originOf(name)}/blank`)
+    return page.evaluate(`(async () => {
+      const body = '{"valueText":"from ${name}"}'
+      const headers = { "content-type": "application/json", "idempotency-key": "${name}", authorization: "Bearer a" }
+      const post = (body) => fetch("${url}/messages", { method: "POST", headers, body, credentials: "include" })
+        .then((response) => response.status + " " + response.headers.get("idempotency-replayed"), () => "refused")
+      const source = new EventSource("${url}/stream")
+      const events = []
+      await new Promise((resolve) => {
+        source.onopen = () => events.push("open")
+        source.onerror = () => resolve(events.push("refused"))
+        source.addEventListener("position", () => resolve(events.push("position")))
+      })
+      source.close()
+      return [await post(body), await post(body), await post("{"), ...events]
+    })()`)
+  }
+  expectEqual(await attempts("other"), Array(4).fill("refused"), "requests of a page of another origin")
+  // A browser sends this request without a preflight.
+  await page.evaluate(
+    `fetch("${url}/messages", { method: "POST", mode: "no-cors", body: new Blob(["{}"]) }).catch(String)`,
+  )
+  expectEqual(
+    await attempts("allowed"),
+    ["200 null", "200 true", "400 null", "open", "position"],
+    "requests of an allowed page",
+  )
+  expectEqual(
+    (await page.goto(`${originOf("unknown")}/api/topics`)).status(),
+    403,
+    "the status for an unknown host name",
+  )
+}
