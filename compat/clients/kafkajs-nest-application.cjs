@@ -6,10 +6,10 @@ require.cache[require.resolve("kafkajs")] = { loaded: true, exports: kafkajs }
 
 require("reflect-metadata")
 const { setTimeout: delay } = require("node:timers/promises")
-const { Controller, Module } = require("@nestjs/common")
+const { Catch, Controller, Module } = require("@nestjs/common")
 const { NestFactory } = require("@nestjs/core")
 const nest = require("@nestjs/microservices")
-const { firstValueFrom, from, lastValueFrom, timeout, toArray } = require("rxjs")
+const { firstValueFrom, from, lastValueFrom, throwError, timeout, toArray } = require("rxjs")
 
 const waitMsMax = 20_000
 const name = (pattern) => `${prefix}.${pattern}`
@@ -72,6 +72,14 @@ Controller()(Handlers)
 class Application {}
 Module({ controllers: [Handlers] })(Application)
 
+// The default filter of NestJS turns this exception into an error response, so that the message is not retried.
+class PassRetriable {
+  catch(exception) {
+    return throwError(() => exception)
+  }
+}
+Catch(nest.KafkaRetriableException)(PassRetriable)
+
 async function connect(groupId, patterns, options = {}) {
   const proxy = new nest.ClientKafka({
     client,
@@ -103,6 +111,7 @@ async function main() {
   })
   const statuses = []
   service.status.subscribe((status) => statuses.push(status))
+  service.useGlobalFilters(new PassRetriable())
   await service.listen()
   print("service", statuses)
 
