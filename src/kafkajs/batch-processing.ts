@@ -48,6 +48,7 @@ export class BatchProcessing {
     const concurrency = Math.max(1, config.partitionsConsumedConcurrently ?? 1)
     const inWork = new Set<Promise<void>>()
     let failure: Failure | undefined
+    let previous: AssignedPartition | undefined
     while (!signal.aborted && failure === undefined) {
       if (inWork.size >= concurrency) {
         await Promise.race(inWork)
@@ -55,7 +56,7 @@ export class BatchProcessing {
       }
       let records: ConsumerRecord[]
       try {
-        records = await core.poll({ max: batchMessagesMax, signal, timeoutMs: 500 })
+        records = await this.#poll(previous)
       } catch (error) {
         if (error instanceof ClosedError) break
         failure = clientFailure(error)
@@ -63,6 +64,7 @@ export class BatchProcessing {
       }
       const first = records[0]
       const assigned = first === undefined ? undefined : partitions.get(first.topic, first.partition)
+      previous = assigned
       if (assigned === undefined) {
         await offsets.commitIfDue(core, partitions.all)
         continue
@@ -86,6 +88,17 @@ export class BatchProcessing {
     }
     await Promise.all(inWork)
     return failure
+  }
+
+  /** Prefers other partitions than the previous one. The client would stay with a partition while it has records. */
+  #poll(previous: AssignedPartition | undefined): Promise<ConsumerRecord[]> {
+    const { core, signal } = this.parts
+    const isSkipped = previous !== undefined && previous.work === undefined && !this.#isOver(previous)
+    if (isSkipped) core.pause(previous.topic, previous.partition)
+    // The call chooses among the fetched records before it returns.
+    const polling = core.poll({ max: batchMessagesMax, signal, timeoutMs: 500 })
+    if (isSkipped) core.resume(previous.topic, previous.partition)
+    return polling
   }
 
   async #process(assigned: AssignedPartition, records: readonly ConsumerRecord[]): Promise<void> {

@@ -586,3 +586,23 @@ test("the next message of a partition does not wait for a fetch of the other par
     assert.ok(t.world.nowMs - beganMs < 500, `took ${t.world.nowMs - beganMs} ms`)
     await Promise.all([consumer.disconnect(), producer.disconnect()])
   }))
+
+test("partitions take turns, also if one of them gets new messages during each batch", () =>
+  inWorld(async ({ t, kafka }) => {
+    await t.createTopic("t", 2)
+    const producer = kafka.producer()
+    await producer.connect()
+    const send = (partition: number) => producer.send({ topic: "t", messages: [{ partition, value: "v" }] })
+    const seen: number[] = []
+    const eachMessage = async ({ partition }: { partition: number }): Promise<void> => {
+      seen.push(partition)
+      if (seen.length === 1) await send(1)
+      if (seen.length < 10) await send(0)
+      await t.passTime(1_000)
+    }
+    const consumer = await begin(kafka, { eachMessage })
+    await send(0)
+    await until(t, () => seen.length >= 10)
+    assert.deepEqual(seen.slice(0, 3), [0, 1, 0])
+    await Promise.all([consumer.disconnect(), producer.disconnect()])
+  }))
