@@ -21,8 +21,8 @@ interface Member {
 const waitMsMax = 20_000
 const partitions = [0, 1, 2, 3]
 
-async function until(what: string, holds: () => boolean): Promise<void> {
-  for (const endMs = performance.now() + waitMsMax; !holds(); await delay(20))
+async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+  for (const endMs = performance.now() + waitMsMax; !(await holds()); await delay(20))
     expect(performance.now() < endMs, `not within ${waitMsMax} ms: ${what}`)
 }
 
@@ -115,6 +115,8 @@ export async function checkMixedGroups(
     const name = context.topic(`${story.name}-${first}`)
     const topics = [`${name}-1`, `${name}-2`] as const
     await admin.createTopics({ topics: topics.map((topic) => ({ topic, numPartitions: partitions.length })) })
+    // kafkajs fails if it subscribes to a topic that the broker does not know yet.
+    await until("the topics exist", () => admin.fetchTopicMetadata({ topics: [...topics] }).then(Boolean, () => false))
     const group = new Group(clients, name)
     await story({ group, first, second, topics, send }).finally(() => group.close())
   }

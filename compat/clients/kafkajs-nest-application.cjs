@@ -20,7 +20,7 @@ const client = { brokers: [bootstrap], logCreator }
 const consumer = (groupId) => ({ groupId: name(groupId), heartbeatInterval: 200, maxWaitTimeInMs: 100 })
 
 async function until(what, holds) {
-  for (const endMs = Date.now() + waitMsMax; !holds(); await delay(20))
+  for (const endMs = Date.now() + waitMsMax; !(await holds()); await delay(20))
     if (Date.now() > endMs) throw new Error(`not within ${waitMsMax} ms: ${what}`)
 }
 
@@ -99,8 +99,14 @@ async function connect(groupId, patterns, options = {}) {
 async function main() {
   const admin = new kafkajs.Kafka(client).admin()
   await admin.connect()
-  // The other topics are created by the subscriptions.
-  await admin.createTopics({ topics: [{ topic: name("sum.reply"), numPartitions: 3 }] })
+  // With Apache Kafka, kafkajs fails if it subscribes to a topic that does not exist yet.
+  const patterns = [...Object.keys(requests).flatMap((each) => [each, `${each}.reply`]), ...Object.keys(eventHandlers)]
+  const topics = patterns.map((each) => ({ topic: name(each), numPartitions: each === "sum.reply" ? 3 : 1 }))
+  await admin.createTopics({ topics, waitForLeaders: false })
+  await until("the topics exist", async () => {
+    const known = await admin.listTopics()
+    return topics.every(({ topic }) => known.includes(topic))
+  })
   await admin.disconnect()
 
   const retry = { retries: 2, initialRetryTime: 50 }
