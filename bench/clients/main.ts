@@ -2,8 +2,9 @@
  * `npm run bench:clients`: compares Ottla's client with other TypeScript clients, against Ottla and against Apache
  * Kafka.
  *
- * The libraries run alternately, and the first run of each is a warm-up. Writes the section in docs/performance.md.
- * `worker.ts` has the settings of each library.
+ * The libraries run alternately, and the first run of each is a warm-up. Writes two sections of
+ * docs/performance.md; `--only throughput` or `--only rebalances` selects one. `worker.ts` has the settings of each
+ * library.
  */
 import { execFileSync } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -16,6 +17,7 @@ import { Processes } from "../processes.js"
 import { median } from "../statistics.js"
 import { host, kafka, ottla, type System } from "../systems.js"
 import { kafkaJars } from "../tools.js"
+import { rebalanceSection } from "./rebalances.js"
 
 const libraries = { ottla: "", kafkajs: "2.2.4", "@platformatic/kafka": "1.35.0", "node-rdkafka": "3.6.1" } as const
 type Library = keyof typeof libraries
@@ -48,11 +50,11 @@ const worker = fileURLToPath(new URL("./worker.js", import.meta.url))
  * Installs the other libraries once; node-rdkafka compiles for a minute or two. Returns the libraries that are
  * installed.
  */
-function install(modules: string): Library[] {
+function install(modules: string, wanted: readonly Library[]): Library[] {
   mkdirSync(modules, { recursive: true })
   const file = join(modules, "package.json")
   if (!existsSync(file)) writeFileSync(file, '{ "private": true }\n')
-  return (Object.keys(libraries) as Library[]).filter((library) => {
+  return wanted.filter((library) => {
     if (library === "ottla" || existsSync(join(modules, "node_modules", library, "package.json"))) return true
     say(`installing ${library} ${libraries[library]} (once)`)
     try {
@@ -148,26 +150,41 @@ function table(systems: readonly System[], present: readonly Library[]): string 
   return lines.join("\n")
 }
 
-async function main(): Promise<void> {
-  const runs = Number(process.argv[process.argv.indexOf("--runs") + 1] || 3) || 3
-  const peerAt = process.argv.indexOf("--peer")
-  const processes = new Processes()
-  const modules = join(work, "clients")
-  const present = install(modules)
-  const jars = await kafkaJars(processes, work, peerAt < 0 ? undefined : process.argv[peerAt + 1], say)
-  const systems = [ottla(processes, root), ...("path" in jars ? [kafka(processes, jars.path)] : [])]
+async function throughputSection(processes: Processes, systems: readonly System[], modules: string): Promise<string> {
+  const runs = Number(optionOf("--runs")) || 3
+  const present = install(modules, Object.keys(libraries) as Library[])
   for (const system of systems) await measure(processes, system, runs, present, modules)
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { version: string }
   const versions = present.map((library) => `${library} ${libraries[library] || version}`).join(", ")
-  const text = `\`npm run bench:clients\` measures TypeScript clients alternately, each in its own process, with one broker on the same machine. Figures are medians of ${runs} runs; broker and client are warm. There are ${partitions} partitions, and
+  return `\`npm run bench:clients\` measures TypeScript clients alternately, each in its own process, with one broker on the same machine. Figures are medians of ${runs} runs; broker and client are warm. There are ${partitions} partitions, and
 all in-sync replicas acknowledge. The program passes 1,000 records in each call and has sixteen calls in progress. \`bench/clients/worker.ts\` has the options of each client. ${versions}.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.
 
 ${table(systems, present)}
 `
-  writeSection(root, "Clients", text)
-  process.stdout.write(`\n${text}`)
+}
+
+function optionOf(name: string): string | undefined {
+  const index = process.argv.indexOf(name)
+  return index < 0 ? undefined : process.argv[index + 1]
+}
+
+async function main(): Promise<void> {
+  const only = optionOf("--only")
+  if (only !== undefined && only !== "throughput" && only !== "rebalances")
+    throw new Error(`--only ${only}: use throughput or rebalances`)
+  const processes = new Processes()
+  const modules = join(work, "clients")
+  const jars = await kafkaJars(processes, work, optionOf("--peer"), say)
+  const systems = [ottla(processes, root), ...("path" in jars ? [kafka(processes, jars.path)] : [])]
+  const write = (title: string, text: string): void => {
+    writeSection(root, title, text)
+    process.stdout.write(`\n${text}`)
+  }
+  if (only !== "rebalances") write("Clients", await throughputSection(processes, systems, modules))
+  if (only !== "throughput" && install(modules, ["kafkajs"]).length > 0)
+    write("Rebalances", await rebalanceSection({ processes, work, modules, say }, systems))
 }
 
 await main()
