@@ -138,6 +138,8 @@ export class ClientCore implements AsyncDisposable {
       bufferBytes: limitOption("bufferBytes", config.bufferBytes, 32 << 20, 0, Number.POSITIVE_INFINITY),
       inFlightMax: inFlightMax(config, isIdempotent),
       deliveryTimeoutMs: atLeastOne(limitOption("deliveryTimeoutMs", config.deliveryTimeoutMs, 120_000)),
+      // By default a `sendAll` of any size succeeds as long as the brokers store records.
+      limitsWaiting: config.deliveryTimeoutMs !== undefined,
       maxBlockMs: limitOption("maxBlockMs", config.maxBlockMs, 60_000),
       requestTimeoutMs: this.#requestTimeoutMs,
       retryBackoffMs: this.#retryBackoffMs,

@@ -6,14 +6,25 @@
  */
 import type { Denial } from "../net/peer.js"
 import { errorByCode } from "../protocol/errors.js"
+import type { RecordMetadata } from "./producer/producer.js"
+
+/** Whether the topic may contain a record whose call has failed. "no": it does not and never will. */
+export type Stored = "no" | "maybe"
+
+/** The result of one record of `sendAll`. */
+export type SendResult =
+  | ({ readonly stored: "yes" } & RecordMetadata)
+  | { readonly stored: Stored; readonly error: unknown }
 
 export class ClientError extends Error {
   override name = "ClientError"
   /**
-   * Only for records that could not be sent: whether the topic may contain the record. Undefined: the error is not
-   * about a record.
+   * For errors of `send`, `sendAll` and `commit` of a transaction: whether any record of the call may be stored.
+   * Undefined: the error is not about records.
    */
-  stored: "no" | "maybe" | undefined
+  stored: Stored | undefined
+  /** For errors of `sendAll`: the result of each record, at its index. */
+  declare results?: readonly SendResult[]
   constructor(
     /** Kafka's name of the error if a broker returned one. */
     readonly code: string,
@@ -27,6 +38,14 @@ export class ClientError extends Error {
 
 /** Marks the error of a record that is certainly not stored. */
 export const notStored = <E extends ClientError>(error: E): E => Object.assign(error, { stored: "no" as const })
+
+/** Returns an error of the same class with the same properties. */
+export const copyOf = <E extends ClientError>(error: E): E =>
+  Object.defineProperties(
+    Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error)),
+    // Newer versions of V8 keep the stack in an accessor, which would return the stack of the copy.
+    { ...Object.getOwnPropertyDescriptors(error), stack: { value: error.stack, configurable: true, writable: true } },
+  )
 
 /** A broker does not tell which permission or setting is missing. */
 const securityAdvice: Readonly<Record<string, string>> = {

@@ -54,7 +54,23 @@ export type { RebalanceEvent, RebalanceListener } from "./consumer/group/rebalan
 export type { HandlerContext, RecordHandler } from "./consumer/group/record-work.js"
 export type { ConsumerRecord } from "./consumer/record.js"
 export type { PollOptions, TopicPartition } from "./consumer/record-reader.js"
-export * from "./errors.js"
+export {
+  AuthenticationError,
+  BrokerError,
+  ClientError,
+  ClosedError,
+  ConfigError,
+  ConnectionError,
+  GroupError,
+  type NextStep,
+  notStored,
+  type SendResult,
+  type Stored,
+  TimeoutError,
+  TransactionError,
+  UnreadableError,
+  withSecurityAdvice,
+} from "./errors.js"
 export type { BatchEvent, RequestEvent, SendEvent } from "./observer.js"
 export type {
   AdminConfig,
@@ -65,6 +81,7 @@ export type {
   ProducerConfig,
   TransactionalProducerConfig,
 } from "./options.js"
+export type { Settled } from "./producer/deliveries.js"
 export type { Header, Headers, HeaderValue } from "./producer/producer-batch.js"
 export type { Producer, ProducerRecord, RecordMetadata } from "./producer/producer.js"
 export type { ProcessOptions, RecordsHandler } from "./producer/exactly-once.js"

@@ -59,7 +59,10 @@ export interface ProducerConfig {
    * the maximum with `idempotent`. Always 1 with acks 0.
    */
   readonly maxInFlightRequests?: number
-  /** Time limit for a record, including all attempts. Default: 120,000. */
+  /**
+   * Longest time from `send` to its result. Default: 120,000 in addition to the wait for memory or for the topic, which
+   * `maxBlockMs` limits.
+   */
   readonly deliveryTimeoutMs?: number
   /** How long a record waits for memory or for its topic. Default: 60,000. */
   readonly maxBlockMs?: number

@@ -3,7 +3,7 @@ import type { Abortable } from "./abort.js"
 import type { Codec } from "./codecs.js"
 import type { RecordReader } from "./consumer/record-reader.js"
 import type { ConsumerRecord } from "./consumer/record.js"
-import { ClientError, ConfigError } from "./errors.js"
+import { ClientError, ConfigError, notStored } from "./errors.js"
 import type { Bytes, Headers } from "./producer/producer-batch.js"
 import type { ProducerRecord, RecordMetadata } from "./producer/producer.js"
 
@@ -76,7 +76,8 @@ export class Topic<K, V, SentK = K, SentV = V> {
   #coded<Sent>(codec: Codec<unknown, Sent>, part: string, given: Sent | null | undefined): Bytes | Promise<Bytes> {
     if (given === null || given === undefined) return null
     const refuse = (error: unknown): never => {
-      throw new CodecError(`the ${part} of a record for ${this.name} cannot be encoded: ${messageOf(error)}`, error)
+      const message = `the ${part} of a record for ${this.name} cannot be encoded: ${messageOf(error)}`
+      throw notStored(new CodecError(message, error))
     }
     try {
       const coded = codec.encode(given)

@@ -174,7 +174,10 @@ test("three brokers replicate, and continue when one of them is down", async () 
 
 test("an unknown option or a wrong value is refused, and the error names the option", async () => {
   await assert.rejects(createBroker({ brokers: 2 as 1 }), /brokers: 2 is not supported/)
-  await assert.rejects(createBroker({ topic: {} } as object), /unknown option topic; the options are port, http, storage/)
+  await assert.rejects(
+    createBroker({ topic: {} } as object),
+    /unknown option topic; the options are port, http, storage/,
+  )
   await assert.rejects(createBroker({ settings: { "log.retention.hour": 1 } }), /did you mean log.retention.hours/)
   await assert.rejects(createBroker({ port: 70_000 }), /port: 70000 is not a port number/)
 })

@@ -13,6 +13,7 @@ import { fetch } from "../../protocol/messages/fetch.js"
 import { listOffsets } from "../../protocol/messages/list-offsets.js"
 import type { Cluster } from "../cluster.js"
 import { inBackground } from "../background.js"
+import { brokerTimeoutMs } from "../broker-timeout.js"
 import { denialOf, denialPauseMs } from "../denial.js"
 import { BrokerError, type ClientError } from "../errors.js"
 import { FetchSession, type Terms } from "./fetch-session.js"
@@ -59,7 +60,6 @@ interface Broker {
 
 /** How long a follower is preferred for reading. Kafka's `metadata.max.age.ms`. */
 const preferredReplicaMs = 300_000
-const answerMarginMs = 5_000
 /**
  * Pause before records that the broker has reported as damaged are requested again. Another replica may be the leader
  * then, or the damage may be repaired.
@@ -236,9 +236,9 @@ export class Fetcher {
           replicaId: -1,
           isolationLevel: isReadCommitted ? 1 : 0,
           topics: [...byTopic].map(([name, partitions]) => ({ name, partitions })),
-          timeoutMs: requestTimeoutMs,
+          timeoutMs: brokerTimeoutMs(requestTimeoutMs),
         },
-        { timeoutMs: requestTimeoutMs + answerMarginMs },
+        { timeoutMs: requestTimeoutMs },
       )
       for (const { position, generation, reset } of asked) {
         const answer = response.topics

@@ -165,6 +165,18 @@ export class PartitionQueue {
     for (const each of this.ready) if (each.order > batch.order) each.forgetNumber()
   }
 
+  /** Removes a batch that is not in flight. Its number is never used again. */
+  remove(batch: ProducerBatch): void {
+    if (this.open === batch) this.open = undefined
+    else this.ready.splice(this.ready.indexOf(batch), 1)
+    this.numberIsOver(batch)
+  }
+
+  /** The oldest batch that is not in flight and has not expired. */
+  get nextUnexpired(): ProducerBatch | undefined {
+    return this.ready.find(({ isExpired }) => !isExpired) ?? this.open
+  }
+
   /** Removes and returns the batches that are not in flight. */
   takeUnsent(): ProducerBatch[] {
     const taken = [...this.ready, ...(this.open === undefined ? [] : [this.open])]

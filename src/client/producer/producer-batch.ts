@@ -28,6 +28,10 @@ export type Headers = Readonly<Record<string, HeaderValue | readonly HeaderValue
 export interface Delivery {
   delivered(baseOffset: number, index: number, timestamp: number): void
   failed(error: Error): void
+  /** Called when the record is added to a batch, and when it moves to another one. */
+  addedTo?(batch: ProducerBatch): void
+  /** The caller no longer waits for the record. */
+  readonly isGivenUp?: boolean
 }
 
 const isList = (headers: Headers): headers is readonly Header[] => Array.isArray(headers)
@@ -44,6 +48,7 @@ function listOf(headers: Headers): readonly Header[] {
 const byteLength = (bytes: string | Uint8Array): number => (typeof bytes === "string" ? utf8Bytes(bytes) : bytes.length)
 /** The attributes of a record. */
 const fixedBytes = 1
+const timestampBytesMax = 10
 
 export class ProducerBatch {
   readonly deliveries: Delivery[] = []
@@ -61,6 +66,12 @@ export class ProducerBatch {
    * error about the sequence number does not tell whether they are stored.
    */
   isPartInDoubt = false
+  /** The records that were given up must be removed before the batch is sent. */
+  hasWithdrawn = false
+  /** Its records have failed because their time is over. It is not sent again, but may still be in flight. */
+  isExpired = false
+  /** When `deliveryTimeoutMs` has started for its oldest record. */
+  sinceMs: number
   /** Error of the last attempt. */
   problem: string | undefined
   producerId = -1
@@ -76,7 +87,9 @@ export class ProducerBatch {
     readonly order: number,
     /** Distance to the `order` of the next batch. When a batch is split, its halves share it. */
     readonly orderSpan = 1,
-  ) {}
+  ) {
+    this.sinceMs = createdMs
+  }
 
   get count(): number {
     return this.deliveries.length
@@ -89,7 +102,7 @@ export class ProducerBatch {
   /** Size of a batch that contains only this record, including the header. */
   static bytesFor(key: Bytes, value: Bytes, headers: Headers | undefined): number {
     const list = headers === undefined ? undefined : listOf(headers)
-    const body = fixedBytes + 10 + 1 + dataBytes(key) + dataBytes(value) + headersBytes(list)
+    const body = fixedBytes + timestampBytesMax + 1 + dataBytes(key) + dataBytes(value) + headersBytes(list)
     return batchHeaderBytes + varintBytes(body) + body
   }
 
@@ -121,42 +134,55 @@ export class ProducerBatch {
     this.#length = at
     this.deliveries.push(delivery)
     this.timestamps.push(timestamp)
+    delivery.addedTo?.(this)
     return true
   }
 
-  /**
-   * Moves the records into two batches, each with space for all of them. The halves keep the sequence numbers of their
-   * records. If the original batch is already stored, the broker refuses both halves, because their numbers are neither
-   * the next ones nor those of a repetition.
-   */
-  splitInto(halves: readonly [ProducerBatch, ProducerBatch]): void {
-    const middle = this.count >> 1
+  /** Returns a batch without a number that has the records at these indexes. */
+  #part(order: number, orderSpan: number, contains: (index: number) => boolean): ProducerBatch {
+    // Timestamps are relative to the first record, so they may need more bytes in the part.
+    const memory = Buffer.allocUnsafeSlow(this.#length + timestampBytesMax * this.count)
+    const part = new ProducerBatch(memory, this.createdMs, order, orderSpan)
+    part.sinceMs = this.sinceMs
     const plain = Buffer.from(this.memory.subarray(0, this.#length))
     setHeader(plain, {}, "none", this.count, this.count - 1, this.timestamps[0]!, -1)
     let index = 0
     for (const { key, value, headers } of recordsOf(plain)) {
-      const half = halves[index < middle ? 0 : 1]
-      half.append(
-        key,
-        value,
-        headers.length === 0 ? undefined : headers,
-        this.timestamps[index]!,
-        this.deliveries[index]!,
-      )
+      const list = headers.length === 0 ? undefined : headers
+      if (contains(index)) part.append(key, value, list, this.timestamps[index]!, this.deliveries[index]!)
       index++
     }
-    const { producerId, producerEpoch, baseSequence, isInDoubt } = this
-    for (const half of halves) half.isInDoubt = half.isPartInDoubt = isInDoubt
-    if (baseSequence < 0) return
-    halves[0].number(producerId, producerEpoch, baseSequence)
-    halves[1].number(producerId, producerEpoch, sequencePlus(baseSequence, middle))
+    part.memory = Buffer.allocUnsafeSlow(part.#length)
+    memory.copy(part.memory, 0, 0, part.#length)
+    return part
   }
 
-  /** Gives up the memory that no record uses. Nothing can be added afterwards. */
-  trim(): void {
-    const trimmed = Buffer.allocUnsafeSlow(this.#length)
-    this.memory.copy(trimmed, 0, 0, this.#length)
-    this.memory = trimmed
+  /** Returns a full batch with the records that were not given up, if there are any. It has no number. */
+  withoutWithdrawn(): ProducerBatch[] {
+    if (this.deliveries.every(({ isGivenUp }) => isGivenUp === true)) return []
+    const rest = this.#part(this.order, this.orderSpan, (index) => this.deliveries[index]!.isGivenUp !== true)
+    rest.problem = this.problem
+    return [rest]
+  }
+
+  /**
+   * Returns two full batches with the records of this one. The halves keep the sequence numbers of their records. If
+   * the original batch is already stored, the broker refuses both halves, because their numbers are neither the next
+   * ones nor those of a repetition.
+   */
+  halves(): ProducerBatch[] {
+    const middle = this.count >> 1
+    const span = this.orderSpan / 2
+    const halves = [
+      this.#part(this.order, span, (index) => index < middle),
+      this.#part(this.order + span, span, (index) => index >= middle),
+    ]
+    const { producerId, producerEpoch, baseSequence, isInDoubt } = this
+    for (const half of halves) half.isInDoubt = half.isPartInDoubt = isInDoubt
+    if (baseSequence < 0) return halves
+    halves[0]!.number(producerId, producerEpoch, baseSequence)
+    halves[1]!.number(producerId, producerEpoch, sequencePlus(baseSequence, middle))
+    return halves
   }
 
   /** Returns the batch as it is sent. Further calls return the same bytes. */

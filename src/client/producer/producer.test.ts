@@ -402,7 +402,7 @@ test("sendAllSettled returns the offset or the error of each record at its index
     assert.deepEqual(await t.readAll("t", 1), ["a", "b"])
   }))
 
-test("a signal ends the wait for a record: it is not sent if it was waiting for its topic, and may be stored if it was in flight", () =>
+test("a signal ends the wait for a record: it is not sent if it was waiting for its topic or for more records", () =>
   inWorld({ producer: { lingerMs: 50 } }, async (t, producer) => {
     const stop = new AbortController()
     const reason = new Error("the user has gone")
@@ -423,6 +423,6 @@ test("a signal ends the wait for a record: it is not sent if it was waiting for 
     await assert.rejects(lingering, reason)
     await assert.rejects(after, reason)
     await producer.flush()
-    assert.deepEqual(await t.readAll(), ["kept", "lingers", "after"])
+    assert.deepEqual(await t.readAll(), ["kept"])
     assert.equal(producer.bufferedBytes, 0)
   }))

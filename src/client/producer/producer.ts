@@ -11,10 +11,20 @@ import { type Abortable, unlessAborted } from "../abort.js"
 import type { Cluster, TopicView } from "../cluster.js"
 import { ClientError, ClosedError, ConfigError, notStored, TimeoutError } from "../errors.js"
 import { partitionOfKey } from "../murmur2.js"
+import { AbortedSends } from "./aborted-sends.js"
+import {
+  allStored,
+  errorOfCall,
+  PendingDelivery,
+  type QueuedDelivery,
+  type Settled,
+  Settling,
+  SettlingDelivery,
+} from "./deliveries.js"
 import { PartitionQueue } from "./partition-queue.js"
-import { type Bytes, type Delivery, type Headers, ProducerBatch } from "./producer-batch.js"
+import { type Bytes, type Headers, ProducerBatch } from "./producer-batch.js"
 import { problemOf } from "./record-problems.js"
-import { Sender, type SenderOptions } from "./sender.js"
+import { Sender, type SenderEvents, type SenderOptions } from "./sender.js"
 import type { SenderTransactions } from "./sender-transactions.js"
 import { WaitingRecords } from "./waiting-records.js"
 
@@ -46,6 +56,8 @@ export interface ProducerOptions extends SenderOptions {
   readonly followingBatchBytes: number
   readonly bufferBytes: number
   readonly maxBlockMs: number
+  /** `deliveryTimeoutMs` includes the time that a record waits for memory or for its topic. */
+  readonly limitsWaiting: boolean
 }
 
 /** Number of unused batch buffers that are kept. */
@@ -55,124 +67,6 @@ const spareBatchesMax = 64
  * before the partition was created, or come from a broker that is behind.
  */
 const viewsWithoutPartition = 2
-
-/** The results of many records, each at the index of its record. */
-export interface Settled {
-  /** -1: the record is not stored, or it is stored at an unknown offset. */
-  readonly offsets: number[]
-  readonly partitions: number[]
-  readonly timestamps: number[]
-  readonly failed: ReadonlyMap<number, Error>
-}
-
-export interface QueuedDelivery extends Delivery {
-  queue: PartitionQueue | undefined
-  /** The caller no longer waits for the record. It is not sent if it is in no batch yet. */
-  readonly isGivenUp?: boolean
-  /** Set if the partition is not known. The record is refused when this number of metadata responses has arrived. */
-  viewsNeeded?: number
-}
-
-/** The results of records that are awaited together. */
-class Settling implements Settled {
-  readonly offsets: number[] = []
-  readonly partitions: number[] = []
-  readonly timestamps: number[] = []
-  readonly failed = new Map<number, Error>()
-
-  constructor(
-    public left: number,
-    readonly resolve: (settled: Settled) => void,
-  ) {
-    for (const of of [this.offsets, this.partitions, this.timestamps])
-      for (let index = 0; index < left; index++) of.push(-1)
-  }
-
-  settledOne(): void {
-    if (--this.left === 0) this.resolve(this)
-  }
-}
-
-class SettlingDelivery implements QueuedDelivery {
-  queue: PartitionQueue | undefined
-
-  constructor(
-    private readonly settling: Settling,
-    private readonly place: number,
-  ) {}
-
-  delivered(baseOffset: number, index: number, timestamp: number): void {
-    const { settling, place } = this
-    if (baseOffset >= 0) settling.offsets[place] = baseOffset + index
-    settling.partitions[place] = this.queue!.partition
-    settling.timestamps[place] = timestamp
-    settling.settledOne()
-  }
-
-  failed(error: Error): void {
-    this.settling.failed.set(this.place, error)
-    this.settling.settledOne()
-  }
-}
-
-class PendingDelivery implements QueuedDelivery {
-  queue: PartitionQueue | undefined
-
-  constructor(
-    private readonly resolve: (stored: RecordMetadata) => void,
-    private readonly reject: (error: Error) => void,
-  ) {}
-
-  delivered(baseOffset: number, index: number, timestamp: number): void {
-    const { topic, partition } = this.queue!
-    // A broker may no longer know the offset of a repeated batch, and there is no offset with acks=0.
-    this.resolve({ topic, partition, offset: baseOffset < 0 ? -1n : BigInt(baseOffset + index), timestamp })
-  }
-
-  failed(error: Error): void {
-    this.reject(error)
-  }
-}
-
-/** A delivery that can be ended by a signal. */
-class AbortableDelivery implements QueuedDelivery {
-  isGivenUp = false
-
-  constructor(
-    private readonly inner: QueuedDelivery,
-    private readonly signal: AbortSignal,
-    private readonly givenUp: () => void,
-  ) {
-    signal.addEventListener("abort", this.#abort, { once: true })
-  }
-
-  get queue(): PartitionQueue | undefined {
-    return this.inner.queue
-  }
-
-  set queue(queue: PartitionQueue | undefined) {
-    this.inner.queue = queue
-  }
-
-  delivered(baseOffset: number, index: number, timestamp: number): void {
-    if (this.#isOver()) this.inner.delivered(baseOffset, index, timestamp)
-  }
-
-  failed(error: Error): void {
-    if (this.#isOver()) this.inner.failed(error)
-  }
-
-  readonly #abort = (): void => {
-    this.isGivenUp = true
-    this.inner.failed(this.signal.reason)
-    this.givenUp()
-  }
-
-  #isOver(): boolean {
-    this.signal.removeEventListener("abort", this.#abort)
-    return !this.isGivenUp
-  }
-}
 
 interface Sticky {
   partition: number
@@ -192,6 +86,9 @@ export class Producer implements AsyncDisposable {
   #bufferedBytes = 0
   #batches = 0
   #openBatches = 0
+  /** Open batches whose records have already failed. */
+  #expiredBatches = 0
+  readonly #aborted = new AbortedSends(() => this.#goOnWithoutGivenUp())
   readonly #emptied: (() => void)[] = []
   #closing: Promise<void> | undefined
 
@@ -202,17 +99,24 @@ export class Producer implements AsyncDisposable {
     /** Called once, when the producer is closed. */
     private readonly closed: () => void,
     /** Undefined: the records are not part of transactions. */
-    transactions?: SenderTransactions,
+    private readonly transactions?: SenderTransactions,
   ) {
-    this.#waiting = new WaitingRecords(options.bufferBytes, options.maxBlockMs)
-    this.#sender = new Sender(
-      env,
-      cluster,
-      options,
-      (batch) => this.#done(batch),
-      (batch) => this.#split(batch),
-      transactions,
-    )
+    const { bufferBytes, maxBlockMs, limitsWaiting, deliveryTimeoutMs } = options
+    const totalMsMax = limitsWaiting ? deliveryTimeoutMs : Number.POSITIVE_INFINITY
+    this.#waiting = new WaitingRecords(bufferBytes, maxBlockMs, totalMsMax)
+    const events: SenderEvents = {
+      done: (batch) => this.#done(batch),
+      expired: () => {
+        this.#expiredBatches++
+        this.#resolveEmptied()
+      },
+      replaced: (batch, parts) => {
+        for (const { memory } of parts) this.#bufferedBytes += memory.length
+        this.#openBatches += parts.length
+        this.#done(batch)
+      },
+    }
+    this.#sender = new Sender(env, cluster, options, events, transactions)
     transactions?.connect({
       goOn: () => this.#sender.goOn(),
       abandon: (errorOf) => this.#abandon(errorOf),
@@ -229,11 +133,10 @@ export class Producer implements AsyncDisposable {
    * Resolves when the record is stored, as `acks` requires. While `bufferBytes` are in use, the record waits for at
    * most `maxBlockMs`. To send no faster than the brokers store, await each call, or a number of calls together.
    *
-   * `signal` ends the wait. The record is not sent if it was still waiting for memory or for its topic. Otherwise it
-   * may be stored.
+   * `signal` ends the wait. The record is then withdrawn, unless a broker may already have it.
    *
-   * Errors: ConfigError for an invalid record; BrokerError if the broker refuses it; TimeoutError, whose message says
-   * whether the record may be stored; AuthenticationError; ClosedError; the signal's reason.
+   * Errors, each with `stored`: ConfigError for an invalid record; BrokerError if the broker refuses it; TimeoutError;
+   * AuthenticationError; ClosedError; the signal's reason.
    */
   send(record: ProducerRecord, { signal }: Abortable = {}): Promise<RecordMetadata> {
     return new Promise((resolve, reject) =>
@@ -242,28 +145,24 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Sends any number of records in order. Resolves when all are stored, and rejects with the first error.
+   * Sends any number of records in order. Resolves when all are stored. Otherwise it rejects with the first error when
+   * each record has its result; `results` of the error lists them.
    *
    * Errors: as `send`. After the errors `INVALID_CONFIG`, `BUFFER_FULL`, `RECORD_TOO_LARGE` and `CLOSED`, none of the
    * records is stored. The exception are errors that only the cluster can detect: an invalid topic, or a partition that
    * does not exist.
    */
   async sendAll(records: readonly ProducerRecord[], { signal }: Abortable = {}): Promise<RecordMetadata[]> {
-    signal?.throwIfAborted()
-    const refused = this.#whyNoMore()
-    if (refused !== undefined) throw refused
-    for (const record of records) {
-      const problem = this.#problemOf(record)
-      if (problem !== undefined) throw problem
-    }
-    return Promise.all(
-      records.map(
-        (record) =>
-          new Promise<RecordMetadata>((resolve, reject) =>
-            this.#take(record, new PendingDelivery(resolve, reject), signal),
-          ),
-      ),
-    )
+    let error: unknown = signal?.aborted === true ? signal.reason : this.#whyNoMore()
+    for (let index = 0; error === undefined && index < records.length; index++) error = this.#problemOf(records[index]!)
+    if (error !== undefined)
+      throw errorOfCall(
+        error,
+        records.map(() => ({ stored: "no", error })),
+        signal,
+      )
+    const settled = await this.#settle(records, (record, delivery) => this.#take(record, delivery, signal))
+    return allStored(records, settled, signal)
   }
 
   /**
@@ -271,12 +170,17 @@ export class Producer implements AsyncDisposable {
    * faster than one promise per record. Errors of single records: as `send`.
    */
   sendAllSettled(records: readonly ProducerRecord[], { signal }: Abortable = {}): Promise<Settled> {
+    const refused = this.#whyNoMore()
+    return this.#settle(records, (record, delivery) => this.#accept(record, delivery, signal, refused))
+  }
+
+  #settle(
+    records: readonly ProducerRecord[],
+    take: (record: ProducerRecord, delivery: QueuedDelivery) => void,
+  ): Promise<Settled> {
     return new Promise((resolve) => {
       const settling = new Settling(records.length, resolve)
-      if (records.length === 0) resolve(settling)
-      const refused = this.#whyNoMore()
-      for (let index = 0; index < records.length; index++)
-        this.#accept(records[index]!, new SettlingDelivery(settling, index), signal, refused)
+      for (let index = 0; index < records.length; index++) take(records[index]!, new SettlingDelivery(settling, index))
     })
   }
 
@@ -287,15 +191,14 @@ export class Producer implements AsyncDisposable {
     refused: ClientError | undefined,
   ): void {
     const problem = refused ?? this.#problemOf(record)
-    if (signal?.aborted === true) delivery.failed(signal.reason as Error)
+    if (signal?.aborted === true) delivery.failed(signal.reason as Error, "no")
     else if (problem !== undefined) delivery.failed(notStored(problem))
     else this.#take(record, delivery, signal)
   }
 
   /** Adds the record to a batch, or to the waiting records. */
   #take(record: ProducerRecord, wanted: QueuedDelivery, signal: AbortSignal | undefined): void {
-    const delivery =
-      signal === undefined ? wanted : new AbortableDelivery(wanted, signal, () => this.#goOnWithoutGivenUp())
+    const delivery = signal === undefined ? wanted : this.#aborted.watch(wanted, signal)
     if (!this.#waiting.hasOf(record.topic) && this.#put(record, delivery)) return
     this.#waiting.add(record, delivery, this.env.clock.monotonicMs())
     this.#watchWaiting()
@@ -303,6 +206,7 @@ export class Producer implements AsyncDisposable {
 
   /** Runs once for all records that are given up in the same turn of the event loop. */
   #goOnWithoutGivenUp(): void {
+    this.#sender.goOn()
     if (this.#waiting.isEmpty || this.#isGoingOn) return
     this.#isGoingOn = true
     this.env.timers.soon(() => {
@@ -334,8 +238,8 @@ export class Producer implements AsyncDisposable {
     return new ClientError("RECORD_TOO_LARGE", what, false)
   }
 
-  /** Returns false if the record has to wait. */
-  #put(record: ProducerRecord, delivery: QueuedDelivery): boolean {
+  /** Returns false if the record has to wait. `sinceMs`: when it has begun to wait. */
+  #put(record: ProducerRecord, delivery: QueuedDelivery, sinceMs?: number): boolean {
     const topic = this.cluster.topic(record.topic)
     if (topic === undefined || topic.partitions.length === 0) {
       const refusal = this.cluster.refusalOf(record.topic)
@@ -385,13 +289,15 @@ export class Producer implements AsyncDisposable {
       queue.open = undefined
       this.#unstick(record.topic, partition)
       this.#sender.stirred(queue)
-      if (record.partition === undefined && (key === undefined || key === null)) return this.#put(record, delivery)
+      if (record.partition === undefined && (key === undefined || key === null))
+        return this.#put(record, delivery, sinceMs)
     }
     const { requestBytesMax, bufferBytes } = this.options
     const room = Math.min(this.#batchBytes(queue), requestBytesMax, bufferBytes)
     const bytes = Math.max(room, ProducerBatch.bytesFor(key, value, headers))
     if (this.#bufferedBytes > 0 && this.#bufferedBytes + bytes > this.options.bufferBytes) return false
     queue.open = new ProducerBatch(this.#memory(bytes), this.env.clock.monotonicMs(), this.#batches++)
+    if (sinceMs !== undefined && this.options.limitsWaiting) queue.open.sinceMs = sinceMs
     this.#bufferedBytes += bytes
     this.#openBatches++
     delivery.queue = queue
@@ -439,31 +345,20 @@ export class Producer implements AsyncDisposable {
   #done(batch: ProducerBatch): void {
     this.#bufferedBytes -= batch.memory.length
     this.#openBatches--
+    if (batch.isExpired) this.#expiredBatches--
     if (batch.memory.length === this.options.batchBytes && this.#spare.length < spareBatchesMax)
       this.#spare.push(batch.memory)
     if (!this.#waiting.isEmpty) this.#goOn()
     this.#resolveEmptied()
   }
 
-  #split(batch: ProducerBatch): readonly ProducerBatch[] {
-    const half = (place: number): ProducerBatch => {
-      const orderSpan = batch.orderSpan / 2
-      const memory = Buffer.allocUnsafeSlow(batch.memory.length)
-      return new ProducerBatch(memory, batch.createdMs, batch.order + place * orderSpan, orderSpan)
-    }
-    const halves = [half(0), half(1)] as const
-    batch.splitInto(halves)
-    for (const each of halves) {
-      each.trim()
-      this.#bufferedBytes += each.memory.length
-      this.#openBatches++
-    }
-    this.#done(batch)
-    return halves
+  /** All records have their result. A transaction also waits for expired batches, which must not reach the next one. */
+  get #isEmptied(): boolean {
+    return this.#waiting.isEmpty && this.#openBatches === (this.transactions === undefined ? this.#expiredBatches : 0)
   }
 
   #resolveEmptied(): void {
-    if (this.#openBatches > 0 || !this.#waiting.isEmpty) return
+    if (!this.#isEmptied) return
     for (const resolve of this.#emptied.splice(0)) resolve()
   }
 
@@ -471,8 +366,8 @@ export class Producer implements AsyncDisposable {
   #goOn(): void {
     this.#waiting.offer(
       this.env.clock.monotonicMs(),
-      (record, delivery) => this.#put(record, delivery),
-      (record, delivery) => delivery.failed(notStored(this.#waitedTooLong(record))),
+      (record, delivery, sinceMs) => this.#put(record, delivery, sinceMs),
+      (record, delivery, isTotalOver) => delivery.failed(notStored(this.#waitedTooLong(record, isTotalOver))),
     )
     for (const topic of this.#refusedTopics) this.cluster.forget(topic)
     this.#refusedTopics.clear()
@@ -480,10 +375,10 @@ export class Producer implements AsyncDisposable {
     this.#resolveEmptied()
   }
 
-  #waitedTooLong({ topic, partition = 0 }: ProducerRecord): TimeoutError {
-    const { bufferBytes, maxBlockMs } = this.options
+  #waitedTooLong({ topic, partition = 0 }: ProducerRecord, isTotalOver: boolean): TimeoutError {
+    const { bufferBytes, maxBlockMs, deliveryTimeoutMs } = this.options
     const { failure } = this.cluster
-    const after = `after maxBlockMs = ${maxBlockMs}`
+    const after = isTotalOver ? `after deliveryTimeoutMs = ${deliveryTimeoutMs}` : `after maxBlockMs = ${maxBlockMs}`
     const count = this.cluster.topic(topic)?.partitions.length ?? 0
     const what = count > 0 ? `partition ${partition} of ${topic}` : `topic ${topic}`
     if (partition < count) return new TimeoutError(`no free memory in bufferBytes = ${bufferBytes} ${after}`, failure)
@@ -511,7 +406,7 @@ export class Producer implements AsyncDisposable {
    * the meantime. Errors: the signal's reason. The records are sent in any case.
    */
   async flush(options: Abortable = {}): Promise<void> {
-    if (this.#openBatches === 0 && this.#waiting.isEmpty) return
+    if (this.#isEmptied) return
     this.#sender.hurry(true)
     try {
       await unlessAborted(options, () => new Promise<void>((resolve) => this.#emptied.push(resolve)))

@@ -12,6 +12,7 @@ import type { ResponseOf } from "../../protocol/message.js"
 import { initProducerId } from "../../protocol/messages/init-producer-id.js"
 import { produce } from "../../protocol/messages/produce.js"
 import { inBackground } from "../background.js"
+import { brokerTimeoutMs } from "../broker-timeout.js"
 import type { Cluster, Lane as ConnectionLane } from "../cluster.js"
 import { denialOf } from "../denial.js"
 import { BrokerError, type ClientError, ClosedError, ConnectionError, TimeoutError } from "../errors.js"
@@ -35,6 +36,16 @@ export interface SenderOptions {
 }
 
 type PartitionAnswer = ResponseOf<typeof produce>["responses"][number]["partitionResponses"][number]
+
+/** What the sender reports to the owner of the batches. */
+export interface SenderEvents {
+  /** The batch is finished, and its memory can be reused. */
+  done(batch: ProducerBatch): void
+  /** The records of the batch have failed, but the batch is not finished yet. */
+  expired(): void
+  /** The parts replace the batch. */
+  replaced(batch: ProducerBatch, parts: readonly ProducerBatch[]): void
+}
 
 interface Sent {
   readonly queue: PartitionQueue
@@ -86,7 +97,7 @@ const sequenceErrors: ReadonlySet<number> = new Set([
 const quickAttemptsMax = 4
 /** The coordinator usually needs only a moment to end the previous transaction. */
 const previousTransactionMs = 20
-/** How often deadlines are checked if nothing else happens. */
+/** How often waiting batches are looked at if nothing else happens. */
 const sweepMs = 500
 
 export class Sender {
@@ -110,10 +121,7 @@ export class Sender {
     private readonly env: Env,
     private readonly cluster: Cluster,
     private readonly options: SenderOptions,
-    /** Called when the batch is finished and its memory can be reused. */
-    private readonly done: (batch: ProducerBatch) => void,
-    /** Divides the records of a batch into two batches. */
-    private readonly split: (batch: ProducerBatch) => readonly ProducerBatch[],
+    private readonly events: SenderEvents,
     /** Undefined: the batches are not part of transactions. */
     private readonly transactions?: SenderTransactions,
   ) {
@@ -201,21 +209,21 @@ export class Sender {
 
   #pump(): void {
     if (this.#isClosed) return
-    if (this.#abandoned !== undefined) {
-      this.#dropUnsent(this.#abandoned)
-      return
-    }
+    if (this.#abandoned !== undefined) this.#dropUnsent(this.#abandoned)
     const nowMs = this.env.clock.monotonicMs()
     const byLeader = new Map<number, PartitionQueue[]>()
     for (const queue of this.#active) {
-      this.#giveUpLate(queue, nowMs)
+      this.#dropWithdrawn(queue)
+      const deadlineMs = this.#giveUpLate(queue, nowMs)
       if (queue.isEmpty) {
         this.#active.delete(queue)
         continue
       }
-      this.#wakeAt(nowMs + sweepMs)
+      this.#wakeAt(Math.min(deadlineMs, nowMs + sweepMs))
       const next = queue.next
-      if (next === undefined || queue.span >= this.#inFlightMaxOf(queue)) continue
+      if (next?.hasWithdrawn === true && !next.isExpired) this.#soon()
+      if (next === undefined || next.isExpired || next.hasWithdrawn || this.#abandoned !== undefined) continue
+      if (queue.span >= this.#inFlightMaxOf(queue)) continue
       const lingersUntilMs = queue.ready.length > 0 || this.#flushing > 0 ? 0 : next.createdMs + this.options.lingerMs
       const dueMs = Math.max(lingersUntilMs, queue.blockedUntilMs)
       if (dueMs > nowMs) {
@@ -316,7 +324,7 @@ export class Sender {
 
   #send(lane: Lane, sent: readonly Sent[]): void {
     const { leaderId } = lane
-    const { acks, requestTimeoutMs, compressionLevel } = this.options
+    const { acks, requestTimeoutMs: timeoutMs, compressionLevel } = this.options
     const { transactionalId = null, produceApi = produce } = this.transactions ?? {}
     const isTransactional = transactionalId !== null
     const topics = new Map<string, { index: number; records: Buffer }[]>()
@@ -335,8 +343,7 @@ export class Sender {
       partitionData,
     }))
     lane.requests++
-    const request = { transactionalId, acks, timeoutMs: requestTimeoutMs, topicData }
-    const timeoutMs = requestTimeoutMs + answerMarginMs
+    const request = { transactionalId, acks, timeoutMs: brokerTimeoutMs(timeoutMs), topicData }
     const lost = (error: unknown) => this.#lost(sent, error)
     // A broker that refuses a request without a response, for example because it is no longer the leader, closes the
     // connection.
@@ -369,17 +376,23 @@ export class Sender {
   }
 
   #delivered(queue: PartitionQueue, batch: ProducerBatch, baseOffset: number, logAppendTimeMs: number): void {
-    this.#observe(queue, batch, baseOffset)
-    batch.delivered(baseOffset, logAppendTimeMs)
-    this.done(batch)
+    if (!batch.isExpired) {
+      this.#observe(queue, batch, baseOffset)
+      batch.delivered(baseOffset, logAppendTimeMs)
+    }
+    this.events.done(batch)
   }
 
   #failed(queue: PartitionQueue, batch: ProducerBatch, error: ClientError, mayBeStored = batch.isInDoubt): void {
+    if (!batch.isExpired) this.#report(queue, batch, error, mayBeStored)
+    this.events.done(batch)
+  }
+
+  #report(queue: PartitionQueue, batch: ProducerBatch, error: ClientError, mayBeStored: boolean): void {
     error.stored = mayBeStored ? "maybe" : "no"
     this.transactions?.failed(error, batch.baseSequence >= 0)
     this.#observe(queue, batch, -1, error)
     batch.failed(error)
-    this.done(batch)
   }
 
   #observe({ topic, partition }: PartitionQueue, batch: ProducerBatch, baseOffset: number, error?: Error): void {
@@ -437,9 +450,9 @@ export class Sender {
     }
     if (!queue.landed(batch)) return
     // The batch is too large for the topic. Its parts may be small enough.
-    if (errorCode === Errors.MESSAGE_TOO_LARGE && batch.count > 1) {
+    if (errorCode === Errors.MESSAGE_TOO_LARGE && batch.count > 1 && !batch.isExpired) {
       queue.refusesLargeBatches = true
-      for (const half of this.split(batch)) queue.putBack(half)
+      this.#replace(queue, batch, batch.halves())
       return
     }
     this.#refused(queue, batch, errorCode, errorMessage)
@@ -505,22 +518,52 @@ export class Sender {
     return Math.round(delayMs * (0.8 + this.env.random.int(401) / 1000))
   }
 
-  #giveUpLate(queue: PartitionQueue, nowMs: number): void {
-    const { deliveryTimeoutMs } = this.options
-    while (
-      queue.inFlight.length === 0 &&
-      queue.next !== undefined &&
-      nowMs - queue.next.createdMs >= deliveryTimeoutMs
-    ) {
-      const batch = queue.ready.shift() ?? queue.open!
-      if (queue.open === batch) queue.open = undefined
-      queue.numberIsOver(batch)
-      const { topic, partition } = queue
-      const reason = batch.problem ?? this.#whyNot(queue)
-      const whether = batch.isInDoubt ? "may have been stored" : "was not stored"
-      const message = `${topic}-${partition}: not acknowledged within deliveryTimeoutMs = ${deliveryTimeoutMs}, and ${whether}: ${reason}`
-      this.#failed(queue, batch, new TimeoutError(message))
+  #replace(queue: PartitionQueue, batch: ProducerBatch, parts: readonly ProducerBatch[]): void {
+    for (const part of parts) queue.putBack(part)
+    this.events.replaced(batch, parts)
+  }
+
+  #dropWithdrawn(queue: PartitionQueue): void {
+    for (let batch = queue.next; batch?.hasWithdrawn === true && !batch.isExpired; batch = queue.next) {
+      queue.remove(batch)
+      this.#replace(queue, batch, batch.withoutWithdrawn())
     }
+  }
+
+  /**
+   * Fails the records whose time is over, and returns the next deadline. A batch with a number stays in the queue while
+   * batches are in flight, because their responses decide which numbers follow.
+   */
+  #giveUpLate(queue: PartitionQueue, nowMs: number): number {
+    const { deliveryTimeoutMs } = this.options
+    let deadlineMs = Number.POSITIVE_INFINITY
+    const isLate = ({ sinceMs }: ProducerBatch): boolean => {
+      if (nowMs >= sinceMs + deliveryTimeoutMs) return true
+      deadlineMs = Math.min(deadlineMs, sinceMs + deliveryTimeoutMs)
+      return false
+    }
+    const remove = (batch: ProducerBatch): void => {
+      queue.remove(batch)
+      this.events.done(batch)
+    }
+    for (const batch of queue.inFlight) if (!batch.isExpired && isLate(batch)) this.#expire(queue, batch, true)
+    for (let batch = queue.nextUnexpired; batch !== undefined && isLate(batch); batch = queue.nextUnexpired) {
+      this.#expire(queue, batch, batch.isInDoubt)
+      if (batch.baseSequence < 0) remove(batch)
+    }
+    while (queue.next?.isExpired === true && (queue.inFlight.length === 0 || queue.next.baseSequence < 0))
+      remove(queue.next)
+    return deadlineMs
+  }
+
+  #expire(queue: PartitionQueue, batch: ProducerBatch, mayBeStored: boolean): void {
+    const { topic, partition } = queue
+    const reason = batch.problem ?? this.#whyNot(queue)
+    const whether = mayBeStored ? "may have been stored" : "was not stored"
+    const message = `${topic}-${partition}: not acknowledged within deliveryTimeoutMs = ${this.options.deliveryTimeoutMs}, and ${whether}: ${reason}`
+    batch.isExpired = true
+    this.#report(queue, batch, new TimeoutError(message), mayBeStored)
+    this.events.expired()
   }
 
   #whyNot(queue: PartitionQueue): string {
@@ -578,6 +621,3 @@ export class Sender {
     if (this.#ownConnection !== undefined) this.cluster.closeLane(this.#ownConnection)
   }
 }
-
-/** A broker responds within `requestTimeoutMs`. This is the additional time for the network. */
-const answerMarginMs = 5_000

@@ -13,7 +13,7 @@ import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import { partitionKey } from "../consumer/group/membership.js"
 import type { OffsetsOfGroup } from "../consumer/group/transactional-reading.js"
 import type { TopicPartition } from "../consumer/record-reader.js"
-import { BrokerError, ClientError, ConfigError, GroupError, TransactionError } from "../errors.js"
+import { BrokerError, ClientError, ConfigError, copyOf, GroupError, type Stored, TransactionError } from "../errors.js"
 import type { ProducerIdentity } from "./partition-queue.js"
 import type { Producer, ProducerRecord, RecordMetadata } from "./producer.js"
 import type { ProducerControl } from "./sender-transactions.js"
@@ -72,8 +72,8 @@ export class OpenTransaction implements Transaction {
   #needsEpoch = false
   /** Records that are being encoded. */
   readonly #encoding = new Set<Promise<unknown>>()
-  /** Offsets that are being sent. */
-  readonly #sending = new Set<Promise<void>>()
+  /** Calls of `sendAll` and `sendOffsets` that have no result yet. */
+  readonly #sending = new Set<Promise<unknown>>()
   readonly #committed: (() => void)[] = []
   /** With transaction version 1, partitions are added before their first record. */
   readonly #added = new Set<string>()
@@ -121,7 +121,13 @@ export class OpenTransaction implements Transaction {
   }
 
   sendAll(records: readonly ProducerRecord[]): Promise<RecordMetadata[]> {
-    return this.#sent(this.#lateRefusal(), () => this.parts.producer.sendAll(records))
+    return this.#awaitedAtEnd(this.#sent(this.#lateRefusal(), () => this.parts.producer.sendAll(records)))
+  }
+
+  #awaitedAtEnd<T>(sent: Promise<T>): Promise<T> {
+    this.#sending.add(sent)
+    sent.catch(() => {}).finally(() => this.#sending.delete(sent))
+    return sent
   }
 
   /** Applies to records that are sent from now on. */
@@ -133,7 +139,7 @@ export class OpenTransaction implements Transaction {
     const sent =
       refused === undefined
         ? send().catch((error: unknown) => Promise.reject(this.#fail(error)))
-        : Promise.reject(refused)
+        : Promise.reject(withStored(refused, "no"))
     // `commit` reports the error too, so a program need not await each record.
     sent.catch(() => {})
     return sent
@@ -209,10 +215,7 @@ export class OpenTransaction implements Transaction {
 
   sendOffsets(from: GroupConsumer | GroupOffsetsToSend): Promise<void> {
     const refused = this.#lateRefusal()
-    const sent = refused === undefined ? this.#sendOffsets(from) : Promise.reject(refused)
-    if (refused === undefined) this.#sending.add(sent)
-    sent.catch(() => {}).finally(() => this.#sending.delete(sent))
-    return sent
+    return this.#awaitedAtEnd(refused === undefined ? this.#sendOffsets(from) : Promise.reject(refused))
   }
 
   async #sendOffsets(from: GroupConsumer | GroupOffsetsToSend): Promise<void> {
@@ -247,7 +250,7 @@ export class OpenTransaction implements Transaction {
       await Promise.allSettled(this.#encoding)
       await Promise.allSettled([producer.flush(), ...this.#sending])
       const refused = this.#refusal()
-      if (refused !== undefined) throw refused
+      if (refused !== undefined) throw withStored(refused, "no")
       this.#state = "committing"
     }
     let next: ProducerIdentity | undefined
@@ -257,7 +260,7 @@ export class OpenTransaction implements Transaction {
       const failure = asTransactionError(error)
       if (failure.nextStep === "abort") this.#state = "open"
       if (failure.nextStep !== "retry") this.#fail(failure)
-      throw failure
+      throw withStored(failure, failure.nextStep === "abort" ? "no" : "maybe")
     }
     this.#end(next ?? identity)
     for (const committed of this.#committed) committed()
@@ -354,8 +357,12 @@ export function asTransactionError(error: unknown): TransactionError {
   const passes = retriable || (isAnswer && transactionErrorOf(error.errorCode, "").retriable)
   const failure = new TransactionError(code, message, isFinal ? "new producer" : "abort", passes, error)
   failure.stored = stored
-  return failure
+  return Object.defineProperty(failure, "results", { value: error.results, configurable: true, writable: true })
 }
+
+/** Other calls may get the same error with another `stored`. */
+export const withStored = (error: TransactionError, stored: Stored): TransactionError =>
+  error.stored === stored ? error : Object.assign(copyOf(error), { stored })
 
 /**
  * Whether the producer can continue after a batch was refused with this error. INVALID_PRODUCER_EPOCH does not tell:

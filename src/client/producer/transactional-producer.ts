@@ -15,7 +15,7 @@ import { type ProcessOptions, processInTransactions, type RecordsHandler } from 
 import type { ProducerIdentity } from "./partition-queue.js"
 import { Producer, type ProducerOptions } from "./producer.js"
 import type { ProducerControl } from "./sender-transactions.js"
-import { asTransactionError, OpenTransaction, type Transaction } from "./transaction.js"
+import { asTransactionError, OpenTransaction, type Transaction, withStored } from "./transaction.js"
 import { type TransactionRequestOptions, TransactionRequests } from "./transaction-requests.js"
 
 export interface TransactionalProducerOptions extends ProducerOptions, TransactionRequestOptions {
@@ -96,12 +96,13 @@ export class TransactionalProducer implements AsyncDisposable {
     try {
       await transaction.commit()
     } catch (error) {
-      const { nextStep, code, reason } = asTransactionError(error)
+      const failure = asTransactionError(error)
+      const { nextStep, code, reason, stored = "maybe" } = failure
       if (nextStep === "abort") await this.#abort(transaction)
-      if (nextStep !== "retry") throw this.#ruin ?? error
+      if (nextStep !== "retry") throw withStored(this.#ruin ?? failure, stored)
       // Another call would run the function again, although its transaction may be committed.
       const what = `it is not known whether the transaction is committed: ${reason}`
-      throw this.#ruined(new TransactionError(code, what, "new producer", false, error))
+      throw withStored(this.#ruined(new TransactionError(code, what, "new producer", false, error)), "maybe")
     }
   }
 

@@ -6,7 +6,8 @@
  * and no other record of its topic gets into a batch. With more than `alwaysAllowed` records, their total size is
  * limited: `isFull` then tells the producer to refuse further calls.
  */
-import type { ProducerRecord, QueuedDelivery } from "./producer.js"
+import type { QueuedDelivery } from "./deliveries.js"
+import type { ProducerRecord } from "./producer.js"
 
 interface Waiting {
   readonly record: ProducerRecord
@@ -38,6 +39,8 @@ export class WaitingRecords {
     private readonly bytesMax: number,
     /** Longest time since the record was added, or since the last record of its topic was added to a batch. */
     private readonly waitMsMax: number,
+    /** Longest time since the record was added. */
+    private readonly totalMsMax: number,
   ) {}
 
   get isEmpty(): boolean {
@@ -70,16 +73,16 @@ export class WaitingRecords {
    */
   offer(
     nowMs: number,
-    put: (record: ProducerRecord, delivery: QueuedDelivery) => boolean,
-    late: (record: ProducerRecord, delivery: QueuedDelivery) => void,
+    put: (record: ProducerRecord, delivery: QueuedDelivery, sinceMs: number) => boolean,
+    late: (record: ProducerRecord, delivery: QueuedDelivery, isTotalOver: boolean) => void,
   ): void {
     for (const [name, topic] of [...this.#topics]) {
       let hasProgress = false
       for (let first = topic.records[topic.head]; first !== undefined; first = topic.records[topic.head]) {
-        const { record, delivery } = first
+        const { record, delivery, sinceMs } = first
         if (delivery.isGivenUp !== true) {
-          if (nowMs >= this.#deadlineMs(topic)) late(record, delivery)
-          else if (put(record, delivery)) hasProgress = true
+          if (nowMs >= this.#deadlineMs(topic)) late(record, delivery, nowMs >= sinceMs + this.totalMsMax)
+          else if (put(record, delivery, sinceMs)) hasProgress = true
           else break
         }
         topic.head++
@@ -110,7 +113,8 @@ export class WaitingRecords {
   }
 
   #deadlineMs({ records, head, progressMs }: WaitingTopic): number {
-    return Math.max(records[head]!.sinceMs, progressMs) + this.waitMsMax
+    const { sinceMs } = records[head]!
+    return Math.min(Math.max(sinceMs, progressMs) + this.waitMsMax, sinceMs + this.totalMsMax)
   }
 
   /** When the next record will have waited too long. Undefined: there are no records. */

@@ -7,6 +7,7 @@
  * result expire while others wait behind them.
  */
 import { ClientCore } from "../../../src/client/core.js"
+import type { ClientError } from "../../../src/client/errors.js"
 import type { Env } from "../../../src/env/env.js"
 import { Errors } from "../../../src/protocol/errors.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
@@ -14,6 +15,7 @@ import { errorsAfterAppend, refusingStored } from "../../../src/sim/refused-answ
 import type { ClusterModel, ClusterTopic } from "./model.js"
 
 const recordsOpenMax = 100
+const abortChance = 0.2
 
 export class ClientProducer {
   readonly name: string
@@ -58,15 +60,15 @@ export class ClientProducer {
       this.#open += 1
       try {
         const record = { key: String(value), value: random.bytes(random.int(model.options.valueBytesMax)) }
-        const { offset } = await producer.send({ topic: topic.name, partition, ...record })
+        const { offset } = await producer.send({ topic: topic.name, partition, ...record }, { signal: this.#signal() })
         model.remark(() => `${this.name} ${topic.partitionName(partition)} ${value}: offset ${offset}`)
         model.counts.acknowledged += 1
         if (offset >= 0n) model.history.acknowledged(value, Number(offset), true)
         topic.hasCommitted.add(partition)
       } catch (error) {
-        const { message } = error as Error
+        const { message, stored } = error as ClientError
         model.remark(() => `${this.name} ${topic.partitionName(partition)} ${value}: ${message}`)
-        if (!/may have/.test(message)) model.history.refused(value)
+        if (stored === "no") model.history.refused(value)
       }
       this.#open -= 1
     }
@@ -84,6 +86,14 @@ export class ClientProducer {
       await model.think(env, random)
     }
     await client.close()
+  }
+
+  /** Some sends are aborted: while they linger, are in flight, or wait for their next attempt. */
+  #signal(): AbortSignal | undefined {
+    if (!this.#random.chance(abortChance)) return undefined
+    const controller = new AbortController()
+    this.env.timers.after(this.#random.magnitude(1, this.#deliveryTimeoutMs), () => controller.abort())
+    return controller.signal
   }
 
   #errorFor(partition: string): number {
