@@ -26,6 +26,7 @@ import {
   parseBootstrap,
   type ProducerConfig,
   type TransactionalProducerConfig,
+  untilOption,
 } from "./options.js"
 import { refuseUnknownOptions } from "./option-names.js"
 import { type Observer, unobserved } from "./observer.js"
@@ -162,10 +163,18 @@ export class ClientCore implements AsyncDisposable {
     const reading = this.#readingOptions(config)
     const closed = () => this.#open.delete(consumer)
     const consumer: Consumer | GroupConsumer = isMember
-      ? new GroupConsumer(this.env, this.#cluster, groupConsumerOptions(config, reading), closed)
+      ? new GroupConsumer(this.env, this.#cluster, groupConsumerOptions(config, reading), closed, () =>
+          this.#deadLetterProducer(),
+        )
       : new Consumer(this.env, this.#cluster, { ...this.#readSet(config), ...reading }, closed)
     this.#open.add(consumer)
     return consumer
+  }
+
+  /** Its consumer closes it, after the last handler. Only the topic limits the size of a dead letter. */
+  #deadLetterProducer(): Producer {
+    const options = this.#producerOptions("producer", { lingerMs: 0, maxRequestBytes: answerBytesMax })
+    return new Producer(this.env, this.#cluster, options, () => {})
   }
 
   #readSet({
@@ -178,7 +187,8 @@ export class ClientCore implements AsyncDisposable {
   }
 
   #readingOptions(config: ConsumerConfig): FetcherOptions & { readonly from: Reset; readonly maxBlockMs: number } {
-    const { from = "latest" } = config
+    const until = untilOption(config.until)
+    const { from = until === undefined ? "latest" : "earliest" } = config
     if (from !== "earliest" && from !== "latest" && !(typeof from === "object" && from.timestamp >= 0))
       throw new ConfigError(`from: ${JSON.stringify(from)} is neither "earliest", "latest" nor { timestamp }`)
     const { isolationLevel = "read_uncommitted" } = config
@@ -190,6 +200,7 @@ export class ClientCore implements AsyncDisposable {
       atLeastOne(limitOption(name, value, fallback, 0, max))
     return {
       from,
+      until,
       resetTo: typeof from === "object" ? "earliest" : from,
       maxWaitMs: limitOption("maxWaitMs", config.maxWaitMs, 500),
       minBytes: bytes("minBytes", config.minBytes, 1),

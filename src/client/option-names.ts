@@ -5,6 +5,7 @@
  * encryption. The compiler compares these lists with the types of the options.
  */
 import type { Acl } from "./admin/acls.js"
+import type { RetryOptions } from "./consumer/group/failed-records.js"
 import { ConfigError } from "./errors.js"
 import type {
   AdminConfig,
@@ -69,6 +70,7 @@ const consumer: Names<ConsumerConfig> = {
   topics: true,
   partitions: true,
   from: true,
+  until: true,
   maxWaitMs: true,
   minBytes: true,
   maxBytes: true,
@@ -96,6 +98,8 @@ const groupConsumer: Names<GroupConsumerConfig> = {
   groupRemoteAssignor: true,
 }
 
+const retry: Names<RetryOptions> = { attempts: true, delayMs: true, delayMaxMs: true, when: true }
+
 const admin: Names<AdminConfig> = { timeoutMs: true }
 
 const acl: Names<Acl> = {
@@ -114,6 +118,7 @@ const all = {
   "transactional producer": transactionalProducer,
   consumer,
   "consumer of a group": groupConsumer,
+  retry,
   admin,
   "TLS connection": tlsOptionNames,
   "rule or filter of ACLs": acl,

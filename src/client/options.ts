@@ -5,6 +5,7 @@
  */
 import { type CompressionType, compressionTypes } from "../protocol/batch-header.js"
 import type { PeerAddress } from "../net/peer.js"
+import type { Until } from "./consumer/fetcher.js"
 import { ConfigError } from "./errors.js"
 import type { SecurityOptions } from "./security-options.js"
 
@@ -92,9 +93,14 @@ export interface ConsumerConfig {
   readonly partitions?: readonly { readonly topic: string; readonly partition: number }[]
   /**
    * Where reading starts, and where it continues if the next record was deleted. A timestamp selects the first record
-   * that is not older. Default: "latest".
+   * that is not older. Default: "latest", and with `until` "earliest".
    */
   readonly from?: "earliest" | "latest" | { readonly timestamp: number }
+  /**
+   * Where reading ends in each partition: before the first record with this offset or that is not older than this
+   * timestamp, and at the latest at the present end ("latest"). Default: reading does not end.
+   */
+  readonly until?: Until
   /** How long a broker waits for `minBytes`. Default: 500. */
   readonly maxWaitMs?: number
   /** A broker responds when it has this number of bytes. Default: 1. */
@@ -124,11 +130,11 @@ export interface GroupConsumerConfig extends Omit<ConsumerConfig, "partitions"> 
   readonly groupId: string
   /** Topics to read, including partitions that are added later. */
   readonly topics: readonly string[]
-  /** Where reading starts in partitions without a committed offset. Default: "latest". */
+  /** Where reading starts in partitions without a committed offset. Default: as without a group. */
   readonly from?: NonNullable<ConsumerConfig["from"]>
   /** Commits processed records automatically. Default: true. */
   readonly autoCommit?: boolean
-  /** Time between automatic commits. Default: 5,000. */
+  /** Time between automatic commits. Default: 5,000, and earlier when the consumer has nothing to do. */
   readonly autoCommitIntervalMs?: number
   /**
    * "classic" (default), or "consumer": KIP-848, in which the broker assigns partitions. All members of a group use the
@@ -225,6 +231,16 @@ export function limitOption(
   const chosen = value ?? fallback
   if (chosen >= min && (Number.isInteger(chosen) || chosen === Number.POSITIVE_INFINITY)) return Math.min(chosen, max)
   throw new ConfigError(`${name}: ${chosen} is not a whole number of at least ${min}`)
+}
+
+/** Errors: ConfigError. */
+export function untilOption(until: Until | undefined): Until | undefined {
+  if (until === undefined || until === "latest") return until
+  const { timestamp, offset } = Object(until) as { timestamp?: unknown; offset?: unknown }
+  if (offset === undefined && Number.isInteger(timestamp) && (timestamp as number) >= 0)
+    return { timestamp: timestamp as number }
+  if (timestamp === undefined && typeof offset === "bigint" && offset >= 0n) return { offset }
+  throw new ConfigError('until: use "latest", { timestamp } with milliseconds since 1970, or { offset } with a bigint')
 }
 
 export function compressionOption(value: string | undefined): CompressionType {

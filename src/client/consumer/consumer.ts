@@ -20,6 +20,7 @@ export interface ConsumerOptions extends FetcherOptions {
 export class Consumer extends RecordReader {
   readonly #missing: MissingTopics
   #timer: Timer | undefined
+  #hasMissingTopics = false
 
   constructor(
     env: Env,
@@ -49,6 +50,7 @@ export class Consumer extends RecordReader {
         if (this.fetcher.position(topic, partition) === undefined)
           this.fetcher.add(topic, partition, isFirst ? this.options.from : "earliest")
     }
+    this.#hasMissingTopics = missing.length > 0
     const failure = this.#missing.verdict(missing)
     if (failure !== undefined) this.fail(failure)
     if (failure !== undefined && !this.#missing.isRefused(missing)) return
@@ -64,6 +66,10 @@ export class Consumer extends RecordReader {
 
   protected override get groupId(): undefined {
     return undefined
+  }
+
+  protected override get hasItsPartitions(): boolean {
+    return !this.#hasMissingTopics
   }
 
   protected override asked(): void {}

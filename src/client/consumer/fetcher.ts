@@ -33,7 +33,12 @@ export interface FetcherOptions {
   readonly retryBackoffMs: number
   /** Where reading continues if the next record was deleted. Undefined: this is an error. */
   readonly resetTo: "earliest" | "latest" | undefined
+  /** Where reading ends. Undefined: it does not end. */
+  readonly until?: Until | undefined
 }
+
+/** Reading ends before the first record with this time or offset, and at the latest at the present end. */
+export type Until = "latest" | { readonly timestamp: number } | { readonly offset: bigint }
 
 export interface FetcherEvents {
   /** There may be records for the program, or a position is known. */
@@ -79,8 +84,9 @@ export class Fetcher {
   readonly #brokers = new Map<number, Broker>()
   /** The partitions in the order in which they return records. */
   #turns: Position[] = []
+  /** The ends of partitions that were removed. They stay the same if a partition is added again. */
+  readonly #endOffsets = new Map<string, number>()
   #isComing = false
-
   #timer: Timer | undefined
   #timerDueMs = Number.POSITIVE_INFINITY
   #isClosed = false
@@ -105,7 +111,7 @@ export class Fetcher {
    */
   add(topic: string, partition: number, from: Reset | number, leaderEpoch = -1): Position {
     const key = keyOf(topic, partition)
-    const position = this.#positions.get(key) ?? new Position(topic, partition, this.options)
+    const position = this.#positions.get(key) ?? this.#newPosition(topic, partition)
     this.#positions.set(key, position)
     if (typeof from === "number") position.seek(from, leaderEpoch)
     else position.resetTo(from)
@@ -114,11 +120,27 @@ export class Fetcher {
     return position
   }
 
+  #newPosition(topic: string, partition: number): Position {
+    const position = new Position(topic, partition, this.options)
+    const { until } = this.options
+    const known = this.#endOffsets.get(keyOf(topic, partition))
+    if (known !== undefined) position.endOffset = known
+    if (known !== undefined || until === undefined) return position
+    // The present end comes first. Otherwise records that arrive between the two requests would be read.
+    position.unknownEnds.push("latest")
+    if (until === "latest") return position
+    if ("offset" in until) position.endOffset = Number(until.offset)
+    else position.unknownEnds.push(until)
+    return position
+  }
+
   remove(topic: string, partition: number): void {
     const key = keyOf(topic, partition)
     const position = this.#positions.get(key)
     if (position === undefined) return
     this.#positions.delete(key)
+    if (this.options.until !== undefined && position.unknownEnds.length === 0)
+      this.#endOffsets.set(key, position.endOffset)
     this.#turns = this.#turns.filter((each) => each !== position)
     position.generation++
   }
@@ -173,6 +195,8 @@ export class Fetcher {
     const resets = new Map<number, Position[]>()
     for (const position of this.#positions.values()) {
       if (position.isAsked || position.isPaused || position.isStuck) continue
+      const isKnown = position.unknown === undefined
+      if (isKnown && position.fetchOffset! >= position.endOffset) continue
       if (position.blockedUntilMs > nowMs) {
         this.#wakeAt(position.blockedUntilMs)
         continue
@@ -180,7 +204,7 @@ export class Fetcher {
       const isFull =
         bufferedBytes >= this.options.bufferBytes || position.bufferedBytes >= this.options.partitionMaxBytes
       const nodeId = this.#nodeFor(position, nowMs)
-      if (isFull && position.fetchOffset !== undefined) {
+      if (isFull && isKnown) {
         if (nodeId !== undefined) isPartial.add(nodeId)
         continue
       }
@@ -193,7 +217,7 @@ export class Fetcher {
         })
         continue
       }
-      const group = position.fetchOffset === undefined ? resets : wanted
+      const group = isKnown ? wanted : resets
       const known = group.get(nodeId)
       if (known === undefined) group.set(nodeId, [position])
       else known.push(position)
@@ -204,8 +228,8 @@ export class Fetcher {
   }
 
   #nodeFor(position: Position, nowMs: number): number | undefined {
-    const { topic, partition, preferredReplica, fetchOffset } = position
-    if (fetchOffset !== undefined && preferredReplica !== undefined && nowMs < preferredReplica.untilMs) {
+    const { topic, partition, preferredReplica, unknown } = position
+    if (unknown === undefined && preferredReplica !== undefined && nowMs < preferredReplica.untilMs) {
       if (this.cluster.addressOf(preferredReplica.nodeId) !== undefined) return preferredReplica.nodeId
       // The follower has left the cluster. The leader names another one if there is one.
       position.preferredReplica = undefined
@@ -215,10 +239,10 @@ export class Fetcher {
     return leaderId < 0 ? undefined : leaderId
   }
 
-  /** Requests the offsets where reading starts. */
+  /** Requests the offsets where reading starts or ends. */
   async #lookUp(nodeId: number, positions: readonly Position[]): Promise<void> {
     const { isReadCommitted, requestTimeoutMs } = this.options
-    const asked = positions.map((position) => ({ position, generation: position.generation, reset: position.reset! }))
+    const asked = positions.map((position) => ({ position, generation: position.generation, reset: position.unknown! }))
     for (const position of positions) position.isAsked = true
     const byTopic = new Map<string, { partitionIndex: number; currentLeaderEpoch: number; timestamp: number }[]>()
     for (const { position, reset } of asked) {
@@ -247,6 +271,9 @@ export class Fetcher {
         if (position.generation !== generation) continue
         if (answer === undefined) this.#block(position)
         else if (answer.errorCode !== Errors.NONE) this.#failed(position, answer.errorCode, "its offsets")
+        else if (position.unknownEnds.shift() !== undefined) {
+          if (answer.offset >= 0) position.endOffset = Math.min(position.endOffset, answer.offset)
+        }
         // No record is as new as the timestamp, so reading starts at the end.
         else if (answer.offset < 0 && typeof reset === "object") position.resetTo("latest")
         else position.seek(Math.max(0, answer.offset))
@@ -433,7 +460,10 @@ export class Fetcher {
     position.lastStableOffset = lastStableOffset
     position.logStartOffset = logStartOffset
     const { records, abortedTransactions } = answer
-    return position.add((records as Buffer | null) ?? noRecords, abortedTransactions ?? []) > 0
+    if (position.add((records as Buffer | null) ?? noRecords, abortedTransactions ?? []) > 0) return true
+    // The log may have lost its end. The leader's response to ListOffsets tells.
+    if (this.options.until !== undefined && highWatermark < position.endOffset) position.unknownEnds.push("latest")
+    return false
   }
 
   #outOfRange(nodeId: number, position: Position): void {

@@ -41,6 +41,20 @@ export interface ReadingRules {
 /** Where reading starts if there is no offset yet. */
 export type Reset = "earliest" | "latest" | { readonly timestamp: number }
 
+/** Offsets from `start` up to, but not including, `end`. */
+export interface OffsetRange {
+  readonly start: number
+  readonly end: number
+}
+
+/** Records that a group has processed although earlier ones are not finished. */
+export interface FinishedRecords {
+  /** In ascending order. */
+  readonly ranges: readonly OffsetRange[]
+  /** None of them has a higher leader epoch. A record with a higher one replaces a record that the log has lost. */
+  readonly leaderEpoch: number
+}
+
 export class Position {
   /** Offset of the next fetch request. Undefined: not known yet. */
   fetchOffset: number | undefined
@@ -48,6 +62,10 @@ export class Position {
   offset = -1
   /** Set until the offset for this start is known. */
   reset: Reset | undefined
+  /** No record at or after this offset is returned. */
+  endOffset = Number.POSITIVE_INFINITY
+  /** Positions whose offsets are requested before reading continues. Each can reduce `endOffset`. */
+  readonly unknownEnds: Reset[] = []
   isPaused = false
   /**
    * The consumer returns no records of this partition for now: it is being moved to another member, or too many of its
@@ -73,6 +91,9 @@ export class Position {
   lastEpoch = -1
   /** Increased by every seek. */
   generation = 0
+  #finished: FinishedRecords | undefined
+  /** Index of the first range of `#finished` that may contain the next record. */
+  #rangeIndex = 0
   #buffered: Buffered[] = []
   #bytes = 0
   #reading: Iterator<ConsumerRecord> | undefined
@@ -100,6 +121,31 @@ export class Position {
   /** `next` returns a record or throws an error. */
   get hasNext(): boolean {
     return this.hasBuffered || this.#refusal !== undefined
+  }
+
+  /** The position whose offset must be requested before the next fetch. */
+  get unknown(): Reset | undefined {
+    return this.unknownEnds[0] ?? this.reset
+  }
+
+  /** All records before `endOffset` were returned. */
+  get isAtEnd(): boolean {
+    return this.unknown === undefined && this.offset >= this.endOffset
+  }
+
+  /** Records that are skipped, until the next seek. */
+  get finished(): FinishedRecords | undefined {
+    return this.#finished
+  }
+
+  set finished(finished: FinishedRecords | undefined) {
+    this.#finished = finished
+    this.#rangeIndex = 0
+  }
+
+  #isFinished(offset: number, { ranges }: FinishedRecords): boolean {
+    while (this.#rangeIndex < ranges.length && ranges[this.#rangeIndex]!.end <= offset) this.#rangeIndex++
+    return offset >= (ranges[this.#rangeIndex]?.start ?? Number.POSITIVE_INFINITY)
   }
 
   /** The next records cannot be read, so no more are requested. */
@@ -144,6 +190,7 @@ export class Position {
     this.#dropBuffered()
     this.#failure = undefined
     this.#refusal = undefined
+    this.#finished = undefined
     this.lastEpoch = -1
   }
 
@@ -262,6 +309,7 @@ export class Position {
     const { records: bytes, aborted } = buffered
     const transactions = isReadCommitted ? new AbortedTransactions(aborted) : undefined
     for (let at = 0, end: number; at < buffered.end; at = end) {
+      if (this.offset >= this.endOffset) return
       this.#batchAt = at
       end = at + batchBytes(bytes, at)
       if (checkCrcs && !hasValidChecksum(bytes, at, end)) {
@@ -275,10 +323,16 @@ export class Position {
       const nextOffset = batchLastOffset(bytes, at) + 1
       if (nextOffset <= this.offset) continue
       const leaderEpoch = batchLeaderEpoch(bytes, at)
+      if (this.#finished !== undefined && leaderEpoch > this.#finished.leaderEpoch) this.#finished = undefined
       const hasAppendTime = (batchAttributes(bytes, at) & attributeBits.logAppendTime) !== 0
       if (!isAborted && !isControlBatch(bytes, at))
         for (const { offset, timestamp, key, value, headers } of recordsOf(bytes, at)) {
           if (offset < this.offset) continue
+          if (offset >= this.endOffset) {
+            this.offset = Math.max(this.offset, this.endOffset)
+            return
+          }
+          if (this.#finished !== undefined && this.#isFinished(offset, this.#finished)) continue
           this.offsetEpoch = leaderEpoch
           const record = { topic, partition, offset: BigInt(offset), timestamp, key, value, headers }
           yield hasAppendTime ? { ...record, timestampType: "LogAppendTime" } : record

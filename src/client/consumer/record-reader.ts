@@ -32,6 +32,7 @@ export abstract class RecordReader implements AsyncDisposable {
   #wake: (() => void) | undefined
   #failure: ClientError | undefined
   #isClosed = false
+  #wasAtEnd = false
 
   constructor(
     protected readonly env: Env,
@@ -46,6 +47,17 @@ export abstract class RecordReader implements AsyncDisposable {
   }
 
   protected abstract get groupId(): string | undefined
+
+  /** The consumer knows all partitions that it has to read at the moment. */
+  protected abstract get hasItsPartitions(): boolean
+
+  /** With the option `until`: all records before the end were returned. */
+  get isAtEnd(): boolean {
+    if (this.fetcherOptions.until === undefined) return false
+    if (this.#isClosed) return this.#wasAtEnd
+    for (const position of this.fetcher.positions) if (!position.isAtEnd) return false
+    return this.hasItsPartitions
+  }
 
   protected get isClosed(): boolean {
     return this.#isClosed
@@ -80,7 +92,7 @@ export abstract class RecordReader implements AsyncDisposable {
 
   /**
    * Returns up to `max` records of one partition as soon as there are any. Their size is limited by `bufferBytes`, but
-   * at least one record is returned. The result is empty if `timeoutMs` is over or `signal` aborts.
+   * at least one record is returned. The result is empty if `timeoutMs` is over, `signal` aborts or `isAtEnd`.
    *
    * Errors: UnreadableError for records that cannot be read, for each call until the next seek; BrokerError,
    * TimeoutError, ConfigError and GroupError if this consumer cannot continue; ClosedError.
@@ -104,7 +116,7 @@ export abstract class RecordReader implements AsyncDisposable {
         const records = this.#takeOut(max)
         if (records.length > 0) return records
         this.waitsForRecords()
-        if (isOver) return records
+        if (isOver || this.isAtEnd) return records
         if (this.#wake !== undefined) throw new ConfigError("poll: another poll or an iteration is already waiting")
         await new Promise<void>((resolve) => {
           this.#wake = resolve
@@ -154,7 +166,7 @@ export abstract class RecordReader implements AsyncDisposable {
     this.#observed.publish({ topic, partition, offset: records[0]!.offset, records: records.length, lag, groupId })
   }
 
-  /** Returns the records in batches of one partition, in order. Ends when `signal` aborts or the consumer is closed. */
+  /** Returns the records in batches of one partition, in order. Ends like `records`. */
   async *batches({
     max,
     signal,
@@ -169,7 +181,7 @@ export abstract class RecordReader implements AsyncDisposable {
     }
   }
 
-  /** Returns the records one by one. Ends when `signal` aborts or the consumer is closed. */
+  /** Returns the records one by one. Ends at `until`, when `signal` aborts, or when the consumer is closed. */
   async *records({ signal }: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<ConsumerRecord> {
     for (;;) {
       const record = (await this.#next(1, signal))?.[0]
@@ -187,6 +199,7 @@ export abstract class RecordReader implements AsyncDisposable {
         if (signal?.aborted === true) return void this.asked()
         const records = await this.poll(options)
         if (records.length > 0) return records
+        if (this.isAtEnd) break
       }
     } catch (error) {
       if (!(error instanceof ClosedError)) throw error
@@ -235,6 +248,7 @@ export abstract class RecordReader implements AsyncDisposable {
 
   /** Stops reading and returning records. */
   protected endReading(): void {
+    this.#wasAtEnd = this.isAtEnd
     this.#isClosed = true
     this.fetcher.close()
     this.wakeUp()

@@ -71,6 +71,7 @@ export async function processInTransactions(
   try {
     for (let aborted = 0; signal?.aborted !== true; ) {
       const records = await consumer.poll(polling)
+      if (records.length === 0 && consumer.isAtEnd) return
       if (records.length === 0) continue
       let failure: unknown
       try {

@@ -199,8 +199,8 @@ export class TransactionalProducer implements AsyncDisposable {
    * and restarts. The consumer needs `autoCommit: false`.
    *
    * If a transaction is aborted because the group or the cluster has changed, its records are processed again. Ends
-   * when `signal` aborts or the consumer is closed. Errors: the error of the handler, after its transaction is aborted;
-   * those of `poll`; TransactionError.
+   * at the consumer's `until`, when `signal` aborts or when the consumer is closed. Errors: the error of the handler,
+   * after its transaction is aborted; those of `poll`; TransactionError.
    */
   async process(consumer: GroupConsumer, handler: RecordsHandler, options: ProcessOptions = {}): Promise<void> {
     this.#check()

@@ -8,7 +8,7 @@
 import type { Env, Timer } from "../../../env/env.js"
 import { Errors } from "../../../protocol/errors.js"
 import { inBackground } from "../../background.js"
-import { ConfigError, GroupError } from "../../errors.js"
+import { BrokerError, ConfigError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { Membership } from "./membership.js"
 import type { GroupOffsets, OffsetToCommit } from "./offsets.js"
@@ -152,8 +152,19 @@ export class Commits {
     }
   }
 
-  #commitProcessed(assigned: readonly Assigned[], withinMs: number): Promise<void> {
-    return this.#commit(() => this.processed.toCommit(assigned), withinMs)
+  async #commitProcessed(assigned: readonly Assigned[], withinMs: number): Promise<void> {
+    const { processed, env, options } = this
+    const commit = () => this.#commit(() => processed.toCommit(assigned), withinMs)
+    try {
+      await commit()
+    } catch (error) {
+      if (!(error instanceof BrokerError) || error.errorCode !== Errors.OFFSET_METADATA_TOO_LARGE) throw error
+      const message =
+        "offset.metadata.max.bytes of the brokers is below 4096, so records that are finished out of order are processed again after a rebalance"
+      if (processed.commitsFinished) env.log.log("warn", message, { groupId: options.groupId })
+      processed.commitsFinished = false
+      await commit()
+    }
   }
 
   async #commit(collect: () => readonly OffsetToCommit[], withinMs: number): Promise<void> {
@@ -163,9 +174,9 @@ export class Commits {
         const assigned = this.processed.of(topic, partition)
         return assigned !== undefined && before.includes(assigned)
       })
-    for (const { topic, partition, offset } of await this.offsets.commit(collect, withinMs, isOurs)) {
+    for (const { topic, partition, offset, metadata } of await this.offsets.commit(collect, withinMs, isOurs)) {
       const assigned = this.processed.of(topic, partition)
-      if (assigned !== undefined) this.processed.committed(assigned, offset)
+      if (assigned !== undefined) this.processed.committed(assigned, offset, metadata)
     }
   }
 

@@ -10,6 +10,7 @@ import { type Abortable, unlessAborted } from "../../abort.js"
 import type { Cluster } from "../../cluster.js"
 import { inBackground } from "../../background.js"
 import { ClientError, ClosedError, ConfigError, UnreadableError } from "../../errors.js"
+import type { Producer } from "../../producer/producer.js"
 import type { FetcherOptions } from "../fetcher.js"
 import { MissingTopics } from "../missing-topics.js"
 import type { Position, Reset } from "../position.js"
@@ -19,6 +20,8 @@ import { ClassicMembership, type ClassicMembershipOptions } from "./classic-memb
 import { Commits, type CommitsOptions, goodbyeMs, type OffsetAndMetadata } from "./commits.js"
 import { ConsumerMembership } from "./consumer-membership.js"
 import { Coordinator } from "../../coordinator.js"
+import { FailedRecords, type FailureOptions } from "./failed-records.js"
+import { finishedIn } from "./finished-records.js"
 import type { Joined, Membership, MembershipOptions } from "./membership.js"
 import { MembershipLoop } from "./membership-loop.js"
 import { GroupOffsets } from "./offsets.js"
@@ -37,7 +40,7 @@ export interface GroupConsumerOptions extends FetcherOptions, MembershipOptions,
   readonly maxBlockMs: number
 }
 
-export interface RunOptions {
+export interface RunOptions extends FailureOptions {
   /** Number of handlers at the same time. Default: 8. */
   readonly concurrency?: number
   /**
@@ -46,7 +49,7 @@ export interface RunOptions {
    */
   readonly order?: RecordWorkOptions["order"]
   /** Ends the run without an error. */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
 }
 
 const concurrencyDefault = 8
@@ -70,6 +73,7 @@ export class GroupConsumer extends RecordReader {
   #activeMs: number
   #run: { readonly end: () => void; readonly ended: Promise<void> } | undefined
   #topicTimer: Timer | undefined
+  #hasMissingTopics = false
   /** The group has refused this consumer permanently, with this error. */
   #refusal: ClientError | undefined
   #closing: Promise<void> | undefined
@@ -78,6 +82,8 @@ export class GroupConsumer extends RecordReader {
   readonly #reportedRevoked = new WeakSet<Assigned>()
   /** The consumer is leaving its group, and nothing can be committed. */
   #isLeaving = false
+  /** Partitions are being taken or given up. */
+  #isChanging = false
 
   constructor(
     env: Env,
@@ -85,6 +91,8 @@ export class GroupConsumer extends RecordReader {
     private readonly options: GroupConsumerOptions,
     /** Called once, when the consumer is closed. */
     private readonly closed: () => void,
+    /** Creates the producer for dead letters. */
+    private readonly producer: () => Producer,
   ) {
     super(env, cluster, options)
     const { groupId, topics, rebalanceTimeoutMs, maxBlockMs } = options
@@ -95,8 +103,9 @@ export class GroupConsumer extends RecordReader {
     this.#coordinator = new Coordinator(env, cluster, groupId)
     this.#membership = membershipOf(env, cluster, options)
     const host = {
-      revoke: (partitions: readonly TopicPartition[], isLost: boolean) => this.#revoke(partitions, isLost),
-      assign: (partitions: readonly TopicPartition[]) => this.#assign(partitions),
+      revoke: (partitions: readonly TopicPartition[], isLost: boolean) =>
+        this.#changing(() => this.#revoke(partitions, isLost)),
+      assign: (partitions: readonly TopicPartition[]) => this.#changing(() => this.#assign(partitions)),
       deadlineMs: () => this.#deadlineMs(),
       pollTimedOut: () => this.#pollTimedOut(),
       joined: (joined: Joined) => {
@@ -180,6 +189,11 @@ export class GroupConsumer extends RecordReader {
     return this.options.groupId
   }
 
+  /** A member without partitions waits, because it gets those of the members that leave. */
+  protected override get hasItsPartitions(): boolean {
+    return !this.#isChanging && this.#refusal === undefined && this.#processed.all.length > 0 && !this.#hasMissingTopics
+  }
+
   protected override asked(): void {
     if (this.#run !== undefined)
       throw new ConfigError("poll: this consumer is read by run, so its handler receives the records")
@@ -235,8 +249,10 @@ export class GroupConsumer extends RecordReader {
   #watchTopics(): void {
     if (this.#closing !== undefined) return
     const missing = this.options.topics.filter((topic) => (this.cluster.topic(topic)?.partitions.length ?? 0) === 0)
+    this.#hasMissingTopics = missing.length > 0
     const failure = this.#missing.verdict(missing)
     if (failure !== undefined) this.fail(failure)
+    this.wakeUp()
     if (missing.length === 0) return
     // Missing topics are part of the regular metadata requests.
     if (failure === undefined || this.#missing.isRefused(missing)) this.cluster.onRefreshed(() => this.#watchTopics())
@@ -245,18 +261,27 @@ export class GroupConsumer extends RecordReader {
 
   // Partitions
 
+  async #changing(change: () => Promise<void>): Promise<void> {
+    this.#isChanging = true
+    await change()
+    this.#isChanging = false
+    this.wakeUp()
+  }
+
   async #assign(partitions: readonly TopicPartition[]): Promise<void> {
     const { epoch } = this.#membership.identity
     const isMember = () => this.#closing === undefined && this.#membership.identity.epoch >= 0
     try {
       const committed = await this.#offsets.fetch(partitions, isMember)
       if (!isMember()) return
-      for (const { topic, partition, offset, leaderEpoch } of committed) {
+      for (const { topic, partition, offset, leaderEpoch, metadata } of committed) {
         const position =
           offset >= 0
             ? this.fetcher.add(topic, partition, offset, leaderEpoch)
             : this.fetcher.add(topic, partition, this.options.from)
-        this.#processed.add({ topic, partition, position, committed: offset })
+        position.finished = finishedIn(metadata, offset)
+        const committedFinished = position.finished === undefined ? "" : metadata
+        this.#processed.add({ topic, partition, position, committed: offset, committedFinished })
       }
       await this.#listeners.notify("assigned", partitions)
     } catch (error) {
@@ -337,8 +362,9 @@ export class GroupConsumer extends RecordReader {
   // Running
 
   /**
-   * Calls `handler` for every record, for several records at the same time. Ends when `signal` aborts, the consumer is
-   * closed or a handler throws. Finished records are committed. Unfinished ones are read again later.
+   * Calls `handler` for every record, for several records at the same time. Ends at `until`, when `signal` aborts, when
+   * the consumer is closed, or when a handler throws and neither `retry` nor `deadLetterTopic` applies. Finished
+   * records are committed. Unfinished ones are read again later.
    *
    * The handler's `signal` aborts when its partition moves to another member or the run ends. The handler may then
    * finish or throw.
@@ -346,13 +372,15 @@ export class GroupConsumer extends RecordReader {
    */
   async run(
     handler: RecordHandler,
-    { concurrency = concurrencyDefault, order = "partition", signal }: RunOptions = {},
+    { concurrency = concurrencyDefault, order = "partition", signal, ...onFailure }: RunOptions = {},
   ): Promise<void> {
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > concurrencyMax)
       throw new ConfigError(`concurrency: ${concurrency} is not a whole number from 1 to ${concurrencyMax}`)
     if (order !== "partition" && order !== "key")
       throw new ConfigError(`order: "${order}" is neither "partition" nor "key"`)
     if (this.#closing !== undefined) throw new ClosedError("the consumer")
+    const { groupId, topics } = this.options
+    const failures = new FailedRecords({ env: this.env, groupId, topics, producer: this.producer }, onFailure)
     this.asked()
     const stop = new AbortController()
     const end = () => {
@@ -360,7 +388,7 @@ export class GroupConsumer extends RecordReader {
       stop.abort()
     }
     const ended = deferred()
-    const work = new RecordWork(this.env, handler, { concurrency, order }, () => {
+    const work = new RecordWork(this.env, handler, { concurrency, order, failures }, () => {
       if (work.failure !== undefined) end()
       this.#active()
       this.wakeUp()
@@ -375,6 +403,7 @@ export class GroupConsumer extends RecordReader {
       signal?.removeEventListener("abort", end)
       await work.stop(this.#closing === undefined ? this.options.maxPollIntervalMs : lastHandlersMs)
       await this.#commits.byItself()
+      await failures.close()
       this.#takeBack(work)
       ended.resolve()
     }
@@ -387,6 +416,10 @@ export class GroupConsumer extends RecordReader {
       if (signal.aborted) return
       try {
         await this.take({ signal })
+        if (!this.isAtEnd) continue
+        await work.finished()
+        // A rebalance in the meantime may have brought unfinished records back.
+        if (this.isAtEnd) return
       } catch (error) {
         if (error instanceof ClosedError) return
         // Otherwise a program that seeks past the unreadable records would skip records whose handlers have not
@@ -401,7 +434,11 @@ export class GroupConsumer extends RecordReader {
   #takeBack(work: RecordWork): void {
     for (const position of work.positions) {
       const offset = this.#processed.processedOffset(position)
-      if (work.firstUnfinished(position) !== undefined) position.seek(offset, position.epochFor(offset))
+      if (work.unfinished(position).length > 0) {
+        const finished = this.#processed.finishedAfter(position, offset)
+        position.seek(offset, position.epochFor(offset))
+        position.finished = finished
+      }
       work.forget(position)
     }
     this.#processed.work = undefined

@@ -67,3 +67,20 @@ test("if the log loses records that were polled, the commit does not go beyond t
     await member.close()
     assert.equal(String((await join().poll({ max: 1 }))[0]!.value), "new0")
   }))
+
+test("records that replace lost ones are processed, although the lost ones at their offsets were finished", () =>
+  withUnsyncedEnd(async ({ member, join, loseEnd }) => {
+    const stop = new AbortController()
+    const first = ({ offset }: { offset: bigint }) => {
+      if (offset === 19n) stop.abort()
+      if (offset === 5n) throw new Error("not now")
+    }
+    await member.run(first, { order: "key", retry: {}, signal: stop.signal })
+    assert.match((await member.committed())[0]!.metadata, /^ottla-finished/)
+    await member.close()
+    await loseEnd()
+    const next = join()
+    const values: string[] = []
+    while (values.length < 21) values.push(...(await next.poll()).map(({ value }) => String(value)))
+    assert.deepEqual(values, ["kept5", ...Array.from({ length: 20 }, (_, index) => `new${index}`)])
+  }))

@@ -43,6 +43,9 @@ const movedOn: ReadonlySet<number> = new Set([
   Errors.REBALANCE_IN_PROGRESS,
 ])
 
+/** The commit is too large. The membership is not affected. */
+const aboutSize: ReadonlySet<number> = new Set([Errors.OFFSET_METADATA_TOO_LARGE, Errors.INVALID_COMMIT_OFFSET_SIZE])
+
 export class GroupOffsets {
   #last: Promise<unknown> = Promise.resolve()
   readonly #pauses = new Set<() => void>()
@@ -107,7 +110,7 @@ export class GroupOffsets {
     const { groupId } = this.options
     const names = offsets.slice(0, 3).map(({ topic, partition }) => `${topic}-${partition}`)
     const what = `group ${groupId}: offsets of ${names.join(", ")}${offsets.length > 3 ? ", ..." : ""} are not committed`
-    this.refused(errorCode, epoch)
+    if (!aboutSize.has(errorCode)) this.refused(errorCode, epoch)
     const isAboutMember =
       movedOn.has(errorCode) || errorCode === Errors.UNKNOWN_MEMBER_ID || errorCode === Errors.FENCED_INSTANCE_ID
     return isAboutMember ? new GroupError(errorCode, what) : new BrokerError(errorCode, what)

@@ -4,9 +4,10 @@
  * Invariant: `toCommit` never returns an offset after a record that the program is still processing.
  */
 import type { Env } from "../../../env/env.js"
-import type { Position } from "../position.js"
+import type { FinishedRecords, OffsetRange, Position } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import type { TopicPartition } from "../record-reader.js"
+import { finishedText, isFinishedText } from "./finished-records.js"
 import { partitionKey } from "./membership.js"
 import type { OffsetToCommit } from "./offsets.js"
 import type { RecordWork } from "./record-work.js"
@@ -16,6 +17,8 @@ export interface Assigned extends TopicPartition {
   readonly position: Position
   /** The committed offset. -1: none, as far as it is known. */
   committed: number
+  /** The metadata of that commit if it lists finished records, otherwise empty. */
+  committedFinished: string
   /** Offset of the first record that was returned to the program and is not committed. Undefined: there is none. */
   uncommittedFrom?: number | undefined
 }
@@ -29,6 +32,8 @@ export class Processed {
   work: RecordWork | undefined
   /** Records count as processed when the transaction that contains their results is committed. */
   isTransactional = false
+  /** False if the brokers refuse metadata of this size. */
+  commitsFinished = true
   /** Partitions that were given up with records that were returned and not committed. */
   readonly #lost = new Set<string>()
 
@@ -83,8 +88,9 @@ export class Processed {
   }
 
   /** This offset of the partition is committed. */
-  committed(assigned: Assigned, offset: number): void {
+  committed(assigned: Assigned, offset: number, metadata = ""): void {
     assigned.committed = offset
+    assigned.committedFinished = isFinishedText(metadata) ? metadata : ""
     if (offset >= assigned.position.offset) assigned.uncommittedFrom = undefined
     else if (assigned.uncommittedFrom !== undefined) assigned.uncommittedFrom = offset
   }
@@ -130,20 +136,37 @@ export class Processed {
     for (const end of waiting) end()
   }
 
-  /** Returns the offsets that differ from the committed ones, for partitions that are still assigned. */
+  /** Returns the offsets and finished records that are not committed yet, for partitions that are still assigned. */
   toCommit(assigned: readonly Assigned[]): OffsetToCommit[] {
     return assigned.flatMap((each) => {
-      const { topic, partition, position, committed } = each
+      const { topic, partition, position, committed, committedFinished } = each
       const offset = this.processedOffset(position)
-      if (!this.isStill(each) || offset < 0 || offset === committed) return []
-      return { topic, partition, offset, leaderEpoch: position.epochFor(offset), metadata: "" }
+      if (!this.isStill(each) || offset < 0) return []
+      const metadata = this.commitsFinished ? finishedText(offset, this.finishedAfter(position, offset)) : ""
+      if (offset === committed && metadata === committedFinished) return []
+      return { topic, partition, offset, leaderEpoch: position.epochFor(offset), metadata }
     })
+  }
+
+  /** The records after `offset` that this consumer or an earlier member has finished. */
+  finishedAfter(position: Position, offset: number): FinishedRecords {
+    const ranges: OffsetRange[] = []
+    let start = offset
+    if (this.work?.isByKey === true) {
+      for (const end of [...this.work.unfinished(position).filter((at) => at < position.offset), position.offset]) {
+        if (start < end) ranges.push({ start, end })
+        start = end + 1
+      }
+      start = position.offset
+    }
+    for (const range of position.finished?.ranges ?? [])
+      if (range.end > start) ranges.push({ start: Math.max(start, range.start), end: range.end })
+    return { ranges, leaderEpoch: Math.max(position.offsetEpoch, position.finished?.leaderEpoch ?? -1) }
   }
 
   /** Offset of the first unprocessed record. -1: not known yet. */
   processedOffset(position: Position): number {
-    const unprocessed =
-      this.#pending?.position === position ? this.#pending.offset : this.work?.firstUnfinished(position)
+    const unprocessed = this.#pending?.position === position ? this.#pending.offset : this.work?.unfinished(position)[0]
     // The position where reading starts is also committed. Otherwise the next member might start later and skip
     // records. The position is lower than the first unprocessed record if the log has lost that record.
     return Math.min(unprocessed ?? position.offset, position.offset)

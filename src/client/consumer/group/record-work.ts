@@ -2,16 +2,20 @@
  * Calls the handler of a `run` for several records at the same time. Records of the same partition, or with the same
  * key in it, are processed one after the other, in the order of offsets.
  *
- * Invariant: `firstUnfinished` never returns an offset after a record whose handler has not resolved.
+ * A record that waits for its next attempt delays only the records that must follow it. Invariant: `unfinished`
+ * contains every record whose handler has not resolved and that is not in a dead-letter topic.
  */
-import type { Clock, Env } from "../../../env/env.js"
+import type { Clock, Env, Timer } from "../../../env/env.js"
 import type { Position } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
+import type { FailedRecords } from "./failed-records.js"
 import { within } from "./waiting.js"
 
 export interface HandlerContext {
   /** Aborts when the partition moves to another member or the run ends. Each record has its own signal. */
   readonly signal: AbortSignal
+  /** 1 for the first call with this record. The count starts again when the partition moves or a new run begins. */
+  readonly attempt: number
 }
 
 export type RecordHandler = (record: ConsumerRecord, context: HandlerContext) => unknown
@@ -19,11 +23,10 @@ export type RecordHandler = (record: ConsumerRecord, context: HandlerContext) =>
 export interface RecordWorkOptions {
   readonly concurrency: number
   readonly order: "partition" | "key"
+  readonly failures: FailedRecords
 }
 
-/**
- * Largest number of records that are being processed or wait behind an unfinished record, per partition and in total.
- */
+/** Largest number of unfinished records, per partition and in total. */
 export const partitionRecordsMax = 1_000
 const recordsMax = 4_000
 /** Limit for the size of their values. One more poll may be added to it. */
@@ -32,24 +35,30 @@ const valueBytesMax = 64 << 20
 const partitionRecordsLow = partitionRecordsMax / 2
 
 interface Entry {
-  readonly record: ConsumerRecord
+  record: ConsumerRecord
   readonly offset: number
   readonly bytes: number
-  isDone: boolean
+  attempts: number
 }
 
 interface Lane {
   readonly key: string
   readonly partition: PartitionWork
   readonly waiting: Entry[]
+  /** Offset of the record that runs or is the next one. */
+  offset: number
+  /** Other lanes go far ahead. Waiting records are copied, because each would keep a whole response in memory. */
+  isBehind: boolean
 }
 
 interface PartitionWork {
   readonly position: Position
   /** Signals of running handlers that have used theirs. */
   readonly signals: Set<AbortController>
-  /** In the order of offsets. Finished records at the start are removed. */
-  readonly entries: Entry[]
+  /** The unfinished records. */
+  readonly entries: Set<Entry>
+  /** One timer for each record that waits for its next attempt. */
+  readonly delays: Set<Timer>
   readonly lanes: Map<string, Lane>
   active: number
   onIdle: (() => void) | undefined
@@ -87,18 +96,22 @@ export class RecordWork {
   }
 
   get isFull(): boolean {
-    return this.#count >= recordsMax || this.#bytes >= valueBytesMax
+    if (this.#bytes >= valueBytesMax) return true
+    let count = this.#count
+    // Partitions that wait for their next attempts must not stop the others.
+    if (count >= recordsMax)
+      for (const { delays, entries } of this.#partitions.values()) if (delays.size > 0) count -= entries.size
+    return count >= recordsMax
   }
 
-  /**
-   * The lowest offset without a finished handler. Undefined: all records are finished. If the log has lost its end,
-   * later entries may have lower offsets than earlier ones.
-   */
-  firstUnfinished(position: Position): number | undefined {
-    let first: number | undefined
-    for (const { offset, isDone } of this.#partitions.get(position)?.entries ?? [])
-      if (!isDone && (first === undefined || offset < first)) first = offset
-    return first
+  get isByKey(): boolean {
+    return this.options.order === "key"
+  }
+
+  /** Offsets of the unfinished records in ascending order. */
+  unfinished(position: Position): number[] {
+    // If the log has lost its end, later entries may have lower offsets than earlier ones.
+    return Array.from(this.#partitions.get(position)?.entries ?? [], ({ offset }) => offset).sort((a, b) => a - b)
   }
 
   get positions(): readonly Position[] {
@@ -112,7 +125,8 @@ export class RecordWork {
       partition = {
         position,
         signals: new Set(),
-        entries: [],
+        entries: new Set(),
+        delays: new Set(),
         lanes: new Map(),
         active: 0,
         onIdle: undefined,
@@ -123,13 +137,13 @@ export class RecordWork {
     }
     for (const record of records) {
       const bytes = record.value?.length ?? 0
-      const entry: Entry = { record, offset: Number(record.offset), bytes, isDone: false }
+      const entry: Entry = { record, offset: Number(record.offset), bytes, attempts: 0 }
       if (!partition.isDropped) this.#bytes += bytes
-      partition.entries.push(entry)
+      partition.entries.add(entry)
       this.#enqueue(partition, entry)
     }
     if (!partition.isDropped) this.#count += records.length
-    if (partition.entries.length >= partitionRecordsMax) position.isHeld = true
+    if (partition.entries.size >= partitionRecordsMax) position.isHeld = true
     this.#pump()
   }
 
@@ -137,16 +151,18 @@ export class RecordWork {
     const key = this.#laneOf(entry)
     const lane = partition.lanes.get(key)
     if (lane !== undefined) {
+      const isFar = this.isByKey && entry.offset - lane.offset > partitionRecordsMax
+      if (lane.isBehind || isFar) entry.record = withOwnMemory(entry.record)
       lane.waiting.push(entry)
       return
     }
-    const fresh: Lane = { key, partition, waiting: [entry] }
+    const fresh: Lane = { key, partition, waiting: [entry], offset: entry.offset, isBehind: false }
     partition.lanes.set(key, fresh)
     this.#ready.push(fresh)
   }
 
   #laneOf({ record: { key }, offset }: Entry): string {
-    if (this.options.order === "partition") return ""
+    if (!this.isByKey) return ""
     // Records without a key may be processed in any order.
     return key === null ? `#${offset}` : `=${key.toString("latin1")}`
   }
@@ -163,8 +179,10 @@ export class RecordWork {
     const { partition } = lane
     this.#running.set(entry, this.clock.monotonicMs())
     partition.active++
+    lane.offset = entry.offset
     let own: AbortController | undefined
     const context: HandlerContext = {
+      attempt: ++entry.attempts,
       get signal() {
         if (own === undefined) {
           own = new AbortController()
@@ -174,45 +192,69 @@ export class RecordWork {
         return own.signal
       },
     }
-    const ended = (isDone: boolean) => {
+    const ended = (isDone: boolean, delayMs?: number) => {
       this.#running.delete(entry)
       if (own !== undefined) partition.signals.delete(own)
       partition.active--
       if (isDone) this.#finished(partition, entry)
       if (partition.active === 0) partition.onIdle?.()
-      if (lane.waiting.length > 0) this.#ready.push(lane)
+      if (delayMs !== undefined) this.#startAgain(lane, entry, delayMs)
+      else if (lane.waiting.length > 0) this.#ready.push(lane)
       else if (partition.lanes.get(lane.key) === lane) partition.lanes.delete(lane.key)
       this.onSettled()
       this.#pump()
     }
+    const failed = (error: unknown) => {
+      // A handler whose signal has aborted may throw.
+      if (!partition.isAborted) {
+        this.failure ??= { error }
+        this.halt()
+      }
+      ended(false)
+    }
+    const { failures } = this.options
     new Promise((resolve) => resolve(this.handler(entry.record, context))).then(
       () => ended(true),
       (error) => {
-        // A handler whose signal has aborted may throw.
-        if (!partition.isAborted) {
-          this.failure ??= { error }
-          this.halt()
-        }
-        ended(false)
+        if (partition.isAborted || !failures.handlesErrors) return failed(error)
+        return failures
+          .failed(entry.record, error, entry.attempts, context)
+          .then((delayMs) => ended(delayMs === undefined, delayMs), failed)
       },
     )
   }
 
-  #finished(partition: PartitionWork, entry: Entry): void {
-    entry.isDone = true
-    const { entries, position } = partition
-    let done = 0
-    while (entries[done]?.isDone === true) done++
-    const finished = entries.splice(0, done)
-    if (partition.isDropped) return
-    this.#released(finished)
-    if (position.isHeld && entries.length < partitionRecordsLow) position.isHeld = false
-    if (done > 0) this.#notifyRoom()
+  #startAgain(lane: Lane, entry: Entry, delayMs: number): void {
+    const { partition, waiting } = lane
+    if (partition.isAborted) return
+    waiting.unshift(entry)
+    if (this.isByKey && !lane.isBehind) {
+      lane.isBehind = true
+      for (const each of waiting) each.record = withOwnMemory(each.record)
+    }
+    const timer = this.env.timers.after(delayMs, () => {
+      partition.delays.delete(timer)
+      this.#ready.push(lane)
+      this.#pump()
+    })
+    partition.delays.add(timer)
+    this.#notifyRoom()
   }
 
-  #released(entries: readonly Entry[]): void {
-    this.#count -= entries.length
-    for (const { bytes } of entries) this.#bytes -= bytes
+  #finished(partition: PartitionWork, entry: Entry): void {
+    const { entries, position } = partition
+    entries.delete(entry)
+    if (partition.isDropped) return
+    this.#released([entry])
+    if (position.isHeld && entries.size < partitionRecordsLow) position.isHeld = false
+    this.#notifyRoom()
+  }
+
+  #released(entries: Iterable<Entry>): void {
+    for (const { bytes } of entries) {
+      this.#count--
+      this.#bytes -= bytes
+    }
   }
 
   #notifyRoom(): void {
@@ -294,4 +336,12 @@ function abort(partition: PartitionWork): void {
   partition.isAborted = true
   for (const controller of partition.signals) controller.abort()
   partition.signals.clear()
+  for (const timer of partition.delays) timer.cancel()
+  partition.delays.clear()
+}
+
+function withOwnMemory(record: ConsumerRecord): ConsumerRecord {
+  const copy = (bytes: Buffer | null): Buffer | null => (bytes === null ? null : Buffer.from(bytes))
+  const headers = record.headers.map(({ key, value }) => ({ key, value: copy(value) }))
+  return { ...record, key: copy(record.key), value: copy(record.value), headers }
 }

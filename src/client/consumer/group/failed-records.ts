@@ -1,0 +1,156 @@
+/**
+ * Decides what happens to a record whose handler has thrown: another attempt after a delay, a dead letter, or the end
+ * of the run.
+ *
+ * Invariant: a record counts as finished only after its dead letter is stored.
+ * Source: the headers are those of KIP-1191, which Kafka's brokers write for share groups.
+ */
+import { inspect } from "node:util"
+import type { Env } from "../../../env/env.js"
+import { ClientError, ConfigError } from "../../errors.js"
+import { refuseUnknownOptions } from "../../option-names.js"
+import { limitOption } from "../../options.js"
+import type { Producer } from "../../producer/producer.js"
+import type { ConsumerRecord } from "../record.js"
+
+export interface RetryOptions {
+  /** Number of calls of the handler for one record, including the first. Default: 5. */
+  readonly attempts?: number
+  /** Delay before the second attempt. It doubles each time. Default: 1,000. */
+  readonly delayMs?: number
+  /** Longest delay. Default: 60,000, or `delayMs` if that is longer. */
+  readonly delayMaxMs?: number
+  /** Whether another attempt can help against this error. Default: always. */
+  readonly when?: (error: unknown, record: ConsumerRecord) => boolean
+}
+
+export interface FailureOptions {
+  /** Calls the handler again if it throws. Later records with the same key, or of the same partition, wait for that. */
+  readonly retry?: RetryOptions
+  /** The topic for records whose last attempt has failed. Without it, such a record ends the run. */
+  readonly deadLetterTopic?: string | ((record: ConsumerRecord) => string)
+}
+
+export interface FailedRecordsParts {
+  readonly env: Env
+  readonly groupId: string
+  readonly topics: readonly string[]
+  /** Creates a producer, which the caller closes. */
+  producer(): Producer
+}
+
+const headerPrefix = "__dlq.errors."
+/** A longer message could make a dead letter too large for its topic. */
+const messageLengthMax = 1_000
+/** Further warnings within this time have the level `debug`. */
+const warningGapMs = 1_000
+
+export class FailedRecords {
+  readonly #attempts: number
+  readonly #delayMs: number
+  readonly #delayMaxMs: number
+  #producer: Producer | undefined
+  readonly #warnedMs = new Map<string, number>()
+
+  /** Errors: ConfigError. */
+  constructor(
+    private readonly parts: FailedRecordsParts,
+    private readonly options: FailureOptions,
+  ) {
+    const { retry = { attempts: 1 }, deadLetterTopic } = options
+    if (typeof retry !== "object" || retry === null)
+      throw new ConfigError(`retry: ${String(retry)} is not an object such as { attempts: 5 }`)
+    refuseUnknownOptions("retry", retry)
+    if (retry.when !== undefined && typeof retry.when !== "function")
+      throw new ConfigError("retry.when: it is not a function")
+    this.#attempts = limitOption("retry.attempts", retry.attempts, 5, 1)
+    this.#delayMs = limitOption("retry.delayMs", retry.delayMs, 1_000)
+    this.#delayMaxMs = limitOption("retry.delayMaxMs", retry.delayMaxMs, Math.max(60_000, this.#delayMs))
+    if (deadLetterTopic !== undefined && typeof deadLetterTopic !== "function") this.#checked(deadLetterTopic)
+  }
+
+  /** False: the first error ends the run. */
+  get handlesErrors(): boolean {
+    return this.#attempts > 1 || this.options.deadLetterTopic !== undefined
+  }
+
+  #checked(topic: string): string {
+    if (typeof topic !== "string" || topic === "")
+      throw new ConfigError("deadLetterTopic: it is not the name of a topic")
+    if (this.parts.topics.includes(topic))
+      throw new ConfigError(`deadLetterTopic: this consumer reads ${topic}, so a record would fail again and again`)
+    return topic
+  }
+
+  /**
+   * Resolves with the delay before the next attempt, or with undefined when the dead letter is stored.
+   * Errors: `error` if there is no dead-letter topic; ClientError if the dead letter is not stored.
+   */
+  async failed(
+    record: ConsumerRecord,
+    error: unknown,
+    attempt: number,
+    context: { readonly signal: AbortSignal },
+  ): Promise<number | undefined> {
+    const { retry, deadLetterTopic } = this.options
+    if (attempt < this.#attempts && (retry?.when?.(error, record) ?? true)) {
+      const delayMs = Math.min(this.#delayMaxMs, this.#delayMs * 2 ** Math.min(31, attempt - 1))
+      this.#warn("a handler has failed and is called again", record, error, { attempt, delayMs })
+      return delayMs
+    }
+    if (deadLetterTopic === undefined) throw error
+    const topic = typeof deadLetterTopic === "string" ? deadLetterTopic : this.#checked(deadLetterTopic(record))
+    await this.#sendDeadLetter(topic, record, error, attempt, context.signal)
+    this.#warn("a handler has failed, and its record is in the dead-letter topic", record, error, {
+      attempt,
+      deadLetterTopic: topic,
+    })
+    return undefined
+  }
+
+  async #sendDeadLetter(
+    to: string,
+    { topic, partition, offset, key, value, headers }: ConsumerRecord,
+    error: unknown,
+    attempts: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const message = textOf(error)
+    const origin = { topic, partition, offset, group: this.parts.groupId, "delivery.count": attempts, message }
+    const all = [
+      // A record that was sent back from a dead-letter topic has the headers of its earlier failure.
+      ...headers.filter((header) => !header.key.startsWith(headerPrefix)),
+      ...Object.entries(origin).map(([name, text]) => ({ key: headerPrefix + name, value: String(text) })),
+    ]
+    this.#producer ??= this.parts.producer()
+    try {
+      await this.#producer.send({ topic: to, key, value, headers: all }, { signal })
+    } catch (failure) {
+      if (!(failure instanceof ClientError)) throw failure
+      const what = `the handler has failed at offset ${offset} of ${topic}-${partition} (${message}), and the dead-letter topic ${to} has not acknowledged the record: ${failure.message}`
+      throw Object.assign(new ClientError(failure.code, what, failure.retriable, error), { stored: failure.stored })
+    }
+  }
+
+  #warn(line: string, { topic, partition, offset }: ConsumerRecord, error: unknown, fields: object): void {
+    const { env, groupId } = this.parts
+    const nowMs = env.clock.monotonicMs()
+    const isDue = nowMs >= (this.#warnedMs.get(line) ?? Number.NEGATIVE_INFINITY) + warningGapMs
+    if (isDue) this.#warnedMs.set(line, nowMs)
+    const place = { groupId, topic, partition, offset: Number(offset) }
+    env.log.log(isDue ? "warn" : "debug", line, { ...place, ...fields, error: textOf(error) })
+  }
+
+  /** No handler runs any more. */
+  async close(): Promise<void> {
+    await this.#producer?.close({ timeoutMs: 0 })
+  }
+}
+
+/** Handlers can throw any value. */
+function textOf(error: unknown): string {
+  const { name, message } = Object(error) as Partial<Error>
+  const isError = typeof name === "string" && typeof message === "string"
+  const text = isError ? `${name}: ${message}` : typeof error === "string" ? error : inspect(error)
+  return text.slice(0, messageLengthMax)
+}
