@@ -1,10 +1,10 @@
 /**
- * An order service: accepts orders, and marks them as paid when their payments arrive.
+ * An order service: accepts orders within a time limit, and marks them as paid when their payments arrive.
  *
  * The customer is the key, so the orders of one customer stay in order. After a restart the service continues after the
  * last commit, and has forgotten earlier payments. A payment may arrive twice, which has no further effect.
  */
-import { type Client, json, type Producer, string, topic } from "ottla/client"
+import { type Client, type ClientError, json, type Producer, string, topic } from "ottla/client"
 
 export interface Order {
   readonly id: string
@@ -24,12 +24,20 @@ export class OrderService {
   readonly #producer: Producer
 
   constructor(private readonly client: Client) {
-    this.#producer = client.producer()
+    this.#producer = client.producer({ deliveryTimeoutMs: 2_000 })
   }
 
-  /** Resolves when the order is stored. */
-  async place(order: Order): Promise<void> {
-    await orders.send(this.#producer, { key: order.customer, value: order })
+  /**
+   * Resolves within two seconds, or when `signal` aborts. After "not placed", the customer can order again. After
+   * "unknown", a second order could be a duplicate.
+   */
+  async place(order: Order, signal?: AbortSignal): Promise<"placed" | "not placed" | "unknown"> {
+    try {
+      await orders.send(this.#producer, { key: order.customer, value: order }, { signal })
+      return "placed"
+    } catch (error) {
+      return (error as ClientError).stored === "no" ? "not placed" : "unknown"
+    }
   }
 
   isPaid(orderId: string): boolean {

@@ -59,7 +59,7 @@ test("the first commands of the README store a record and print it", async () =>
 
 test("every program of the manual compiles, runs, and prints the lines in its comments", async () => {
   const texts = pagesWithPrograms.flatMap((name) => blocksOf("ts", page(name)))
-  assert.equal(texts.length, 10)
+  assert.ok(texts.length >= 12)
   for (const [index, text] of texts.entries()) writeFileSync(join(programs, `${index}.ts`), text)
   const config = join(programs, "tsconfig.json")
   const paths = Object.fromEntries(
