@@ -109,7 +109,7 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
   },
   {
     path: "testing/real-world.ts",
-    names: ["timers", "Date.now", "performance.now", "process"],
+    names: ["timers", "Date.now", "performance.now", "process", "node: modules"],
     reason: "a broker in the process of a test can run in real time, and OTTLA_SEED sets the seed",
   },
   {

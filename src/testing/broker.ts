@@ -8,8 +8,9 @@
 import type { ConsumerRecord } from "../client/consumer/record.js"
 import { ClientCore } from "../client/core.js"
 import { ClosedError, ConfigError } from "../client/errors.js"
-import type { ClientOptions } from "../client/options.js"
+import type { ClientOptions, ProducerConfig, TransactionalProducerConfig } from "../client/options.js"
 import type { Producer, ProducerRecord, RecordMetadata } from "../client/producer/producer.js"
+import type { TransactionalProducer } from "../client/producer/transactional-producer.js"
 import type { Env } from "../env/env.js"
 import { defaultDiskOptions, type DiskOptions, type SimulatedDisk } from "../sim/disk.js"
 import type { Names } from "../sim/names.js"
@@ -18,6 +19,8 @@ import type { TestCluster, WorldTime } from "./cluster.js"
 import { type Duration, durationMs } from "./duration.js"
 import type { Faults } from "./faults.js"
 import { Observer, type RecordsOptions, type TopicSpec, type TopicState } from "./observer.js"
+import type { RealWorld } from "./real-world.js"
+import { manualClientDefaults, manualProducerDefaults } from "./short-pauses.js"
 import { Until } from "./until.js"
 import type { TestUser } from "./security.js"
 
@@ -42,6 +45,8 @@ export interface BrokerParts {
   readonly users?: ReadonlyMap<string, TestUser>
   /** The authority of the ports' certificate. */
   readonly ca?: string | undefined
+  /** Undefined in `simulate`. */
+  readonly real?: RealWorld
   readonly http?: HttpApi | undefined
   fork(state: BrokerState): Promise<Broker>
   onClosed(): Promise<void>
@@ -115,7 +120,7 @@ export class Broker implements AsyncDisposable {
     }
     this.faults = faults
     this.disk = this.diskOf()
-    this.until = new Until(this.#observer, time, () => cluster.envOf("observer").clock.monotonicMs())
+    this.until = new Until(this.#observer, time, () => cluster.envOf("observer").clock.monotonicMs(), parts.real)
   }
 
   /**
@@ -168,14 +173,15 @@ export class Broker implements AsyncDisposable {
    */
   client(options: Omit<ClientOptions, "bootstrap"> = {}): ClientCore {
     this.#mustBeOpen()
-    const forget = (closed: ClientCore) => void this.#clients.delete(closed)
-    const client = new BrokerClient(
-      this.parts.cluster.envOf("clients"),
-      { ...options, tls: false, bootstrap: this.bootstrap },
-      forget,
-    )
+    const client = this.#clientOn("clients", { ...options, tls: false, bootstrap: this.bootstrap })
     this.#clients.add(client)
     return client
+  }
+
+  #clientOn(machine: "clients" | "observer", options: ClientOptions): ClientCore {
+    const { cluster, time } = this.parts
+    const forget = (closed: ClientCore) => void this.#clients.delete(closed)
+    return new BrokerClient(cluster.envOf(machine), options, time.pauses !== undefined, forget)
   }
 
   #mustBeOpen(): void {
@@ -207,7 +213,7 @@ export class Broker implements AsyncDisposable {
   produce(topic: string, ...records: readonly (RecordToStore | readonly RecordToStore[])[]): Promise<RecordMetadata[]> {
     this.#mustBeOpen()
     if (this.#own === undefined) {
-      const client = new ClientCore(this.parts.cluster.envOf("observer"), {
+      const client = this.#clientOn("observer", {
         bootstrap: this.parts.cluster.internalBootstrap,
         clientId: "ottla-testing",
       })
@@ -337,14 +343,26 @@ export function healDisks(cluster: TestCluster, usual: Pick<DiskOptions, "latenc
   }
 }
 
-/** A client that reports when it is closed. */
+const withDefaults = <T extends object>(options: T, defaults: T): T => ({
+  ...defaults,
+  ...Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)),
+})
+
+/** A client that reports when it is closed, and has shorter pauses with a manual clock. */
 class BrokerClient extends ClientCore {
   constructor(
     env: Env,
     options: ClientOptions,
+    private readonly isManual: boolean,
     private readonly onClosed: (client: BrokerClient) => void,
   ) {
-    super(env, options)
+    super(env, isManual ? withDefaults(options, manualClientDefaults) : options)
+  }
+
+  override producer(config: TransactionalProducerConfig): TransactionalProducer
+  override producer(config?: ProducerConfig & { readonly transactionalId?: undefined }): Producer
+  override producer(config: ProducerConfig = {}): Producer | TransactionalProducer {
+    return super.producer(this.isManual ? withDefaults(config, manualProducerDefaults) : config)
   }
 
   override close(): Promise<void> {

@@ -11,6 +11,7 @@ import type { Connection, Disk, Env, Network, Timer } from "../env/env.js"
 import type { Names } from "../sim/names.js"
 import type { SimulatedNode } from "../sim/node.js"
 import type { World } from "../sim/world.js"
+import { pauseMsMax, type ShortPauses } from "./short-pauses.js"
 
 /** Passes time on to the nodes. */
 export interface WorldTime {
@@ -21,6 +22,8 @@ export interface WorldTime {
   sleep(ms: number): Promise<void>
   /** Lets this time pass, and resolves when everything that was due has been done. */
   advance(ms: number): Promise<void>
+  /** Only with a manual clock. */
+  readonly pauses?: ShortPauses | undefined
 }
 
 /** Wraps the connections that clients open to a node. */
@@ -86,12 +89,13 @@ const internalPort = 92
 const startMsMax = 60_000
 
 /**
- * Settings for fast tests: small internal topics, no delay before the first rebalance of a group, and no frequent
+ * Settings for fast tests: small internal topics, no delay before the assignment of a group, and no frequent
  * heartbeats for a single node.
  */
 export const testSettings: Readonly<Record<string, string>> = {
   "offsets.topic.num.partitions": "4",
   "group.initial.rebalance.delay.ms": "0",
+  "group.consumer.assignment.interval.ms": "0",
   "ottla.hot.cache.bytes": String(16 << 20),
   "ottla.frame.buffer.pool.bytes": String(16 << 20),
 }
@@ -210,7 +214,7 @@ export class TestCluster {
     if (!machine.alive) machine.restart()
     member.isStarting = true
     const { incarnation } = machine
-    const env = this.time.envOf(machine)
+    const env = this.#processEnv(machine, pauseMsMax)
     const onFatal = (reason: string) => {
       if (!incarnation.alive) return
       this.crash(member.id)
@@ -284,10 +288,15 @@ export class TestCluster {
     for (const [index, { machine }] of this.members.entries()) machine.disk.replaceWith(disks[index]!.copy())
   }
 
-  /** The environment of a client on this machine. */
-  envOf(machine: "clients" | "observer"): Env {
-    const env = this.time.envOf(this[machine])
+  /** The environment of one client on this machine. */
+  envOf(machine: "clients" | "observer", ownPauseMsMax = pauseMsMax): Env {
+    const env = this.#processEnv(this[machine], ownPauseMsMax)
     return { ...env, network: this.networkFor(env.network) }
+  }
+
+  #processEnv(machine: SimulatedNode, ownPauseMsMax: number): Env {
+    const env = this.time.envOf(machine)
+    return this.time.pauses?.envFor(env, machine.incarnation, ownPauseMsMax) ?? env
   }
 
   /** Returns a network that connects to a broker by its advertised address. */

@@ -51,7 +51,7 @@ export interface BrokerOptions extends SecurityOptions {
   /** Seed of generated ids and other random values: the same seed gives the same ids. Default: 1. */
   readonly seed?: string | number
   /**
-   * With "manual", time passes only in `clock.advance` and while `until` waits. Default: "real"; `clock.advance` works
+   * With "manual", time passes only in `clock.advance` and while `until` waits; clients do not wait for pauses of a few milliseconds. Default: "real"; `clock.advance` works
    * there too.
    */
   readonly clock?: "real" | "manual"
@@ -109,7 +109,10 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
     onFatal: (id, reason) => void failures.push(`broker ${id}: ${reason}`),
   })
   const exempt = exemptFrom(cluster)
-  live.keepAliveFor([cluster.clients.incarnation, cluster.observer.incarnation])
+  live.keepAliveFor([cluster.clients.incarnation, cluster.observer.incarnation], () =>
+    ports.some(({ hasConnections }) => hasConnections),
+  )
+  if (ports.length > 0 || hasHttp) live.warnings.watchFakeTimers()
   healDisks(cluster, noTime)
   try {
     if (state !== undefined) cluster.putDisks(state.disks)
@@ -129,6 +132,7 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
       users,
       ca: certificate?.ca ?? certificate?.cert,
       http,
+      real,
       fork: (copied) =>
         createBroker(
           {
@@ -173,6 +177,7 @@ function liveWorldTime(live: LiveTime, cluster: () => TestCluster): WorldTime {
     envOf: (machine) => live.envOf(machine),
     passUntil: async (work) => (await live.hurry(work)).result,
     advance: (ms) => live.advance(ms),
+    pauses: live.isManual ? live.pauses : undefined,
     sleep: (ms) =>
       live.isManual
         ? live.advance(ms)

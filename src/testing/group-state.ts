@@ -26,8 +26,13 @@ export interface GroupOffset {
   readonly committed: bigint
   /** -1: unknown, because the partition has no running leader. */
   readonly endOffset: bigint
-  /** Infinite while the end is unknown. */
+  /** Deleted records do not count. Infinite while the end is unknown. */
   readonly lag: number
+}
+
+/** Its lag counts from `startOffset`. */
+export interface UncommittedPartition extends Omit<GroupOffset, "committed"> {
+  readonly startOffset: bigint
 }
 
 export interface GroupState {
@@ -39,6 +44,8 @@ export interface GroupState {
   readonly members: readonly GroupMemberState[]
   /** All partitions with a committed offset. */
   readonly offsets: readonly GroupOffset[]
+  /** The other partitions of the topics that have a committed offset or are assigned to a member. */
+  readonly uncommitted: readonly UncommittedPartition[]
 }
 
 /** The last version that uses topic names instead of ids. */
@@ -52,9 +59,9 @@ export async function describeGroup(observer: Observer, groupId: string): Promis
   const found = await observer.askAny(findCoordinator, { keyType: 0, coordinatorKeys: [groupId], key: "" })
   const { errorCode, nodeId } = found.coordinators[0]!
   if (errorCode !== Errors.NONE) throw new BrokerError(errorCode, `the coordinator of group ${groupId}`)
-  const offsets = await committedOffsets(observer, groupId, nodeId)
-  const isNew = await newGroup(observer, groupId, nodeId)
-  return { groupId, ...(isNew ?? (await classicGroup(observer, groupId, nodeId))), offsets }
+  const commits = await committedOffsets(observer, groupId, nodeId)
+  const group = (await newGroup(observer, groupId, nodeId)) ?? (await classicGroup(observer, groupId, nodeId))
+  return { groupId, ...group, ...(await lagsOf(observer, commits, group.members)) }
 }
 
 async function newGroup(
@@ -97,7 +104,10 @@ async function classicGroup(
   }
 }
 
-async function committedOffsets(observer: Observer, groupId: string, nodeId: number): Promise<GroupOffset[]> {
+/** Offsets by topic and partition. */
+type Commits = ReadonlyMap<string, ReadonlyMap<number, bigint>>
+
+async function committedOffsets(observer: Observer, groupId: string, nodeId: number): Promise<Commits> {
   const answer = await observer.ask(
     nodeId,
     offsetFetch,
@@ -106,19 +116,38 @@ async function committedOffsets(observer: Observer, groupId: string, nodeId: num
   )
   const { errorCode, topics } = answer.groups[0]!
   if (errorCode !== Errors.NONE) throw new BrokerError(errorCode, `the offsets of group ${groupId}`)
+  return new Map(
+    topics.flatMap(({ name, partitions }) => {
+      const committed = partitions.filter(({ committedOffset }) => committedOffset >= 0)
+      const offsets = new Map(committed.map((each) => [each.partitionIndex, BigInt(each.committedOffset)]))
+      return offsets.size === 0 ? [] : [[name, offsets] as const]
+    }),
+  )
+}
+
+async function lagsOf(
+  observer: Observer,
+  commits: Commits,
+  members: readonly GroupMemberState[],
+): Promise<Pick<GroupState, "offsets" | "uncommitted">> {
   const offsets: GroupOffset[] = []
-  for (const { name, partitions } of topics) {
-    const [state] = await observer.topics(name)
-    for (const { partitionIndex, committedOffset } of partitions) {
-      if (committedOffset < 0) continue
-      const known = state!.partitions.find(({ partition }) => partition === partitionIndex)
-      const committed = BigInt(committedOffset)
-      const endOffset = known?.endOffset ?? -1n
-      const lag = endOffset < 0n ? Number.POSITIVE_INFINITY : Math.max(0, Number(endOffset - committed))
-      offsets.push({ topic: name, partition: partitionIndex, committed, endOffset, lag })
+  const uncommitted: UncommittedPartition[] = []
+  const assigned = members.flatMap(({ assignment }) => assignment.map(({ topic }) => topic))
+  for (const topic of new Set([...commits.keys(), ...assigned])) {
+    // A member keeps a deleted topic until its next rebalance.
+    const [state] = await observer.topics(topic).catch((error: unknown) => {
+      if (error instanceof BrokerError && !commits.has(topic)) return []
+      throw error
+    })
+    for (const { partition, startOffset, endOffset } of state?.partitions ?? []) {
+      const committed = commits.get(topic)?.get(partition)
+      const from = committed !== undefined && committed > startOffset ? committed : startOffset
+      const lag = endOffset < 0n ? Number.POSITIVE_INFINITY : Math.max(0, Number(endOffset - from))
+      if (committed === undefined) uncommitted.push({ topic, partition, startOffset, endOffset, lag })
+      else offsets.push({ topic, partition, committed, endOffset, lag })
     }
   }
-  return offsets
+  return { offsets, uncommitted }
 }
 
 /** Empty if the bytes are not a consumer's assignment: other protocol types have their own formats. */

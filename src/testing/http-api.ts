@@ -15,6 +15,7 @@ import { version } from "../gateway/version.js"
 import { HttpServer } from "../http/sockets/server.js"
 import type { HttpApi } from "./broker.js"
 import { configOf, type TestCluster } from "./cluster.js"
+import { gatewayPauseMsMax } from "./short-pauses.js"
 
 /** Errors: NetworkError for a port that is in use. */
 export async function serveHttp(cluster: TestCluster, hasUsers: boolean): Promise<HttpApi> {
@@ -31,7 +32,7 @@ export async function serveHttp(cluster: TestCluster, hasUsers: boolean): Promis
   }
   const bootstrap = cluster.bootstrap.split(",")
   const gateway = keepingGlobals(() =>
-    loadGateway(cluster.envOf("clients"), {
+    loadGateway(cluster.envOf("clients", gatewayPauseMsMax), {
       ...settings,
       bootstrap,
       version,

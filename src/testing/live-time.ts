@@ -3,7 +3,8 @@
  *
  * Events of the simulated disks and networks (the world's scheduler) normally run at once, because their delays are
  * only microseconds. Timers (`timer-queue.ts`) run when they are due. The event loop is free between events; nothing
- * polls. With a manual clock, only `advance` and the start of a node move the time. Invariant: all effects of an event,
+ * polls. With a manual clock, only `advance` and the start of a node move the time, and
+ * `short-pauses.ts` lets clients continue without it. Invariant: all effects of an event,
  * promises included, are complete before the next event.
  */
 import { ClosedError } from "../client/errors.js"
@@ -12,6 +13,8 @@ import { drain, drainWorks } from "../sim/drain.js"
 import type { SimulatedNode } from "../sim/node.js"
 import type { Owner, Scheduler } from "../sim/scheduler.js"
 import type { RealWorld } from "./real-world.js"
+import { ShortPauses } from "./short-pauses.js"
+import { StallWarnings } from "./stall-warnings.js"
 import { TimerQueue } from "./timer-queue.js"
 
 /** Maximum number of events in one turn of the event loop; then other work of the process runs. */
@@ -37,6 +40,8 @@ const quietTurns = 3
 
 export class LiveTime {
   readonly timers = new TimerQueue()
+  readonly pauses = new ShortPauses()
+  readonly warnings: StallWarnings
   readonly #startedMs: number
   /** Difference between the world's time and real time. */
   #aheadNs = 0
@@ -50,6 +55,7 @@ export class LiveTime {
   #isClosed = false
   #drains: boolean | undefined
   #keepers: readonly Owner[] = []
+  #hasOutsideClients: () => boolean = () => false
   /** Calls of real files and sockets in flight. */
   #realCalls = 0
   #advancing: Promise<void> = Promise.resolve()
@@ -62,12 +68,14 @@ export class LiveTime {
     private readonly hasRealWork: boolean,
   ) {
     this.#startedMs = real.monotonicMs()
+    this.warnings = new StallWarnings(real)
     scheduler.onAdded = () => this.#wake()
   }
 
-  /** Keeps the process alive while one of these owners has a timer. */
-  keepAliveFor(owners: readonly Owner[]): void {
+  /** Keeps the process alive while one of these owners has a timer. Clients outside the world may wait for any timer. */
+  keepAliveFor(owners: readonly Owner[], hasOutsideClients = (): boolean => false): void {
     this.#keepers = owners
+    this.#hasOutsideClients = hasOutsideClients
   }
 
   /** The environment of the node's current process, with timers that run here. */
@@ -145,12 +153,15 @@ export class LiveTime {
     if (this.#isPumping || this.#turnIsComing || this.#holds > 0 || this.#isClosed) return
     const dueNs = this.#nextDueNs()
     if (dueNs === undefined) return
-    if (dueNs <= this.scheduler.nowNs + atOnceNs) {
+    if (dueNs <= this.scheduler.nowNs + atOnceNs || this.#nextPause() !== undefined) {
       this.#turnIsComing = true
       this.real.inOwnTurn(this.#pump)
       return
     }
-    if (this.isManual) return
+    if (this.isManual) {
+      if (this.#waitsForClock()) this.warnings.clockStands(() => this.#waitingMs())
+      return
+    }
     const keepsAlive = this.#keepers.some((owner) => this.timers.waitingOf(owner) > 0)
     if (this.#armed !== undefined && this.#armedNs <= dueNs && this.#armedAlive === keepsAlive) return
     this.#armed?.cancel()
@@ -158,6 +169,29 @@ export class LiveTime {
     this.#armedAlive = keepsAlive
     const delayMs = Math.ceil((dueNs - this.#realNs()) / 1e6)
     this.#armed = this.real.after(delayMs, this.#pump, keepsAlive)
+  }
+
+  #waitsForClock(): boolean {
+    const hasTimers = this.#keepers.some((owner) => this.timers.waitingOf(owner) > 0)
+    return hasTimers || this.scheduler.nextNs !== undefined || this.#hasOutsideClients()
+  }
+
+  /** Time until the next timer of a client, or else until the next event or timer of the brokers. */
+  #waitingMs(): number | undefined {
+    const dueNs = this.#waitsForClock() ? (this.timers.nextNsOf(this.#keepers) ?? this.#nextDueNs()) : undefined
+    return dueNs === undefined ? undefined : (dueNs - this.scheduler.nowNs) / 1e6
+  }
+
+  /** Runs the next event or timer that needs no time, or else ends a short pause. */
+  #runNextWithoutTime(): boolean {
+    if (this.#runNext(this.scheduler.nowNs + atOnceNs)) return true
+    const endPause = this.#nextPause()
+    endPause?.()
+    return endPause !== undefined
+  }
+
+  #nextPause(): (() => void) | undefined {
+    return this.#realCalls === 0 ? this.pauses.next() : undefined
   }
 
   #nextDueNs(): number | undefined {
@@ -171,12 +205,13 @@ export class LiveTime {
     this.#turnIsComing = false
     this.#armed?.cancel()
     this.#armed = undefined
+    this.warnings.clockMoves()
     if (this.#holds > 0 || this.#isClosed) return
     this.#touch()
     this.#isPumping = true
     try {
-      const limitNs = this.isManual ? this.scheduler.nowNs : this.#realNs()
-      this.#runSome(() => this.#runNext(limitNs), eventsPerTurn)
+      const limitNs = this.#realNs()
+      this.#runSome(() => (this.isManual ? this.#runNextWithoutTime() : this.#runNext(limitNs)), eventsPerTurn)
     } finally {
       this.#isPumping = false
       this.#wake()
@@ -217,6 +252,7 @@ export class LiveTime {
   async #holding<T>(work: () => Promise<T>): Promise<T> {
     this.#touch()
     this.#holds += 1
+    this.warnings.clockMoves()
     try {
       return await work()
     } finally {
@@ -322,6 +358,7 @@ export class LiveTime {
       return await call
     } finally {
       this.#realCalls -= 1
+      if (this.isManual) this.#wake()
     }
   }
 
@@ -329,6 +366,7 @@ export class LiveTime {
     this.#isClosed = true
     this.#armed?.cancel()
     this.#armed = undefined
+    this.warnings.close()
     this.timers.clear()
     this.scheduler.onAdded = undefined
   }

@@ -1,9 +1,11 @@
 /**
  * Access to the real world for `ottla/testing`: clock, event loop, ports, files and the variable OTTLA_SEED.
  *
- * No other file of this folder uses them directly. The original functions are stored when this file is loaded, so that
- * fake timers, which a test installs later, do not affect the broker.
+ * No other file of this folder uses them directly. The original functions come from Node's modules and are stored when
+ * this file is loaded, so that fake timers do not affect the broker.
  */
+import { performance } from "node:perf_hooks"
+import timers, { clearTimeout, setImmediate, setTimeout } from "node:timers"
 import { createNodeEnv } from "../env/node/index.js"
 import type { Disk, Network, Timer } from "../env/env.js"
 import type { Tls } from "../env/tls.js"
@@ -15,6 +17,10 @@ export interface RealWorld {
   after(delayMs: number, run: () => void, keepsAlive: boolean): Timer
   /** Runs the function in its own turn of the event loop. */
   inOwnTurn(run: () => void): void
+  /** Whether a test runner has replaced the global timers. */
+  hasFakeTimers(): boolean
+  /** Prints a message for the author of the test to standard error. */
+  warn(text: string): void
   readonly network: Network
   readonly disk: Disk
   readonly tls: Tls
@@ -28,6 +34,16 @@ const startTurn = setImmediate
 
 const timerMsMax = 2 ** 31 - 1
 
+/** Closing a listener waits for one turn with the global `setImmediate`, which a test may have replaced. */
+const withOwnTurns = (network: Network): Network => ({
+  connect: (address) => network.connect(address),
+  async listen(address, accept) {
+    const listener = await network.listen(address, accept)
+    const close = () => Promise.race([listener.close(), new Promise<void>((resolve) => startTurn(resolve))])
+    return { host: listener.host, port: listener.port, close }
+  },
+})
+
 /** Each call returns an independent world. It opens nothing until it is used. */
 export function createRealWorld(): RealWorld {
   const env = createNodeEnv({ native: false, level: "error" })
@@ -40,7 +56,10 @@ export function createRealWorld(): RealWorld {
       return { cancel: () => stopTimer(timer) }
     },
     inOwnTurn: (run) => void startTurn(run),
-    network: env.network,
+    // vitest and jest add `clock` to their functions. node:test replaces the function of the module too.
+    hasFakeTimers: () => "clock" in globalThis.setTimeout || timers.setTimeout !== startTimer,
+    warn: (text) => void process.stderr.write(`ottla/testing: ${text}\n`),
+    network: withOwnTurns(env.network),
     disk: env.disk,
     tls: env.tls!,
   }

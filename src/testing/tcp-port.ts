@@ -65,6 +65,10 @@ export class TcpPort implements Port {
     this.#accept(connection)
   }
 
+  get hasConnections(): boolean {
+    return this.#connections.size > 0
+  }
+
   /** Called when either side has closed the connection. */
   forget(connection: Connection): void {
     this.#connections.delete(connection)

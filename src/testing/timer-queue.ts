@@ -56,6 +56,14 @@ export class TimerQueue {
     return this.#counts.get(owner) ?? 0
   }
 
+  /** Due time of the next timer of these owners; undefined if they have none. */
+  nextNsOf(owners: readonly Owner[]): number | undefined {
+    let nextNs: number | undefined
+    for (const { run, owner, dueNs } of this.#heap)
+      if (run !== undefined && owners.includes(owner)) nextNs = Math.min(nextNs ?? dueNs, dueNs)
+    return nextNs
+  }
+
   /** Due time of the next timer; undefined if there is none. */
   get nextNs(): number | undefined {
     return this.#next()?.dueNs

@@ -7,10 +7,11 @@ import { ClientError, TimeoutError } from "../client/errors.js"
 import { type GroupState, describeGroup } from "./group-state.js"
 import type { RecordsOptions, Observer, TopicState } from "./observer.js"
 import type { WorldTime } from "./cluster.js"
+import type { RealWorld } from "./real-world.js"
 import { type Duration, durationMs } from "./duration.js"
 
 export interface UntilOptions {
-  /** Default: 10 s, measured by the broker's clock. */
+  /** Default: 10 s, measured by the broker's clock; then the state is also printed after 4 s of real time. */
   readonly timeoutMs?: Duration
 }
 
@@ -25,6 +26,8 @@ interface Query<T> {
 const describe = (found: unknown): string => `The last value was ${String(found)}`
 
 const defaultTimeoutMs = 10_000
+/** Real time until a wait prints the state. vitest and jest end a test after 5 s, which would hide the error. */
+export const slowWaitMs = 4_000
 const queryIntervalMs = 5
 
 export class Until {
@@ -32,11 +35,13 @@ export class Until {
     private readonly observer: Observer,
     private readonly time: WorldTime,
     private readonly nowMs: () => number,
+    /** Undefined: no real time passes. */
+    private readonly real: Pick<RealWorld, "after" | "warn"> | undefined,
   ) {}
 
   /**
-   * Waits until the total lag of the group, over all partitions of the topics for which it has committed offsets, is at
-   * most `lag`. Errors: TimeoutError with lag, assignments and end offsets.
+   * Waits until the group has committed an offset and its total lag is at most `lag`. All partitions of the topics that
+   * it has committed or is assigned count; those without a commit count from their first offset. Errors: TimeoutError with lag, assignments and end offsets.
    */
   groupLag(groupId: string, lag = 0, options: UntilOptions = {}): Promise<GroupState> {
     return this.#until(`group ${groupId} has a lag of at most ${lag}`, options, {
@@ -88,23 +93,30 @@ export class Until {
     const timeoutMs = durationMs(options.timeoutMs ?? defaultTimeoutMs)
     const endMs = this.nowMs() + timeoutMs
     let last = "no state was read yet"
-    for (;;) {
-      try {
-        const found = await read()
-        if (isThere(found)) return found
-        last = describe(found)
-      } catch (error) {
-        // The topic does not exist yet, or its broker is not running.
-        if (isFinal || !(error instanceof ClientError)) throw error
-        last = error.message
+    const warn = () => this.real?.warn(`not reached after ${slowWaitMs} ms, still waiting: ${what}. ${last}`)
+    const slow = options.timeoutMs === undefined ? this.real?.after(slowWaitMs, warn, false) : undefined
+    try {
+      for (;;) {
+        try {
+          const found = await read()
+          if (isThere(found)) return found
+          last = describe(found)
+        } catch (error) {
+          // The topic does not exist yet, or its broker is not running.
+          if (isFinal || !(error instanceof ClientError)) throw error
+          last = error.message
+        }
+        if (this.nowMs() >= endMs) throw new TimeoutError(`not reached within ${timeoutMs} ms: ${what}. ${last}`)
+        await this.time.sleep(queryIntervalMs)
       }
-      if (this.nowMs() >= endMs) throw new TimeoutError(`not reached within ${timeoutMs} ms: ${what}. ${last}`)
-      await this.time.sleep(queryIntervalMs)
+    } finally {
+      slow?.cancel()
     }
   }
 }
 
-const lagOf = ({ offsets }: GroupState): number => offsets.reduce((sum, { lag }) => sum + lag, 0)
+const lagOf = ({ offsets, uncommitted }: GroupState): number =>
+  [...offsets, ...uncommitted].reduce((sum, { lag }) => sum + lag, 0)
 const offsetsOf = ({ partitions }: TopicState): number =>
   partitions.reduce((sum, { startOffset, endOffset }) => sum + Number(endOffset - startOffset), 0)
 
@@ -119,6 +131,8 @@ function groupText(group: GroupState): string {
   if (group.members.length === 0) lines.push("  no members")
   for (const { topic, partition, committed, endOffset, lag } of group.offsets)
     lines.push(`  ${topic}-${partition}: committed ${committed}, end ${endOffset}, lag ${lag}`)
+  for (const { topic, partition, startOffset, endOffset, lag } of group.uncommitted)
+    lines.push(`  ${topic}-${partition}: no commit, start ${startOffset}, end ${endOffset}, lag ${lag}`)
   return lines.join("\n")
 }
 
