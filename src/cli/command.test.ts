@@ -131,7 +131,6 @@ test("consume -g continues at the committed offsets and commits only the records
 })
 
 test("produce reports records that cannot be stored and exits with an error", async () => {
-  await fails("echo x | ottla produce nowhere", 3, /there is no topic nowhere/)
   await fails("echo x | ottla produce no/topic", 1, /topic no\/topic: /)
   await ok("ottla topic create small -c max.message.bytes=200")
   await fails(

@@ -58,16 +58,20 @@ export function offsetOf(position: Position, { start, end }: Bounds): bigint | u
   }
 }
 
-/** The offsets of a position in these partitions, with the start and end of each. Errors: those of the client. */
+/**
+ * The offsets of a position in these partitions, with the start and end of each. With `readCommitted`, a partition ends
+ * before its first open transaction. Errors: those of the client.
+ */
 export async function locate(
   admin: Admin,
   partitions: readonly TopicPartition[],
   position: Position,
+  readCommitted = false,
 ): Promise<LocatedPartition[]> {
   const of = <At>(at: At) => partitions.map(({ topic, partition }) => ({ topic, partition, at }))
   const [starts, ends, times] = await Promise.all([
     offsets(admin, of("earliest" as const)),
-    offsets(admin, of("latest" as const)),
+    offsets(admin, of("latest" as const), readCommitted),
     position.kind === "time" ? offsets(admin, of({ timestamp: position.timestamp })) : undefined,
   ])
   return partitions.map(({ topic, partition }, index) => {
@@ -79,8 +83,12 @@ export async function locate(
   })
 }
 
-async function offsets(admin: Admin, queries: Parameters<Admin["listOffsets"]>[0]): Promise<bigint[]> {
-  return (await admin.listOffsets(queries)).map((each) => {
+async function offsets(
+  admin: Admin,
+  queries: Parameters<Admin["listOffsets"]>[0],
+  readCommitted = false,
+): Promise<bigint[]> {
+  return (await admin.listOffsets(queries, { readCommitted })).map((each) => {
     if (each.error !== undefined) throw each.error
     return each.offset
   })

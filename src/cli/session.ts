@@ -16,6 +16,7 @@ export type SessionFlags = ConnectionFlags
 
 export interface Session {
   readonly client: Client
+  readonly clientOptions: ClientOptions
   readonly admin: Admin
   readonly env: Env
   /** Prints a line to stderr. */
@@ -43,15 +44,16 @@ export async function runSession(
   return runToExitCode(
     async () => {
       const env = commandEnv()
-      client = new Client({
+      const clientOptions: ClientOptions = {
         clientId: "ottla-cli",
         allowAutoTopicCreation: false,
         logger: { info: say, warn: say, error: say },
         ...options,
         ...(await clientOptionsFor(env, flags)),
-      })
+      }
+      client = new Client(clientOptions)
       const admin = client.admin({ timeoutMs: commandTimeoutMs })
-      return command({ client, admin, env, say })
+      return command({ client, clientOptions, admin, env, say })
     },
     async () => client?.close(),
   )

@@ -51,8 +51,8 @@ export interface BrokerOptions extends SecurityOptions {
   /** Seed of generated ids and other random values: the same seed gives the same ids. Default: 1. */
   readonly seed?: string | number
   /**
-   * With "manual", time passes only in `clock.advance` and while `until` waits; clients do not wait for pauses of a few milliseconds. Default: "real"; `clock.advance` works
-   * there too.
+   * With "manual", time passes only in `clock.advance` and while `until` waits; pauses of a few milliseconds end by
+   * themselves. Default: "real"; `clock.advance` works there too.
    */
   readonly clock?: "real" | "manual"
 }

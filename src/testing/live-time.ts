@@ -72,7 +72,7 @@ export class LiveTime {
     scheduler.onAdded = () => this.#wake()
   }
 
-  /** Keeps the process alive while one of these owners has a timer. Clients outside the world may wait for any timer. */
+  /** Keeps the process alive while one of these owners has a timer. Clients at a port may wait for any timer. */
   keepAliveFor(owners: readonly Owner[], hasOutsideClients = (): boolean => false): void {
     this.#keepers = owners
     this.#hasOutsideClients = hasOutsideClients

@@ -41,7 +41,8 @@ export class Until {
 
   /**
    * Waits until the group has committed an offset and its total lag is at most `lag`. All partitions of the topics that
-   * it has committed or is assigned count; those without a commit count from their first offset. Errors: TimeoutError with lag, assignments and end offsets.
+   * it has committed or is assigned count; those without a commit count from their first offset.
+   * Errors: TimeoutError with lag, assignments and end offsets.
    */
   groupLag(groupId: string, lag = 0, options: UntilOptions = {}): Promise<GroupState> {
     return this.#until(`group ${groupId} has a lag of at most ${lag}`, options, {

@@ -7,7 +7,8 @@ test("lag counts readable records only, not deleted ones, and is never negative"
   assert.equal(lagOf(5n, 0n, 20n), 15n)
   assert.equal(lagOf(5n, 12n, 20n), 8n)
   assert.equal(lagOf(25n, 0n, 20n), 0n)
-  assert.equal(lagOf(null, 0n, 20n), null)
+  assert.equal(lagOf(null, 12n, 20n), 8n)
+  assert.equal(lagOf(null, null, 20n), null)
   assert.equal(lagOf(5n, null, null), null)
 })
 

@@ -2,7 +2,7 @@
  * `ottla group lag` and `watch`: show how many records a group has not committed yet.
  *
  * The lag is the difference between the end offset of the partition and the committed offset. Records that were deleted
- * from the start of the log do not count.
+ * from the start of the log do not count. A partition without a commit counts from its first offset.
  */
 import type { Admin } from "../../client/index.js"
 import { NotFoundError } from "../errors.js"
@@ -38,12 +38,12 @@ export interface LagRow {
 
 /** Deleted records do not count, because they cannot be read. */
 export function lagOf(committed: bigint | null, start: bigint | null, end: bigint | null): bigint | null {
-  if (end === null || committed === null) return null
-  const from = start !== null && committed < start ? start : committed
+  const from = committed === null || (start !== null && committed < start) ? start : committed
+  if (end === null || from === null) return null
   return from > end ? 0n : end - from
 }
 
-/** Partitions that have a committed offset or a member. Errors: those of the client; NotFoundError. */
+/** All partitions of the topics with a committed offset or a member. Errors: those of the client; NotFoundError. */
 export async function lagRows(admin: Admin, groupId: string): Promise<LagRow[]> {
   const [group] = await admin.describeGroups([groupId])
   if (group!.error !== undefined) throw group!.error
@@ -53,8 +53,13 @@ export async function lagRows(admin: Admin, groupId: string): Promise<LagRow[]> 
   const readers = group!.members.flatMap((member) =>
     member.assignment.map((each) => ({ ...each, name: `${each.topic}-${each.partition}`, member })),
   )
+  const known = [...committed.values(), ...readers]
+  const topics = await admin.describeTopics([...new Set(known.map(({ topic }) => topic))])
+  const others = topics.flatMap((each) =>
+    each.error === undefined ? each.partitions.map(({ partition }) => ({ topic: each.name, partition })) : [],
+  )
   const partitions = new Map(
-    [...committed.values(), ...readers].map(({ topic, partition }) => [`${topic}-${partition}`, { topic, partition }]),
+    [...known, ...others].map(({ topic, partition }) => [`${topic}-${partition}`, { topic, partition }]),
   )
   const all = [...partitions.values()].sort((a, b) =>
     a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,

@@ -6,7 +6,7 @@
 import type { Admin, ListedGroup, TopicPartition } from "../../client/index.js"
 import { compileRegex } from "../../coordinator/group/consumer/regular-expressions.js"
 import { exitCodes } from "../errors.js"
-import { lagRows } from "../group/lag.js"
+import { type LagRow, lagRows } from "../group/lag.js"
 import type { Session } from "../session.js"
 import { parsePartitions } from "../units.js"
 import {
@@ -117,6 +117,12 @@ async function list({ admin }: Session, options: Options): Promise<undefined> {
   return undefined
 }
 
+/** Kafka's tool lists only partitions with a commit or a member, and shows no lag without a commit. */
+const asInKafka = (rows: readonly LagRow[]): LagRow[] =>
+  rows
+    .filter(({ committed, memberId }) => committed !== null || memberId !== null)
+    .map((row) => (row.committed === null ? { ...row, lag: null } : row))
+
 async function describe({ admin }: Session, options: Options): Promise<undefined> {
   const { brokers } = await admin.describeCluster()
   for (const group of await admin.describeGroups(await meant(admin, options))) {
@@ -126,7 +132,7 @@ async function describe({ admin }: Session, options: Options): Promise<undefined
       ? stateLines(group, brokers, options.has("verbose"))
       : options.has("members")
         ? memberLines(group, options.has("verbose"))
-        : lagLines(await lagRows(admin, group.groupId), options.has("verbose"))
+        : lagLines(asInKafka(await lagRows(admin, group.groupId)), options.has("verbose"))
     for (const line of lines) print(line)
   }
   return undefined

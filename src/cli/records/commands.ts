@@ -70,6 +70,12 @@ const reading = {
   ...connection,
   format,
   partition: parsed(parsePartitions, "0,2-4", "Only these partitions"),
+  isolation: {
+    kind: "enum",
+    values: ["read_uncommitted", "read_committed"],
+    brief: "read_committed leaves out open and aborted transactions; default: read_uncommitted",
+    optional: true,
+  },
   count: parsed(wholeNumber("--count", 1, Number.MAX_SAFE_INTEGER), "count", "Stop after this number of records"),
 } as const
 
@@ -122,6 +128,7 @@ export const tailCommand = buildCommand({
       ...connection,
       format,
       partition: reading.partition,
+      isolation: reading.isolation,
       lines: {
         kind: "parsed",
         parse: wholeNumber("--lines", 0, Number.MAX_SAFE_INTEGER),

@@ -8,12 +8,15 @@ import { exitCodes, UsageError } from "../errors.js"
 import { locate, parsePosition, type LocatedPartition } from "../position.js"
 import { runSession, type Session, type SessionFlags } from "../session.js"
 import { partitionsOf } from "../topic/change.js"
+import { createIfMissing } from "../topic/missing-topic.js"
 import { parseFormat } from "./record-format.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
 
 export interface ReadingFlags extends SessionFlags {
   readonly format: string
   readonly partition?: readonly number[]
+  /** Default: "read_uncommitted". */
+  readonly isolation?: "read_uncommitted" | "read_committed"
 }
 
 export interface ConsumeFlags extends ReadingFlags {
@@ -36,7 +39,10 @@ export const consume = (flags: ConsumeFlags, topic: string): Promise<void> =>
     const stopping = new AbortController()
     whenAskedToStop(() => stopping.abort())
     await prepareCompression()
-    const reading = await (flags.group === undefined ? readAlone : readAsMember)(session, flags, topic)
+    const reading =
+      flags.group === undefined
+        ? await readAlone(session, flags, topic)
+        : await readAsMember(session, flags, topic, () => createIfMissing(session, topic))
     const isInTime = await printRecords(session.env, reading, flags, stopping.signal, async (records) => {
       if (!process.stdout.write(Buffer.concat(records.map(format)))) await once(process.stdout, "drain")
     })
@@ -91,10 +97,11 @@ export interface Reading {
 async function readAlone({ client, admin, env }: Session, flags: ConsumeFlags, topic: string): Promise<Reading> {
   const position = parsePosition(flags.offset ?? "latest", env.clock.wallMs())
   const partitions = await partitionsOf({ admin }, topic, flags.partition)
-  const located = await locate(admin, partitions, position)
+  const { isolation: isolationLevel = "read_uncommitted" } = flags
+  const located = await locate(admin, partitions, position, isolationLevel === "read_committed")
   // A subscription to the topic includes new partitions.
   const topics = flags.partition === undefined ? [topic] : []
-  const consumer = client.consumer({ partitions, topics, from: "earliest" })
+  const consumer = client.consumer({ partitions, topics, from: "earliest", isolationLevel })
   for (const { partition, offset } of located) consumer.seek(topic, partition, offset)
   return {
     consumer,
@@ -106,10 +113,12 @@ async function readAlone({ client, admin, env }: Session, flags: ConsumeFlags, t
   }
 }
 
+/** `prepareTopic` runs when the flags are checked. */
 export async function readAsMember(
   { client, admin, env }: Pick<Session, "admin" | "env"> & { readonly client: Pick<Session["client"], "consumer"> },
-  flags: Pick<ConsumeFlags, "group" | "offset" | "partition">,
+  flags: Pick<ConsumeFlags, "group" | "offset" | "partition" | "isolation">,
   topic: string,
+  prepareTopic = async (): Promise<void> => {},
 ): Promise<Reading> {
   if (flags.partition !== undefined)
     throw new UsageError("--partition: the members of a group cannot choose partitions")
@@ -119,8 +128,11 @@ export async function readAsMember(
       `--offset ${flags.offset} cannot be used with --group. Use earliest, latest or @time, which apply where the group has no committed offset. To change committed offsets, use ottla group seek`,
     )
   const from = position.kind === "time" ? { timestamp: position.timestamp } : position.kind
-  const located = await locate(admin, await partitionsOf({ admin }, topic, undefined), { kind: "latest" })
-  const consumer = client.consumer({ groupId: flags.group!, topics: [topic], from })
+  const { isolation: isolationLevel = "read_uncommitted" } = flags
+  await prepareTopic()
+  const partitions = await partitionsOf({ admin }, topic, undefined)
+  const located = await locate(admin, partitions, { kind: "latest" }, isolationLevel === "read_committed")
+  const consumer = client.consumer({ groupId: flags.group!, topics: [topic], from, isolationLevel })
   return {
     consumer,
     located,

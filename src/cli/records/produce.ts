@@ -9,6 +9,7 @@ import { jsonText } from "../output.js"
 import { Progress } from "../progress.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { partitionsOf } from "../topic/change.js"
+import { createIfMissing } from "../topic/missing-topic.js"
 import { linesOf, splitKey } from "./lines.js"
 import { PacedSender, type SendOutcome } from "./paced-sender.js"
 
@@ -27,13 +28,15 @@ export interface ProduceFlags extends SessionFlags {
 }
 
 export const produce = (flags: ProduceFlags, topic: string): Promise<void> =>
-  runSession(flags, async ({ client, admin, say, env }) => {
+  runSession(flags, async (session) => {
+    const { client, admin, say, env } = session
     if (flags.key !== undefined && flags.keyDelimiter !== undefined)
       throw new UsageError(
         "--key and --key-delimiter cannot be used together: --key sets the key of all records, --key-delimiter reads a key from each line",
       )
     if (flags.compression !== "none") await prepareCompression()
     const recordOf = recordMaker(flags, topic)
+    await createIfMissing(session, topic)
     await partitionsOf({ admin }, topic, flags.partition === undefined ? undefined : [flags.partition])
     const { acks, compression } = flags
     const producer = client.producer({
