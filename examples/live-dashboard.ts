@@ -44,9 +44,9 @@ function follow() {
     list.append(row)
     if (list.children.length > rowsMax) list.firstElementChild.remove()
   })
-  source.addEventListener("problem", (event) => console.error(JSON.parse(event.data).detail))
   // An EventSource reconnects after a lost connection, but not after an error status such as 502 from the proxy.
-  source.addEventListener("error", () => {
+  source.addEventListener("error", (event) => {
+    if (event.data !== undefined) console.error(JSON.parse(event.data).detail)
     element("status").textContent = "connecting"
     if (source.readyState === EventSource.CLOSED) setTimeout(follow, reconnectMs)
   })

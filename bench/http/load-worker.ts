@@ -120,7 +120,7 @@ async function readers(port: number, topic: string, count: number, records: numb
   const openOne = async () => {
     const socket = connect({ port, host, noDelay: true })
     sockets.push(socket)
-    const opened = counter("event: open")
+    const opened = counter("event: position")
     const counted = counter("event: record")
     let mine = 0
     const ready = deferred()

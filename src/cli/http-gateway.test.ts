@@ -174,6 +174,21 @@ test("an allowed page can read responses of a broker behind a proxy, and others 
   child.kill("SIGKILL")
 })
 
+test("a separate gateway takes allowed hosts and origins as flags, and names the flag of an invalid value", async () => {
+  const origin = "https://app.example.com"
+  const flags = ["--allowed-hosts", "a.example.com,b.example.com", "--allowed-origins", origin]
+  const cluster = broker("flags", "ottla.http.listeners=")
+  const bootstrap = /127\.0\.0\.1:\d+/.exec(await cluster.ready)![0]
+  const { child, ready } = start("gateway", "--bootstrap-server", bootstrap, "--listen", "127.0.0.1:0", ...flags)
+  const headers = { host: "b.example.com", origin }
+  const [response] = await once(request(`${urlIn(await ready)}/docs`, { headers, agent: false }).end(), "response")
+  assert.deepEqual([response.resume().statusCode, response.headers["access-control-allow-origin"]], [200, origin])
+  for (const each of [child, cluster.child]) each.kill("SIGKILL")
+  const refused = start("gateway", "--listen", "127.0.0.1:0", "--allowed-origins", "*")
+  assert.equal(await refused.exited, 2)
+  assert.match(refused.output.err, /--allowed-origins: \* would let every web site/)
+})
+
 test("a configured port in use stops the start; if the default port is in use, the HTTP API is disabled with a warning", async () => {
   const holder = createServer().listen(0, "127.0.0.1")
   await once(holder, "listening")

@@ -18,6 +18,7 @@ import { configRoutes } from "./config/commands.js"
 import type { DevFlags } from "./dev.js"
 import { CommandError, exitCodes, UsageError } from "./errors.js"
 import { connection, text, toggle } from "./flags.js"
+import { allowedFlags } from "./gateway-flags.js"
 import type { GatewayStartOptions } from "./gateway-start.js"
 import { groupRoutes } from "./group/commands.js"
 import { profileRoutes } from "./profile/commands.js"
@@ -107,6 +108,7 @@ const gatewayStart = buildCommand({
       sharedLogin: toggle("Serve requests without credentials with the login or certificate of --command-config"),
       tlsCert: text("file", "Serve HTTPS with this certificate: PEM or PKCS12 (password: OTTLA_TLS_PASSWORD)"),
       tlsKey: text("file", "The private key in PEM format, if it has its own file"),
+      ...allowedFlags,
       listen: {
         kind: "parsed",
         parse: String,

@@ -26,11 +26,11 @@ async function open(g: GatewayWorld, query: string, headers: Record<string, stri
   const response = await g.request("GET", `/topics/t/stream?value=text&${query}`, undefined, { headers })
   assert.equal(response.status, 200)
   const reader = response.body!.getReader()
-  return async (count: number): Promise<{ events: Dispatched[]; text: string }> => {
+  return async (count: number): Promise<{ events: Dispatched[] }> => {
     let text = ""
     while (dispatched(text).length < count) text += Buffer.from((await reader.read()).value!).toString()
     await reader.cancel()
-    return { events: dispatched(text), text }
+    return { events: dispatched(text) }
   }
 }
 
@@ -65,20 +65,19 @@ test("an invalid position is refused with the name of its place", () =>
     }
   }))
 
-test("no event has the name of an event of EventSource, and programs that search the text find the earlier names", () =>
+test("a stream begins with its position instead of an event named open, and ends with the error", () =>
   inGatewayWorld(
     async (g) => {
       await g.t.createTopic()
       for (const value of ["a", "b", "c"]) await g.t.produce(value)
       const path = g.t.disk.paths().find((each) => /\/t-0\/0+\.log$/.test(each))!
       g.t.disk.flipBit(path, g.t.disk.peek(path)!.length / 3 + 66)
-      const { events, text } = await (await open(g, "from=earliest"))(3)
+      const { events } = await (await open(g, "from=earliest"))(3)
       assert.deepEqual(
         events.map(({ type }) => type),
-        ["position", "record", "problem"],
+        ["position", "record", "error"],
       )
       assert.deepEqual([events[2]!.id, events[2]!.data.status], ["0:1", 500])
-      assert.match(text, /^id: 0:0\nevent: open\ndata: \{\}\n.*\nevent: error\ndata: \{"type"/s)
     },
     { settings: { "ottla.hot.cache.bytes": "0" } },
   ))

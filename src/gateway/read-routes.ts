@@ -136,7 +136,7 @@ export function readRoutes(services: Services): Route[] {
       tag: "Read",
       summary: "Follow a topic",
       description:
-        "Sends server-sent events. The first is `position`, each `record` has a record as data, and `problem` has a problem as data and ends the stream. The id of an event contains the position of every partition, and Last-Event-ID or last_event_id continues there. New partitions of the topic are read from their start. If an event has two `event` fields, the last one is its name. A comment is sent every 15 seconds. With Accept: application/x-ndjson the response has one record per line instead.",
+        "Sends server-sent events. The first is `position`, each `record` has a record as data, and `error` has a problem as data and ends the stream. The id of an event contains the position of every partition, and Last-Event-ID or last_event_id continues there. New partitions of the topic are read from their start. A comment is sent every 15 seconds. With Accept: application/x-ndjson the response has one record per line instead.",
       params: v.strictObject({ topic: topicNameSchema }),
       query: v.strictObject({
         from: v.optional(v.picklist(["earliest", "latest"], "from: write earliest or latest"), "latest"),
@@ -258,13 +258,9 @@ function parseCursor({ id, field }: LastEvent): Cursor {
 const cursorText = (cursor: Cursor): string =>
   [...cursor].map(([partition, offset]) => `${partition}:${offset}`).join(",")
 
-/**
- * EventSource has its own events `open`, `error` and `message`, so the stream must not use these names.
- * The last `event` field of an event is its name. The first is for programs that search the text for it.
- */
-const positionEvent = (cursor: Cursor): string =>
-  `id: ${cursorText(cursor)}\nevent: open\ndata: {}\nevent: position\n\n`
-const problemEvent = (body: ProblemBody): string => `event: error\ndata: ${JSON.stringify(body)}\nevent: problem\n\n`
+/** The name is not `open`, because EventSource has an event of that name. */
+const positionEvent = (cursor: Cursor): string => `id: ${cursorText(cursor)}\nevent: position\ndata: {}\n\n`
+const errorEvent = (body: ProblemBody): string => `event: error\ndata: ${JSON.stringify(body)}\n\n`
 
 async function* follow(
   consumer: Consumer,
@@ -289,7 +285,7 @@ async function* follow(
     } catch (error) {
       if (signal.aborted) return
       const { body } = problemOf(error) ?? defect()
-      yield Buffer.from(asLines ? `${JSON.stringify({ error: body })}\n` : problemEvent(body))
+      yield Buffer.from(asLines ? `${JSON.stringify({ error: body })}\n` : errorEvent(body))
       return
     }
     yield Buffer.from(text)

@@ -151,7 +151,7 @@ test("a stream without records sends comments", () =>
     await g.t.createTopic()
     const response = await g.request("GET", "/topics/t/stream")
     const reader = response.body!.getReader()
-    assert.match(Buffer.from((await reader.read()).value!).toString(), /event: open/)
+    assert.match(Buffer.from((await reader.read()).value!).toString(), /event: position/)
     assert.equal(Buffer.from((await reader.read()).value!).toString(), ": alive\n\n")
     await reader.cancel()
   }))
