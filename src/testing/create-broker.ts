@@ -26,7 +26,7 @@ import {
   securityProblem,
   usersOf,
 } from "./security.js"
-import { settingsProblem, type TestSettings, textsOf } from "./settings.js"
+import { ignoredSettings, type TestSettings, textsOf } from "./settings.js"
 import { type PortTls, TcpPort } from "./tcp-port.js"
 
 export interface BrokerOptions extends SecurityOptions {
@@ -68,6 +68,8 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
   const hasHttp = Boolean(settings[httpListeners])
   const users = usersOf(options)
   const hasSasl = options.users !== undefined
+  const uses = { brokers, hasHttp, hasUsers: hasSasl, hasFiles: storage !== "memory" }
+  for (const line of ignoredSettings(settings, uses)) real.warn(`createBroker: ${line}`)
   const certificate = options.tls ? await certificateOf(options.tls, real.wallMs()) : undefined
   const tls: PortTls | undefined = certificate && {
     context: await real.tls.context(certificate).catch((error: Error) => {
@@ -207,7 +209,7 @@ const withoutHttpListeners = ({ [httpListeners]: _, ...others }: TestSettings): 
 
 /** The option `settings`, with the option `http` as a setting. Errors: ConfigError. */
 function settingsOf(options: BrokerOptions): Record<string, string> {
-  const { http, brokers = 1, storage = "memory" } = options
+  const { http } = options
   const settings = textsOf(options.settings)
   if (http !== undefined && httpListeners in settings)
     fail(`http and the setting ${httpListeners} do the same; leave one of them out`)
@@ -215,13 +217,7 @@ function settingsOf(options: BrokerOptions): Record<string, string> {
   const urls = settings[httpListeners]?.split(",").map((url) => url.trim()) ?? []
   if (resolveHttpListeners(urls, []).some(({ host, hasTls }) => hasTls || !isLoopbackHost(host)))
     fail(`settings: ${httpListeners}: the test broker serves only http:// on this machine; write http: true`)
-  const problem = settingsProblem(settings, {
-    brokers,
-    hasHttp: Boolean(settings[httpListeners]),
-    hasUsers: options.users !== undefined,
-    hasFiles: storage !== "memory",
-  })
-  return problem === undefined ? settings : fail(problem)
+  return settings
 }
 
 function fail(message: string): never {

@@ -46,6 +46,15 @@ const operations: Record<string, (broker: Broker, client: ClientCore) => Promise
     const consumer = client.consumer({ topics: ["t", "u"], from: "earliest", maxPartitionBytes: 1000 })
     for (let count = 0; count < 5; count++) await consumer.poll({ max: 1 })
   },
+  "a member reads a partition without a commit beside one that is committed at its end": async (broker, client) => {
+    await broker.produce("u", "a")
+    await client.admin().alterGroupOffsets("g", [{ topic: "t", partition: 0, offset: 0n }])
+    await client.consumer({ groupId: "g", topics: ["t", "u"], from: "earliest" }).poll()
+  },
+  "a run reads up to the end": async (broker, client) => {
+    await broker.produce("t", "a")
+    await client.consumer({ groupId: "g", topics: ["t", "u"], until: "latest" }).run(() => {})
+  },
   "members of a classic group follow each other": (broker, client) => readTwice(broker, client, "classic"),
   "members with the consumer protocol follow each other": (broker, client) => readTwice(broker, client, "consumer"),
   "a handler sends records": async (broker, client) => {
@@ -147,7 +156,7 @@ test("a test that waits for something else gets no warning from idle clients", a
   await client.admin().describeTopics(["t"])
   const producer = client.producer()
   await producer.send(record)
-  await producer.close()
+  await watched.broker.produce("t", "b")
   assert.deepEqual(await watched.warningsAfter(stallMs), [])
 })
 

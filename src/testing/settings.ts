@@ -16,13 +16,13 @@ export interface BrokerUses {
   readonly hasFiles: boolean
 }
 
-interface Refusal {
+interface Rule {
   readonly names: RegExp
   readonly reason: string
   allows?(value: string, uses: BrokerUses): boolean
 }
 
-const refusals: readonly Refusal[] = [
+const rules: readonly Rule[] = [
   {
     names: /^(listeners|socket\.listen\.backlog\.size)$/,
     reason: "the test broker opens its own listeners; use the option port of createBroker",
@@ -63,15 +63,14 @@ const refusals: readonly Refusal[] = [
 export const textsOf = (settings: TestSettings = {}): Record<string, string> =>
   Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)]))
 
-/** Names the first setting without effect. Undefined: there is none. */
-export function settingsProblem(settings: Readonly<Record<string, string>>, uses: BrokerUses): string | undefined {
-  for (const [name, value] of Object.entries(settings)) {
-    const refusal = refusals.find(({ names }) => names.test(withoutListener(name) ?? name))
-    if (refusal !== undefined && !refusal.allows?.(value, uses))
-      return `settings: ${name}: it has no effect here: ${refusal.reason}`
+/** Returns one line for each setting without effect. */
+export function ignoredSettings(settings: Readonly<Record<string, string>>, uses: BrokerUses): string[] {
+  return Object.entries(settings).flatMap(([name, value]) => {
+    const rule = rules.find(({ names }) => names.test(withoutListener(name) ?? name))
+    if (rule !== undefined && !rule.allows?.(value, uses))
+      return `settings: ${name}: it has no effect here: ${rule.reason}`
     const isKnown =
       configEntry("broker", name) !== undefined || /^(listener\.name|rsm\.config|rlmm\.config)\./.test(name)
-    if (isKnown && !isSupported(name)) return `settings: ${name}: it has no effect in this version; leave it out`
-  }
-  return undefined
+    return isKnown && !isSupported(name) ? `settings: ${name}: it has no effect in this version; leave it out` : []
+  })
 }

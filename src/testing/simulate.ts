@@ -20,7 +20,7 @@ import { exemptFrom, faultGate } from "./fault-gate.js"
 import { Faults } from "./faults.js"
 import type { TopicSpec } from "./observer.js"
 import type { RealWorld } from "./real-world.js"
-import { settingsProblem, type TestSettings, textsOf } from "./settings.js"
+import { ignoredSettings, type TestSettings, textsOf } from "./settings.js"
 import { type Misfortune, WorldFaults } from "./world-faults.js"
 import { worldGlobals } from "./world-globals.js"
 
@@ -88,8 +88,10 @@ export async function simulate(
 ): Promise<{ readonly seeds: number }> {
   const { first, count } = seedsOf(options, wantedSeed)
   const uses = { brokers: options.brokers ?? 1, hasHttp: false, hasUsers: false, hasFiles: false }
-  const problem = settingsProblem(textsOf(options.settings), uses)
-  if (problem !== undefined) throw new ConfigError(`simulate: ${problem}`)
+  const settings = textsOf(options.settings)
+  if (settings["ottla.http.listeners"])
+    throw new ConfigError("simulate: settings: ottla.http.listeners: a simulation has no HTTP API; use createBroker")
+  for (const line of ignoredSettings(settings, uses)) real.warn(`simulate: ${line}`)
   const endMs = real.monotonicMs() + (options.minutes ?? Number.POSITIVE_INFINITY) * 60_000
   // A run ends inside the world, where the globals are virtual. This returns to the real event loop.
   const leaveWorld = () => new Promise<void>((resolve) => real.inOwnTurn(resolve))

@@ -217,6 +217,8 @@ export class Fetcher {
         })
         continue
       }
+      // A fetch of the other partitions must not keep this one waiting.
+      if (!isKnown) isPartial.add(nodeId)
       const group = isKnown ? wanted : resets
       const known = group.get(nodeId)
       if (known === undefined) group.set(nodeId, [position])

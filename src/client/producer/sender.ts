@@ -207,6 +207,13 @@ export class Sender {
     })
   }
 
+  /** A timer of the client keeps the process alive, so it must not run without need. */
+  #stopTimer(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#timerDueMs = Number.POSITIVE_INFINITY
+  }
+
   #pump(): void {
     if (this.#isClosed) return
     if (this.#abandoned !== undefined) this.#dropUnsent(this.#abandoned)
@@ -241,6 +248,7 @@ export class Sender {
       if (led === undefined) byLeader.set(leaderId, [queue])
       else led.push(queue)
     }
+    if (this.#active.size === 0) this.#stopTimer()
     if (byLeader.size === 0) return
     if (this.transactions !== undefined) this.#identity = this.transactions.identity
     else if (this.options.isIdempotent && this.#identity === undefined) {
@@ -617,7 +625,7 @@ export class Sender {
         new ClosedError("the producer", mayBeStored ? "the record may have been stored" : "the record was not stored"),
     )
     this.#isClosed = true
-    this.#timer?.cancel()
+    this.#stopTimer()
     if (this.#ownConnection !== undefined) this.cluster.closeLane(this.#ownConnection)
   }
 }
