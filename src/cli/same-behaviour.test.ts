@@ -159,10 +159,9 @@ const operations: Record<string, Operation> = {
         "g",
         [0, 1].map((partition) => ({ topic: "three", partition, offset: 1n })),
       )
-      return by.lag?.("g")
+      return by.lag("g")
     },
     expected: 4 + 2 + 2,
-    except: { client: undefined },
   },
 }
 

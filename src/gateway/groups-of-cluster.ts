@@ -50,7 +50,7 @@ export async function findGroup(
   throw found!.error
 }
 
-const isAbsent = (error: ClientError): boolean => error.code === "GROUP_ID_NOT_FOUND"
+export const isAbsent = (error: ClientError): boolean => error.code === "GROUP_ID_NOT_FOUND"
 
 /** Errors: Problem 404, BrokerError. */
 export async function describeGroup(admin: Admin, group: string): Promise<DescribedGroup> {

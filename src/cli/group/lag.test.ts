@@ -1,16 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { partitionsText } from "./groups.js"
-import { type LagRow, lagOf, summary } from "./lag.js"
-
-test("lag counts readable records only, not deleted ones, and is never negative", () => {
-  assert.equal(lagOf(5n, 0n, 20n), 15n)
-  assert.equal(lagOf(5n, 12n, 20n), 8n)
-  assert.equal(lagOf(25n, 0n, 20n), 0n)
-  assert.equal(lagOf(null, 12n, 20n), 8n)
-  assert.equal(lagOf(null, null, 20n), null)
-  assert.equal(lagOf(5n, null, null), null)
-})
+import { type LagRow, summary } from "./lag.js"
 
 test("a summary of the lag contains the rate since the last refresh", () => {
   const row = (committed: bigint, lag: bigint): LagRow => ({

@@ -1,9 +1,4 @@
-/**
- * `ottla group lag` and `watch`: show how many records a group has not committed yet.
- *
- * The lag is the difference between the end offset of the partition and the committed offset. Records that were deleted
- * from the start of the log do not count. A partition without a commit counts from its first offset.
- */
+/** `ottla group lag` and `watch`: show how many records a group has not committed yet. */
 import type { Admin } from "../../client/index.js"
 import { NotFoundError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
@@ -36,56 +31,20 @@ export interface LagRow {
   readonly clientHost: string | null
 }
 
-/** Deleted records do not count, because they cannot be read. */
-export function lagOf(committed: bigint | null, start: bigint | null, end: bigint | null): bigint | null {
-  const from = committed === null || (start !== null && committed < start) ? start : committed
-  if (end === null || from === null) return null
-  return from > end ? 0n : end - from
-}
-
-/** All partitions of the topics with a committed offset or a member. Errors: those of the client; NotFoundError. */
+/** Errors: those of the client. */
 export async function lagRows(admin: Admin, groupId: string): Promise<LagRow[]> {
-  const [group] = await admin.describeGroups([groupId])
-  if (group!.error !== undefined) throw group!.error
-  const committed = new Map(
-    (await admin.listGroupOffsets(groupId)).map((each) => [`${each.topic}-${each.partition}`, each]),
-  )
-  const readers = group!.members.flatMap((member) =>
-    member.assignment.map((each) => ({ ...each, name: `${each.topic}-${each.partition}`, member })),
-  )
-  const known = [...committed.values(), ...readers]
-  const topics = await admin.describeTopics([...new Set(known.map(({ topic }) => topic))])
-  const others = topics.flatMap((each) =>
-    each.error === undefined ? each.partitions.map(({ partition }) => ({ topic: each.name, partition })) : [],
-  )
-  const partitions = new Map(
-    [...known, ...others].map(({ topic, partition }) => [`${topic}-${partition}`, { topic, partition }]),
-  )
-  const all = [...partitions.values()].sort((a, b) =>
-    a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
-  )
-  const queries = (["earliest", "latest"] as const).flatMap((at) => all.map((each) => ({ ...each, at })))
-  const found = await admin.listOffsets(queries)
-  const offset = (index: number) => (found[index]!.error === undefined ? found[index]!.offset : null)
-  return all.map(({ topic, partition }, index): LagRow => {
-    const name = `${topic}-${partition}`
-    const member = readers.find((each) => each.name === name)?.member
-    const at = committed.get(name)?.offset ?? null
-    const leaderEpoch = committed.get(name)?.leaderEpoch ?? -1
-    const end = offset(all.length + index)
-    return {
-      groupId,
-      topic,
-      partition,
-      committed: at,
-      leaderEpoch: leaderEpoch < 0 ? null : leaderEpoch,
-      end,
-      lag: lagOf(at, offset(index), end),
-      memberId: member?.memberId ?? null,
-      clientId: member?.clientId ?? null,
-      clientHost: member?.clientHost ?? null,
-    }
-  })
+  return (await admin.groupLag(groupId)).map(({ topic, partition, committed, leaderEpoch, end, lag, member }) => ({
+    groupId,
+    topic,
+    partition,
+    committed: committed < 0n ? null : committed,
+    leaderEpoch: leaderEpoch < 0 ? null : leaderEpoch,
+    end: end ?? null,
+    lag: lag ?? null,
+    memberId: member?.memberId ?? null,
+    clientId: member?.clientId ?? null,
+    clientHost: member?.clientHost ?? null,
+  }))
 }
 
 const listingOf = (rows: readonly LagRow[], none: string): Listing<LagRow> => ({

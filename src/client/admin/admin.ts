@@ -18,6 +18,7 @@ import * as acls from "./acls.js"
 import * as clusters from "./cluster.js"
 import * as configs from "./configs.js"
 import * as tokens from "./delegation-tokens.js"
+import { groupLag } from "./group-lag.js"
 import * as groupOffsets from "./group-offsets.js"
 import * as groups from "./groups.js"
 import * as quotas from "./quotas.js"
@@ -105,6 +106,8 @@ export class Admin {
   readonly explainGroup = this.#method(groups.explainGroup)
   /** Returns all committed offsets of a group. */
   readonly listGroupOffsets = this.#method(groupOffsets.listGroupOffsets)
+  /** Returns for each partition how many records the group has not committed. */
+  readonly groupLag = this.#method(groupLag)
   /** Commits offsets for a group without members. */
   readonly alterGroupOffsets = this.#method(groupOffsets.alterGroupOffsets)
   /** Deletes committed offsets of a group. */

@@ -1,0 +1,65 @@
+/**
+ * Counts the records that a group has not committed, in all partitions of the topics that it reads or has offsets for.
+ *
+ * A partition without a commit counts from its first record. Deleted records do not count.
+ */
+import type { ClientError } from "../errors.js"
+import { listGroupOffsets } from "./group-offsets.js"
+import { describeGroups, type GroupMember } from "./groups.js"
+import { listOffsets } from "./records.js"
+import type { CallOptions, Routing, TopicPartition } from "./routing.js"
+import { describeTopics } from "./topics.js"
+
+export type PartitionLag = TopicPartition & {
+  /** -1n: nothing is committed. */
+  readonly committed: bigint
+  /** Leader epoch of the commit. -1: not known. */
+  readonly leaderEpoch: number
+  /** The member that reads the partition. */
+  readonly member: GroupMember | undefined
+} & (
+    | { readonly error?: undefined; readonly end: bigint; readonly lag: bigint }
+    /** The leader has not returned the offsets of the partition. */
+    | { readonly error: ClientError; readonly end?: undefined; readonly lag?: undefined }
+  )
+
+export interface GroupLagOptions extends CallOptions {
+  /** Further topics to count. With them, the group need not exist yet. */
+  readonly topics?: readonly string[]
+}
+
+/** Such topics are left out: they are deleted, or the user may not describe them. */
+const absentTopic = new Set(["UNKNOWN_TOPIC_OR_PARTITION", "TOPIC_AUTHORIZATION_FAILED"])
+const keyOf = ({ topic, partition }: TopicPartition): string => `${topic}/${partition}`
+const larger = (a: bigint, b: bigint): bigint => (a > b ? a : b)
+
+/** Sorted by topic and partition. Errors: BrokerError, such as GROUP_ID_NOT_FOUND; ConnectionError; TimeoutError. */
+export async function groupLag(
+  routing: Routing,
+  groupId: string,
+  { topics = [], ...options }: GroupLagOptions = {},
+): Promise<PartitionLag[]> {
+  const group = (await describeGroups(routing, [groupId], options))[0]!
+  if (group.error !== undefined && (group.error.code !== "GROUP_ID_NOT_FOUND" || topics.length === 0)) throw group.error
+  const members = group.error === undefined ? group.members : []
+  const commits = await listGroupOffsets(routing, groupId, options)
+  const known = [...commits, ...members.flatMap((member) => [...member.assignment, ...member.targetAssignment])]
+  const names = [...new Set([...topics, ...known.map(({ topic }) => topic)])].sort()
+  const partitions = (await describeTopics(routing, names, options)).flatMap((each) => {
+    if (each.error === undefined) return each.partitions.map(({ partition }) => ({ topic: each.name, partition }))
+    if (absentTopic.has(each.error.code)) return []
+    throw each.error
+  })
+  const queries = (["earliest", "latest"] as const).flatMap((at) => partitions.map((each) => ({ ...each, at })))
+  const found = await listOffsets(routing, queries, options)
+  const commitOf = new Map(commits.map((each) => [keyOf(each), each]))
+  const readerOf = new Map(members.flatMap((member) => member.assignment.map((each) => [keyOf(each), member] as const)))
+  return partitions.map((each, index): PartitionLag => {
+    const { offset: committed = -1n, leaderEpoch = -1 } = commitOf.get(keyOf(each)) ?? {}
+    const place = { ...each, committed, leaderEpoch, member: readerOf.get(keyOf(each)) }
+    const [start, end] = [found[index]!, found[partitions.length + index]!]
+    if (end.error !== undefined) return { ...place, error: end.error }
+    if (start.error !== undefined) return { ...place, error: start.error }
+    return { ...place, end: end.offset, lag: larger(0n, end.offset - larger(committed, start.offset)) }
+  })
+}
