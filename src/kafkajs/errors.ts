@@ -1,5 +1,4 @@
 /** The error classes of kafkajs, and the conversion of errors of Ottla's client, which become the `cause`. */
-import { inspect } from "node:util"
 import { Errors } from "../protocol/errors.js"
 import {
   AuthenticationError,
@@ -11,6 +10,7 @@ import {
   TimeoutError,
   TransactionError,
 } from "../client/errors.js"
+import { thrownText } from "../client/thrown-text.js"
 
 export class KafkaJSError extends Error {
   override name = "KafkaJSError"
@@ -92,12 +92,7 @@ export class KafkaJSDeleteGroupsError extends KafkaJSError {
 }
 
 /** The message of an error, or the content of another thrown value in one line. */
-export const contentOf = (thrown: unknown): string =>
-  thrown instanceof Error
-    ? thrown.message
-    : typeof thrown === "string"
-      ? thrown
-      : inspect(thrown, { breakLength: Number.POSITIVE_INFINITY, compact: true })
+export const contentOf = (thrown: unknown): string => (thrown instanceof Error ? thrown.message : thrownText(thrown))
 
 /** Converts an error of the client, or a thrown value that is no error. Other errors are returned unchanged. */
 export function asKafkaJSError(error: unknown): Error {

@@ -606,3 +606,24 @@ test("partitions take turns, also if one of them gets new messages during each b
     assert.deepEqual(seen.slice(0, 3), [0, 1, 0])
     await Promise.all([consumer.disconnect(), producer.disconnect()])
   }))
+
+test("with concurrency, the next message of a partition does not wait for a fetch of the other partitions", () =>
+  inWorld(async ({ t, kafka }) => {
+    await t.createTopic("t", 2)
+    const producer = kafka.producer()
+    await producer.connect()
+    let count = 0
+    const eachMessage = async (): Promise<void> => {
+      await t.passTime(10)
+      count++
+    }
+    const consumer = await begin(kafka, { eachMessage, partitionsConsumedConcurrently: 2 })
+    await t.passTime(1_000)
+    const beganMs = t.world.nowMs
+    for (let sent = 1; sent <= 5; sent++) {
+      await producer.send({ topic: "t", messages: [{ partition: 0, value: "v" }] })
+      await until(t, () => count === sent)
+    }
+    assert.ok(t.world.nowMs - beganMs < 500, `took ${t.world.nowMs - beganMs} ms`)
+    await Promise.all([consumer.disconnect(), producer.disconnect()])
+  }))

@@ -57,6 +57,8 @@ interface Broker {
    */
   peer: Peer | undefined
   isAsked: boolean
+  /** The request in flight was ended by closing its connection. This is no failure. */
+  isInterrupted: boolean
   /** How long the next request may wait for records if it does not contain all partitions. */
   partialWaitMs: number
   blockedUntilMs: number
@@ -86,6 +88,8 @@ export class Fetcher {
   #turns: Position[] = []
   /** The ends of partitions that were removed. They stay the same if a partition is added again. */
   readonly #endOffsets = new Map<string, number>()
+  /** Partitions that were in no request since they were added. */
+  readonly #added = new WeakSet<Position>()
   #isComing = false
   #timer: Timer | undefined
   #timerDueMs = Number.POSITIVE_INFINITY
@@ -115,6 +119,7 @@ export class Fetcher {
     this.#positions.set(key, position)
     if (typeof from === "number") position.seek(from, leaderEpoch)
     else position.resetTo(from)
+    this.#added.add(position)
     if (!this.#turns.includes(position)) this.#turns.push(position)
     this.stir()
     return position
@@ -194,7 +199,13 @@ export class Fetcher {
     const isPartial = new Set<number>()
     const resets = new Map<number, Position[]>()
     for (const position of this.#positions.values()) {
-      if (position.isAsked || position.isPaused || position.isStuck) continue
+      if (position.isAsked || position.isStuck) continue
+      if (position.isPaused) {
+        // It may be resumed soon, so the request for the other partitions waits only briefly at first.
+        const nodeId = this.#nodeFor(position, nowMs)
+        if (nodeId !== undefined) isPartial.add(nodeId)
+        continue
+      }
       const isKnown = position.unknown === undefined
       if (isKnown && position.fetchOffset! >= position.endOffset) continue
       if (position.blockedUntilMs > nowMs) {
@@ -300,7 +311,7 @@ export class Fetcher {
     let broker = this.#brokers.get(nodeId)
     if (broker === undefined) {
       broker = {
-        ...{ session: new FetchSession(), peer: undefined, isAsked: false },
+        ...{ session: new FetchSession(), peer: undefined, isAsked: false, isInterrupted: false },
         ...{ partialWaitMs: partialWaitMsMin, blockedUntilMs: 0, failures: 0 },
       }
       this.#brokers.set(nodeId, broker)
@@ -320,7 +331,14 @@ export class Fetcher {
 
   #ask(nodeId: number, positions: readonly Position[], isPartial: boolean, nowMs: number): void {
     const broker = this.#broker(nodeId)
-    if (broker.isAsked) return
+    if (broker.isAsked) {
+      // The request in flight may wait for `maxWaitMs`. Only closing its connection ends it earlier.
+      if (broker.isInterrupted || !positions.some((position) => this.#added.has(position))) return
+      broker.isInterrupted = true
+      broker.peer?.close()
+      broker.peer = undefined
+      return
+    }
     if (broker.blockedUntilMs > nowMs) {
       this.#wakeAt(broker.blockedUntilMs)
       return
@@ -356,10 +374,12 @@ export class Fetcher {
       forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
     }
     broker.isAsked = true
+    for (const position of positions) this.#added.delete(position)
     for (const position of positions) position.isAsked = true
     const lost = (error: unknown) => {
       if (this.#isClosed) return
       broker.session.lost()
+      if (broker.isInterrupted) return
       this.#reportIfFinal(error)
       broker.failures++
       const delayMs = this.options.retryBackoffMs * 2 ** Math.min(4, broker.failures - 1)
@@ -384,6 +404,7 @@ export class Fetcher {
       }, lost)
       .finally(() => {
         broker.isAsked = false
+        broker.isInterrupted = false
         for (const position of positions) position.isAsked = false
         this.stir()
       })

@@ -5,12 +5,12 @@
  * Invariant: a record counts as finished only after its dead letter is stored.
  * Source: the headers are those of KIP-1191, which Kafka's brokers write for share groups.
  */
-import { inspect } from "node:util"
 import type { Env } from "../../../env/env.js"
 import { ClientError, ConfigError } from "../../errors.js"
 import { refuseUnknownOptions } from "../../option-names.js"
 import { limitOption } from "../../options.js"
 import type { Producer } from "../../producer/producer.js"
+import { thrownText } from "../../thrown-text.js"
 import type { ConsumerRecord } from "../record.js"
 
 export interface RetryOptions {
@@ -147,10 +147,4 @@ export class FailedRecords {
   }
 }
 
-/** Handlers can throw any value. */
-function textOf(error: unknown): string {
-  const { name, message } = Object(error) as Partial<Error>
-  const isError = typeof name === "string" && typeof message === "string"
-  const text = isError ? `${name}: ${message}` : typeof error === "string" ? error : inspect(error)
-  return text.slice(0, messageLengthMax)
-}
+const textOf = (error: unknown): string => thrownText(error).slice(0, messageLengthMax)

@@ -11,6 +11,7 @@ import type { Cluster } from "../../cluster.js"
 import { inBackground } from "../../background.js"
 import { ClientError, ClosedError, ConfigError, UnreadableError } from "../../errors.js"
 import type { Producer } from "../../producer/producer.js"
+import { thrownText } from "../../thrown-text.js"
 import type { FetcherOptions } from "../fetcher.js"
 import { MissingTopics } from "../missing-topics.js"
 import type { Position, Reset } from "../position.js"
@@ -113,7 +114,7 @@ export class GroupConsumer extends RecordReader {
           try {
             listener(joined)
           } catch (error) {
-            env.log.log("error", "a listener of onJoin has failed", { groupId, error: String(error) })
+            env.log.log("error", "a listener of onJoin has failed", { groupId, error: thrownText(error) })
           }
       },
       failed: (error: ClientError) => this.#refuse(error),

@@ -3,6 +3,7 @@
  * logged.
  */
 import type { Env } from "../../../env/env.js"
+import { thrownText } from "../../thrown-text.js"
 import type { TopicPartition } from "../record-reader.js"
 import { within } from "./waiting.js"
 
@@ -43,7 +44,7 @@ export class RebalanceListeners {
       try {
         await listener(event)
       } catch (error) {
-        env.log.log("error", "a listener of onRebalance has failed", { groupId, error: String(error) })
+        env.log.log("error", "a listener of onRebalance has failed", { groupId, error: thrownText(error) })
       }
     })
     await within(env, this.waitMs, Promise.all(listening))

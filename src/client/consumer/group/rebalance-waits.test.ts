@@ -73,3 +73,16 @@ test("the leader joins again as soon as it knows that a missing topic exists", (
     await t.world.createTopic("later", 1)
     await t.until("it has the partition", () => consumer.assignment.length === 1, 1_200 + workMs)
   }))
+
+for (const { name, config } of protocols)
+  test(`${name}: a new partition does not wait for a fetch that was sent before it was assigned`, () =>
+    inGroupWorld({ partitions: 2, settings, consumer: { ...config, maxWaitMs: 20_000 } }, async (t) => {
+      const [a, b] = [t.member("a"), t.member("b")]
+      await t.settled([a, b])
+      await t.passTime(1_000)
+      const { partition } = b.consumer.assignment[0]!
+      await b.close()
+      await t.settled([a])
+      await a.client.producer().send({ topic: "t", partition, value: "v" })
+      await t.until("it is read", () => a.values.length === 1, workMs)
+    }))
