@@ -20,7 +20,5 @@ test("records that are in flight when the load ends may be stored", async () => 
   const report = generateLoad(broker.client(), load)
   await broker.until.is("records are in flight", () => fault.count > 0)
   stop.abort()
-  // Closing the producer waits for the response, or until the time limit of the records.
-  await broker.clock.advance("10 s")
   assert.deepEqual((await report).stored, { yes: 0, maybe: 10, no: 0 })
 })

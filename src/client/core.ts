@@ -4,6 +4,7 @@
  * It works with everything that supports Kafka's protocol. Closing it also closes everything that it has created. All
  * access to the outside world goes through `env`.
  */
+import { inspect } from "node:util"
 import type { Env, Logger } from "../env/env.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
 import { Admin } from "./admin/admin.js"
@@ -20,6 +21,7 @@ import {
   type ClientOptions,
   compressionOption,
   type ConsumerConfig,
+  excludesWaiting,
   type GroupConsumerConfig,
   limitOption,
   numberOption,
@@ -59,6 +61,7 @@ function inFlightMax({ maxInFlightRequests, idempotent }: ProducerConfig, isIdem
 
 export class ClientCore implements AsyncDisposable {
   readonly #cluster: Cluster
+  readonly #log: Logger | undefined
   readonly #requestTimeoutMs: number
   readonly #retryBackoffMs: number
   readonly #metadataMaxAgeMs: number
@@ -72,6 +75,7 @@ export class ClientCore implements AsyncDisposable {
   constructor(env: Env, options: ClientOptions = {}, observer: Observer = unobserved, security?: ConnectionSecurity) {
     refuseUnknownOptions("client", options)
     const log = options.logger === undefined ? undefined : linesTo(options.logger)
+    this.#log = log
     this.env = log === undefined ? env : { ...env, log }
     this.#requestTimeoutMs = atLeastOne(limitOption("requestTimeoutMs", options.requestTimeoutMs, 30_000))
     this.#retryBackoffMs = atLeastOne(limitOption("retryBackoffMs", options.retryBackoffMs, 100))
@@ -140,7 +144,7 @@ export class ClientCore implements AsyncDisposable {
       inFlightMax: inFlightMax(config, isIdempotent),
       deliveryTimeoutMs: atLeastOne(limitOption("deliveryTimeoutMs", config.deliveryTimeoutMs, 120_000)),
       // By default a `sendAll` of any size succeeds as long as the brokers store records.
-      limitsWaiting: config.deliveryTimeoutMs !== undefined,
+      limitsWaiting: config.deliveryTimeoutMs !== undefined && !(excludesWaiting in config),
       maxBlockMs: limitOption("maxBlockMs", config.maxBlockMs, 60_000),
       requestTimeoutMs: this.#requestTimeoutMs,
       retryBackoffMs: this.#retryBackoffMs,
@@ -161,19 +165,36 @@ export class ClientCore implements AsyncDisposable {
     const isMember = "groupId" in config && config.groupId !== undefined
     refuseUnknownOptions(isMember ? "consumer of a group" : "consumer", config)
     const reading = this.#readingOptions(config)
-    const closed = () => this.#open.delete(consumer)
-    const consumer: Consumer | GroupConsumer = isMember
-      ? new GroupConsumer(this.env, this.#cluster, groupConsumerOptions(config, reading), closed, () =>
-          this.#deadLetterProducer(),
-        )
-      : new Consumer(this.env, this.#cluster, { ...this.#readSet(config), ...reading }, closed)
+    const options = isMember ? groupConsumerOptions(config, reading) : { ...this.#readSet(config), ...reading }
+    // A misspelt topic must not be created: reading it to its end would succeed without records.
+    const cluster = reading.until === undefined ? this.#cluster : this.#clusterWithoutCreation()
+    const closed = () => {
+      this.#open.delete(consumer)
+      if (cluster !== this.#cluster) cluster.close()
+    }
+    const consumer: Consumer | GroupConsumer =
+      "groupId" in options
+        ? new GroupConsumer(this.env, cluster, options, closed, () => this.#deadLetterProducer())
+        : new Consumer(this.env, cluster, options, closed)
     this.#open.add(consumer)
     return consumer
   }
 
-  /** Its consumer closes it, after the last handler. Only the topic limits the size of a dead letter. */
+  #clusterWithoutCreation(): Cluster {
+    const { options, observer } = this.#cluster
+    return new Cluster(this.env, { ...options, allowAutoTopicCreation: false }, observer, this.#log)
+  }
+
+  /**
+   * Its consumer closes it, after the last handler. Only the topic limits the size of a dead letter. It is compressed,
+   * because the record may have fitted into its own topic only in that form.
+   */
   #deadLetterProducer(): Producer {
-    const options = this.#producerOptions("producer", { lingerMs: 0, maxRequestBytes: answerBytesMax })
+    const options = this.#producerOptions("producer", {
+      lingerMs: 0,
+      maxRequestBytes: answerBytesMax,
+      compression: "gzip",
+    })
     return new Producer(this.env, this.#cluster, options, () => {})
   }
 
@@ -189,8 +210,10 @@ export class ClientCore implements AsyncDisposable {
   #readingOptions(config: ConsumerConfig): FetcherOptions & { readonly from: Reset; readonly maxBlockMs: number } {
     const until = untilOption(config.until)
     const { from = until === undefined ? "latest" : "earliest" } = config
-    if (from !== "earliest" && from !== "latest" && !(typeof from === "object" && from.timestamp >= 0))
-      throw new ConfigError(`from: ${JSON.stringify(from)} is neither "earliest", "latest" nor { timestamp }`)
+    if (from !== "earliest" && from !== "latest" && !(typeof from === "object" && from?.timestamp >= 0))
+      throw new ConfigError(
+        `from: ${inspect(from)} is neither "earliest", "latest" nor { timestamp }. To start at an offset, call seek`,
+      )
     const { isolationLevel = "read_uncommitted" } = config
     if (isolationLevel !== "read_uncommitted" && isolationLevel !== "read_committed")
       throw new ConfigError(

@@ -177,6 +177,12 @@ export interface AdminConfig {
   readonly timeoutMs?: number
 }
 
+/**
+ * The key of an option of producers that is not exported from the package. With it, `deliveryTimeoutMs` does not
+ * include the wait for memory or for the topic, as in Kafka's Java client.
+ */
+export const excludesWaiting: unique symbol = Symbol("excludesWaiting")
+
 const defaultPort = 9092
 
 /**

@@ -59,7 +59,7 @@ test("the header Last-Event-ID has priority over the URL, and an empty position 
 test("an invalid position is refused with the name of its place", () =>
   inGatewayWorld(async (g) => {
     await g.t.createTopic()
-    for (const id of ["x", "0:1", "0:9999999999999999", "0:0,"]) {
+    for (const id of ["x", "0:9999999999999999", "0:0,"]) {
       await g.refused(g.get(`/topics/t/stream?last_event_id=${id}`), 400, "last_event_id")
       await g.refused(g.get("/topics/t/stream", { headers: { "last-event-id": id } }), 400, "header Last-Event-ID")
     }
@@ -81,3 +81,11 @@ test("a stream begins with its position instead of an event named open, and ends
     },
     { settings: { "ottla.hot.cache.bytes": "0" } },
   ))
+
+test("a position after the end is refused in the header, and in the URL it continues at the first record", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic()
+    await g.t.produce("of the new topic")
+    await g.refused(g.get("/topics/t/stream", { headers: { "last-event-id": "0:9" } }), 400, "header Last-Event-ID")
+    assert.equal(await firstValue(g, "last_event_id=0:9"), "of the new topic")
+  }))

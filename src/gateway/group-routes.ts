@@ -166,7 +166,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Read the next records",
       description:
-        "Responds when there are records, or with none after timeout_ms. Nothing is committed. If the client disconnects, the next poll returns the same records. `state` is `unassigned` if the consumer has no partitions, `reading` if there may be more records, `assigned_read` if it has read its partitions but has not all of its topics, and `all_read` if it has read all partitions of its topics. With Accept: application/x-ndjson the state is in the header Consumer-State.",
+        "Responds when there are records, or with none after timeout_ms. Nothing is committed. If a poll fails, its records may have been sent, and the next poll would continue after them: subscribe again with the same name to continue at the committed offsets. `state` is `unassigned` if the consumer has no partitions, `reading` if there may be more records, `assigned_read` if it has read its partitions but has not all of its topics, and `all_read` if it has read all partitions of its topics. With Accept: application/x-ndjson the state is in the header Consumer-State.",
       params,
       query: v.strictObject({
         max_records: v.optional(integerText("max_records", 1, pollRecordsMax)),

@@ -78,7 +78,7 @@ test("a listener for other machines accepts every host name until hosts are list
 test("a preflight of an allowed origin allows the method and the headers of every route", () =>
   inWorld(async (g) => {
     for (const { method, path, headers: used = {} } of g.gateway.routes) {
-      const wanted = ["authorization", "content-type", "traceparent", ...Object.keys(used)].map((name) =>
+      const wanted = ["x.trace", "authorization", "content-type", "traceparent", ...Object.keys(used)].map((name) =>
         name.toLowerCase(),
       )
       const { status, headers } = await g.ask("OPTIONS", path.replace(/\{\w+\}/g, "0"), undefined, {

@@ -159,7 +159,7 @@ export function readRoutes(services: Services): Route[] {
         200: { description: "The stream.", schema: outputRecordSchema, contentTypes: ["text/event-stream", ndjson] },
       },
       problems: {
-        400: "a field is invalid, or the id of the last event is invalid or after the end",
+        400: "a field is invalid, the id of the last event is invalid, or Last-Event-ID is after the end",
         404: "the topic or the partition does not exist",
         429: "too many streams are open",
         503: "no broker can be reached",
@@ -241,8 +241,10 @@ async function startOf(
         lookup.offsetAt(topic, partition, earliestTimestamp),
         lookup.offsetAt(topic, partition, latestTimestamp),
       ])
-      if (offset > end) throw offsetOutOfRange(lastEvent.field, offset, first, end)
-      return [partition, Math.max(first, offset)] as const
+      // The topic may have been created again. A page cannot read an error, and would repeat its URL without end.
+      if (offset > end && lastEvent.field !== "last_event_id")
+        throw offsetOutOfRange(lastEvent.field, offset, first, end)
+      return [partition, offset > end ? first : Math.max(first, offset)] as const
     }),
   )
   return new Map(starts)

@@ -74,13 +74,15 @@ export class Connection {
     const end = () => void client.close()
     stop.addEventListener("abort", end, { once: true })
     try {
-      await translated(client.admin().describeCluster())
+      // An admin client retries without a connection only after its first response.
+      const admin = client.admin()
+      await translated(admin.describeCluster())
       if (stop.aborted) {
         await client.close()
         return undefined
       }
       this.#client = client
-      this.#admin = client.admin()
+      this.#admin = admin
       return undefined
     } catch (error) {
       await client.close()

@@ -4,6 +4,7 @@
  * kafkajs has `acks`, `compression` and `timeout` per call, Ottla's client per producer. Calls with the same values
  * share a producer and keep their order.
  */
+import { excludesWaiting } from "../client/options.js"
 import type {
   Producer as CoreProducer,
   ProducerRecord as CoreRecord,
@@ -216,6 +217,7 @@ export class Producer {
       // kafkajs has no limit of its own. The broker refuses messages that are too large.
       maxRequestBytes: 32 << 20,
       deliveryTimeoutMs: Math.max(timeoutMs, retry?.maxRetryTime ?? defaultTimeoutMs),
+      [excludesWaiting]: true,
       ...(maxInFlightRequests !== undefined && { maxInFlightRequests: Math.min(5, maxInFlightRequests) }),
     }
   }

@@ -14,7 +14,7 @@ import type {
   ProducerConfig,
   TransactionalProducerConfig,
 } from "../../client/options.js"
-import { compressionOption } from "../../client/options.js"
+import { compressionOption, excludesWaiting } from "../../client/options.js"
 import { parseProperties, propertiesText } from "../../config/properties.js"
 import { CommandError } from "../errors.js"
 import { OptionError, type Options, propertiesOf } from "./options.js"
@@ -161,7 +161,10 @@ function chosenOf<T>(fields: Fields<T>, properties: ClientProperties): Chosen<T>
 export const clientOptionsOf = (properties: ClientProperties): Chosen<ClientOptions> =>
   chosenOf(clientFields, properties)
 export const producerConfigOf = (properties: ClientProperties): Chosen<ProducerConfig> =>
-  chosenOf(producerFields, properties)
+  Object.assign(
+    chosenOf(producerFields, properties),
+    properties.has("delivery.timeout.ms") && { [excludesWaiting]: true },
+  )
 export const transactionConfigOf = (properties: ClientProperties): Chosen<TransactionalProducerConfig> =>
   chosenOf(transactionFields, properties)
 export const consumerConfigOf = (properties: ClientProperties): Chosen<ConsumerConfig> =>

@@ -86,8 +86,6 @@ export class Fetcher {
   readonly #brokers = new Map<number, Broker>()
   /** The partitions in the order in which they return records. */
   #turns: Position[] = []
-  /** The ends of partitions that were removed. They stay the same if a partition is added again. */
-  readonly #endOffsets = new Map<string, number>()
   /** Partitions that were in no request since they were added. */
   readonly #added = new WeakSet<Position>()
   #isComing = false
@@ -128,9 +126,7 @@ export class Fetcher {
   #newPosition(topic: string, partition: number): Position {
     const position = new Position(topic, partition, this.options)
     const { until } = this.options
-    const known = this.#endOffsets.get(keyOf(topic, partition))
-    if (known !== undefined) position.endOffset = known
-    if (known !== undefined || until === undefined) return position
+    if (until === undefined) return position
     // The present end comes first. Otherwise records that arrive between the two requests would be read.
     position.unknownEnds.push("latest")
     if (until === "latest") return position
@@ -144,8 +140,6 @@ export class Fetcher {
     const position = this.#positions.get(key)
     if (position === undefined) return
     this.#positions.delete(key)
-    if (this.options.until !== undefined && position.unknownEnds.length === 0)
-      this.#endOffsets.set(key, position.endOffset)
     this.#turns = this.#turns.filter((each) => each !== position)
     position.generation++
   }
@@ -195,19 +189,25 @@ export class Fetcher {
     const nowMs = this.env.clock.monotonicMs()
     let bufferedBytes = 0
     for (const position of this.#positions.values()) bufferedBytes += position.bufferedBytes
+    for (const position of this.#positions.values()) {
+      if (bufferedBytes < this.options.bufferBytes) break
+      if (!position.isDelayed || !position.hasBuffered) continue
+      bufferedBytes -= position.bufferedBytes
+      position.rewind(position.offset)
+    }
     const wanted = new Map<number, Position[]>()
     const isPartial = new Set<number>()
     const resets = new Map<number, Position[]>()
     for (const position of this.#positions.values()) {
       if (position.isAsked || position.isStuck) continue
-      if (position.isPaused) {
+      if (position.isPaused || position.isDelayed) {
         // It may be resumed soon, so the request for the other partitions waits only briefly at first.
         const nodeId = this.#nodeFor(position, nowMs)
         if (nodeId !== undefined) isPartial.add(nodeId)
         continue
       }
       const isKnown = position.unknown === undefined
-      if (isKnown && position.fetchOffset! >= position.endOffset) continue
+      if (isKnown && position.fetchOffset! >= position.endOffset && position.isInLog) continue
       if (position.blockedUntilMs > nowMs) {
         this.#wakeAt(position.blockedUntilMs)
         continue
@@ -282,6 +282,7 @@ export class Fetcher {
           .find(({ name }) => name === position.topic)
           ?.partitions.find(({ partitionIndex }) => partitionIndex === position.partition)
         if (position.generation !== generation) continue
+        if (answer?.errorCode === Errors.NONE) position.foundOffset = Math.max(position.foundOffset, answer.offset)
         if (answer === undefined) this.#block(position)
         else if (answer.errorCode !== Errors.NONE) this.#failed(position, answer.errorCode, "its offsets")
         else if (position.unknownEnds.shift() !== undefined) {
@@ -486,7 +487,7 @@ export class Fetcher {
     if (position.add((records as Buffer | null) ?? noRecords, abortedTransactions ?? []) > 0) return true
     // The log may have lost its end. The leader's response to ListOffsets tells.
     if (this.options.until !== undefined && highWatermark < position.endOffset) position.unknownEnds.push("latest")
-    return false
+    return position.isAtEnd
   }
 
   #outOfRange(nodeId: number, position: Position): void {

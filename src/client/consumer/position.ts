@@ -66,12 +66,16 @@ export class Position {
   endOffset = Number.POSITIVE_INFINITY
   /** Positions whose offsets are requested before reading continues. Each can reduce `endOffset`. */
   readonly unknownEnds: Reset[] = []
+  /** The highest offset that a broker has returned for such a request. */
+  foundOffset = -1
   isPaused = false
   /**
    * The consumer returns no records of this partition for now: it is being moved to another member, or too many of its
    * records are being processed.
    */
   isHeld = false
+  /** It is held until a record's next attempt, which can take long. Its memory is better used for other partitions. */
+  isDelayed = false
   /** A request for this partition is in flight. */
   isAsked = false
 
@@ -128,9 +132,14 @@ export class Position {
     return this.unknownEnds[0] ?? this.reset
   }
 
+  /** False: the position may be after the end of the log. A fetch tells, and resets the position if it is. */
+  get isInLog(): boolean {
+    return this.offset <= Math.max(this.foundOffset, this.highWatermark)
+  }
+
   /** All records before `endOffset` were returned. */
   get isAtEnd(): boolean {
-    return this.unknown === undefined && this.offset >= this.endOffset
+    return this.unknown === undefined && this.offset >= this.endOffset && this.isInLog
   }
 
   /** Records that are skipped, until the next seek. */
@@ -177,6 +186,12 @@ export class Position {
    */
   epochFor(offset: number): number {
     return offset <= this.offset ? this.offsetEpoch : -1
+  }
+
+  /** Moves back without reading the finished records again. Records that were read ahead are dropped. */
+  rewind(offset: number, finished = this.#finished): void {
+    this.seek(offset, this.epochFor(offset))
+    this.finished = finished
   }
 
   resetTo(reset: Reset): void {
@@ -240,6 +255,7 @@ export class Position {
    * Returns false if the position itself was after `endOffset` and has moved back.
    */
   truncate(epoch: number, endOffset: number): boolean {
+    this.#finished = undefined
     if (this.offset > endOffset) {
       this.seek(endOffset, epoch)
       return false

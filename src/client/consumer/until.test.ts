@@ -133,3 +133,39 @@ test("an invalid end is refused", () =>
     for (const until of ["end", null, 5n, { offset: 5 }, { timestamp: new Date() }, { timestamp: 1, offset: 1n }])
       assert.throws(() => client().consumer({ topics: ["t"], until } as never), { message: /^until: / })
   }))
+
+test("a committed offset after the end of the log is reset, as without an end", () =>
+  inWorld(async ({ client }) => {
+    const offsets = [0, 1].map((partition) => ({ topic: "t", partition, offset: 25n }))
+    await client().admin().alterGroupOffsets("g", offsets)
+    assert.deepEqual(await all(client().consumer({ groupId: "g", topics: ["t"], until: "latest" })), between(0, 10))
+  }))
+
+for (const config of [{ assignors: ["cooperative-sticky"] }, { groupProtocol: "consumer" as const }])
+  test(`a member does not end before a partition that it has given up is read: ${JSON.stringify(config)}`, () =>
+    inWorld(async ({ broker, client }) => {
+      await broker.produce("t", ...Array.from({ length: 10 }, () => ({ partition: 2, value: "old" })))
+      const done: ConsumerRecord[] = []
+      const join = () => client().consumer({ groupId: "g", topics: ["t"], until: "latest", ...config })
+      const first = join().run((record) => pause(3_000).then(() => done.push(record)))
+      await pause(1_000)
+      // It gets a partition, and leaves without reading it after the first member has finished the others.
+      const second = join()
+      void pause(60_000).then(() => second.close())
+      await first
+      assert.equal(done.length, 30)
+    }))
+
+test("a missing topic is an error and is not created", () =>
+  inWorld(async ({ broker, client }) => {
+    const config = { topics: ["misspelt"], until: "latest" } as const
+    for (const consumer of [client().consumer(config), client().consumer({ ...config, groupId: "g" })])
+      await assert.rejects(all(consumer), { code: "TIMED_OUT", message: /misspelt.*does not exist/ })
+    assert.ok(!(await broker.topics()).some(({ name }) => name === "misspelt"))
+  }))
+
+test("a start at an offset is refused with the advice to seek", () =>
+  inWorld(async ({ client }) => {
+    for (const from of [{ offset: 3n }, 3n, null])
+      assert.throws(() => client().consumer({ topics: ["t"], from } as never), { message: /^from: .*seek/ })
+  }))

@@ -32,6 +32,7 @@ class AbortableDelivery implements QueuedDelivery {
 
   addedTo(batch: ProducerBatch): void {
     this.#batch = batch
+    if (this.isGivenUp) batch.givenUpCount++
   }
 
   delivered(baseOffset: number, index: number, timestamp: number): void {
@@ -49,7 +50,8 @@ class AbortableDelivery implements QueuedDelivery {
   giveUp(reason: Error): void {
     this.isGivenUp = true
     const batch = this.#batch
-    const mayBeStored = batch !== undefined && (batch.isInDoubt || this.queue!.inFlight.includes(batch))
+    const mayBeStored = batch !== undefined && (batch.mayBeStored || this.queue!.inFlight.includes(batch))
+    if (batch !== undefined) batch.givenUpCount++
     if (batch !== undefined && !mayBeStored) batch.hasWithdrawn = true
     this.inner.failed(reason, mayBeStored ? "maybe" : "no")
   }
@@ -59,8 +61,8 @@ export class AbortedSends {
   readonly #watched = new Map<AbortSignal, Watched>()
 
   constructor(
-    /** Called after the records of a signal were given up. */
-    private readonly givenUp: () => void,
+    /** Called after the records of a signal were given up, with their number. */
+    private readonly givenUp: (count: number) => void,
   ) {}
 
   /** Returns a delivery that also ends when the signal aborts. */
@@ -77,7 +79,7 @@ export class AbortedSends {
     const abort = (): void => {
       this.#forget(watched)
       for (const delivery of watched.deliveries) delivery.giveUp(signal.reason)
-      this.givenUp()
+      this.givenUp(watched.deliveries.size)
     }
     const watched: Watched = { signal, deliveries: new Set(), abort }
     signal.addEventListener("abort", abort)

@@ -209,3 +209,47 @@ test('a transaction whose commit has no response fails with stored "maybe"', () 
     const { error } = await failure(producer.transaction((transaction) => transaction.send(record("a"))))
     assert.equal(error.stored, "maybe")
   }))
+
+test("after one lost response, a producer with a short deliveryTimeoutMs continues within that time", () =>
+  inWorld(async ({ broker, client }) => {
+    const producer = client().producer({ deliveryTimeoutMs: 1_000 })
+    await producer.send(record("first"))
+    broker.faults.on({ api: "Produce", nth: 1 }, { drop: "answer" })
+    await failure(producer.send(record("lost")))
+    await producer.send(record("next"))
+  }))
+
+for (const pauseMs of [1_500_000, 0])
+  test(`a record that is stored behind a refused batch, ${pauseMs} ms after the last one, is not reported as "no"`, async () => {
+    const settings = { "producer.id.expiration.ms": 60_000 }
+    await simulate({ seeds: 1, topics: { t: 1 }, settings }, async (world) => {
+      const { faults } = world.broker
+      const producer = world.client({ requestTimeoutMs: 1_000 }).producer({ lingerMs: 0 })
+      await producer.send(record("first"))
+      await pause(pauseMs)
+      faults.on({ api: "Produce", nth: 1 }, { error: "NOT_ENOUGH_REPLICAS" })
+      faults.on({ api: "Produce", nth: 1 }, { drop: "answer" })
+      const sent = [300, 8_000].map((ms) => producer.send(record(`${ms}`.padEnd(20_000)), { signal: abortedAfter(ms) }))
+      const results = Promise.all(sent.map(failure))
+      await pause(299)
+      faults.on({ api: "Produce" }, { error: "NOT_ENOUGH_REPLICAS" })
+      const [, second] = await results
+      const count = (await values(world)).filter((value) => value.startsWith("8000")).length
+      assert.ok(count <= (second!.error.stored === "no" ? 0 : 1))
+      await producer.close({ timeoutMs: 0 })
+    })
+  })
+
+test("close does not wait for records whose sends were aborted", () =>
+  inWorld(async ({ broker, client }) => {
+    const producer = client().producer({ lingerMs: 50 })
+    await producer.send(record("first"))
+    broker.faults.on({ api: "Produce" }, { drop: "answer" })
+    const signal = abortedAfter(300)
+    const sent = []
+    for (let count = 0; count < 10; count++, await pause(29)) sent.push(failure(producer.send(record("a"), { signal })))
+    await Promise.all(sent)
+    const startMs = performance.now()
+    await producer.close()
+    assert.ok(performance.now() - startMs < 10)
+  }))

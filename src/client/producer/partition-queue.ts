@@ -40,11 +40,11 @@ export class PartitionQueue {
   /** The connection on which the last batch was sent. */
   lane: Lane | undefined
   /**
-   * A batch of the current epoch is stored. Until then the broker has no sequence to compare with: if it refused the
-   * first batch, it would accept the second one as the first. So no other batch may be in flight together with the
-   * first.
+   * When the last batch of the current epoch was stored. Before the first one, and after a long pause, the broker has
+   * no sequence to compare with: if it refused a batch, it would accept the next one as the first. So no other batch
+   * may be in flight together with that one.
    */
-  hasBegun = false
+  storedMs = Number.NEGATIVE_INFINITY
   /** A batch of the current epoch was given up but may still be stored. Then the batches after it can be stored too. */
   mayGapClose = false
   /** The topic has refused a batch because of its size. */
@@ -111,7 +111,8 @@ export class PartitionQueue {
       if (this.inFlight.length > 0 || (isTransactional && !isOther)) return false
       this.#producerEpoch = isOther ? producerEpoch : this.#producerEpoch + 1
       this.#identity = identity
-      this.#isEpochOver = this.hasBegun = this.mayGapClose = false
+      this.#isEpochOver = this.mayGapClose = false
+      this.storedMs = Number.NEGATIVE_INFINITY
       this.#gapAt = Number.POSITIVE_INFINITY
       this.#nextSequence = 0
     }

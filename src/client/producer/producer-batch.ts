@@ -66,9 +66,13 @@ export class ProducerBatch {
    * error about the sequence number does not tell whether they are stored.
    */
   isPartInDoubt = false
+  /** An attempt with an earlier number may have been stored, by a broker that had forgotten the producer. */
+  #wasInDoubt = false
+  /** Number of its records for which no caller waits any more. */
+  givenUpCount = 0
   /** The records that were given up must be removed before the batch is sent. */
   hasWithdrawn = false
-  /** Its records have failed because their time is over. It is not sent again, but may still be in flight. */
+  /** All its records have failed or were given up. It is not sent again, but may still be in flight. */
   isExpired = false
   /** When `deliveryTimeoutMs` has started for its oldest record. */
   sinceMs: number
@@ -89,6 +93,11 @@ export class ProducerBatch {
     readonly orderSpan = 1,
   ) {
     this.sinceMs = createdMs
+  }
+
+  /** For a batch that is not in flight: the topic may contain its records, now or later. */
+  get mayBeStored(): boolean {
+    return this.isInDoubt || this.#wasInDoubt
   }
 
   get count(): number {
@@ -144,6 +153,7 @@ export class ProducerBatch {
     const memory = Buffer.allocUnsafeSlow(this.#length + timestampBytesMax * this.count)
     const part = new ProducerBatch(memory, this.createdMs, order, orderSpan)
     part.sinceMs = this.sinceMs
+    part.#wasInDoubt = this.#wasInDoubt
     const plain = Buffer.from(this.memory.subarray(0, this.#length))
     setHeader(plain, {}, "none", this.count, this.count - 1, this.timestamps[0]!, -1)
     let index = 0
@@ -233,6 +243,7 @@ export class ProducerBatch {
    */
   forgetNumber(): void {
     this.baseSequence = -1
+    this.#wasInDoubt ||= this.isInDoubt
     this.isInDoubt = this.isUnanswered = this.isPartInDoubt = false
   }
 

@@ -83,12 +83,13 @@ export class Producer implements AsyncDisposable {
   readonly #waiting: WaitingRecords
   #timer: Timer | undefined
   #isGoingOn = false
+  #awaitsMetadata = false
   #bufferedBytes = 0
   #batches = 0
   #openBatches = 0
   /** Open batches whose records have already failed. */
   #expiredBatches = 0
-  readonly #aborted = new AbortedSends(() => this.#goOnWithoutGivenUp())
+  readonly #aborted = new AbortedSends((count) => this.#goOnWithoutGivenUp(count))
   readonly #emptied: (() => void)[] = []
   #closing: Promise<void> | undefined
 
@@ -205,13 +206,13 @@ export class Producer implements AsyncDisposable {
   }
 
   /** Runs once for all records that are given up in the same turn of the event loop. */
-  #goOnWithoutGivenUp(): void {
+  #goOnWithoutGivenUp(count: number): void {
+    this.#waiting.givenUp(count)
     this.#sender.goOn()
     if (this.#waiting.isEmpty || this.#isGoingOn) return
     this.#isGoingOn = true
     this.env.timers.soon(() => {
       this.#isGoingOn = false
-      this.#waiting.dropGivenUp()
       this.#goOn()
     })
   }
@@ -258,7 +259,7 @@ export class Producer implements AsyncDisposable {
         this.cluster.forget(record.topic)
         return true
       }
-      this.cluster.onRefreshed(() => this.#goOn())
+      this.#goOnAfterMetadata()
       return false
     }
     const { key, value, headers } = record
@@ -266,7 +267,7 @@ export class Producer implements AsyncDisposable {
     if (partition >= topic.partitions.length) {
       delivery.viewsNeeded ??= this.cluster.views + viewsWithoutPartition
       if (this.cluster.views < delivery.viewsNeeded) {
-        this.cluster.onRefreshed(() => this.#goOn())
+        this.#goOnAfterMetadata()
         this.cluster.refresh()
         return false
       }
@@ -360,6 +361,15 @@ export class Producer implements AsyncDisposable {
   #resolveEmptied(): void {
     if (!this.#isEmptied) return
     for (const resolve of this.#emptied.splice(0)) resolve()
+  }
+
+  #goOnAfterMetadata(): void {
+    if (this.#awaitsMetadata) return
+    this.#awaitsMetadata = true
+    this.cluster.onRefreshed(() => {
+      this.#awaitsMetadata = false
+      this.#goOn()
+    })
   }
 
   /** Adds as many waiting records to batches as possible. */

@@ -95,6 +95,10 @@ const sequenceErrors: ReadonlySet<number> = new Set([
  * pauses.
  */
 const quickAttemptsMax = 4
+/** A broker is assumed to know a producer for this time after its last batch. `producer.id.expiration.ms` is longer. */
+const rememberedMs = 10_000
+/** A shorter `deliveryTimeoutMs` does not shorten requests further, because a time-out closes their connection. */
+const shortenedRequestMsMin = 1_000
 /** The coordinator usually needs only a moment to end the previous transaction. */
 const previousTransactionMs = 20
 /** How often waiting batches are looked at if nothing else happens. */
@@ -182,8 +186,8 @@ export class Sender {
     return this.options.acks === 0 ? 1 : this.options.inFlightMax
   }
 
-  #inFlightMaxOf(queue: PartitionQueue): number {
-    const isAlone = queue.isRetrying || (this.options.isIdempotent && !queue.hasBegun)
+  #inFlightMaxOf(queue: PartitionQueue, nowMs: number): number {
+    const isAlone = queue.isRetrying || (this.options.isIdempotent && nowMs - queue.storedMs > rememberedMs)
     return isAlone ? 1 : this.#inFlightMax
   }
 
@@ -230,7 +234,7 @@ export class Sender {
       const next = queue.next
       if (next?.hasWithdrawn === true && !next.isExpired) this.#soon()
       if (next === undefined || next.isExpired || next.hasWithdrawn || this.#abandoned !== undefined) continue
-      if (queue.span >= this.#inFlightMaxOf(queue)) continue
+      if (queue.span >= this.#inFlightMaxOf(queue, nowMs)) continue
       const lingersUntilMs = queue.ready.length > 0 || this.#flushing > 0 ? 0 : next.createdMs + this.options.lingerMs
       const dueMs = Math.max(lingersUntilMs, queue.blockedUntilMs)
       if (dueMs > nowMs) {
@@ -332,7 +336,9 @@ export class Sender {
 
   #send(lane: Lane, sent: readonly Sent[]): void {
     const { leaderId } = lane
-    const { acks, requestTimeoutMs: timeoutMs, compressionLevel } = this.options
+    const { acks, requestTimeoutMs, deliveryTimeoutMs, compressionLevel } = this.options
+    // A request whose records have all expired would only keep later records waiting.
+    const timeoutMs = Math.min(requestTimeoutMs, Math.max(deliveryTimeoutMs, shortenedRequestMsMin))
     const { transactionalId = null, produceApi = produce } = this.transactions ?? {}
     const isTransactional = transactionalId !== null
     const topics = new Map<string, { index: number; records: Buffer }[]>()
@@ -391,7 +397,7 @@ export class Sender {
     this.events.done(batch)
   }
 
-  #failed(queue: PartitionQueue, batch: ProducerBatch, error: ClientError, mayBeStored = batch.isInDoubt): void {
+  #failed(queue: PartitionQueue, batch: ProducerBatch, error: ClientError, mayBeStored = batch.mayBeStored): void {
     if (!batch.isExpired) this.#report(queue, batch, error, mayBeStored)
     this.events.done(batch)
   }
@@ -440,7 +446,7 @@ export class Sender {
     const errorMessage = recordErrors[0]?.batchIndexErrorMessage ?? answer.errorMessage
     if (errorCode === Errors.NONE || errorCode === Errors.DUPLICATE_SEQUENCE_NUMBER) {
       if (!queue.landed(batch)) return
-      queue.hasBegun = true
+      queue.storedMs = this.env.clock.monotonicMs()
       this.#delivered(queue, batch, baseOffset, logAppendTimeMs)
       return
     }
@@ -492,7 +498,7 @@ export class Sender {
 
   #refused(queue: PartitionQueue, batch: ProducerBatch, errorCode: number, message: string | null): void {
     queue.numberIsOver(batch)
-    const what = batch.isInDoubt
+    const what = batch.mayBeStored
       ? `${queue.topic}-${queue.partition} did not acknowledge the records, and may have stored them`
       : `${queue.topic}-${queue.partition} refused the records`
     this.#failed(queue, batch, new BrokerError(errorCode, what, message))
@@ -545,8 +551,8 @@ export class Sender {
   #giveUpLate(queue: PartitionQueue, nowMs: number): number {
     const { deliveryTimeoutMs } = this.options
     let deadlineMs = Number.POSITIVE_INFINITY
-    const isLate = ({ sinceMs }: ProducerBatch): boolean => {
-      if (nowMs >= sinceMs + deliveryTimeoutMs) return true
+    const isLate = ({ sinceMs, givenUpCount, count }: ProducerBatch): boolean => {
+      if (nowMs >= sinceMs + deliveryTimeoutMs || givenUpCount === count) return true
       deadlineMs = Math.min(deadlineMs, sinceMs + deliveryTimeoutMs)
       return false
     }
@@ -556,7 +562,7 @@ export class Sender {
     }
     for (const batch of queue.inFlight) if (!batch.isExpired && isLate(batch)) this.#expire(queue, batch, true)
     for (let batch = queue.nextUnexpired; batch !== undefined && isLate(batch); batch = queue.nextUnexpired) {
-      this.#expire(queue, batch, batch.isInDoubt)
+      this.#expire(queue, batch, batch.mayBeStored)
       if (batch.baseSequence < 0) remove(batch)
     }
     while (queue.next?.isExpired === true && (queue.inFlight.length === 0 || queue.next.baseSequence < 0))
@@ -568,7 +574,11 @@ export class Sender {
     const { topic, partition } = queue
     const reason = batch.problem ?? this.#whyNot(queue)
     const whether = mayBeStored ? "may have been stored" : "was not stored"
-    const message = `${topic}-${partition}: not acknowledged within deliveryTimeoutMs = ${this.options.deliveryTimeoutMs}, and ${whether}: ${reason}`
+    const limit =
+      batch.givenUpCount === batch.count
+        ? "before the signal aborted"
+        : `within deliveryTimeoutMs = ${this.options.deliveryTimeoutMs}`
+    const message = `${topic}-${partition}: not acknowledged ${limit}, and ${whether}: ${reason}`
     batch.isExpired = true
     this.#report(queue, batch, new TimeoutError(message), mayBeStored)
     this.events.expired()
@@ -611,7 +621,7 @@ export class Sender {
     for (const queue of this.#active) {
       const sent = new Set(queue.inFlight)
       for (const batch of queue.takeAll()) {
-        const mayBeStored = batch.isInDoubt || sent.has(batch)
+        const mayBeStored = batch.mayBeStored || sent.has(batch)
         this.#failed(queue, batch, errorOf(mayBeStored), mayBeStored)
       }
     }

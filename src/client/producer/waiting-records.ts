@@ -33,6 +33,7 @@ export class WaitingRecords {
   readonly #topics = new Map<string, WaitingTopic>()
   #count = 0
   #bytes = 0
+  #givenUpMax = 0
 
   constructor(
     /** Limit for the waiting records, in addition to the memory of batches. */
@@ -100,8 +101,11 @@ export class WaitingRecords {
     }
   }
 
-  /** Removes the records whose callers no longer wait. */
-  dropGivenUp(): void {
+  /** Up to `count` further records were given up. They are removed when they may be half of all records. */
+  givenUp(count: number): void {
+    this.#givenUpMax += count
+    if (2 * this.#givenUpMax < this.#count) return
+    this.#givenUpMax = 0
     for (const [name, topic] of [...this.#topics]) {
       const all = topic.records.slice(topic.head)
       topic.records = all.filter(({ delivery }) => delivery.isGivenUp !== true)

@@ -4,6 +4,7 @@ import { unobserved } from "../../client/observer.js"
 import { parseBootstrap } from "../../client/options.js"
 import type { Route } from "../../http/route.js"
 import type { ConnectionSecurity } from "../../security/connection-security.js"
+import { excludesWaiting } from "../../client/options.js"
 import { adminRoutes } from "../admin-routes.js"
 import { AtomicRecords } from "../atomic-records.js"
 import { groupRoutes } from "../group-routes.js"
@@ -66,6 +67,7 @@ export class Caller {
       lingerMs,
       batchBytes,
       deliveryTimeoutMs,
+      [excludesWaiting]: true,
       maxBlockMs: requestTimeoutMs,
       // The topic limits the size of records, not the producer.
       maxRequestBytes: Math.max(requestBytesMaxMin, bodyBytesMax),

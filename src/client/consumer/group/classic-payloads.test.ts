@@ -1,7 +1,13 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { classicAssignorNamed } from "../../../assignment/classic-assignors.js"
-import { readAssignment, readMember, writeAssignments, writeSubscription } from "./classic-payloads.js"
+import {
+  readAssignment,
+  readMember,
+  writeAssignments,
+  writeSubscription,
+  subscribedTopics,
+} from "./classic-payloads.js"
 
 const range = classicAssignorNamed("range")!
 const sticky = classicAssignorNamed("sticky")!
@@ -65,4 +71,9 @@ test("assignments are decoded as they were encoded, and an empty buffer is an em
   assert.deepEqual(readAssignment(first!.assignment), owned)
   assert.deepEqual(readAssignment(Buffer.alloc(0)), new Map())
   assert.equal(readAssignment(bytes("0003 00000009")), undefined)
+})
+
+test("the topics of a kafkajs member are read although its version has more fields in Java", () => {
+  const withVersion = (version: number) => Buffer.from([0, version, 0, 0, 0, 1, 0, 1, 0x74, 0, 0, 0, 0])
+  for (const version of [0, 1, 2, 9]) assert.deepEqual(subscribedTopics(withVersion(version)), ["t"])
 })

@@ -73,11 +73,15 @@ export function writeSubscription({ name }: ClassicAssignor, subscription: Subsc
   return writer.finishBuffer()
 }
 
-const readSubscription = (metadata: Buffer) =>
-  read(metadata, (reader) => {
-    const version = reader.int16()
-    return consumerProtocolSubscription.read(reader, Math.min(Math.max(0, version), subscriptionVersion))
-  })
+/** kafkajs writes the fields of version 0, whatever version its assigner has. */
+const readSubscription = (metadata: Buffer) => {
+  const readUpTo = (versionMax: number) =>
+    read(metadata, (reader) => {
+      const version = reader.int16()
+      return consumerProtocolSubscription.read(reader, Math.min(Math.max(0, version), versionMax))
+    })
+  return readUpTo(subscriptionVersion) ?? readUpTo(0)
+}
 
 export const subscribedTopics = (metadata: Buffer): readonly string[] => readSubscription(metadata)?.topics ?? []
 

@@ -162,3 +162,45 @@ test("while brokers fail, every record is processed or is a dead letter", async 
     )
   })
 })
+
+for (const [failing, count, bytes] of [
+  [1, 700, 100_000],
+  [12, 3_000, 1_000],
+] as const)
+  test(`${failing} partitions with ${count} records of ${bytes} bytes behind a failed one leave memory for others`, () =>
+    inWorld(async ({ broker, client }) => {
+      const value = Buffer.alloc(bytes)
+      for (let partition = 0; partition < failing; partition++)
+        await broker.produce("t", ...Array.from({ length: count }, () => ({ partition, value })))
+      const done = new Set<string>()
+      let isBroken = true
+      const consumer = client().consumer({ groupId: "g", topics: ["t"], from: "earliest", bufferBytes: 4 << 20 })
+      void consumer.run(
+        ({ partition, offset }) => {
+          if (isBroken && partition < failing) fail()
+          assert.ok(!done.has(`${partition}@${offset}`))
+          done.add(`${partition}@${offset}`)
+        },
+        {
+          retry: {
+            attempts: Number.POSITIVE_INFINITY,
+            delayMaxMs: 1_000,
+            when: (error) => error instanceof RangeError,
+          },
+        },
+      )
+      await pause(10_000)
+      await broker.produce("t", { partition: failing, value })
+      await broker.until.is("the healthy partition is processed", () => done.size === 1)
+      isBroken = false
+      await broker.until.groupLag("g")
+      assert.equal(done.size, failing * count + 1)
+    }, failing + 1))
+
+test("a record that fits into its topic only with compression also fits into the dead-letter topic", () =>
+  inWorld(async (world) => {
+    const producer = world.client().producer({ compression: "gzip", maxRequestBytes: 4 << 20 })
+    await producer.send({ topic: "t", value: "x".repeat(2 << 20) })
+    await worker(world).run(fail, { deadLetterTopic: "dead" })
+    assert.equal((await world.broker.records("dead"))[0]!.value!.length, 2 << 20)
+  }))

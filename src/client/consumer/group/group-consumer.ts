@@ -23,6 +23,7 @@ import { ConsumerMembership } from "./consumer-membership.js"
 import { Coordinator } from "../../coordinator.js"
 import { FailedRecords, type FailureOptions } from "./failed-records.js"
 import { finishedIn } from "./finished-records.js"
+import { HandedOver } from "./handed-over.js"
 import type { Joined, Membership, MembershipOptions } from "./membership.js"
 import { MembershipLoop } from "./membership-loop.js"
 import { GroupOffsets } from "./offsets.js"
@@ -67,6 +68,7 @@ export class GroupConsumer extends RecordReader {
   readonly #offsets: GroupOffsets
   readonly #commits: Commits
   readonly #processed: Processed
+  readonly #handedOver: HandedOver
   readonly #listeners: RebalanceListeners
   readonly #joinListeners = new Set<(joined: Joined) => void>()
   readonly #missing: MissingTopics
@@ -126,6 +128,7 @@ export class GroupConsumer extends RecordReader {
       this.#loop.stir()
     })
     this.#commits = new Commits(env, this.#offsets, this.#processed, this.#membership, options)
+    this.#handedOver = new HandedOver(env, this.#offsets, () => this.wakeUp())
     this.transactional = new TransactionalReading(this.#processed, this.#membership, options, {
       refused: (errorCode, epoch) => {
         this.#membership.refused(errorCode, epoch)
@@ -192,7 +195,8 @@ export class GroupConsumer extends RecordReader {
 
   /** A member without partitions waits, because it gets those of the members that leave. */
   protected override get hasItsPartitions(): boolean {
-    return !this.#isChanging && this.#refusal === undefined && this.#processed.all.length > 0 && !this.#hasMissingTopics
+    const isSettled = !this.#isChanging && this.#refusal === undefined && !this.#hasMissingTopics
+    return isSettled && this.#processed.all.length > 0 && this.#handedOver.isFinished
   }
 
   protected override asked(): void {
@@ -280,6 +284,7 @@ export class GroupConsumer extends RecordReader {
           offset >= 0
             ? this.fetcher.add(topic, partition, offset, leaderEpoch)
             : this.fetcher.add(topic, partition, this.options.from)
+        this.#handedOver.returned(position)
         position.finished = finishedIn(metadata, offset)
         const committedFinished = position.finished === undefined ? "" : metadata
         this.#processed.add({ topic, partition, position, committed: offset, committedFinished })
@@ -305,7 +310,16 @@ export class GroupConsumer extends RecordReader {
     if (!isLost && this.#closing === undefined) await this.#commits.byItself(going)
     for (const each of going) this.#reportedRevoked.add(each)
     await this.#listeners.notify(isLost ? "lost" : "revoked", going)
+    for (const each of going) this.#followIfUnfinished(each)
     for (const each of going) if (this.#processed.remove(each)) this.fetcher.remove(each.topic, each.partition)
+  }
+
+  #followIfUnfinished({ position, committed }: Assigned): void {
+    const { until, autoCommitIntervalMs } = this.options
+    // Members that commit only after their end would wait for each other.
+    const commitsEarly = autoCommitIntervalMs !== undefined || this.#processed.isTransactional
+    if (until === undefined || !commitsEarly || position.unknownEnds.length > 0) return
+    if (committed < position.endOffset) this.#handedOver.add(position, position.endOffset)
   }
 
   #refuse(error: ClientError): void {
@@ -389,11 +403,12 @@ export class GroupConsumer extends RecordReader {
       stop.abort()
     }
     const ended = deferred()
-    const work = new RecordWork(this.env, handler, { concurrency, order, failures }, () => {
+    const settled = () => {
       if (work.failure !== undefined) end()
       this.#active()
       this.wakeUp()
-    })
+    }
+    const work = new RecordWork(this.env, handler, { concurrency, order, failures }, settled, () => this.fetcher.stir())
     if (signal?.aborted === true) end()
     signal?.addEventListener("abort", end, { once: true })
     this.#processed.work = work
@@ -435,11 +450,7 @@ export class GroupConsumer extends RecordReader {
   #takeBack(work: RecordWork): void {
     for (const position of work.positions) {
       const offset = this.#processed.processedOffset(position)
-      if (work.unfinished(position).length > 0) {
-        const finished = this.#processed.finishedAfter(position, offset)
-        position.seek(offset, position.epochFor(offset))
-        position.finished = finished
-      }
+      if (work.unfinished(position).length > 0) position.rewind(offset, this.#processed.finishedAfter(position, offset))
       work.forget(position)
     }
     this.#processed.work = undefined
@@ -462,6 +473,7 @@ export class GroupConsumer extends RecordReader {
 
   async #close(): Promise<void> {
     this.#commits.end()
+    this.#handedOver.end()
     this.#topicTimer?.cancel()
     // Records that the program still has do not count as processed, and the consumer does not wait for them.
     this.#processed.endWaits()

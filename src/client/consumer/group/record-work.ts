@@ -31,6 +31,10 @@ export const partitionRecordsMax = 1_000
 const recordsMax = 4_000
 /** Limit for the size of their values. One more poll may be added to it. */
 const valueBytesMax = 64 << 20
+/** A partition with a failed record takes no more records above this size, so that the others have memory too. */
+const failingPartitionBytesMax = 4 << 20
+/** Partitions with a failed record do not count for the limits of the total, but for this one. */
+const failingBytesMax = 256 << 20
 /** A partition gets more records when it has fewer than this number. */
 const partitionRecordsLow = partitionRecordsMax / 2
 
@@ -59,6 +63,10 @@ interface PartitionWork {
   readonly entries: Set<Entry>
   /** One timer for each record that waits for its next attempt. */
   readonly delays: Set<Timer>
+  /** The unfinished records that have failed. */
+  readonly failed: Set<Entry>
+  /** Size of the values of `entries`. */
+  bytes: number
   readonly lanes: Map<string, Lane>
   active: number
   onIdle: (() => void) | undefined
@@ -83,6 +91,8 @@ export class RecordWork {
     private readonly options: RecordWorkOptions,
     /** Called when a handler has ended, with or without an error. */
     private readonly onSettled: () => void,
+    /** Called when `isDelayed` of a position has changed. */
+    private readonly onDelayed: () => void,
   ) {}
 
   private get clock(): Clock {
@@ -96,12 +106,15 @@ export class RecordWork {
   }
 
   get isFull(): boolean {
-    if (this.#bytes >= valueBytesMax) return true
-    let count = this.#count
+    let [count, bytes] = [this.#count, this.#bytes]
+    if (count < recordsMax && bytes < valueBytesMax) return false
     // Partitions that wait for their next attempts must not stop the others.
-    if (count >= recordsMax)
-      for (const { delays, entries } of this.#partitions.values()) if (delays.size > 0) count -= entries.size
-    return count >= recordsMax
+    for (const partition of this.#partitions.values())
+      if (partition.failed.size > 0 && !partition.isDropped) {
+        count -= partition.entries.size
+        bytes -= partition.bytes
+      }
+    return count >= recordsMax || bytes >= valueBytesMax || this.#bytes - bytes >= failingBytesMax
   }
 
   get isByKey(): boolean {
@@ -127,6 +140,8 @@ export class RecordWork {
         signals: new Set(),
         entries: new Set(),
         delays: new Set(),
+        failed: new Set(),
+        bytes: 0,
         lanes: new Map(),
         active: 0,
         onIdle: undefined,
@@ -139,12 +154,27 @@ export class RecordWork {
       const bytes = record.value?.length ?? 0
       const entry: Entry = { record, offset: Number(record.offset), bytes, attempts: 0 }
       if (!partition.isDropped) this.#bytes += bytes
+      partition.bytes += bytes
       partition.entries.add(entry)
       this.#enqueue(partition, entry)
     }
     if (!partition.isDropped) this.#count += records.length
-    if (partition.entries.size >= partitionRecordsMax) position.isHeld = true
+    this.#holdIfFull(partition)
     this.#pump()
+  }
+
+  #holdIfFull({ position, entries, failed, bytes, isDropped }: PartitionWork): void {
+    if (isDropped) return
+    const isFailing = failed.size > 0
+    const countMax = position.isHeld ? partitionRecordsLow : partitionRecordsMax
+    position.isHeld = entries.size >= countMax || (isFailing && bytes >= failingPartitionBytesMax)
+    this.#setDelayed(position, position.isHeld && isFailing)
+  }
+
+  #setDelayed(position: Position, isDelayed: boolean): void {
+    if (position.isDelayed === isDelayed) return
+    position.isDelayed = isDelayed
+    this.onDelayed()
   }
 
   #enqueue(partition: PartitionWork, entry: Entry): void {
@@ -238,15 +268,18 @@ export class RecordWork {
       this.#pump()
     })
     partition.delays.add(timer)
+    partition.failed.add(entry)
+    this.#holdIfFull(partition)
     this.#notifyRoom()
   }
 
   #finished(partition: PartitionWork, entry: Entry): void {
-    const { entries, position } = partition
-    entries.delete(entry)
+    partition.entries.delete(entry)
+    partition.failed.delete(entry)
+    partition.bytes -= entry.bytes
     if (partition.isDropped) return
     this.#released([entry])
-    if (position.isHeld && entries.size < partitionRecordsLow) position.isHeld = false
+    this.#holdIfFull(partition)
     this.#notifyRoom()
   }
 
@@ -314,6 +347,7 @@ export class RecordWork {
     if (partition.isDropped) return
     partition.isDropped = true
     position.isHeld = false
+    this.#setDelayed(position, false)
     this.#released(partition.entries)
     this.#notifyRoom()
   }
