@@ -314,12 +314,13 @@ export class GroupConsumer extends RecordReader {
     for (const each of going) if (this.#processed.remove(each)) this.fetcher.remove(each.topic, each.partition)
   }
 
-  #followIfUnfinished({ position, committed }: Assigned): void {
+  #followIfUnfinished({ position }: Assigned): void {
     const { until, autoCommitIntervalMs } = this.options
     // Members that commit only after their end would wait for each other.
     const commitsEarly = autoCommitIntervalMs !== undefined || this.#processed.isTransactional
     if (until === undefined || !commitsEarly || position.unknownEnds.length > 0) return
-    if (committed < position.endOffset) this.#handedOver.add(position, position.endOffset)
+    if (this.#processed.processedOffset(position) < position.endOffset)
+      this.#handedOver.add(position, position.endOffset)
   }
 
   #refuse(error: ClientError): void {
