@@ -158,6 +158,7 @@ export class FaultConnection implements Connection, Receiver {
     this.#isSilent = true
     this.#passed = []
     this.#parts = []
+    this.#have = 0
     this.#outstanding = []
   }
 

@@ -107,3 +107,14 @@ test("no new seed starts after the given minutes, but at least one runs", async 
   const { seeds } = await simulate({ minutes: 0.0001 }, async ({ sleep }) => sleep(1))
   assert.ok(seeds >= 1)
 })
+
+test("a response can be dropped while a later request of its connection is delayed", async () => {
+  await simulate({ seeds: 1, topics: { t: 1 } }, async ({ broker, client }) => {
+    const producer = client().producer({ lingerMs: 0, batchBytes: 1 })
+    await producer.send({ topic: "t", value: "first" })
+    broker.faults.on({ api: "Produce", nth: 1 }, { drop: "answer" })
+    broker.faults.on({ api: "Produce", nth: 1 }, { delayMs: 500 })
+    await producer.sendAll(["a", "b", "c", "d"].map((value) => ({ topic: "t", value })))
+    assert.equal((await broker.records("t")).length, 5)
+  })
+})
