@@ -112,9 +112,15 @@ test("a response can be dropped while a later request of its connection is delay
   await simulate({ seeds: 1, topics: { t: 1 } }, async ({ broker, client }) => {
     const producer = client().producer({ lingerMs: 0, batchBytes: 1 })
     await producer.send({ topic: "t", value: "first" })
-    broker.faults.on({ api: "Produce", nth: 1 }, { drop: "answer" })
-    broker.faults.on({ api: "Produce", nth: 1 }, { delayMs: 500 })
-    await producer.sendAll(["a", "b", "c", "d"].map((value) => ({ topic: "t", value })))
-    assert.equal((await broker.records("t")).length, 5)
+    // The requests behind the first delay arrive together.
+    for (const action of [{ delayMs: 100 }, { drop: "answer" }, { delayMs: 500 }] as const)
+      broker.faults.on({ api: "Produce", nth: 1 }, action)
+    const sent = []
+    for (const value of "abcde") {
+      sent.push(producer.send({ topic: "t", value }))
+      await new Promise((resolve) => setTimeout(resolve, 1))
+    }
+    await Promise.all(sent)
+    assert.equal((await broker.records("t")).length, 6)
   })
 })
