@@ -83,7 +83,7 @@ export async function rebalanceSection(parts: RebalanceParts, systems: readonly 
 
 A member learns about a rebalance from its next heartbeat, which all three clients send every 3 s. So each change is made ${phasesMs.join(", ")} ms after a heartbeat. After a join, the first member reads until its next heartbeat. After a leave, the partitions wait for that heartbeat, which takes 1,500 ms on average.
 
-${machineLine(parts.work)}, ${new Date().toISOString().slice(0, 10)}. Load average of the last five minutes: ${loadavg()[1]!.toFixed(1)}. With more load than cores, differences below 100 ms are noise.
+${machineLine(parts.work)}, ${new Date().toISOString().slice(0, 10)}. Load average of the last five minutes: ${loadavg()[1]!.toFixed(1)}. Differences below the time between two records are noise.
 
 ${lines.join("\n")}
 `
