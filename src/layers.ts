@@ -8,6 +8,7 @@
 export const layers: readonly (readonly string[])[] = [
   ["cli", "testing"],
   ["gateway", "node"],
+  ["registry"],
   ["http", "broker", "kafkajs"],
   ["coordinator", "client", "controller"],
   ["replication"],
@@ -16,7 +17,7 @@ export const layers: readonly (readonly string[])[] = [
   ["storage"],
   ["net", "assignment"],
   ["config", "observe"],
-  ["security", "sim"],
+  ["security", "sim", "schema"],
   ["protocol"],
   ["env"],
   ["base"],

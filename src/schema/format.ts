@@ -1,0 +1,115 @@
+/** Defines what Ottla needs from a schema language. `avro/`, `json/` and `protobuf/` implement it. */
+
+export const schemaTypes = ["JSON", "PROTOBUF", "AVRO"] as const
+export type SchemaType = (typeof schemaTypes)[number]
+
+/** Nesting of a schema text. It is far above real schemas, and low enough for recursive code. */
+export const schemaDepthMax = 300
+/** Pairs of types that one comparison may visit. Nested unions can make their number exponential. */
+export const comparisonStepsMax = 1_000_000
+
+export interface SchemaReference {
+  /** The name in the text: a full name in Avro, a `$ref` without fragment in JSON Schema, an import in Protobuf. */
+  readonly name: string
+  readonly subject: string
+  readonly version: number
+}
+
+export interface SchemaSource {
+  readonly text: string
+  /** The references that were given with the text. */
+  readonly references: readonly SchemaReference[]
+  /**
+   * The texts of all direct and indirect references by name. Each text follows those that it needs. Of two references
+   * with the same name, the first one counts.
+   */
+  readonly referenced: ReadonlyMap<string, string>
+}
+
+/** A text that is not a schema, or is above a limit. The message names the place and the cause. */
+export class InvalidSchemaError extends Error {
+  override name = "InvalidSchemaError"
+}
+
+/** A value or a payload that does not match its schema. */
+export class SchemaValueError extends Error {
+  override name = "SchemaValueError"
+  constructor(
+    /** The place in the value as a JSON pointer, such as `/lines/0/price`. Empty: the whole value. */
+    readonly path: string,
+    readonly reason: string,
+  ) {
+    super(path === "" ? reason : `at ${path}: ${reason}`)
+  }
+}
+
+/** A reason why a reader cannot read the data of a writer. */
+export interface Difference {
+  /** As in Confluent's registry, such as `TYPE_MISMATCH`. Undefined: there is only a description. */
+  readonly type: string | undefined
+  readonly path: string | undefined
+  /** A sentence that contains the path. */
+  readonly description: string
+  /** Avro only. */
+  readonly additionalInfo?: string
+}
+
+export interface Comparison {
+  /** `compatibilityPolicy` is LENIENT. */
+  readonly isLenient: boolean
+  /** For descriptions: the reader is the new schema and the writer the old one. False: the reverse. */
+  readonly isReaderNew: boolean
+}
+
+export interface ParsedSchema {
+  /** The text that is stored, hashed and returned. */
+  readonly canonical: string
+  /** For subjects that are named after the record. */
+  readonly fullName: string | undefined
+  /** The text that is stored with `normalize`. */
+  normalized(): string
+  /** The text for the query parameter `format`. Undefined: the format is unknown. */
+  formatted(format: string): string | undefined
+  /** Whether a registration of this schema finds `other`, although their texts or references differ. */
+  isEquivalent(other: ParsedSchema): boolean
+  /** Why this schema cannot read the data of `writer`, which has the same type. Errors: InvalidSchemaError. */
+  differencesFrom(writer: ParsedSchema, comparison: Comparison): Difference[]
+}
+
+export interface SchemaFormat {
+  /**
+   * `isNew`: the text is checked as for a registration. Stored texts are parsed leniently. The time grows linearly with
+   * the size. Errors: InvalidSchemaError.
+   */
+  parse(source: SchemaSource, isNew: boolean): ParsedSchema
+}
+
+/** Converts between values and the bytes that follow the schema id. All methods throw SchemaValueError. */
+export interface ValueCodec {
+  /** Checks the value. The result begins with `prefixBytes` bytes that the caller fills. */
+  encode(value: unknown, prefixBytes: number): Buffer
+  /** Reads from `at` to the end. */
+  decode(bytes: Buffer, at: number): unknown
+  /** The value for a JSON text that a user wrote. Numbers of 64 bits keep all digits. */
+  fromJson(text: string): unknown
+  /** JSON that `fromJson` accepts, for a value from `decode`. */
+  toJson(value: unknown): string
+}
+
+export interface CodecOptions {
+  /** Protobuf: the name of the message that is written. Default: the first one. */
+  readonly messageName?: string | undefined
+  /** Avro: `decode` returns values of this schema. */
+  readonly reader?: SchemaSource | undefined
+}
+
+/** The part of a schema language that handles records. It needs larger libraries than `SchemaFormat`. */
+export interface ValueFormat {
+  /** Errors: InvalidSchemaError. */
+  codec(source: SchemaSource, options?: CodecOptions): ValueCodec
+  /**
+   * TypeScript declarations for the values of `codec`. They export `name`; further types begin with `name`. Errors:
+   * InvalidSchemaError.
+   */
+  declarations(source: SchemaSource, name: string): string
+}
