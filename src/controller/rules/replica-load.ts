@@ -11,6 +11,11 @@ interface Counts {
   readonly heirs: Map<BrokerId, number>
 }
 
+/** The number of leaderships that `heir` takes over if a certain broker fails. */
+export type Inherited = (heir: BrokerId) => number
+
+export const noHeirs: Inherited = () => 0
+
 export class ReplicaLoad {
   readonly #brokers = new Map<BrokerId, Counts>()
 
@@ -35,9 +40,11 @@ export class ReplicaLoad {
     return (this.#brokers.get(brokerId)?.replicas ?? 0) + (this.base?.replicas(brokerId) ?? 0)
   }
 
-  /** The number of leaderships that `heir` takes over if `first` fails. */
-  inherited(first: BrokerId, heir: BrokerId): number {
-    return (this.#brokers.get(first)?.heirs.get(heir) ?? 0) + (this.base?.inherited(first, heir) ?? 0)
+  /** The result is valid until the next `count`. */
+  heirsOf(first: BrokerId): Inherited {
+    const own = this.#brokers.get(first)?.heirs
+    const inBase = this.base?.heirsOf(first) ?? noHeirs
+    return own === undefined ? inBase : (heir) => (own.get(heir) ?? 0) + inBase(heir)
   }
 
   #countsOf(brokerId: BrokerId): Counts {

@@ -2,6 +2,8 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { BrokerRegistration } from "../../metadata/image.js"
 import { seededInt } from "../../protocol/testdata/random.js"
+import { inTurn } from "./broker-order.js"
+import { ReplicaLoad } from "./replica-load.js"
 import { placeReplicas } from "./replica-placer.js"
 import { ClusterTest } from "./fixtures/cluster-test.js"
 import { createPartitions, createTopics, type TopicDefaults } from "./topics.js"
@@ -50,7 +52,7 @@ test("in any cluster, replicas are on different machines, on different racks if 
     const rackCount = new Set(brokers.map(({ rack }) => rack)).size
     const factor = 1 + below(Math.min(4, machineCount))
     const count = 1 + below(60)
-    const placed = placeReplicas(brokers, below(10), count, factor, below)
+    const placed = placeReplicas(inTurn(brokers), below(10), count, factor, below)
     const of = (id: number) => brokers[id - 1]!
     for (const replicas of placed) {
       assert.equal(replicas.length, factor)
@@ -73,7 +75,7 @@ test("with equal brokers, replicas are balanced too, and the partitions of a bro
   for (const size of [3, 4, 5, 8]) {
     const brokers = Array.from({ length: size }, (_, index) => broker(index + 1))
     const ids = brokers.map(({ brokerId }) => brokerId)
-    const placed = placeReplicas(brokers, 0, size * (size - 1) * 4, 3, () => 0)
+    const placed = placeReplicas(inTurn(brokers), 0, size * (size - 1) * 4, 3, () => 0)
     assert.ok(spread(countBy(placed.flat()), ids) <= 2, `${size} brokers`)
     for (const dead of ids) {
       const heirs = countBy(placed.filter(([first]) => first === dead).map(([, second]) => second!))
@@ -261,4 +263,24 @@ test("the creation of a topic does not visit the other topics", (context) => {
     walks.map(({ mock }) => mock.callCount()),
     [0, 0, 0, 0],
   )
+})
+
+test("the brokers are put in order once for all topics, until a registration changes", (context) => {
+  const t = new ClusterTest()
+  t.start([1, 2, 3])
+  const walks = context.mock.method(t.image.brokers, "values")
+  const create = (name: string, replicationFactor: number) =>
+    createTopics(t.image, [{ ...topic(1), name, replicationFactor }], defaults(seededInt(1)))
+  for (const name of ["a", "b", "c"]) t.apply(create(name, 3).records)
+  assert.equal(walks.mock.callCount(), 1)
+  t.start([4])
+  assert.ok("ok" in create("d", 4).results[0]!)
+})
+
+test("the load of a broker is read once for a topic, not for each partition", (context) => {
+  const brokers = inTurn(Array.from({ length: 20 }, (_, index) => broker(index + 1)))
+  const load = new ReplicaLoad()
+  const reads = (["firsts", "replicas"] as const).map((name) => context.mock.method(load, name))
+  placeReplicas(brokers, 0, 100, 3, () => 0, load)
+  for (const { mock } of reads) assert.equal(mock.callCount(), brokers.length)
 })

@@ -9,6 +9,7 @@ import { type BrokerId, type Uuid, zeroUuid } from "../../base/ids.js"
 import type { BrokerRegistration, MetadataImage } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors } from "../../protocol/errors.js"
+import { inTurn, type OrderedBroker } from "./broker-order.js"
 import { directoryFor, isActive, machineOf } from "./controller-view.js"
 import { failure, type Outcome } from "./outcome.js"
 import type { ReplicaLoad } from "./replica-load.js"
@@ -105,6 +106,27 @@ export function automaticAssignment(
   return place(image, 0, numPartitions, replicationFactor, defaults, load)
 }
 
+/** The brokers that can get new replicas. */
+interface Usable {
+  readonly brokers: readonly OrderedBroker[]
+  readonly machines: number
+  readonly someAreCordoned: boolean
+}
+
+/** Images share their map of brokers until a registration changes. */
+const usableByBrokers = new WeakMap<MetadataImage["brokers"], Usable>()
+
+function usableOf(all: MetadataImage["brokers"]): Usable {
+  let usable = usableByBrokers.get(all)
+  if (usable === undefined) {
+    const registered = [...all.values()].filter((broker) => !isLeaving(broker))
+    const open = registered.filter(hasOpenDirectory)
+    usable = { brokers: inTurn(open), machines: machinesOf(open), someAreCordoned: open.length < registered.length }
+    usableByBrokers.set(all, usable)
+  }
+  return usable
+}
+
 export function place(
   image: MetadataImage,
   first: number,
@@ -113,15 +135,13 @@ export function place(
   defaults: TopicDefaults,
   load?: ReplicaLoad,
 ): Outcome<BrokerId[][]> {
-  const registered = [...image.brokers.values()].filter((broker) => !isLeaving(broker))
-  const brokers = registered.filter(hasOpenDirectory)
+  const { brokers, machines, someAreCordoned } = usableOf(image.brokers)
   const impossible = (reason: string) =>
     failure(Errors.INVALID_REPLICATION_FACTOR, `Unable to replicate the partition ${factor} time(s): ${reason}`)
   if (factor > brokers.length)
     return impossible(
-      `The target replication factor of ${factor} cannot be reached because only ${brokers.length} broker(s) are registered${brokers.length < registered.length ? " with a log directory that is not cordoned" : ""}.`,
+      `The target replication factor of ${factor} cannot be reached because only ${brokers.length} broker(s) are registered${someAreCordoned ? " with a log directory that is not cordoned" : ""}.`,
     )
-  const machines = machinesOf(brokers)
   if (factor > machines)
     return impossible(
       `The target replication factor of ${factor} cannot be reached because the ${brokers.length} registered broker(s) are on only ${machines} machine(s), and two replicas on one machine would fail together.`,
