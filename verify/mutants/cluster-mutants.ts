@@ -172,7 +172,7 @@ const controllerMutants: readonly Mutant[] = [
   one(
     "controller: unfencing elects nobody",
     "controller/rules/broker-changes.js",
-    "for (const place of view.index.leaderless) {",
+    "for (const place of view.index.leaderlessOn(brokerId)) {",
     "for (const place of []) {",
   ),
   one(

@@ -56,7 +56,7 @@ export function unfenceBroker(view: ControllerView, brokerId: BrokerId): Metadat
   if (broker === undefined || !broker.fenced) return []
   const records = [registrationChange(brokerId, broker.brokerEpoch, { fenced: -1 })]
   const canLead = (id: BrokerId): boolean => id === brokerId || view.isActive(id)
-  for (const place of view.index.leaderless) {
+  for (const place of view.index.leaderlessOn(brokerId)) {
     if (!view.partition(place).replicas.includes(brokerId)) continue
     const record = view.change(place, {}, canLead)
     if (record !== undefined) records.push(record)

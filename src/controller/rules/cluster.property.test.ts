@@ -285,6 +285,8 @@ function checkIndex(index: PartitionIndex, image: MetadataImage): void {
     assert.deepEqual(names(index.leads(id)), names(fresh.leads(id)))
     assert.deepEqual(names(index.inIsr(id)), names(fresh.inIsr(id)))
     assert.deepEqual(names(index.inElr(id)), names(fresh.inElr(id)))
+    assert.deepEqual(names(index.leaderlessOn(id)), names(fresh.leaderlessOn(id)))
+    assert.deepEqual(index.directoriesOf(id).sort(), fresh.directoriesOf(id).sort())
   }
   assert.deepEqual(names(index.leaderless), names(fresh.leaderless))
   assert.deepEqual(names(index.notPreferred), names(fresh.notPreferred))

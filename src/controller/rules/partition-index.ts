@@ -1,7 +1,8 @@
 /**
  * An index of the partitions by their state: which ones each broker leads, is in sync for, or may lead as an eligible
  * leader, and which ones have no leader, do not have their preferred leader, or are being reassigned. It also
- * has what new topics depend on: the replicas of each broker, and the names that they could collide with.
+ * has what new topics depend on: the replicas of each broker, and the names that they could collide with. And it has
+ * the log directories in which each broker has replicas.
  *
  * Decisions use these sets, so that they need not visit every partition of the cluster. The invariant: after `follow`,
  * the sets match the given image, even if it is older than the previous one. The cost of `follow` depends only on the
@@ -26,7 +27,14 @@ interface Roles {
   readonly leads: Set<Place>
   readonly isr: Set<Place>
   readonly elr: Set<Place>
+  readonly leaderless: Set<Place>
+  /** The number of replicas in each log directory that has any. */
+  readonly directories: Map<Uuid, number>
 }
+
+/** The brokers whose return can change a partition without a leader. */
+const awaitedBrokers = ({ leader, replicas, lastKnownElr }: PartitionImage): readonly BrokerId[] =>
+  leader === noLeader ? [...replicas, ...lastKnownElr] : []
 
 export class PartitionIndex {
   #topics: PersistentMap<TopicImage> = PersistentMap.empty()
@@ -64,6 +72,16 @@ export class PartitionIndex {
     return this.#leaderless
   }
 
+  /** Partitions without a leader that have this broker as a replica or as a last known leader. */
+  leaderlessOn(brokerId: BrokerId): Places {
+    return this.#roles.get(brokerId)?.leaderless ?? nowhere
+  }
+
+  /** The log directories that have replicas of this broker. */
+  directoriesOf(brokerId: BrokerId): Uuid[] {
+    return [...(this.#roles.get(brokerId)?.directories.keys() ?? [])]
+  }
+
   /** Partitions whose leader is not their first replica, or that have no leader. */
   get notPreferred(): Places {
     return this.#notPreferred
@@ -81,7 +99,7 @@ export class PartitionIndex {
   #followTopic(name: string, before: TopicImage | undefined, after: TopicImage | undefined): void {
     if (before !== undefined && before.topicId !== after?.topicId) {
       const places = this.#places.get(name)!
-      for (const [id, partition] of before.partitions.entries()) this.#unlink(places[id]!, partition)
+      for (const [id, partition] of before.partitions.entries()) this.#replace(places[id]!, partition, undefined)
       this.#places.delete(name)
       if (this.collidingTopic(name) === name) this.#names.delete(collisionName(name))
       before = undefined
@@ -94,18 +112,44 @@ export class PartitionIndex {
       const known = before?.partitions[id]
       if (known === partition) return
       places[id] ??= { topic: name, topicId: after.topicId, partition: id }
-      if (known !== undefined) this.#unlink(places[id], known)
-      this.#link(places[id], partition)
+      this.#replace(places[id], known, partition)
     })
     // The image may be from before the topic got more partitions.
     for (let id = after.partitions.length; id < (before?.partitions.length ?? 0); id++)
-      this.#unlink(places[id]!, before!.partitions[id]!)
+      this.#replace(places[id]!, before!.partitions[id], undefined)
+  }
+
+  #replace(place: Place, before: PartitionImage | undefined, after: PartitionImage | undefined): void {
+    if (before !== undefined) this.#unlink(place, before)
+    if (after !== undefined) this.#link(place, after)
+    // Most changes concern only the leader and the ISR.
+    if (before?.replicas === after?.replicas && before?.directories === after?.directories) return
+    if (before !== undefined) this.#countReplicas(before, -1)
+    if (after !== undefined) this.#countReplicas(after, 1)
+  }
+
+  #countReplicas({ replicas, directories }: PartitionImage, change: 1 | -1): void {
+    this.load.count(replicas, change)
+    replicas.forEach((brokerId, slot) => {
+      const directory = directories[slot]
+      if (directory === undefined) return
+      const counts = this.#rolesOf(brokerId).directories
+      const count = (counts.get(directory) ?? 0) + change
+      if (count === 0) counts.delete(directory)
+      else counts.set(directory, count)
+    })
   }
 
   #rolesOf(brokerId: BrokerId): Roles {
     const known = this.#roles.get(brokerId)
     if (known !== undefined) return known
-    const made: Roles = { leads: new Set(), isr: new Set(), elr: new Set() }
+    const made: Roles = {
+      leads: new Set(),
+      isr: new Set(),
+      elr: new Set(),
+      leaderless: new Set(),
+      directories: new Map(),
+    }
     this.#roles.set(brokerId, made)
     return made
   }
@@ -118,7 +162,7 @@ export class PartitionIndex {
     for (const id of partition.elr) this.#rolesOf(id).elr.add(place)
     if (leader !== partition.replicas[0]) this.#notPreferred.add(place)
     if (isReassigning(partition)) this.#reassigning.add(place)
-    this.load.count(partition.replicas)
+    for (const id of awaitedBrokers(partition)) this.#rolesOf(id).leaderless.add(place)
   }
 
   #unlink(place: Place, partition: PartitionImage): void {
@@ -129,6 +173,6 @@ export class PartitionIndex {
     for (const id of partition.elr) this.#rolesOf(id).elr.delete(place)
     if (leader !== partition.replicas[0]) this.#notPreferred.delete(place)
     if (isReassigning(partition)) this.#reassigning.delete(place)
-    this.load.count(partition.replicas, -1)
+    for (const id of awaitedBrokers(partition)) this.#rolesOf(id).leaderless.delete(place)
   }
 }

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { PersistentMap } from "../../base/persistent-map.js"
 import { Errors } from "../../protocol/errors.js"
+import { ControllerView } from "./controller-view.js"
 import { ClusterTest, clusterId, directoryOf, idOf } from "./fixtures/cluster-test.js"
 
 test("a broker of another cluster is refused", () => {
@@ -208,4 +210,19 @@ test("a replica whose directory was never reported is no eligible leader if the 
     t.register(1, { logDirs: [directoryOf(1), kept] })
     assert.equal(t.state("a"), expected)
   }
+})
+
+test("the return of a broker does not visit the partitions of other brokers, even those without a leader", (context) => {
+  const t = new ClusterTest()
+  t.start([1, 2])
+  t.topic("own", [[1]])
+  t.topic("other", [[2], [2], [2]])
+  t.fence(1)
+  t.fence(2)
+  const walks = context.mock.method(PersistentMap.prototype, "values")
+  const visits = context.mock.method(ControllerView.prototype, "partition")
+  t.start([1])
+  assert.equal(t.partition("own").leader, 1)
+  assert.equal(walks.mock.callCount(), 0)
+  assert.deepEqual(new Set(visits.mock.calls.map((call) => call.arguments[0].topic)), new Set(["own"]))
 })

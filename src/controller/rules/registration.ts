@@ -75,7 +75,7 @@ export function registerBroker(
       recordedIn: recordedIn(request),
     },
   })
-  const missing = missingDirectories(view.image, request)
+  const missing = missingDirectories(view, request)
   const warnings = [...replicas.warnings(), ...(missing === undefined ? [] : [missing])]
   return { records, result: { ok: brokerEpoch }, warnings }
 }
@@ -184,7 +184,7 @@ export function leaveIsrs(
     const as = standing(place)
     if (as !== "eligible") leave(place, as)
   }
-  for (const place of view.index.leaderless) {
+  for (const place of view.index.leaderlessOn(brokerId)) {
     const { isr, elr, lastKnownElr } = view.partition(place)
     // It is only the last known leader, not an eligible one.
     if (!lastKnownElr.includes(brokerId) || isr.includes(brokerId) || elr.includes(brokerId)) continue
