@@ -1,16 +1,15 @@
 /**
  * Counts the requests and bytes on the simulated network, and the real CPU time of the active controller.
  *
- * Simulated time does not contain CPU time, so the CPU time of this process is read around each event of the
- * controller. It includes the controller's simulated disk and network, and garbage collection. It has no effect on the
- * run.
+ * Simulated time does not contain CPU time, so each event of the controller is measured with `stopwatch.ts`. This
+ * includes the controller's simulated disk and network. It has no effect on the run.
  */
 import { metadata } from "../../src/protocol/messages/metadata.js"
 import { fetch } from "../../src/protocol/messages/fetch.js"
 import { arrivalLabel } from "../../src/sim/connection.js"
 import type { FrameWatcher, WireFrame } from "../../src/sim/wire-tap.js"
-import { cpuMs } from "../simulate/seeds.js"
 import type { Member, Nodes } from "./nodes.js"
+import { startStopwatch } from "./stopwatch.js"
 
 export class Load {
   metadataResponses = 0
@@ -36,7 +35,7 @@ export class Meters implements FrameWatcher {
   #responsesInSecond = 0
   #hasDecided = false
   /** Undefined: the current event does not belong to the active controller. */
-  #activeSinceCpuMs: number | undefined
+  #endMeasurement: (() => number) | undefined
 
   constructor(private readonly nodes: Nodes) {
     for (const member of nodes.all)
@@ -73,17 +72,17 @@ export class Meters implements FrameWatcher {
     load.metadataPerSecondMost = Math.max(load.metadataPerSecondMost, ++this.#responsesInSecond)
   }
 
-  /** Reads the CPU time only around events of the active controller, because this is a slow system call. */
+  /** Ends the measurement of the last event. */
+  stop(): void {
+    this.#onEvent(undefined)
+  }
+
+  /** Measures only events of the active controller, because this takes slow system calls. */
   #onEvent(member: Member | undefined): void {
-    const isActive = member !== undefined && member === this.nodes.active
-    const sinceMs = this.#activeSinceCpuMs
-    if (!isActive && sinceMs === undefined) return
-    const nowMs = cpuMs()
-    if (sinceMs !== undefined) {
-      this.load.controllerCpuMs += nowMs - sinceMs
-      if (this.#hasDecided) this.load.decisionsCpuMs += nowMs - sinceMs
-    }
+    const usedMs = this.#endMeasurement?.() ?? 0
+    this.load.controllerCpuMs += usedMs
+    if (this.#hasDecided) this.load.decisionsCpuMs += usedMs
     this.#hasDecided = false
-    this.#activeSinceCpuMs = isActive ? nowMs : undefined
+    this.#endMeasurement = member !== undefined && member === this.nodes.active ? startStopwatch() : undefined
   }
 }

@@ -193,7 +193,7 @@ export function reportText(results: readonly RunResult[], seed: number, origin: 
   return [
     origin,
     `The simulator runs the real nodes: ${size.brokers} brokers and ${racks} controllers in ${racks} racks, with ${numberText(size.topics)} topics, ${numberText(placement.length)} partitions x ${replicationFactor} replicas and \`min.insync.replicas=${minInsyncReplicas}\`. ${numberText(clients)} clients write and read one small record per partition every ${recordIntervalMs / 1000} s with \`acks=all\`. So logs are short: the figures show the cost of coordination, not of copying or checking records.`,
-    "Times are simulated and contain no CPU time. Only the figures named CPU are real time; they differ from run to run, and include the garbage collection of all nodes, which share one heap.",
+    "Times are simulated and contain no CPU time. Only the figures named CPU are real time; they differ from run to run. Those of the controller leave out garbage collection, because all nodes share one heap.",
     "### Targets",
     targetLines(results, years).join("\n"),
     "A killed process is noticed at once, because its connections are reset. A silent machine is noticed after `broker.session.timeout.ms`, by default 2 s. A lost rack takes longer, and all partitions together are available less often than one: see below.",
@@ -210,7 +210,7 @@ export function reportText(results: readonly RunResult[], seed: number, origin: 
     "Its CPU time includes its simulated disk and network. Decisions are the turns of its event loop that append records.",
     scenarioTable(result, controllerColumns),
     "### Growth",
-    "Topics, clients, moved partitions and the large topic are proportional to the brokers. Every broker reads every metadata record, so the bytes that the controller sends grow with brokers times records. A broker fetches from all brokers of the other racks, so its idle fetches grow with the brokers.",
+    "Topics, clients, moved partitions and the large topic are proportional to the brokers. Every broker reads every metadata record, so the bytes that the controller sends grow with brokers times records. A broker fetches from all brokers of the other racks, so its idle fetches grow with the brokers. The placement of a new replica compares all brokers, so a part of the creation grows with brokers times partitions.",
     table(
       growthRows.filter(([, cell]) => cell(result) !== undefined),
       [["figure", ([title]) => title], ...sizes],

@@ -63,15 +63,15 @@ const topicsPerRequest = 50
 export function runLargeCluster(options: RunOptions): Promise<RunResult> {
   const world: World = new World(options.seed, { ...worldWithCosts, onLog: (line) => nodes.onLog(line) })
   const nodes: Nodes = new Nodes(world, options.size.brokers, options.settings ?? {})
-  return world.run(() => runIn(nodes, options))
+  const meters = new Meters(nodes)
+  return world.run(() => runIn(nodes, meters, options)).finally(() => meters.stop())
 }
 
-async function runIn(nodes: Nodes, options: RunOptions): Promise<RunResult> {
+async function runIn(nodes: Nodes, meters: Meters, options: RunOptions): Promise<RunResult> {
   const { world } = nodes
   const { size, onProgress } = options
   const violated = (what: string): void => nodes.violated(what)
   const home: ClientHome = { env: world.addNode("clients").env, bootstrap: nodes.bootstrap, violated }
-  const meters = new Meters(nodes)
   const ledger = new Ledger(violated)
   const traffic = new Traffic(home, ledger)
   const leaderships = new Leaderships(nodes, (name) => traffic.probe(name))
