@@ -14,10 +14,11 @@ export type JsonValue = null | boolean | string | JsonNumber | JsonValue[] | Jso
 export interface JsonOptions {
   /** Allows comments of the two kinds that JavaScript has. */
   readonly hasComments?: boolean
+  readonly depthMax?: number
 }
 
 const space = /[ \t\r\n]*/y
-const comment = /\/\/[^\n]*|\/\*[^]*?\*\//y
+const comment = /\/\/[^\r\n]*|\/\*.*?\*\//sy
 const number = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
 const words: readonly (readonly [string, JsonValue])[] = [
   ["null", null],
@@ -26,7 +27,8 @@ const words: readonly (readonly [string, JsonValue])[] = [
 ]
 
 /** Skips a byte-order mark. Of two equal keys, the last value counts. Errors: InvalidSchemaError. */
-export function parseJsonValue(text: string, { hasComments = false }: JsonOptions = {}): JsonValue {
+export function parseJsonValue(text: string, options: JsonOptions = {}): JsonValue {
+  const { hasComments = false, depthMax = schemaDepthMax } = options
   let at = text.startsWith("\ufeff") ? 1 : 0
 
   const fail = (what: string): never => {
@@ -73,7 +75,7 @@ export function parseJsonValue(text: string, { hasComments = false }: JsonOption
   }
 
   function value(depth: number): JsonValue {
-    if (depth > schemaDepthMax) fail(`there are more than ${schemaDepthMax} levels`)
+    if (depth > depthMax) fail(`there are more than ${depthMax} levels`)
     if (peek() === '"') return string()
     if (skip("[")) {
       const array: JsonValue[] = []
@@ -111,7 +113,10 @@ export function printJsonValue(value: JsonValue, numberText = (number: JsonNumbe
 }
 
 /** Java's libraries write the digits of an escape in upper case, and the hash of a schema depends on it. */
-export const quoted = (text: string): string =>
-  JSON.stringify(text).replace(/\\(?:u(....)|.)/g, (all, digits?: string) =>
+export function quoted(text: string): string {
+  const json = JSON.stringify(text)
+  if (json.length === text.length + 2) return json
+  return json.replace(/\\(?:u(....)|.)/g, (all, digits?: string) =>
     digits === undefined ? all : `\\u${digits.toUpperCase()}`,
   )
+}
