@@ -29,9 +29,9 @@ export interface FetchPace {
 export const inSyncPace: FetchPace = { responseBytesMax: Number.POSITIVE_INFINITY, readAheadBytesMax: 6 * 1024 * 1024 }
 /**
  * For partitions that are not in sync: no producer waits for them, and large responses would delay those that are.
- * Smaller limits reduce the throughput.
+ * Smaller limits reduce the throughput. Larger ones only delay the syncs of other partitions.
  */
-export const catchUpPace: FetchPace = { responseBytesMax: 1024 * 1024, readAheadBytesMax: 1024 * 1024 }
+export const catchUpPace: FetchPace = { responseBytesMax: 2 * 1024 * 1024, readAheadBytesMax: 4 * 1024 * 1024 }
 
 export class ReadAhead {
   /** Partitions with records that are not safe on this broker yet. */
