@@ -436,7 +436,7 @@ test("a record that waits for a follower that has just caught up does not wait f
       await t.converged()
       t.crash(2)
       const value = "x".repeat(128 << 10)
-      for (let sent = 0; sent < 120; sent++) await t.produce(value, { partition: 1 })
+      for (let sent = 0; sent < 480; sent++) await t.produce(value, { partition: 1 })
       await t.start(2)
       metadataDelayMs = 3000
       t.nodes[2]!.disk.options.syncLatencyNs = { least: syncMs * 1e6, spread: 0 }
@@ -447,7 +447,7 @@ test("a record that waits for a follower that has just caught up does not wait f
         assert.equal((await t.produce("v")).errorCode, Errors.NONE)
         assert.ok(t.world.nowMs - beganMs < 1.5 * syncMs, `${t.world.nowMs - beganMs} ms`)
       }
-      assert.ok(t.log(2, "t", 1).logEndOffset < 120, "it has caught up too early for this test")
+      assert.ok(t.log(2, "t", 1).logEndOffset < 480, "it has caught up too early for this test")
     },
     { config: { segmentBytes: 10 << 20 }, metadataDelayMs: () => metadataDelayMs },
   )
