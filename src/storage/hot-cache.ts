@@ -28,6 +28,8 @@ export class HotBuffer {
   cached = false
   older: HotBuffer | undefined = undefined
   newer: HotBuffer | undefined = undefined
+  /** Used by `LogMemory` only: where some of its batches begin, in order. */
+  marks: { readonly offset: number; readonly at: number }[] | undefined = undefined
 
   constructor(
     readonly owner: HotBufferOwner,

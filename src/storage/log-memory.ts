@@ -17,12 +17,11 @@ export const smallAppendBytesMax = 4096
  * and the next request arrives in memory that is still in the processor's cache.
  */
 export const largeAppendBytesMin = 512 * 1024
-/**
- * A block has twice the size of the one before it, so a log with few records uses little memory. A read searches its
- * first batch from the start of a block.
- */
+/** A block has twice the size of the one before it, so a log with few records uses little memory. */
 const blockBytesMin = 512
 const blockBytesMax = 32 * 1024
+/** Distance of the marks in a block. A read searches its first batch from the mark before it. */
+const markEveryBytes = 2048
 
 export class LogMemory implements HotBufferOwner {
   readonly #cache: HotCache
@@ -68,7 +67,7 @@ export class LogMemory implements HotBufferOwner {
     let nextOffset = offset
     for (; slot < this.#buffers.length; slot++) {
       const buffer = this.#buffers[slot]!
-      let at = 0
+      let at = buffer.marks?.findLast((mark) => mark.offset <= nextOffset)?.at ?? 0
       if (nextOffset > buffer.baseOffset)
         while (at < buffer.bytes.length && batchLastOffset(buffer.bytes, at) < nextOffset)
           at += batchBytes(buffer.bytes, at)
@@ -134,8 +133,13 @@ export class LogMemory implements HotBufferOwner {
       this.#block = block = { buffer, memory }
     }
     const { buffer, memory } = block
-    memory.set(bytes, buffer.bytes.length)
-    buffer.bytes = memory.subarray(0, buffer.bytes.length + bytes.length)
+    const at = buffer.bytes.length
+    if (at - (buffer.marks?.at(-1)?.at ?? 0) >= markEveryBytes) {
+      buffer.marks ??= []
+      buffer.marks.push({ offset: baseOffset, at })
+    }
+    memory.set(bytes, at)
+    buffer.bytes = memory.subarray(0, at + bytes.length)
     buffer.nextOffset = nextOffset
     return buffer
   }
