@@ -5,6 +5,7 @@ import { InvalidSchemaError, type ParsedSchema } from "../format.js"
 import { differencesMax } from "./findings.js"
 import { definitions, draft2020, ref, source } from "./fixtures/schemas.js"
 import { jsonFormat } from "./format.js"
+import { subschemasMax } from "./load.js"
 
 testGoldenAnswers("JSON", jsonFormat)
 
@@ -47,6 +48,10 @@ test("a keyword with a value of the wrong type is refused with its place", () =>
   refuses({ multipleOf: 0 }, /other than 0/)
   refuses({ patternProperties: { "[": {} } }, /not a regular expression/)
   refuses(`${'{"not":'.repeat(10_000)}{}${"}".repeat(10_000)}`, /levels/)
+})
+
+test("the number of subschemas has a limit", () => {
+  refuses({ anyOf: Array(subschemasMax + 1).fill({}) }, /more than 200000 subschemas/)
 })
 
 test("an unused definition is checked only from 2019-09 on", () => {

@@ -32,10 +32,10 @@ class JsonSchema implements ParsedSchema {
   constructor({ text, referenced }: SchemaSource, isNew: boolean) {
     const json = parseJsonValue(text)
     const title = json instanceof Map ? json.get("title") : undefined
-    this.canonical = print(json)
     this.fullName = typeof title === "string" ? title : undefined
     this.referenced = referenced
     if (isNew) this.model(json)
+    this.canonical = print(json)
   }
 
   normalized(): string {

@@ -24,6 +24,9 @@ interface Part {
   readonly keywords: readonly string[]
 }
 
+/** Limits the time and the memory for one schema with its references. */
+export const subschemasMax = 200_000
+
 const typeKinds: readonly TypeKind[] = ["array", "object", "number", "string"]
 const conditionKeywords = ["if", "then", "else"]
 const none: ReadonlyMap<string, never> = new Map<string, never>()
@@ -74,6 +77,7 @@ class Loader {
     if (!(json instanceof Map)) throw invalid(place, "expected a schema: an object, true or false")
     const known = this.nodes.get(json)
     if (known !== undefined) return known
+    if (this.nodes.size >= subschemasMax) throw invalid(place, `there are more than ${subschemasMax} subschemas`)
     const schema = new Keywords(json, draft, place)
     for (const keyword of [draft === 4 ? "id" : "$id", "title", "description"]) schema.text(keyword)
     if (draft >= 7) for (const keyword of ["readOnly", "writeOnly"]) schema.flag(keyword)

@@ -1,0 +1,106 @@
+/** Converts between values and JSON texts. An integer that a number cannot hold exactly is a bigint. */
+import { InvalidSchemaError, SchemaValueError, schemaDepthMax } from "../format.js"
+import { JsonNumber, type JsonValue, parseJsonValue } from "../json-value.js"
+import { numberCharsMax } from "./decimal.js"
+
+export const pointerSegment = (name: string): string => `/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`
+
+/** Whether `JSON.stringify` and `JSON.parse` leave the value as it is. */
+export function isPlain(value: unknown, depth = 0): boolean {
+  if (typeof value === "string" || typeof value === "boolean" || value === null) return true
+  if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER
+  if (typeof value !== "object" || depth >= schemaDepthMax) return false
+  if (Array.isArray(value)) {
+    for (let index = 0; index < value.length; index++) if (!isPlain(value[index], depth + 1)) return false
+    return !("toJSON" in value)
+  }
+  for (const name in value) {
+    const member = (value as Record<string, unknown>)[name]
+    if (typeof member !== "string" && !isPlain(member, depth + 1)) return false
+  }
+  return Object.getPrototypeOf(value) === Object.prototype
+}
+
+/** `numberOf` also receives the JSON pointer of the number. */
+export function toValue(json: JsonValue, numberOf: (text: string, path: string) => unknown, path = ""): unknown {
+  if (json instanceof JsonNumber) return numberOf(json.text, path)
+  if (Array.isArray(json)) return json.map((each, index) => toValue(each, numberOf, `${path}/${index}`))
+  if (!(json instanceof Map)) return json
+  return Object.fromEntries(
+    [...json].map(([name, each]) => [name, toValue(each, numberOf, path + pointerSegment(name))]),
+  )
+}
+
+function exactNumber(text: string, path: string): number | bigint {
+  const number = Number(text)
+  if (Math.abs(number) <= Number.MAX_SAFE_INTEGER) return number
+  if (text.length > numberCharsMax || !Number.isFinite(number))
+    throw new SchemaValueError(path, "the number is too large")
+  return /^-?\d+$/.test(text) ? BigInt(text) : number
+}
+
+/** For a result of `JSON.parse`: no number may be rounded, and it is not too deep. A look at the text is slower. */
+const isExact = (value: unknown, depth: number): boolean =>
+  typeof value === "number"
+    ? Math.abs(value) <= Number.MAX_SAFE_INTEGER
+    : typeof value !== "object" || value === null || (depth < schemaDepthMax && hasExactMembers(value, depth + 1))
+
+function hasExactMembers(value: object, depth: number): boolean {
+  if (Array.isArray(value)) {
+    for (let index = 0; index < value.length; index++) if (!isExact(value[index], depth)) return false
+  } else for (const name in value) if (!isExact((value as Record<string, unknown>)[name], depth)) return false
+  return true
+}
+
+/** Undefined: the text needs `parseExactly`, which also says what is wrong with it. */
+export function parsePlain(text: string): unknown {
+  try {
+    const value: unknown = JSON.parse(text)
+    return isExact(value, 0) ? value : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** Errors: SchemaValueError. */
+export function parseExactly(text: string): unknown {
+  try {
+    return toValue(parseJsonValue(text), exactNumber)
+  } catch (error) {
+    throw error instanceof InvalidSchemaError ? new SchemaValueError("", error.message) : error
+  }
+}
+
+/** Node 20 cannot write raw digits. Two texts that have 0 and 1 for each bigint differ exactly at their places. */
+function printWithBigints(value: unknown): string {
+  const bigints: bigint[] = []
+  const zeros = JSON.stringify(value, (_, each: unknown) => (typeof each === "bigint" ? 0 : each))
+  const ones = JSON.stringify(value, (_, each: unknown) => (typeof each === "bigint" && bigints.push(each) ? 1 : each))
+  let text = ""
+  let from = 0
+  for (const bigint of bigints) {
+    let at = from
+    while (at < zeros.length && zeros[at] === ones[at]) at++
+    if (zeros[at] !== "0" || ones[at] !== "1") throw new TypeError("it changes while it is written")
+    text += zeros.slice(from, at) + bigint
+    from = at + 1
+  }
+  return text + zeros.slice(from)
+}
+
+/** Like `JSON.stringify`, but writes the digits of a bigint. Errors: SchemaValueError. */
+export function printExactly(value: unknown): string {
+  let text: string | undefined
+  try {
+    text = JSON.stringify(value)
+  } catch {
+    try {
+      text = printWithBigints(value)
+    } catch (error) {
+      const cause = error instanceof Error ? error.message : String(error)
+      throw new SchemaValueError("", `the value cannot be written as JSON: ${cause}`)
+    }
+  }
+  if (text === undefined) throw new SchemaValueError("", `JSON has no value of the type ${typeof value}`)
+  return text
+}
