@@ -42,6 +42,12 @@ function indexOf(union: UnionType): Map<string, AvroType[]> {
 
 /** The branches of the reader whose kind and name fit the writer, which is not a union. The best one is first. */
 export function candidateBranches(reader: UnionType, writer: AvroType): AvroType[] {
+  const { branches } = reader
+  // Most unions are an optional value, and need no index.
+  if (branches.length === 2 && !isNamed(writer)) {
+    const same = branches.find(({ kind }) => kind === writer.kind)
+    if (same !== undefined) return [same]
+  }
   const index = indexOf(reader)
   if (!isNamed(writer)) {
     const unnamed = index.get("") ?? []

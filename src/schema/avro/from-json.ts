@@ -1,0 +1,155 @@
+/** Converts JSON to the value of an Avro type: a text that a user wrote, or the default of a field. */
+import { InvalidSchemaError } from "../format.js"
+import { JsonNumber, type JsonObject, type JsonValue, parseJsonValue } from "../json-value.js"
+import { defaultStepsMax } from "./defaults.js"
+import { Mismatch, tooDeep, unexpected, within } from "./mismatch.js"
+import { type AvroType, branchName, type Field, type RecordType, typeDepthMax, type UnionType } from "./model.js"
+import { integerOf } from "./numbers.js"
+import { type Entries, setEntry } from "./objects.js"
+import { layoutOf } from "./unions.js"
+import { narrowed } from "./wire.js"
+
+/** Branches of unions are tried one after the other, so nested unions can need exponential work. */
+const stepsPerCharacterMax = 8
+const specialNumbers = ["NaN", "Infinity", "-Infinity"]
+
+export function valueOfJson(type: AvroType, text: string): unknown {
+  let json: JsonValue
+  try {
+    json = parseJsonValue(text, { depthMax: typeDepthMax })
+  } catch (error) {
+    throw error instanceof InvalidSchemaError ? new Mismatch(error.message) : error
+  }
+  return new Conversion(defaultStepsMax + stepsPerCharacterMax * text.length).value(type, json, 0, false)
+}
+
+/** Returns a function that gives the default of the field, as a new object each time. It throws a Mismatch. */
+export function defaultOf(field: Field): () => unknown {
+  let primitive: unknown
+  return () => {
+    if (primitive !== undefined) return primitive
+    const value = new Conversion(defaultStepsMax).absent(field, 0)
+    if (typeof value !== "object" || value === null) primitive = value
+    return value
+  }
+}
+
+const isPlainMismatch = (error: unknown): error is Mismatch => error instanceof Mismatch && !error.isLimit
+
+class Conversion {
+  constructor(private stepsLeft: number) {}
+
+  /** `isDefault`: as in Avro's defaults, unions are never wrapped and unknown fields are ignored. */
+  value(type: AvroType, json: JsonValue, depth: number, isDefault: boolean): unknown {
+    if (--this.stepsLeft < 0) throw new Mismatch("the value has too many defaults or possible union branches", true)
+    if (depth > typeDepthMax) throw tooDeep()
+    if (type.kind === "union") return this.union(type, json, depth, isDefault)
+    if (type.kind === "record" && json instanceof Map) return this.record(type, json, depth, isDefault)
+    if (type.kind === "array" && Array.isArray(json))
+      return json.map((each, index) => this.inner(index, type.element, each, depth, isDefault))
+    if (type.kind !== "map" || !(json instanceof Map)) return scalar(type, json)
+    const map: Entries = {}
+    for (const [key, each] of json) setEntry(map, key, this.inner(key, type.element, each, depth, isDefault))
+    return map
+  }
+
+  absent(field: Field, depth: number): unknown {
+    if (field.default === undefined) throw unexpected(field.type, undefined)
+    try {
+      return this.value(field.type, field.default, depth, true)
+    } catch (error) {
+      throw isPlainMismatch(error) ? new Mismatch(`the default in the schema is invalid: ${error.reason}`) : error
+    }
+  }
+
+  private inner(key: string | number, type: AvroType, json: JsonValue, depth: number, isDefault: boolean): unknown {
+    try {
+      return this.value(type, json, depth + 1, isDefault)
+    } catch (error) {
+      throw within(error, key)
+    }
+  }
+
+  private record(type: RecordType, json: JsonObject, depth: number, isDefault: boolean): Entries {
+    if (!isDefault)
+      for (const key of json.keys()) {
+        this.stepsLeft--
+        if (!type.fieldsByName.has(key)) throw within(new Mismatch(`record ${type.fullName} has no such field`), key)
+      }
+    const record: Entries = {}
+    for (const field of type.fields)
+      try {
+        const given = json.get(field.name)
+        const value =
+          given === undefined ? this.absent(field, depth + 1) : this.value(field.type, given, depth + 1, isDefault)
+        setEntry(record, field.name, value)
+      } catch (error) {
+        throw within(error, field.name)
+      }
+    return record
+  }
+
+  /** Tries Avro's wrapped form, then each branch in order. Of several errors, the deepest one is reported. */
+  private union(type: UnionType, json: JsonValue, depth: number, isDefault: boolean): unknown {
+    const layout = layoutOf(type)
+    const key = !isDefault && json instanceof Map && json.size === 1 ? [...json.keys()][0] : undefined
+    const isExactLong = !isDefault && layout.indexByName.has("long") && integerOf(json, 64) !== undefined
+    const named = key === undefined ? undefined : type.branches[layout.indexByName.get(key) ?? -1]
+    let deepest: Mismatch | undefined
+    for (let index = named === undefined ? 0 : -1; index < type.branches.length; index++) {
+      const branch = index < 0 ? named! : type.branches[index]!
+      if (json === null && branch.kind !== "null") continue
+      if (json !== null && branch.kind === "null" && index >= 0) continue
+      if (isExactLong && (branch.kind === "float" || branch.kind === "double")) continue
+      try {
+        const value =
+          index < 0
+            ? this.inner(branchName(branch), branch, (json as JsonObject).get(key!)!, depth, false)
+            : this.value(branch, json, depth, isDefault)
+        const wrapper = layout.keyOf(branch)
+        return wrapper === undefined ? value : setEntry({}, wrapper, value)
+      } catch (error) {
+        if (!isPlainMismatch(error)) throw error
+        if (levelsOf(error) > levelsOf(deepest)) deepest = error
+      }
+    }
+    throw deepest ?? unexpected(type, json)
+  }
+}
+
+const levelsOf = (error: Mismatch | undefined): number => (error?.path ?? "").split("/").length
+
+function scalar(type: AvroType, json: JsonValue): unknown {
+  switch (type.kind) {
+    case "null":
+      if (json === null) return null
+      break
+    case "boolean":
+    case "string":
+      if (typeof json === type.kind) return json
+      break
+    case "enum":
+      if (typeof json === "string" && type.symbols.has(json)) return json
+      break
+    case "int":
+    case "long": {
+      const whole = json instanceof JsonNumber ? new JsonNumber(json.text.replace(/\.0+$/, "")) : json
+      const integer = integerOf(whole, type.kind === "int" ? 32 : 64)
+      if (integer !== undefined) return narrowed(integer)
+      break
+    }
+    case "float":
+    case "double":
+      if (json instanceof JsonNumber) return Number(json.text)
+      if (typeof json === "string" && specialNumbers.includes(json)) return Number(json)
+      break
+    case "bytes":
+    case "fixed":
+      if (typeof json === "string" && !/[\u0100-\uffff]/.test(json) && json.length === sizeOf(type, json))
+        return Buffer.from(json, "latin1")
+      throw unexpected(type, json, "as a string with one character from U+0000 to U+00FF for each byte")
+  }
+  throw unexpected(type, json)
+}
+
+const sizeOf = (type: AvroType, text: string): number => (type.kind === "fixed" ? type.size : text.length)

@@ -1,0 +1,55 @@
+/** Reports the place at which a value or a payload does not match its Avro type. */
+import { SchemaValueError } from "../format.js"
+import { JsonNumber } from "../json-value.js"
+import { type AvroType, branchName, excerpt, typeDepthMax } from "./model.js"
+
+/** It is thrown without a stack, and collects its path on the way out. So a valid value pays nothing for paths. */
+export class Mismatch {
+  path = ""
+  constructor(
+    readonly reason: string,
+    /** No other branch of a union is tried. */
+    readonly isLimit = false,
+  ) {}
+}
+
+export function within(error: unknown, key: string | number): unknown {
+  if (error instanceof Mismatch && !error.isLimit)
+    error.path = `/${String(key).replaceAll("~", "~0").replaceAll("/", "~1")}${error.path}`
+  return error
+}
+
+export const publicError = (error: unknown): unknown =>
+  error instanceof Mismatch ? new SchemaValueError(error.path, error.reason) : error
+
+export const tooDeep = (): Mismatch => new Mismatch(`the value has more than ${typeDepthMax} levels`, true)
+
+/** `form` says how a value of the type is written. */
+export const unexpected = (type: AvroType, value: unknown, form?: string): Mismatch =>
+  new Mismatch(`expected ${typeText(type)}${form === undefined ? "" : ` (${form})`}, found ${valueText(value)}`)
+
+const listedNamesMax = 10
+
+function listed(names: Iterable<string>): string {
+  const first: string[] = []
+  for (const name of names) if (first.push(name) > listedNamesMax) return first.with(-1, "...").join(" | ")
+  return first.join(" | ")
+}
+
+export function typeText(type: AvroType): string {
+  if (type.kind === "union") return listed(type.branches.slice(0, listedNamesMax + 1).map(branchName)) || "no value"
+  if (type.kind === "enum") return `enum ${type.fullName} (${listed(type.symbols)})`
+  if (type.kind === "fixed") return `fixed ${type.fullName} of ${type.size} bytes`
+  return type.kind === "record" ? `record ${type.fullName}` : type.kind
+}
+
+function valueText(value: unknown): string {
+  if (value === undefined) return "nothing"
+  if (typeof value === "string") return excerpt(value)
+  if (value instanceof JsonNumber) return excerpt(value.text).slice(1, -1)
+  if (value instanceof Uint8Array) return `${value.length} bytes`
+  if (typeof value === "function") return "a function"
+  if (typeof value === "bigint") return `${value}n`
+  if (typeof value !== "object" || value === null) return String(value)
+  return Array.isArray(value) ? "an array" : "an object"
+}
