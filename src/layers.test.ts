@@ -126,6 +126,11 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
   { path: "../verify/simulate/jobs.ts", names: ["node: modules"], reason: "it starts the worker processes" },
   { path: "../verify/simulate/mutants.ts", names: ["node: modules"], reason: "it builds and runs changed programs" },
   {
+    path: "../verify/large-cluster/stopwatch.ts",
+    names: ["performance.now", "node: modules"],
+    reason: "it measures the CPU time of the controller",
+  },
+  {
     path: "../verify/large-cluster/command.ts",
     names: ["new Date()", "node: modules"],
     reason: "it starts a thread for each size, and reports the date of the run",

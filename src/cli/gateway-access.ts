@@ -1,4 +1,4 @@
-/** Decides how `ottla gateway` connects to a cluster with security, from the client properties of the user. */
+/** Decides how `ottla gateway` and `ottla registry` connect to a cluster with security, from client properties. */
 import type { Env } from "../env/env.js"
 import { type BrokerPath, type GatewayAccess, mechanismOrder } from "../gateway/callers/access.js"
 import { connectionOf } from "./connection/connection.js"
@@ -11,12 +11,14 @@ import { propertiesFile } from "./kafka/client-properties.js"
 export async function gatewayAccess(
   env: Env,
   { bootstrapServer, commandConfig, sharedLogin, insecure }: GatewayStartOptions,
+  isRegistry: boolean,
 ): Promise<{ bootstrap: string[]; access: GatewayAccess | undefined }> {
   if (sharedLogin && commandConfig === undefined) throw new UsageError("--shared-login needs --command-config")
   const properties = commandConfig === undefined ? new Map<string, string>() : propertiesFile(commandConfig)
   const protocol = protocolOf(properties)
   const hasSasl = protocol.startsWith("SASL_")
-  if (hasSasl && !sharedLogin) {
+  const hasOwnLogin = !hasSasl || sharedLogin || isRegistry
+  if (!hasOwnLogin) {
     properties.set("security.protocol", protocol.slice("SASL_".length))
     for (const name of properties.keys()) if (name.startsWith("sasl.")) properties.delete(name)
   }
@@ -34,6 +36,7 @@ export async function gatewayAccess(
     access: {
       methods: hasSasl ? mechanismOrder.map((mechanism) => ({ mechanism, path })) : [],
       anonymous: hasSasl && !sharedLogin ? undefined : { bootstrap, securityFor: () => security },
+      own: hasOwnLogin ? { bootstrap, security } : undefined,
       isInsecure: insecure,
       endsRevokedSessions: false,
     },

@@ -1,8 +1,9 @@
 /**
- * `ottla gateway`: runs the HTTP API alone for any Kafka cluster.
+ * `ottla gateway` and `ottla registry`: run the HTTP API, or only its schema registry, for any Kafka cluster.
  *
  * Exit codes: 0 stopped, 1 failed, 2 an invalid argument.
  */
+import { isValidTopicName } from "../base/ids.js"
 import { parseBootstrap } from "../client/options.js"
 import { type HttpAllowed, resolveHttpAllowed } from "../config/http-allowed.js"
 import { type HttpListener, resolveHttpListeners } from "../config/http-listeners.js"
@@ -13,7 +14,6 @@ import type { Settings } from "../security/settings.js"
 import { outliveReaders } from "./broken-pipe.js"
 import { exitCodes, UsageError } from "./errors.js"
 import { gatewayAccess } from "./gateway-access.js"
-import type { AllowedFlags } from "./gateway-flags.js"
 import { HttpGateway, HttpStartError } from "./http-gateway.js"
 import { ProcessMetrics } from "./process-metrics.js"
 import { runUntilStopped } from "./run-until-stopped.js"
@@ -27,6 +27,8 @@ export interface GatewayStartOptions {
   readonly listen: string
   readonly tlsCert?: string
   readonly tlsKey?: string
+  readonly allowedHosts?: readonly string[]
+  readonly allowedOrigins?: readonly string[]
   readonly insecure: boolean
   readonly log: "text" | "json"
 }
@@ -44,13 +46,17 @@ const flagNames = [
 const withFlagNames = (message: string): string =>
   flagNames.reduce((text, [name, flag]) => text.replace(name, flag), message)
 
-export async function startGateway(options: GatewayStartOptions & AllowedFlags): Promise<void> {
+/** With `schemasTopic`, only the schema registry is served. */
+export async function startGateway(options: GatewayStartOptions, schemasTopic?: string): Promise<void> {
+  const isRegistry = schemasTopic !== undefined
   outliveReaders()
   const env = createNodeEnv({ json: options.log === "json" })
   try {
+    if (isRegistry && !isValidTopicName(schemasTopic))
+      throw new UsageError(`--topic ${schemasTopic} is not the name of a topic`)
     const listeners = listenersOf(options)
     const allowed = allowedOf(options)
-    const { bootstrap, access } = await gatewayAccess(env, options)
+    const { bootstrap, access } = await gatewayAccess(env, options, isRegistry)
     parseBootstrap(bootstrap)
     await prepareCompression()
     const http = await HttpGateway.listen(env, {
@@ -58,6 +64,8 @@ export async function startGateway(options: GatewayStartOptions & AllowedFlags):
       areSet: true,
       insecure: options.insecure,
       allowed,
+      schemasTopic,
+      isRegistry,
       bodyBytesMax: bodyBytesMaxDefault,
       tls: tlsSettings(options),
       danger: access?.methods.length
@@ -67,7 +75,8 @@ export async function startGateway(options: GatewayStartOptions & AllowedFlags):
     const ownProcess = new ProcessMetrics()
     http.serve(bootstrap, async () => access, { samples: () => ownProcess.samples() })
     runUntilStopped(env, () => http.close().then(() => true))
-    process.stdout.write(`ottla is ready: HTTP API at ${http.urls.join(", ")}, in front of ${bootstrap.join(", ")}\n`)
+    const what = isRegistry ? "schema registry" : "HTTP API"
+    process.stdout.write(`ottla is ready: ${what} at ${http.urls.join(", ")}, in front of ${bootstrap.join(", ")}\n`)
   } catch (error) {
     const exitCode = error instanceof HttpStartError ? exitCodes.failed : exitCodeOf(error)
     if (exitCode === undefined) throw error
@@ -83,7 +92,7 @@ function listenersOf({ listen, tlsCert, tlsKey }: GatewayStartOptions): HttpList
   return listeners
 }
 
-function allowedOf({ allowedHosts = [], allowedOrigins = [] }: AllowedFlags): HttpAllowed {
+function allowedOf({ allowedHosts = [], allowedOrigins = [] }: GatewayStartOptions): HttpAllowed {
   const listOf = (values: readonly string[]) => values.flatMap((value) => value.split(/[\s,]+/).filter(Boolean))
   const errors: string[] = []
   const allowed = resolveHttpAllowed(listOf(allowedHosts), listOf(allowedOrigins), errors)

@@ -91,6 +91,7 @@ export async function nodeAccess(
         .map(({ name }) => ({ mechanism, path: paths.get(name)! })),
     ),
     anonymous: open && paths.get(open.name),
+    own: links && { bootstrap: addressesOf(config.listeners.interBrokerListenerName), security: links.broker },
     isInsecure,
     endsRevokedSessions: true,
     close: () => certificates.close(),

@@ -19,7 +19,7 @@ import type { CertificateStore } from "../security/tls/certificate-store.js"
 import { type OpenAccess, remoteDanger } from "./http-access.js"
 import { version } from "./version.js"
 
-export interface HttpSettings {
+export interface HttpSettings extends Pick<GatewayOptions, "schemasTopic" | "isRegistry"> {
   readonly listeners: readonly HttpListener[]
   /** The listeners are set explicitly, so a listener that cannot open is an error. */
   readonly areSet: boolean
@@ -148,6 +148,8 @@ export class HttpGateway {
         isOnLoopback: settings.listeners.every(({ host }) => isLoopbackHost(host)),
         allowed: settings.allowed,
         bodyBytesMax: settings.bodyBytesMax,
+        schemasTopic: settings.schemasTopic,
+        isRegistry: settings.isRegistry,
         access: this.#access,
         probes: { ...probes, samples: async () => [...((await probes?.samples?.()) ?? []), ...this.#samples()] },
       })

@@ -17,9 +17,7 @@ import { completionScript, type Shell, shells } from "./completion.js"
 import { configRoutes } from "./config/commands.js"
 import type { DevFlags } from "./dev.js"
 import { CommandError, exitCodes, UsageError } from "./errors.js"
-import { connection, text, toggle } from "./flags.js"
-import { allowedFlags } from "./gateway-flags.js"
-import type { GatewayStartOptions } from "./gateway-start.js"
+import { gatewayCommand, registryCommand } from "./gateway-commands.js"
 import { groupRoutes } from "./group/commands.js"
 import { profileRoutes } from "./profile/commands.js"
 import { catCommand, consumeCommand, produceCommand, tailCommand } from "./records/commands.js"
@@ -89,45 +87,6 @@ const serverStart = buildCommand({
   loader: async () => {
     const { startServer } = await import("./server-start.js")
     return (flags: StartFlags) => startServer(flags)
-  },
-})
-
-const gatewayStart = buildCommand({
-  docs: {
-    brief: "Serve the HTTP API for any Kafka cluster",
-    fullDescription:
-      "Serves the HTTP API for the cluster at --bootstrap-server. A broker of Ottla also serves it itself (ottla.http.listeners).\nExample: ottla gateway --bootstrap-server kafka:9092 --listen 127.0.0.1:8082",
-  },
-  parameters: {
-    flags: {
-      bootstrapServer: connection.bootstrapServer,
-      commandConfig: text(
-        "file",
-        "Client properties of a cluster with TLS or SASL; callers log in with their own credentials",
-      ),
-      sharedLogin: toggle("Serve requests without credentials with the login or certificate of --command-config"),
-      tlsCert: text("file", "Serve HTTPS with this certificate: PEM or PKCS12 (password: OTTLA_TLS_PASSWORD)"),
-      tlsKey: text("file", "The private key in PEM format, if it has its own file"),
-      ...allowedFlags,
-      listen: {
-        kind: "parsed",
-        parse: String,
-        brief: "Address of the HTTP API",
-        default: "127.0.0.1:8082",
-        placeholder: "host:port",
-      },
-      insecure: {
-        kind: "boolean",
-        brief: "Allow an address that other machines can reach, without TLS or without authentication",
-        default: false,
-      },
-      log: { kind: "enum", values: ["text", "json"], brief: "Format of the log on standard error", default: "text" },
-    },
-    aliases: { b: "bootstrapServer" },
-  },
-  loader: async () => {
-    const { startGateway } = await import("./gateway-start.js")
-    return (flags: GatewayStartOptions) => startGateway(flags)
   },
 })
 
@@ -219,7 +178,8 @@ const routes = buildRouteMap({
     acl: aclRoutes,
     token: tokenRoutes,
     profile: profileRoutes,
-    gateway: gatewayStart,
+    gateway: gatewayCommand,
+    registry: registryCommand,
     cluster: clusterRoutes,
     security: securityRoutes,
     bench: benchRoutes,

@@ -961,6 +961,7 @@ export const brokerConfigs: readonly ConfigEntry[] = [
   define("ottla.http.allowed.origins", "list", "", { emptyAllowed: true, updateMode: "read-only" }),
   define("ottla.http.body.bytes.max", "int", "4194304", { valid: "[1024,...]", updateMode: "read-only" }),
   define("ottla.http.listeners", "list", "http://127.0.0.1:8082", { emptyAllowed: true, updateMode: "read-only" }),
+  define("ottla.registry.topic", "string", "_schemas", { updateMode: "read-only" }),
   define("ottla.hot.cache.bytes", "long", "134217728", { valid: "[0,...]", updateMode: "read-only" }),
   define("ottla.machine.id", "string", null, { updateMode: "read-only" }),
 ]

@@ -426,6 +426,7 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "ottla.http.allowed.origins":
       "Origins of web pages that may use the HTTP API: `https://app.example.com` or `https://*.example.com`.",
     "ottla.http.body.bytes.max": "Largest body of an HTTP request.",
+    "ottla.registry.topic": "Topic in which the schema registry stores its schemas.",
     "ottla.http.listeners":
       "Addresses of the HTTP API, as `http://host:port` or `https://host:port`, separated by commas; empty disables it.",
     "ottla.hot.cache.bytes":

@@ -127,6 +127,7 @@ export const supportedConfigs: ReadonlySet<string> = new Set([
   "ottla.http.allowed.origins",
   "ottla.http.body.bytes.max",
   "ottla.http.listeners",
+  "ottla.registry.topic",
   "ottla.initial.users",
   "ottla.machine.id",
   "process.roles",

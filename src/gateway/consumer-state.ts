@@ -6,7 +6,7 @@
  */
 import { within } from "../client/consumer/group/waiting.js"
 import type { GroupSession } from "./group-sessions.js"
-import { latestTimestamp } from "./lookup.js"
+import { latestTimestamp } from "../client/lookup.js"
 import type { Services } from "./services.js"
 
 export const consumerStates = ["unassigned", "reading", "assigned_read", "all_read"] as const

@@ -1,12 +1,15 @@
-/** Turns the settings `ottla.http.*` into options of the gateway, for a server and for the test broker. */
+/** Turns the settings of a node into options of the gateway, for a server and for the test broker. */
 import { isLoopbackHost } from "../config/http-listeners.js"
 import type { ServerConfig } from "../config/server-config.js"
 import type { GatewayOptions } from "./gateway.js"
 
-export type GatewaySettings = Required<Pick<GatewayOptions, "isOnLoopback" | "allowed" | "bodyBytesMax">>
+export type GatewaySettings = Required<
+  Pick<GatewayOptions, "isOnLoopback" | "allowed" | "bodyBytesMax" | "schemasTopic">
+>
 
 export const gatewaySettings = (config: ServerConfig): GatewaySettings => ({
   isOnLoopback: config.httpListeners.every(({ host }) => isLoopbackHost(host)),
   allowed: config.httpAllowed,
   bodyBytesMax: config.int("ottla.http.body.bytes.max"),
+  schemasTopic: config.string("ottla.registry.topic") ?? undefined,
 })

@@ -1,5 +1,5 @@
 /**
- * The HTTP API for topics, records and groups. It is an ordinary client of the cluster.
+ * The HTTP API for topics, records, groups and schemas. It is an ordinary client of the cluster.
  *
  * Creates what its routes share, and closes it. It has no sockets: `fetch` answers one request. It runs beside a
  * broker, or alone for any cluster.
@@ -15,6 +15,7 @@ import type { Route } from "../http/route.js"
 import type { SimpleAnswer, SimpleRequest } from "../http/simple-requests.js"
 import { Samples, type Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
+import { RegistryStore } from "../registry/store.js"
 import type { GatewayAccess } from "./callers/access.js"
 import { Caller, type CallerOptions } from "./callers/caller.js"
 import { Callers } from "./callers/callers.js"
@@ -37,6 +38,10 @@ export interface GatewayOptions {
   readonly probes?: ProbeSource
   /** Undefined: the cluster has no security. */
   readonly access?: GatewayAccess | undefined
+  /** The topic of the schema registry. Default: `_schemas`. */
+  readonly schemasTopic?: string | undefined
+  /** Serves only the schema registry and the probes. */
+  readonly isRegistry?: boolean | undefined
   /** For tests: replaces the consumers that are members of groups. */
   readonly openGroupConsumer?: OpenGroupConsumer
 }
@@ -55,6 +60,7 @@ export class Gateway {
   /** It has no credentials. With security it serves only the routes that are open to everybody. */
   readonly #common: Caller
   readonly #callers: Callers | undefined
+  #schemas: RegistryStore | undefined
   #isClosed = false
 
   constructor(
@@ -63,6 +69,8 @@ export class Gateway {
   ) {
     const { bootstrap, version, isOnLoopback, access, bodyBytesMax = bodyBytesMaxDefault } = options
     const occupancy = new Occupancy(options.streamsMax)
+    const own = access === undefined ? { bootstrap } : access.own
+    const topic = options.schemasTopic
     this.#shared = {
       env,
       occupancy,
@@ -74,6 +82,12 @@ export class Gateway {
         readiness: () => this.#readiness(),
       },
       bodyBytesMax,
+      schemas: {
+        store: own && (() => (this.#schemas ??= new RegistryStore(env, { ...own, topic }))),
+        topic,
+        version,
+        isAlone: options.isRegistry === true,
+      },
     }
     const open = (caller: CallerOptions) =>
       new Caller(
@@ -89,6 +103,7 @@ export class Gateway {
       allowed: options.allowed ?? nothingAllowed,
       bodyBytesMax,
       occupancy,
+      mount: this.#common.services.registry,
       gate: this.#callers,
     })
   }
@@ -137,7 +152,7 @@ export class Gateway {
     const callers = [this.#common, ...(this.#callers?.all ?? [])]
     await Promise.all(callers.map(({ services }) => services.groups.close()))
     await this.#shared.occupancy.empty(this.env.timers, stopWaitMsMax)
-    await Promise.all(callers.map((caller) => caller.close()))
+    await Promise.all([...callers, this.#schemas].map((each) => each?.close()))
   }
 }
 

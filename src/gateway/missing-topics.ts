@@ -9,7 +9,7 @@ import type { TopicView } from "../client/cluster.js"
 import { BrokerError, ClientError } from "../client/errors.js"
 import { Errors, errorByCode } from "../protocol/errors.js"
 import { metadata } from "../protocol/messages/metadata.js"
-import type { Lookup } from "./lookup.js"
+import type { Lookup } from "../client/lookup.js"
 import { Problem } from "../http/problem.js"
 
 /** Time limit until a requested topic exists. */

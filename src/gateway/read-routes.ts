@@ -9,7 +9,7 @@ import { Buffer } from "node:buffer"
 import * as v from "valibot"
 import type { Consumer } from "../client/consumer/consumer.js"
 import { answerBytesMax, answerRecordsMax } from "./limits.js"
-import { earliestTimestamp, type Isolation, isolations, latestTimestamp } from "./lookup.js"
+import { earliestTimestamp, type Isolation, isolations, latestTimestamp } from "../client/lookup.js"
 import {
   offsetOutOfRange,
   outputRecordSchema,

@@ -5,12 +5,14 @@ import type { Producer } from "../client/producer/producer.js"
 import type { Env } from "../env/env.js"
 import type { Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
+import type { RegistryApi } from "../registry/api.js"
+import type { RegistryStore } from "../registry/store.js"
 import type { AtomicRecords } from "./atomic-records.js"
 import type { GroupSessions } from "./group-sessions.js"
 import type { Idempotency } from "../http/idempotency.js"
 import type { KeyedBodies } from "./keyed-lines.js"
 import type { Occupancy } from "../http/occupancy.js"
-import type { Isolation, Lookup } from "./lookup.js"
+import type { Isolation, Lookup } from "../client/lookup.js"
 import type { MissingTopics } from "./missing-topics.js"
 
 export interface Probes {
@@ -38,6 +40,16 @@ export interface SharedServices {
   readonly groupConsumers: { count: number }
   readonly probes: Probes
   readonly bodyBytesMax: number
+  readonly schemas: SharedSchemas
+}
+
+export interface SharedSchemas {
+  /** Opens the store on first use. Undefined: each caller has its own. */
+  readonly store: (() => RegistryStore) | undefined
+  readonly topic: string | undefined
+  readonly version: string
+  /** Only the registry and the probes are served. */
+  readonly isAlone: boolean
 }
 
 /** Of one caller. */
@@ -51,6 +63,8 @@ export interface Services extends SharedServices {
   readonly atomicRecords: AtomicRecords
   readonly admin: Admin
   readonly groups: GroupSessions
+  /** The schema registry, with the rights of the caller. */
+  readonly registry: RegistryApi
   /** Keeps the clients open until the returned function is called. */
   hold(): () => void
   /**

@@ -13,10 +13,11 @@ import { docsPage, docsPolicy, docsStyle } from "./docs-page.js"
 import { corsOf } from "./cors.js"
 import { RouteCounts } from "./counts.js"
 import type { Admission, Gate, Sender } from "./gate.js"
+import { type Mount, type MountedRequest, targetOf } from "./mount.js"
 import type { Occupancy } from "./occupancy.js"
 import { openApiDocument } from "./openapi.js"
-import { checkOrigin, type OriginRules } from "./origin.js"
-import { senderOf, type SimpleAnswer, type SimpleRequest, SimpleRoutes } from "./simple-requests.js"
+import { checkOrigin, checkPath, type OriginRules } from "./origin.js"
+import { headerOf, senderOf, type SimpleAnswer, type SimpleRequest, SimpleRoutes } from "./simple-requests.js"
 import { defect, Problem, problemOf, stopping, storedOf, storingProblem } from "./problem.js"
 import { cutBody, readWhole } from "./request-body.js"
 import { plainProblem, problemAnswer, responseOf, type Route } from "./route.js"
@@ -25,13 +26,15 @@ export interface HttpApiOptions extends OriginRules {
   readonly version: string
   readonly bodyBytesMax: number
   readonly occupancy: Occupancy
+  /** It gets the requests that it owns. With a gate, that of the sender answers them. */
+  readonly mount: Mount
   /** Undefined: there is no authentication. */
   readonly gate?: Gate | undefined
 }
 
 export class HttpApi {
   readonly #app = new Hono<{ Bindings: { socket: SimpleRequest["socket"] } }>()
-  readonly #counts = new Map<Route, RouteCounts>()
+  readonly #counts = new Map<Route | Mount, RouteCounts>()
   readonly #plainRoutes: SimpleRoutes
   #isStopping = false
 
@@ -47,12 +50,23 @@ export class HttpApi {
   /** Answers one request. Never rejects. */
   async fetch(request: Request, socket?: SimpleRequest["socket"]): Promise<Response> {
     const cors = corsOf(this.options.allowed, request.method, (name) => request.headers.get(name) ?? undefined)
+    const { mount, bodyBytesMax } = this.options
+    const { path, query } = targetOf(request.url)
+    const header = (name: string) => request.headers.get(name) ?? undefined
+    const isMounted = mount.owns(path, header)
     let response: Response
     try {
-      checkOrigin(request, this.options, (path) => this.#isPage(path))
-      response = cors.isPreflight ? new Response(null, { status: 204 }) : await this.#app.fetch(request, { socket })
+      if (!isMounted) checkPath(path)
+      checkOrigin(request, this.options, () => this.#isPage(path))
+      if (cors.isPreflight) response = new Response(null, { status: 204 })
+      else if (!isMounted) response = await this.#app.fetch(request, { socket })
+      else {
+        const target = { method: request.method, path, query, header }
+        response = responseOf(await this.#mounted(target, socket, (taken) => readWhole(request, bodyBytesMax, taken)))
+      }
     } catch (error) {
-      response = problemAnswer(this.#problemOf(error))
+      const problem = this.#problemOf(error)
+      response = isMounted ? responseOf(mount.refusal(problem)) : problemAnswer(problem)
     }
     for (const name in cors.headers) response.headers.set(name, cors.headers[name]!)
     return response
@@ -63,30 +77,69 @@ export class HttpApi {
    * at most once; it resolves with the declared number of bytes, or rejects if the connection has ended. Never rejects.
    */
   answerPlain(request: SimpleRequest, readBody: () => Promise<Buffer>): Promise<SimpleAnswer> | undefined {
+    const bodyOf = (bytes: number, taken: Taken): Promise<Buffer> => {
+      taken(bytes)
+      return readBody().catch(() => {
+        throw cutBody()
+      })
+    }
     const call = this.#plainRoutes.find(request)
-    if (call === undefined) return undefined
-    const { route, topic, bodyBytes } = call
+    if (call !== undefined) {
+      const { route, topic, bodyBytes } = call
+      return this.#routed(
+        route,
+        () => senderOf(request),
+        async (own, taken) => own.plain!(topic, await bodyOf(bodyBytes, taken)),
+        itself,
+      )
+    }
+    const header = (name: string) => headerOf(request, name)
+    const { path, query } = targetOf(request.url)
+    const body = this.options.mount.owns(path, header) ? this.#plainRoutes.bodyOf(request.rawHeaders) : undefined
+    if (body === undefined || !request.url.startsWith("/")) return undefined
+    return this.#mounted({ method: request.method, path, query, header }, request.socket, (taken) =>
+      bodyOf(body.bytes, taken),
+    )
+  }
+
+  #mounted(
+    { method, path, query, header }: Omit<MountedRequest, "body">,
+    socket: SimpleRequest["socket"],
+    readBody: (taken: Taken) => Promise<Buffer>,
+  ): Promise<SimpleAnswer> {
+    const { mount } = this.options
+    return this.#counted(
+      mount,
+      () => ({ address: socket?.remoteAddress ?? "", authorization: header("authorization"), host: header("host") }),
+      (admission, taken) =>
+        (admission?.mount ?? mount).answer({ method, path, query, header, body: () => readBody(taken) }),
+      (problem) => mount.refusal(problem),
+    )
+  }
+
+  #routed<A extends { readonly status: number }>(
+    route: Route,
+    sender: () => Sender,
+    work: (own: Route, taken: Taken) => Promise<A>,
+    answerOf: (problem: SimpleAnswer) => A,
+  ): Promise<A> {
     return this.#counted(
       route,
-      () => senderOf(request),
-      async (own, taken) => {
-        taken(bodyBytes)
-        const body = await readBody().catch(() => {
-          throw cutBody()
-        })
-        return own.plain!(topic, body)
-      },
-      itself,
+      route.isOpen === true ? undefined : sender,
+      (admission, taken) => work(admission?.routes[this.routes.indexOf(route)] ?? route, taken),
+      (problem, error) =>
+        answerOf(plainProblem(route.isStoring === true ? storingProblem(problem, storedOf(error)) : problem)),
     )
   }
 
   #serve(): void {
+    this.#counts.set(this.options.mount, new RouteCounts(this.options.mount.name))
     for (const each of this.routes) {
       const path = each.path.replace(/\{(\w+)\}/g, ":$1")
       this.#counts.set(each, new RouteCounts(`${each.method} ${each.path}`))
       const { bodyBytesMax } = this.options
       this.#app.on(each.method, [path, `/v1${path}`], (context) =>
-        this.#counted(
+        this.#routed(
           each,
           () => ({
             address: context.env.socket?.remoteAddress ?? "",
@@ -124,13 +177,13 @@ export class HttpApi {
 
   /**
    * Carries out a request within the limits. An error becomes the response. `work` reports the bytes of a body before
-   * it stores them.
+   * it stores them. Without `sender` the request needs no credentials.
    */
   async #counted<A extends { readonly status: number }>(
-    route: Route,
-    sender: () => Sender,
-    work: Work<A>,
-    answerOf: (problem: SimpleAnswer) => A,
+    target: Route | Mount,
+    sender: (() => Sender) | undefined,
+    work: (admission: Admission | undefined, taken: Taken) => Promise<A>,
+    answerOf: (problem: Problem, error: unknown) => A,
   ): Promise<A> {
     const { gate } = this.options
     let { occupancy } = this.options
@@ -141,23 +194,22 @@ export class HttpApi {
     let admission: Admission | undefined
     try {
       if (this.#isStopping) throw stopping()
-      if (gate !== undefined && route.isOpen !== true) admission = await gate.admit(sender())
+      if (gate !== undefined && sender !== undefined) admission = await gate.admit(sender())
       occupancy = admission?.occupancy ?? occupancy
       occupancy.enter()
       isIn = true
-      answer = await work(admission?.routes[this.routes.indexOf(route)] ?? route, (bytes) => {
+      answer = await work(admission, (bytes) => {
         occupancy.takeBytes(bytes)
         bytesTaken += bytes
       })
     } catch (error) {
-      const problem = this.#problemOf(error)
-      answer = answerOf(plainProblem(route.isStoring === true ? storingProblem(problem, storedOf(error)) : problem))
+      answer = answerOf(this.#problemOf(error), error)
     } finally {
       admission?.release()
       if (isIn) occupancy.leave()
       if (bytesTaken > 0) occupancy.giveBytes(bytesTaken)
     }
-    this.#counts.get(route)!.answered(answer.status, this.env.clock.monotonicMs() - beganMs)
+    this.#counts.get(target)!.answered(answer.status, this.env.clock.monotonicMs() - beganMs)
     return answer
   }
 
@@ -204,8 +256,6 @@ export class HttpApi {
 
 /** Reports bytes before they are stored. Errors: Problem 429. */
 type Taken = (bytes: number) => void
-/** `route` acts for the sender. */
-type Work<A> = (route: Route, taken: Taken) => Promise<A>
 const itself = (answer: SimpleAnswer): SimpleAnswer => answer
 
 const wrongMethod = (method: string, path: string, allowed: readonly string[]): Problem =>

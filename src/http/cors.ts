@@ -36,7 +36,7 @@ export function corsOf(allowed: HttpAllowed, method: string, header: (name: stri
     isPreflight: true,
     headers: {
       ...common,
-      "access-control-allow-methods": "GET, POST, DELETE",
+      "access-control-allow-methods": "GET, POST, PUT, DELETE",
       "access-control-allow-headers": wanted.filter((name) => headerName.test(name)).join(", "),
       "access-control-max-age": String(preflightAgeS),
       vary: "Origin, Access-Control-Request-Headers",

@@ -1,4 +1,5 @@
 /** Defines how an HTTP API with authentication finds the routes that act for the sender of a request. */
+import type { Mount } from "./mount.js"
 import type { Occupancy } from "./occupancy.js"
 import type { Route } from "./route.js"
 
@@ -13,6 +14,7 @@ export interface Sender {
 export interface Admission {
   /** In the order of the API's routes. */
   readonly routes: readonly Route[]
+  readonly mount: Mount
   /** The sender's part of the limits. */
   readonly occupancy: Occupancy
   /** Call it once, at the end of the request. */

@@ -45,20 +45,22 @@ function foreignOrigin(origin: string): Problem {
   return refused("header Origin", `pages of ${origin} must not use this API`, remedy)
 }
 
-/** Errors: Problem 400, 403. `isPage`: a GET of the path shows something and changes nothing. */
-export function checkOrigin(request: Request, rules: OriginRules, isPage: (path: string) => boolean): void {
-  const { url, headers } = request
-  const pathStart = url.indexOf("/", url.indexOf("://") + 3)
-  const path = pathStart < 0 ? "/" : url.slice(pathStart, endOfPath(url))
+/** Errors: Problem 400. */
+export function checkPath(path: string): void {
   if (path.includes("//") || (path.includes("%") && /%(2f|5c|00|2e)/i.test(path)))
     throw refused("path", "the path has an empty part, or an encoded separator", "write the path without them", 400)
+}
+
+/** Errors: Problem 403. `isPage`: a GET of the path shows something and changes nothing. */
+export function checkOrigin(request: Request, rules: OriginRules, isPage: () => boolean): void {
+  const { headers } = request
   const host = headers.get("host")
   if (host !== null && !acceptsHost(rules, host)) throw foreignHost(host)
   const origin = headers.get("origin")
   if (origin !== null && isAllowedOrigin(rules.allowed, origin)) return
   if (origin !== null && origin !== `http://${host}` && origin !== `https://${host}`) throw foreignOrigin(origin)
   const site = headers.get("sec-fetch-site")
-  if ((site === "cross-site" || site === "same-site") && !(isNavigation(request) && isPage(path)))
+  if ((site === "cross-site" || site === "same-site") && !(isNavigation(request) && isPage()))
     throw refused(
       "header Sec-Fetch-Site",
       "pages of other sites must not use this API",
@@ -71,8 +73,3 @@ const isNavigation = ({ method, headers }: Request): boolean =>
   method === "GET" &&
   headers.get("sec-fetch-mode") === "navigate" &&
   (headers.get("sec-fetch-dest") ?? "document") === "document"
-
-function endOfPath(url: string): number {
-  const query = url.indexOf("?")
-  return query < 0 ? url.length : query
-}

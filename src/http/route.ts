@@ -235,6 +235,7 @@ export const plainProblem = (problem: Problem): SimpleAnswer => ({
   body: JSON.stringify(problem.body),
 })
 
-export const responseOf = ({ status, headers, body }: SimpleAnswer): Response => new Response(body, { status, headers })
+export const responseOf = ({ status, headers, body }: SimpleAnswer): Response =>
+  new Response(status === 204 ? null : body, { status, headers })
 
 export const problemAnswer = (problem: Problem): Response => responseOf(plainProblem(problem))

@@ -20,14 +20,20 @@ export interface SimpleRequest {
   readonly socket?: { readonly remoteAddress?: string | undefined } | undefined
 }
 
-export function senderOf({ rawHeaders, socket }: SimpleRequest): Sender {
-  // As in the Fetch standard, repeated headers are joined.
-  const header = (name: string) => {
-    const values = rawHeaders.filter((_, at) => at % 2 === 1 && rawHeaders[at - 1]!.toLowerCase() === name)
-    return values.length === 0 ? undefined : values.join(", ")
-  }
-  return { address: socket?.remoteAddress ?? "", authorization: header("authorization"), host: header("host") }
+/** `name` is in lower case. As in the Fetch standard, repeated headers are joined. */
+export function headerOf({ rawHeaders }: SimpleRequest, name: string): string | undefined {
+  let found: string | undefined
+  for (let at = 0; at < rawHeaders.length; at += 2)
+    if (rawHeaders[at]!.length === name.length && rawHeaders[at]!.toLowerCase() === name)
+      found = found === undefined ? rawHeaders[at + 1] : `${found}, ${rawHeaders[at + 1]}`
+  return found
 }
+
+export const senderOf = (request: SimpleRequest): Sender => ({
+  address: request.socket?.remoteAddress ?? "",
+  authorization: headerOf(request, "authorization"),
+  host: headerOf(request, "host"),
+})
 
 export interface SimpleAnswer {
   readonly status: number
@@ -83,14 +89,14 @@ export class SimpleRoutes {
       if (method !== route.method || !path.startsWith(start) || !path.endsWith(end)) continue
       const topic = path.slice(start.length, path.length - end.length)
       if (!isValidTopicName(topic)) continue
-      const bodyBytes = this.#bodyBytesOf(rawHeaders)
-      return bodyBytes === undefined ? undefined : { route, topic, bodyBytes }
+      const body = this.bodyOf(rawHeaders)
+      return body?.type === "application/json" && body.bytes > 0 ? { route, topic, bodyBytes: body.bytes } : undefined
     }
     return undefined
   }
 
-  /** The length of the body. Undefined if the headers are unusual. */
-  #bodyBytesOf(rawHeaders: readonly string[]): number | undefined {
+  /** The type and the length of the body. Undefined if the headers are unusual. */
+  bodyOf(rawHeaders: readonly string[]): { readonly type: string | undefined; readonly bytes: number } | undefined {
     let host: string | undefined
     let type: string | undefined
     let length: string | undefined
@@ -103,8 +109,7 @@ export class SimpleRoutes {
       else if (name === "host" || name === "content-type" || unusual.has(name)) return undefined
     }
     if (host === undefined || !plainHost.test(host) || !acceptsHost(this.rules, host)) return undefined
-    if (type !== "application/json" || length === undefined) return undefined
-    const bodyBytes = Number(length)
-    return bodyBytes > 0 && bodyBytes <= this.bodyBytesMax ? bodyBytes : undefined
+    const bytes = Number(length ?? 0)
+    return bytes <= this.bodyBytesMax ? { type, bytes } : undefined
   }
 }

@@ -31,12 +31,13 @@ export async function serveHttp(cluster: TestCluster, hasUsers: boolean): Promis
     throw new NetworkError(code, `the HTTP API cannot listen: ${message}; write http: true for a free port`)
   }
   const bootstrap = cluster.bootstrap.split(",")
+  const own = { bootstrap: cluster.internalBootstrap.split(","), security: undefined }
   const gateway = keepingGlobals(() =>
     loadGateway(cluster.envOf("clients", gatewayPauseMsMax), {
       ...settings,
       bootstrap,
       version,
-      access: hasUsers ? accessOf(config, bootstrap) : undefined,
+      access: hasUsers ? { ...accessOf(config, bootstrap), own } : undefined,
       probes: probesOf(cluster),
     }),
   )

@@ -10,13 +10,13 @@ export async function createIfMissing({ admin, env, clientOptions, say }: Sessio
   const [described] = await admin.describeTopics([topic])
   if (!isNotFound(described!.error)) return
   // Loaded only now, because they would delay every command.
-  const [{ Lookup }, { MissingTopics }, { Problem }] = await Promise.all([
-    import("../../gateway/lookup.js"),
+  const [{ RouteLookup }, { MissingTopics }, { Problem }] = await Promise.all([
+    import("../../gateway/route-lookup.js"),
     import("../../gateway/missing-topics.js"),
     import("../../http/problem.js"),
   ])
   const security = connectionSecurity(env, clientOptions)
-  const lookup = new Lookup(env, parseBootstrap(clientOptions.bootstrap), commandTimeoutMs, security)
+  const lookup = new RouteLookup(env, parseBootstrap(clientOptions.bootstrap), commandTimeoutMs, security)
   try {
     const { length } = (await new MissingTopics(lookup, admin).findOrCreate(topic)).partitions
     say(`topic ${topic} was created: ${length} partition${length === 1 ? "" : "s"}`)

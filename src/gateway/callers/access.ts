@@ -17,6 +17,13 @@ export interface GatewayAccess {
   readonly methods: readonly LoginMethod[]
   /** For requests without credentials. Undefined: they are refused. */
   readonly anonymous: BrokerPath | undefined
+  /**
+   * The login with which the schema registry reads and writes its topic. Undefined: it uses that of each caller, who
+   * then needs the rights for the topic.
+   */
+  readonly own?:
+    | { readonly bootstrap: readonly string[]; readonly security: ConnectionSecurity | undefined }
+    | undefined
   /** Requests without credentials may come from other machines. */
   readonly isInsecure: boolean
   /** The brokers close a connection when its password changes. Apache Kafka does not. */

@@ -3,6 +3,9 @@ import { ClientCore } from "../../client/core.js"
 import { unobserved } from "../../client/observer.js"
 import { parseBootstrap } from "../../client/options.js"
 import type { Route } from "../../http/route.js"
+import { RegistryApi } from "../../registry/api.js"
+import { Rights } from "../../registry/rights.js"
+import { RegistryStore } from "../../registry/store.js"
 import type { ConnectionSecurity } from "../../security/connection-security.js"
 import { excludesWaiting } from "../../client/options.js"
 import { adminRoutes } from "../admin-routes.js"
@@ -10,12 +13,12 @@ import { AtomicRecords } from "../atomic-records.js"
 import { groupRoutes } from "../group-routes.js"
 import { GroupSessions, type OpenGroupConsumer } from "../group-sessions.js"
 import { groupConsumersMax } from "../limits.js"
-import { Lookup } from "../lookup.js"
 import { MissingTopics } from "../missing-topics.js"
 import { NamedMembers } from "../named-members.js"
 import { probeRoutes } from "../probe-routes.js"
 import { produceRoutes } from "../produce-routes.js"
 import { readRoutes } from "../read-routes.js"
+import { RouteLookup } from "../route-lookup.js"
 import type { Services, SharedServices } from "../services.js"
 import type { Credentials } from "./credentials.js"
 
@@ -43,13 +46,14 @@ export class Caller {
   usedMs = 0
   #holds = 0
   readonly #clients: readonly ClientCore[]
+  #ownStore: RegistryStore | undefined
 
   constructor(
     shared: SharedServices,
     { bootstrap, security, credentials }: CallerOptions,
     openGroupConsumer: OpenGroupConsumer,
   ) {
-    const { env, bodyBytesMax } = shared
+    const { env, bodyBytesMax, schemas } = shared
     const options = {
       bootstrap,
       clientId: "ottla-gateway",
@@ -61,7 +65,7 @@ export class Caller {
     // Two clients, so that records do not wait behind admin requests.
     const [client, adminClient] = [newClient(), newClient()]
     this.#clients = [client, adminClient]
-    const lookup = new Lookup(env, parseBootstrap(bootstrap), requestTimeoutMs, security)
+    const lookup = new RouteLookup(env, parseBootstrap(bootstrap), requestTimeoutMs, security)
     const admin = adminClient.admin({ timeoutMs: requestTimeoutMs })
     const producing = {
       lingerMs,
@@ -76,6 +80,9 @@ export class Caller {
     const idPrefix = credentials?.user === undefined ? "ottla-http-" : `ottla-http-${credentials.user}:`
     const occupancy = credentials === undefined ? shared.occupancy : shared.occupancy.half()
     const members = new NamedMembers(env, admin, lookup.cluster, credentials?.identity)
+    const rights = new Rights(security && lookup)
+    const store =
+      schemas.store ?? (() => (this.#ownStore ??= new RegistryStore(env, { ...schemas, bootstrap, security })))
     this.services = {
       ...shared,
       occupancy,
@@ -91,6 +98,11 @@ export class Caller {
         deliveryTimeoutMs,
       ),
       admin,
+      registry: new RegistryApi(
+        env,
+        () => ({ store: store(), rights, lookup, version: schemas.version }),
+        schemas.isAlone,
+      ),
       groups: new GroupSessions(
         env,
         openGroupConsumer,
@@ -112,9 +124,8 @@ export class Caller {
         return { consumer, close: () => own.close() }
       },
     }
-    this.routes = [produceRoutes, readRoutes, groupRoutes, adminRoutes, probeRoutes].flatMap((routesOf) =>
-      routesOf(this.services),
-    )
+    const kinds = schemas.isAlone ? [probeRoutes] : [produceRoutes, readRoutes, groupRoutes, adminRoutes, probeRoutes]
+    this.routes = kinds.flatMap((routesOf) => routesOf(this.services))
   }
 
   get isIdle(): boolean {
@@ -132,6 +143,7 @@ export class Caller {
 
   /** Accepted records are stored first. */
   async close(): Promise<void> {
-    await Promise.all(this.#clients.map((client) => client.close())).finally(() => this.services.lookup.close())
+    const closing = [...this.#clients, this.#ownStore].map((each) => each?.close())
+    await Promise.all(closing).finally(() => this.services.lookup.close())
   }
 }

@@ -61,7 +61,8 @@ export class Callers implements Gate {
     const key = `${address} ${login?.sasl.mechanism} ${login?.credentials.owner}`
     const entry = this.#entries.get(key) ?? this.#add(key, address, login)
     if (login !== undefined && login.credentials.expiresMs >= entry.login!.credentials.expiresMs) entry.login = login
-    return { routes: entry.caller.routes, occupancy: entry.caller.services.occupancy, release: entry.caller.hold() }
+    const { routes, services } = entry.caller
+    return { routes, mount: services.registry, occupancy: services.occupancy, release: entry.caller.hold() }
   }
 
   #add(key: string, address: string, login: Login | undefined): Entry {

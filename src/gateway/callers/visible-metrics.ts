@@ -11,7 +11,7 @@ import { metrics } from "../../observe/metrics.js"
 import { describeCluster } from "../../protocol/messages/describe-cluster.js"
 import { listGroups } from "../../protocol/messages/list-groups.js"
 import { Operation, type OperationName } from "../../security/acl.js"
-import type { Lookup } from "../lookup.js"
+import type { Lookup } from "../../client/lookup.js"
 
 /** Labels without names. */
 const openLabels = new Set(

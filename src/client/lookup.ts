@@ -1,13 +1,13 @@
 /**
- * Finds topics, leaders and offsets for the routes, and reads pages of records.
+ * Finds topics, leaders and offsets, and reads pages of records, for servers that answer each request separately.
  *
  * Requests to a leader that has moved are repeated a limited number of times.
  */
-import { Cluster, type ClusterOptions, type TopicView } from "../client/cluster.js"
-import { AuthenticationError, BrokerError, ClosedError, ConnectionError, TimeoutError } from "../client/errors.js"
-import { denialOf } from "../client/denial.js"
-import { Position } from "../client/consumer/position.js"
-import type { ConsumerRecord } from "../client/consumer/record.js"
+import { Cluster, type ClusterOptions, type TopicView } from "./cluster.js"
+import { AuthenticationError, BrokerError, ClosedError, ConnectionError, TimeoutError } from "./errors.js"
+import { denialOf } from "./denial.js"
+import { Position } from "./consumer/position.js"
+import type { ConsumerRecord } from "./consumer/record.js"
 import type { Env } from "../env/env.js"
 import { PeerError } from "../net/peer.js"
 import { Errors, errorByCode } from "../protocol/errors.js"
@@ -15,7 +15,6 @@ import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
 import { fetch } from "../protocol/messages/fetch.js"
 import { metadata } from "../protocol/messages/metadata.js"
 import { listOffsets } from "../protocol/messages/list-offsets.js"
-import { unknownPartition, unknownTopic } from "../http/problem.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
 
 /** Attempts to reach a leader that has moved or failed. */
@@ -68,10 +67,11 @@ export class Lookup {
     bootstrap: ClusterOptions["bootstrap"],
     readonly requestTimeoutMs: number,
     security?: ConnectionSecurity,
+    clientId = "ottla-gateway",
   ) {
     this.cluster = new Cluster(env, {
       bootstrap,
-      clientId: "ottla-gateway",
+      clientId,
       requestTimeoutMs,
       metadataMaxAgeMs: security === undefined ? viewMsMax : securedViewMsMax,
       security,
@@ -81,13 +81,21 @@ export class Lookup {
     })
   }
 
+  protected unknownTopic(topic: string): Error {
+    return new BrokerError(Errors.UNKNOWN_TOPIC_OR_PARTITION, `topic ${topic}`)
+  }
+
+  protected unknownPartition(topic: string, partition: number, _count: number): Error {
+    return new BrokerError(Errors.UNKNOWN_TOPIC_OR_PARTITION, `${topic}-${partition}`)
+  }
+
   /** The cached description of an existing topic. Undefined: call `find`. */
   known(topic: string): TopicView | undefined {
     const view = this.cluster.topic(topic)
     return view !== undefined && view.partitions.length > 0 ? view : undefined
   }
 
-  /** Errors: Problem if the topic does not exist; ConnectionError, TimeoutError. */
+  /** Errors: `unknownTopic`; ConnectionError, TimeoutError. */
   async find(topic: string): Promise<TopicView> {
     const deadlineMs = this.env.clock.monotonicMs() + topicWaitMsMax
     for (;;) {
@@ -102,7 +110,7 @@ export class Lookup {
         const info = errorByCode(view.errorCode)
         if (view.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION || info?.retriable === false) {
           this.cluster.forget(topic)
-          if (view.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION) throw unknownTopic(topic)
+          if (view.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION) throw this.unknownTopic(topic)
           throw new BrokerError(view.errorCode, `topic ${topic}`)
         }
       }
@@ -125,10 +133,10 @@ export class Lookup {
     return view
   }
 
-  /** Errors: as `find`; Problem if the partition does not exist. */
+  /** Errors: as `find`; `unknownPartition`. */
   async findPartition(topic: string, partition: number): Promise<TopicView> {
     const view = await this.lookFor(topic, partition)
-    if (partition >= view.partitions.length) throw unknownPartition(topic, partition, view.partitions.length)
+    if (partition >= view.partitions.length) throw this.unknownPartition(topic, partition, view.partitions.length)
     return view
   }
 
@@ -142,7 +150,7 @@ export class Lookup {
     timestamp: number,
     isolation: Isolation = "read_uncommitted",
   ): Promise<number> {
-    const answer = await this.#askLeader(
+    const answer = await this.askLeader(
       topic,
       partition,
       listOffsets,
@@ -213,7 +221,7 @@ export class Lookup {
     { limit, maxBytes, isolation = "read_uncommitted" }: ReadOptions,
   ): Promise<FetchedRecords> {
     const { topicId } = await this.findPartition(topic, partition)
-    const answer = await this.#askLeader(
+    const answer = await this.askLeader(
       topic,
       partition,
       fetch,
@@ -256,12 +264,12 @@ export class Lookup {
   }
 
   /** The present metadata from a broker. Null: all topics. Errors: ConnectionError. */
-  metadata(topics: readonly string[] | null): Promise<ResponseOf<typeof metadata>> {
+  metadata(topics: readonly string[] | null, withOperations = false): Promise<ResponseOf<typeof metadata>> {
     return this.ask(metadata, {
       topics: topics?.map((name) => ({ topicId: noTopicId, name })) ?? null,
       allowAutoTopicCreation: false,
       includeClusterAuthorizedOperations: false,
-      includeTopicAuthorizedOperations: false,
+      includeTopicAuthorizedOperations: withOperations,
     })
   }
 
@@ -296,7 +304,8 @@ export class Lookup {
     }
   }
 
-  #askLeader<A extends Api>(
+  /** Repeats the request while `errorOf` returns an error that can pass. Errors: as `findPartition`, BrokerError. */
+  askLeader<A extends Api>(
     topic: string,
     partition: number,
     api: A,

@@ -1,0 +1,60 @@
+/** Declares `ottla gateway` and `ottla registry`. `--help` loads this file, so it must stay small. */
+import { buildCommand } from "@stricli/core"
+import { connection, text, texts, toggle } from "./flags.js"
+import type { GatewayStartOptions } from "./gateway-start.js"
+
+const serverFlags = (what: string, address: string, commandConfig: string) =>
+  ({
+    bootstrapServer: connection.bootstrapServer,
+    commandConfig: text("file", `Client properties of a cluster with TLS or SASL; ${commandConfig}`),
+    sharedLogin: toggle("Serve requests without credentials with the login or certificate of --command-config"),
+    tlsCert: text("file", "Serve HTTPS with this certificate: PEM or PKCS12 (password: OTTLA_TLS_PASSWORD)"),
+    tlsKey: text("file", "The private key in PEM format, if it has its own file"),
+    allowedHosts: texts("names", "Host names that a proxy forwards, separated by commas, such as kafka.example.com"),
+    allowedOrigins: texts(
+      "origins",
+      "Origins of pages that may use the API, separated by commas, such as https://app.example.com",
+    ),
+    listen: { kind: "parsed", parse: String, brief: `Address of ${what}`, default: address, placeholder: "host:port" },
+    insecure: {
+      kind: "boolean",
+      brief: "Allow an address that other machines can reach, without TLS or without authentication",
+      default: false,
+    },
+    log: { kind: "enum", values: ["text", "json"], brief: "Format of the log on standard error", default: "text" },
+  }) as const
+
+export const gatewayCommand = buildCommand({
+  docs: {
+    brief: "Serve the HTTP API for any Kafka cluster",
+    fullDescription:
+      "Serves the HTTP API for the cluster at --bootstrap-server. A broker of Ottla also serves it itself (ottla.http.listeners).\nExample: ottla gateway --bootstrap-server kafka:9092 --listen 127.0.0.1:8082",
+  },
+  parameters: {
+    flags: serverFlags("the HTTP API", "127.0.0.1:8082", "callers log in with their own credentials"),
+    aliases: { b: "bootstrapServer" },
+  },
+  loader: async () => {
+    const { startGateway } = await import("./gateway-start.js")
+    return (flags: GatewayStartOptions) => startGateway(flags)
+  },
+})
+
+export const registryCommand = buildCommand({
+  docs: {
+    brief: "Serve a schema registry for any Kafka cluster",
+    fullDescription:
+      "Serves a schema registry with Confluent's API for the cluster at --bootstrap-server. A broker of Ottla also serves it on its HTTP port.\nExample: ottla registry --bootstrap-server kafka:9092 --listen 127.0.0.1:8081",
+  },
+  parameters: {
+    flags: {
+      ...serverFlags("the registry", "127.0.0.1:8081", "its login uses the topic, and callers have their own"),
+      topic: { kind: "parsed", parse: String, brief: "Topic of the schemas", default: "_schemas", placeholder: "name" },
+    },
+    aliases: { b: "bootstrapServer" },
+  },
+  loader: async () => {
+    const { startGateway } = await import("./gateway-start.js")
+    return (flags: GatewayStartOptions & { readonly topic: string }) => startGateway(flags, flags.topic)
+  },
+})

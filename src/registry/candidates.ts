@@ -1,0 +1,160 @@
+/** Prepares the schema of a request, and compares it with the versions of a subject. */
+import { findConflict, type TypedSchema } from "../schema/compatibility.js"
+import { type Difference, type SchemaReference, type SchemaType, schemaTypes } from "../schema/format.js"
+import { formats } from "../schema/formats.js"
+import { type Content, guidOf } from "./content.js"
+import {
+  type Metadata,
+  mergedMetadata,
+  mergedRules,
+  type RuleSet,
+  versionProperty,
+  withoutVersion,
+} from "./contracts.js"
+import { errors, RegistryError } from "./errors.js"
+import { asSchemaOf, parsedVersion, sourceOf } from "./parsing.js"
+import { configInScope, type FullConfig } from "./settings.js"
+import { latest, type RegistryState, type Version } from "./state.js"
+import { contextOf } from "./subjects.js"
+
+export interface SchemaRequest {
+  readonly schema?: string | null | undefined
+  readonly schemaType?: string | null | undefined
+  readonly references?: readonly SchemaReference[] | null | undefined
+  readonly metadata?: Metadata | null | undefined
+  readonly ruleSet?: RuleSet | null | undefined
+}
+
+/** A parsed schema with its canonical or normalised text. */
+export interface Candidate extends Content, TypedSchema {}
+
+/** Characters of a text. A topic stores half of it by default, and the node does nothing else while it parses. */
+const textLengthMax = 2 << 20
+/** Characters of an earlier schema that a message repeats. */
+const repeatedLengthMax = 10 * 1024
+/** Differences that a response lists. */
+const differencesMax = 1000
+
+export const isEmptyText = ({ schema }: SchemaRequest): boolean => (schema ?? "").trim() === ""
+
+/** Errors: RegistryError. */
+export function contentOf(request: SchemaRequest): Content {
+  const schemaType = (request.schemaType ?? "AVRO") as SchemaType
+  if (!schemaTypes.includes(schemaType)) throw errors.invalidSchema(`Invalid schema type ${schemaType}`)
+  if (isEmptyText(request)) throw errors.invalidSchema("Empty schema")
+  const { schema, references, metadata, ruleSet } = request
+  if (schema!.length > textLengthMax) throw errors.tooLarge()
+  const contract = { metadata: metadata ?? undefined, ruleSet: ruleSet ?? undefined }
+  return { schemaType, schema: schema!, references: references ?? [], ...contract }
+}
+
+/** `isNew`: the schema is checked as for a registration. Errors: RegistryError. */
+export function candidateOf(
+  state: RegistryState,
+  subject: string,
+  content: Content,
+  { isNew, normalize }: { readonly isNew: boolean; readonly normalize: boolean },
+): Candidate {
+  return asSchemaOf(content, () => {
+    const type = content.schemaType
+    const given = sourceOf(state, subject, content, isNew)
+    const first = formats[type].parse(given, isNew)
+    const references = normalize ? sortedReferences(given.references) : given.references
+    const schema = normalize ? first.normalized() : first.canonical
+    const parsed = schema === first.canonical ? first : formats[type].parse({ ...given, text: schema }, false)
+    return { ...content, schema, references, type, parsed }
+  })
+}
+
+function sortedReferences(references: readonly SchemaReference[]): SchemaReference[] {
+  const order = (a: string, b: string): number => (a < b ? -1 : Number(a > b))
+  return [...new Map(references.map((each) => [JSON.stringify(each), each])).values()].sort(
+    (a, b) => order(a.name, b.name) || order(a.subject, b.subject) || a.version - b.version,
+  )
+}
+
+/** Adds the metadata and rules of the config. Those that the request omits come from the latest version. */
+export function withContract<C extends Content>(state: RegistryState, subject: string, content: C): C {
+  const config = configInScope(state, subject)
+  const previous = state.version(subject, latest, false)
+  return {
+    ...content,
+    metadata: mergedMetadata(config.defaultMetadata, content.metadata ?? previous?.metadata, config.overrideMetadata),
+    ruleSet: mergedRules(config.defaultRuleSet, content.ruleSet ?? previous?.ruleSet, config.overrideRuleSet),
+  }
+}
+
+/** The versions in all subjects of the context that have exactly this content. */
+export const sameContents = (state: RegistryState, subject: string, content: Content): Version[] =>
+  [...state.withGuid(contextOf(subject), guidOf(content))].filter(({ schemaType }) => schemaType === content.schemaType)
+
+const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b)
+
+function hasSameContract(candidate: Candidate, version: Version): boolean {
+  if (!isSame(candidate.ruleSet, version.ruleSet)) return false
+  const wanted = candidate.metadata?.properties?.[versionProperty]
+  const own = version.metadata?.properties?.[versionProperty]
+  if (wanted === undefined && own === undefined) return isSame(candidate.metadata, version.metadata)
+  if (wanted !== undefined && wanted !== (own ?? String(version.version))) return false
+  return isSame(withoutVersion(candidate.metadata), withoutVersion(version.metadata))
+}
+
+export function isEquivalent(state: RegistryState, candidate: Candidate, version: Version): boolean {
+  const { references } = candidate
+  if (version.schemaType !== candidate.type || !hasSameContract(candidate, version)) return false
+  if (references.length > 0 && !isSame(references, version.references)) return false
+  try {
+    return candidate.parsed.isEquivalent(parsedVersion(state, version).parsed)
+  } catch (error) {
+    if (error instanceof RegistryError) return false
+    throw error
+  }
+}
+
+/** The version of the subject with this content, or else the newest one with the same structure. */
+export function findVersion(
+  state: RegistryState,
+  subject: string,
+  candidate: Candidate,
+  withDeleted: boolean,
+): Version | undefined {
+  const fits = (each: Version): boolean => each.subject === subject && (withDeleted || !each.deleted)
+  const same = sameContents(state, subject, candidate).filter(fits)
+  return (
+    same.sort((a, b) => b.version - a.version)[0] ??
+    state.versions(subject, withDeleted).findLast((each) => isEquivalent(state, candidate, each))
+  )
+}
+
+function messageOf(schemaType: SchemaType, { type, description, additionalInfo = "" }: Difference): string {
+  if (type === undefined) return description
+  return schemaType === "AVRO"
+    ? `{errorType:'${type}', description:'${description}', additionalInfo:'${additionalInfo}'}`
+    : `{errorType:"${type}", description:"${description}"}`
+}
+
+/** Why the candidate must not follow `versions`. Empty: it may. Errors: RegistryError. */
+export function conflictMessages(
+  state: RegistryState,
+  config: FullConfig,
+  candidate: Candidate,
+  versions: readonly Version[],
+): string[] {
+  const { compatibilityLevel: level, compatibilityGroup: group, validateFields = false } = config
+  const groupOf = ({ metadata }: Content) => (group === undefined ? undefined : metadata?.properties?.[group])
+  const compared = versions.filter((each) => groupOf(each) === groupOf(candidate))
+  const rules = { level, isLenient: config.compatibilityPolicy === "LENIENT" }
+  const conflict = asSchemaOf(candidate, () =>
+    findConflict(candidate, compared, (each) => parsedVersion(state, each), rules),
+  )
+  if (conflict === undefined) return []
+  const { version, schema } = conflict.version
+  return [
+    ...conflict.differences.slice(0, differencesMax).map((each) => messageOf(candidate.type, each)),
+    `{oldSchemaVersion: ${version}}`,
+    schema.length <= repeatedLengthMax
+      ? `{oldSchema: '${schema}'}`
+      : `{oldSchema: <truncated> '${schema.slice(0, repeatedLengthMax)}...'}`,
+    `{validateFields: '${validateFields}', compatibility: '${level}'}`,
+  ]
+}

@@ -1,0 +1,122 @@
+/**
+ * Keeps the state of the registry up to date with its topic. It reads only on request: an idle one does nothing.
+ *
+ * A missing topic is an empty registry. Records that cannot be read are logged and skipped.
+ */
+import type { ConsumerRecord } from "../client/consumer/record.js"
+import { BrokerError, UnreadableError } from "../client/errors.js"
+import { earliestTimestamp, type Lookup } from "../client/lookup.js"
+import type { Env } from "../env/env.js"
+import { Errors } from "../protocol/errors.js"
+import { readEntry, usedIdOf } from "./records.js"
+import { RegistryState } from "./state.js"
+
+const page = { limit: Number.POSITIVE_INFINITY, maxBytes: 1 << 20 }
+/** After this time the topic is read from its start, because compaction may have removed unread tombstones. */
+const pauseMsMax = 3_600_000
+/** Time since the last read after which a missing topic counts as deleted. */
+const missingMsMin = 5_000
+/** Skipped records that are logged each time the topic is read from its start. */
+const warningsMax = 20
+
+class Replica {
+  readonly state = new RegistryState()
+  offset = 0
+  skipped = 0
+  constructor(readonly topicId: string | undefined) {}
+}
+
+export class RegistryReader {
+  /** Monotonic time at which the last complete read began. Undefined: there was none. */
+  readMs: number | undefined
+  #replica = new Replica(undefined)
+  #running: Promise<void> | undefined
+  #following: Promise<void> | undefined
+
+  constructor(
+    private readonly env: Env,
+    private readonly lookup: Lookup,
+    readonly topic: string,
+  ) {}
+
+  get state(): RegistryState {
+    return this.#replica.state
+  }
+
+  /** The offset after the last record that was read. */
+  get offset(): number {
+    return this.#replica.offset
+  }
+
+  /** Undefined: the topic does not exist. */
+  get topicId(): string | undefined {
+    return this.#replica.topicId
+  }
+
+  /** Resolves when the state has all records that were committed before the call. Errors: ClientError. */
+  refresh(): Promise<void> {
+    if (this.#running === undefined)
+      return (this.#running = this.#readToEnd().finally(() => {
+        this.#running = undefined
+      }))
+    const again = (): Promise<void> => {
+      this.#following = undefined
+      return this.refresh()
+    }
+    return (this.#following ??= this.#running.then(again, again))
+  }
+
+  async #readToEnd(): Promise<void> {
+    const beganMs = this.env.clock.monotonicMs()
+    try {
+      const { topicId } = await this.lookup.find(this.topic)
+      const isCurrent = topicId === this.topicId && beganMs - (this.readMs ?? beganMs) < pauseMsMax
+      this.#replica = await this.#read(isCurrent ? this.#replica : new Replica(topicId))
+    } catch (error) {
+      if (!(error instanceof BrokerError) || error.errorCode !== Errors.UNKNOWN_TOPIC_OR_PARTITION) throw error
+      // A broker that lags may not know the topic. Its "unknown" must not make existing schemas look deleted.
+      if (this.offset > 0 && beganMs - this.readMs! < missingMsMin) throw error
+      this.#replica = new Replica(undefined)
+    }
+    this.readMs = beganMs
+  }
+
+  async #read(replica: Replica): Promise<Replica> {
+    for (;;) {
+      try {
+        const found = await this.lookup.read(this.topic, 0, replica.offset, page)
+        if (found.isOutOfRange) {
+          replica = new Replica(replica.topicId)
+          replica.offset = await this.lookup.offsetAt(this.topic, 0, earliestTimestamp)
+          continue
+        }
+        for (const record of found.records) this.#apply(replica, record)
+        const hasMoved = found.nextOffset > replica.offset
+        replica.offset = found.nextOffset
+        if (!hasMoved || found.nextOffset >= found.highWatermark) return replica
+      } catch (error) {
+        if (!(error instanceof UnreadableError)) throw error
+        this.#skipped(replica, error.offset, error)
+        replica.offset = Number(error.nextOffset)
+      }
+    }
+  }
+
+  #apply(replica: Replica, { key, value, offset, timestamp }: ConsumerRecord): void {
+    const record = { key: key?.toString() ?? "", value: value?.toString() ?? null }
+    try {
+      const entry = readEntry(record)
+      if (entry !== undefined) replica.state.apply(entry, record.key, timestamp)
+    } catch (error) {
+      const used = usedIdOf(record)
+      if (used !== undefined) replica.state.apply(used, record.key, timestamp)
+      this.#skipped(replica, offset, error as Error)
+    }
+  }
+
+  #skipped(replica: Replica, offset: bigint, { message }: Error): void {
+    if (++replica.skipped > warningsMax) return
+    const fields = { topic: this.topic, offset: Number(offset), reason: message.slice(0, 200) }
+    this.env.log.log("warn", "the schema registry skips a record", fields)
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * Asks the brokers what a caller may do with subjects.
+ *
+ * Kafka has no ACLs for subjects. The ACLs of the topic name `subject:NAME` apply instead; no real topic can have this
+ * name. The brokers report the allowed operations in Metadata responses, so this works with any Kafka.
+ */
+import type { Lookup } from "../client/lookup.js"
+import { describeCluster } from "../protocol/messages/describe-cluster.js"
+import { Operation, subjectResource } from "../security/acl.js"
+import { errors } from "./errors.js"
+import { isTopScope } from "./settings.js"
+
+export type SubjectOperation = "describe" | "read" | "write" | "delete" | "alterConfigs"
+
+/** A changed ACL applies after this time. */
+export const rightsMsMax = 1000
+/** Subjects in one request, and subjects whose rights are kept. */
+const subjectsMax = { request: 2000, kept: 100_000 }
+/** A longer name does not fit into a request. */
+const nameBytesMax = 30_000
+
+const has = (operations: number, operation: SubjectOperation): boolean =>
+  (operations & (1 << Operation[operation])) !== 0
+
+export class Rights {
+  #known = new Map<string, number>()
+  #sinceMs = Number.NEGATIVE_INFINITY
+
+  /** `lookup` has the login of the caller. Undefined: the cluster has no security. */
+  constructor(private readonly lookup: Lookup | undefined) {}
+
+  /** The items whose subjects allow the operation. Errors: ClientError. */
+  async filter<T>(
+    operation: SubjectOperation,
+    items: readonly T[],
+    subjectOf: (item: T) => string,
+  ): Promise<readonly T[]> {
+    const { lookup } = this
+    if (lookup === undefined) return items
+    const nowMs = lookup.env.clock.monotonicMs()
+    if (nowMs - this.#sinceMs > rightsMsMax || this.#known.size > subjectsMax.kept) {
+      this.#known = new Map()
+      this.#sinceMs = nowMs
+    }
+    const known = this.#known
+    const nameOf = (item: T): string => subjectResource(subjectOf(item))
+    const missing = [...new Set(items.map(nameOf))].filter(
+      (name) => !known.has(name) && Buffer.byteLength(name) <= nameBytesMax,
+    )
+    while (missing.length > 0)
+      for (const topic of (await lookup.metadata(missing.splice(0, subjectsMax.request), true)).topics)
+        known.set(topic.name!, topic.topicAuthorizedOperations)
+    return items.filter((item) => has(known.get(nameOf(item)) ?? 0, operation))
+  }
+
+  /** Errors: RegistryError 40301, ClientError. */
+  async need(operation: SubjectOperation, subject: string): Promise<void> {
+    const allowed = await this.filter(operation, [subject], String)
+    if (allowed.length === 0) throw errors.denied(titleOf(operation), `Subject: ${subject}`)
+  }
+
+  /** Everybody may read the settings of the whole registry. Changing them needs the right for the cluster. */
+  async needForSettings(operation: "describe" | "alterConfigs", scope: string): Promise<void> {
+    if (!isTopScope(scope)) return this.need(operation, scope)
+    if (operation === "describe" || this.lookup === undefined) return
+    const answer = await this.lookup.ask(describeCluster, {
+      includeClusterAuthorizedOperations: true,
+      includeFencedBrokers: false,
+    })
+    if (!has(answer.clusterAuthorizedOperations, operation)) throw errors.denied(titleOf(operation), "the cluster")
+  }
+}
+
+const titleOf = (operation: string): string => operation[0]!.toUpperCase() + operation.slice(1)
