@@ -27,7 +27,13 @@ export const emptyValuesMax = 100_000
 const preallocatedItemsMax = 1024
 
 export class Input extends Tap {
-  valuesLeft = this.buf.length + emptyValuesMax
+  // With an initializer of a class field, a small record takes longer to read.
+  declare valuesLeft: number
+
+  constructor(bytes: Buffer, at: number) {
+    super(bytes, at)
+    this.valuesLeft = bytes.length + emptyValuesMax
+  }
 }
 
 /** Throws a Mismatch. */
