@@ -10,6 +10,7 @@ import type { Rights } from "./rights.js"
 import { latest, type RegistryState, type Version } from "./state.js"
 import type { RegistryStore } from "./store.js"
 import { besideSubject, inContext } from "./subjects.js"
+import { tagsOf } from "./tags.js"
 
 export interface RegistryServices {
   readonly store: RegistryStore
@@ -90,6 +91,15 @@ export class Call {
   textOf(state: RegistryState, version: Version): string {
     const format = this.query.get("format")
     return (format && parsedVersion(state, version).parsed.formatted(format)) || version.schema
+  }
+
+  /** The field for the query parameter `findTags`. */
+  foundTags(state: RegistryState, version: Version): object {
+    const wanted = new Set(this.query.getAll("findTags"))
+    const all = wanted.size > 0 ? tagsOf(parsedVersion(state, version), true) : []
+    return withoutEmpty({
+      schemaTags: all.filter(({ tags }) => wanted.has("*") || tags.some((tag) => wanted.has(tag))),
+    })
   }
 
   /** The fields of a schema without its subject, version and id. */

@@ -12,6 +12,7 @@ import {
   withoutVersion,
 } from "./contracts.js"
 import { errors, RegistryError } from "./errors.js"
+import { reservedFieldMessages } from "./field-checks.js"
 import { asSchemaOf, parsedVersion, sourceOf } from "./parsing.js"
 import { configInScope, type FullConfig } from "./settings.js"
 import { latest, type RegistryState, type Version } from "./state.js"
@@ -147,14 +148,17 @@ export function conflictMessages(
   const conflict = asSchemaOf(candidate, () =>
     findConflict(candidate, compared, (each) => parsedVersion(state, each), rules),
   )
-  if (conflict === undefined) return []
+  const reserved = validateFields ? reservedFieldMessages(candidate, versions.at(-1)).slice(0, differencesMax) : []
+  const settings = `{validateFields: '${validateFields}', compatibility: '${level}'}`
+  if (conflict === undefined) return reserved.length > 0 ? [...reserved, settings] : []
   const { version, schema } = conflict.version
   return [
+    ...reserved,
     ...conflict.differences.slice(0, differencesMax).map((each) => messageOf(candidate.type, each)),
     `{oldSchemaVersion: ${version}}`,
     schema.length <= repeatedLengthMax
       ? `{oldSchema: '${schema}'}`
       : `{oldSchema: <truncated> '${schema.slice(0, repeatedLengthMax)}...'}`,
-    `{validateFields: '${validateFields}', compatibility: '${level}'}`,
+    settings,
   ]
 }

@@ -18,12 +18,25 @@ import {
 import { guidOf, numberMax } from "./content.js"
 import { versionProperty, withVersion } from "./contracts.js"
 import { errors } from "./errors.js"
+import { checkFieldNames } from "./field-checks.js"
+import { parsedVersion } from "./parsing.js"
 import { type Registration, records } from "./records.js"
 import { configInScope, modeInScope, refuseIfReadOnly, wrongMode } from "./settings.js"
 import { type Change, latest, type RegistryState, type Version } from "./state.js"
 import { contextOf, defaultContext, inContext } from "./subjects.js"
+import { type SchemaTags, tagsOf, withTags } from "./tags.js"
 
-export interface RegisterRequest extends SchemaRequest {
+interface TagChanges {
+  readonly schemaTagsToAdd: readonly SchemaTags[]
+  readonly schemaTagsToRemove: readonly SchemaTags[]
+  /** The schema also gets the inline tags of the latest version. */
+  readonly propagateSchemaTags?: boolean
+}
+
+export const changesTags = ({ schemaTagsToAdd, schemaTagsToRemove }: TagChanges): boolean =>
+  schemaTagsToAdd.length + schemaTagsToRemove.length > 0
+
+export interface RegisterRequest extends SchemaRequest, TagChanges {
   /** 0: the next one. `latest`: the same, and it is also written to the metadata. */
   readonly version: number
   /** -1: the registry assigns it. */
@@ -43,7 +56,9 @@ function prepare(state: RegistryState, subject: string, request: SchemaRequest, 
   const config = configInScope(state, subject)
   const normalize = (wish || config.normalize === true) && !isImporting(state, subject)
   const options = { isNew: isNew && config.validateNewSchemas !== false, normalize }
-  return candidateOf(state, subject, contentOf(request), options)
+  const candidate = candidateOf(state, subject, contentOf(request), options)
+  if (config.validateFields && !isImporting(state, subject)) checkFieldNames(candidate)
+  return candidate
 }
 
 const findWithContract = (state: RegistryState, subject: string, candidate: Candidate, withDeleted: boolean) =>
@@ -93,6 +108,17 @@ function completed(state: RegistryState, subject: string, request: RegisterReque
   return { ...request, schema: previous.schema, schemaType: previous.schemaType, references: previous.references }
 }
 
+/** The tags of `previous` come last, so the request cannot remove them. */
+function tagged(state: RegistryState, subject: string, request: RegisterRequest, previous: Version | undefined) {
+  const changed = (given: RegisterRequest, added: readonly SchemaTags[], removed: readonly SchemaTags[]) => {
+    if (added.length + removed.length === 0) return given
+    const schema = candidateOf(state, subject, contentOf(given), { isNew: false, normalize: false })
+    return { ...given, schema: withTags(schema, added, removed) }
+  }
+  const own = completed(state, subject, changed(request, request.schemaTagsToAdd, request.schemaTagsToRemove))
+  return changed(own, previous ? tagsOf(parsedVersion(state, previous), false) : [], [])
+}
+
 function idOf(state: RegistryState, subject: string, candidate: Candidate, wanted: number): number {
   const context = contextOf(subject)
   if (wanted < 0) {
@@ -111,20 +137,23 @@ export function register(
   request: RegisterRequest,
   { normalize, isForced }: RegisterOptions,
 ): Change<Registration> {
-  const known = existing(state, subject, request, normalize)
+  const isImport = isImporting(state, subject)
+  const tagSource = request.propagateSchemaTags && !isImport ? state.version(subject, latest, false) : undefined
+  const isTagged = changesTags(request) || tagSource !== undefined
+  const known = isTagged ? undefined : existing(state, subject, request, normalize)
   if (known !== undefined) return { records: [], result: known }
   refuseIfReadOnly(state, subject)
-  const isImport = isImporting(state, subject)
   if (isImport !== request.id >= 0) throw wrongMode(subject, isImport ? "not in read-write" : "not in import")
 
   const all = state.versions(subject, true)
   const next = (all.at(-1)?.version ?? 0) + 1
   const version = request.version > 0 ? request.version : next
   if (version > numberMax) throw errors.invalidVersion(String(version))
-  let candidate = prepare(state, subject, completed(state, subject, request), !isImport, normalize)
+  let candidate = prepare(state, subject, tagged(state, subject, request, tagSource), !isImport, normalize)
   if (!isImport) {
     candidate = withContract(state, subject, candidate)
-    const same = request.version === 0 && isEmptyText(request) && findVersion(state, subject, candidate, false)
+    const isRewritten = isEmptyText(request) || isTagged
+    const same = request.version === 0 && isRewritten && findVersion(state, subject, candidate, false)
     if (same) return { records: [], result: same }
     if (request.version !== 0 || candidate.metadata?.properties?.[versionProperty] !== undefined)
       candidate = { ...candidate, metadata: withVersion(candidate.metadata, next) }

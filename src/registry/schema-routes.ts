@@ -101,6 +101,7 @@ export const schemaRoutes: readonly RegistryRoute[] = [
     return {
       ...(call.acceptsNewFields && call.query.get("subject") && { subject: found.subject, version: found.version }),
       ...call.contentOf(found, call.textOf(state, found)),
+      ...call.foundTags(state, found),
       ...(call.flag("fetchMaxId") && { maxId: state.highestId(contextOf(found.subject)) }),
     }
   }),

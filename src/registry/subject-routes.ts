@@ -6,7 +6,7 @@ import { checkRules, mergedRules, metadataSchema, ruleSetSchema, withoutRules } 
 import { deleteSubject, deleteVersion } from "./deletion.js"
 import { errors, invalidSchemaCode, RegistryError } from "./errors.js"
 import { integerFrom } from "./records.js"
-import { checkCompatibility, lookUp, type RegisterRequest, register } from "./registration.js"
+import { changesTags, checkCompatibility, lookUp, type RegisterRequest, register } from "./registration.js"
 import type { SubjectOperation } from "./rights.js"
 import { latest, type RegistryState, type Version } from "./state.js"
 import {
@@ -18,6 +18,7 @@ import {
   inContext,
   isValidSubject,
 } from "./subjects.js"
+import { schemaTagsList } from "./tags.js"
 
 const schemaRequest = v.object({
   schema: v.nullish(v.string()),
@@ -25,12 +26,17 @@ const schemaRequest = v.object({
   references: v.nullish(v.array(v.object({ name: v.string(), subject: v.string(), version: integerFrom(-1) }))),
   metadata: v.nullish(metadataSchema),
   ruleSet: v.nullish(ruleSetSchema),
-  version: v.nullish(integerFrom(-1), 0),
+  version: v.nullish(integerFrom(-1)),
   id: v.nullish(integerFrom(-1), -1),
+  schemaTagsToAdd: schemaTagsList,
+  schemaTagsToRemove: schemaTagsList,
+  propagateSchemaTags: v.nullish(v.boolean(), false),
 })
 
 const tagsRequest = v.object({
   newVersion: v.nullish(integerFrom(-1), latest),
+  tagsToAdd: schemaTagsList,
+  tagsToRemove: schemaTagsList,
   metadata: v.nullish(metadataSchema),
   ruleSet: v.nullish(ruleSetSchema),
   rulesToMerge: v.nullish(ruleSetSchema),
@@ -187,10 +193,15 @@ export const subjectRoutes: readonly RegistryRoute[] = [
   on("POST /subjects/{subject}/versions", async (call, services) => {
     const request = call.body(schemaRequest)
     checkRules(request.ruleSet)
-    return registered(call, services, await subjectFor("write", call, services, request.references), () => request)
+    const subject = await subjectFor("write", call, services, request.references)
+    const version = request.version ?? (changesTags(request) ? latest : 0)
+    return registered(call, services, subject, () => ({ ...request, version }))
   }),
   on("GET /subjects/{subject}/versions/{version}", (call, services) =>
-    readVersion(call, services, byNumber(call), (state, found) => call.schemaOf(state, found)),
+    readVersion(call, services, byNumber(call), (state, found) => ({
+      ...call.schemaOf(state, found),
+      ...call.foundTags(state, found),
+    })),
   ),
   on("GET /subjects/{subject}/versions/{version}/schema", (call, services) =>
     readVersion(call, services, byNumber(call), (state, found) => new RawText(call.textOf(state, found))),
@@ -207,7 +218,8 @@ export const subjectRoutes: readonly RegistryRoute[] = [
     return services.store.change((state) => deleteVersion(state, subject, number, call.flag("permanent")))
   }),
   on("POST /subjects/{subject}/versions/{version}/tags", async (call, services) => {
-    const { newVersion, metadata, ruleSet, rulesToMerge, rulesToRemove } = call.body(tagsRequest)
+    const { newVersion, tagsToAdd, tagsToRemove, metadata, ruleSet, rulesToMerge, rulesToRemove } =
+      call.body(tagsRequest)
     const changesRules = Boolean(rulesToMerge ?? rulesToRemove)
     if (changesRules && ruleSet)
       throw errors.invalidRules("ruleSet should be omitted if specifying rulesToMerge or rulesToRemove")
@@ -221,7 +233,8 @@ export const subjectRoutes: readonly RegistryRoute[] = [
       if (found === undefined) throw errors.noVersion(number)
       const merged = changesRules ? mergedRules(newest.ruleSet, rulesToMerge ?? undefined) : (ruleSet ?? found.ruleSet)
       const rules = merged && withoutRules(merged, rulesToRemove ?? [])
-      return { ...found, metadata: metadata ?? found.metadata, ruleSet: rules, version: newVersion || latest, id: -1 }
+      const changes = { schemaTagsToAdd: tagsToAdd, schemaTagsToRemove: tagsToRemove, ruleSet: rules }
+      return { ...found, ...changes, metadata: metadata ?? found.metadata, version: newVersion || latest, id: -1 }
     })
   }),
   on("POST /compatibility/subjects/{subject}/versions", compatibility),

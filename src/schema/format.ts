@@ -113,3 +113,29 @@ export interface ValueFormat {
    */
   declarations(source: SchemaSource, name: string): string
 }
+
+export const entityTypes = ["sr_record", "sr_field"] as const
+export type EntityType = (typeof entityTypes)[number]
+
+/** A record or a field, which can have tags in the text of its schema. */
+export interface Entity {
+  readonly type: EntityType
+  readonly path: string
+  /** Other paths that select it, unless they are the `path` of another entity. */
+  readonly aliases: readonly string[]
+  /** It can be changed, but responses do not list it. */
+  readonly isHidden?: boolean
+  tags(): string[]
+  setTags(tags: string[]): void
+}
+
+/** A canonical text whose inline tags can be read and changed. */
+export interface TaggedText {
+  /** In the order of responses. */
+  readonly entities: readonly Entity[]
+  readonly topLevelFields: readonly string[]
+  /** The message for a path that selects nothing, if the language has its own. */
+  missing?(type: EntityType, path: string): string
+  /** The text with the changed tags. It need not be canonical. */
+  print(): string
+}
