@@ -1,6 +1,7 @@
 /** Implements Protobuf as a schema language of the registry. */
 import type { Comparison, Difference, ParsedSchema, SchemaFormat, SchemaReference, SchemaSource } from "../format.js"
 import { type ComparedSchema, compare } from "./compare.js"
+import { descriptorOf } from "./descriptor-writer.js"
 import { normalize } from "./normalize.js"
 import { printProto } from "./printer.js"
 import { fullNameIn, link, recordFileOf } from "./scopes.js"
@@ -30,7 +31,7 @@ class ProtobufSchema implements ParsedSchema {
 
   formatted(format: string): string | undefined {
     if (format === "ignore_extensions") return printProto(this.parsed.file, true)
-    return undefined
+    return format === "serialized" ? descriptorOf(this.linked()).toString("base64") : undefined
   }
 
   isEquivalent(other: ParsedSchema): boolean {

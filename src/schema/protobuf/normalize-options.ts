@@ -81,7 +81,7 @@ let decimalFormat: Intl.NumberFormat | undefined
 function normalizeNumber(text: string): string {
   const integer = integerOf(text)
   if (integer !== undefined) return String(integer)
-  const value = /^-?\d+[.eE]|^-\./.test(text) ? Number(text.replace(/[fF]$/, "")) : Number.NaN
+  const value = /^-?\d+[.eEfF]|^-\./.test(text) ? Number(text.replace(/[fF]$/, "")) : Number.NaN
   // Without its exponent, a larger number would be an integer that `validate` refuses.
   if (!(Math.abs(value) < 2 ** 63)) return text
   const float = Math.fround(value)

@@ -126,13 +126,13 @@ export interface ProtoFile extends Container {
   readonly services: Service[]
 }
 
-/** The types that are not declared, each with its number in a descriptor. */
-export const scalarNumbers = {
-  ...{ double: 1, float: 2, int64: 3, uint64: 4, int32: 5, fixed64: 6, fixed32: 7, bool: 8, string: 9, bytes: 12 },
-  ...{ uint32: 13, sfixed32: 15, sfixed64: 16, sint32: 17, sint64: 18 },
-} as const
-export type Scalar = keyof typeof scalarNumbers
-export const isScalar = (type: string): type is Scalar => Object.hasOwn(scalarNumbers, type)
+const scalars = [
+  ...["double", "float", "bool", "string", "bytes", "int32", "int64", "uint32", "uint64", "sint32", "sint64"],
+  ...["fixed32", "fixed64", "sfixed32", "sfixed64"],
+] as const
+export type Scalar = (typeof scalars)[number]
+const scalarNames: ReadonlySet<string> = new Set(scalars)
+export const isScalar = (type: string): type is Scalar => scalarNames.has(type)
 
 /** The smallest and the largest value. Undefined: the type is no integer. */
 export function integerRangeOf(type: string): readonly [bigint, bigint] | undefined {

@@ -72,6 +72,15 @@ export class Scope {
     return isScalar(name) ? undefined : this.find(name, "type")?.type
   }
 
+  /** For names from records: the result is not kept, and the steps are not counted. */
+  findFullType(fullName: string): NamedType | undefined {
+    if (this.parent !== undefined) return this.parent.findFullType(fullName)
+    const parts = fullName.split(".")
+    const typeIn = (root: Scope | undefined): NamedType | undefined =>
+      parts.reduce((scope, part) => scope?.children?.get(part), root)?.type
+    return typeIn(this) ?? typeIn(this.builtIn)
+  }
+
   findExtension(name: string): Extension | undefined {
     return this.find(name, "extension")?.extension
   }
