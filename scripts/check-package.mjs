@@ -54,13 +54,28 @@ const { seeds } = await simulate({ seed: 7, topics: { orders: 1 } }, (world: Sim
 assert.equal(seeds, 1)
 `
 
+/** The code of each schema language is loaded on first use. It needs the variable `registry`. */
+const withSchemas = `
+  for (const [subject, given] of Object.entries({
+    avro: { avro: { type: "record", name: "A", fields: [{ name: "a", type: "string" }] } },
+    json: { json: { properties: { a: { type: "string", pattern: "^t" } } } },
+    protobuf: { protobuf: 'syntax = "proto3"; message A { string a = 1; }' },
+  })) {
+    // avsc requires modules of Node, which a bundle of ES modules cannot do.
+    if (subject === "avro" && process.argv[1]?.endsWith(".mjs")) continue
+    const codec = schema({ registry, subject, ...given })
+    const text = JSON.stringify(await codec.decode(Buffer.from(await codec.encode({ a: "tea" }))))
+    if (text !== '{"a":"tea"}') throw new Error(subject + " returns " + text)
+  }`
+
 /** CommonJS, which requires what the others import. */
 const required = `
-import { Client, ConfigError } from "ottla/client"
+import { Client, ConfigError, schema } from "ottla/client"
 import { Kafka } from "ottla/compat/kafkajs"
 import { createBroker, type Broker } from "ottla/testing"
 async function main(): Promise<void> {
-  const broker: Broker = await createBroker({ topics: { t: 1 } })
+  const broker: Broker = await createBroker({ http: true, topics: { t: 1 } })
+  const registry = broker.httpUrl${withSchemas}
   const stored = await broker.client().producer().send({ topic: "t", value: "v" })
   if (stored.offset !== 0n || typeof Kafka !== "function") throw new ConfigError("it does not work")
   await Promise.all([new Client().close(), broker.close()])
@@ -75,8 +90,8 @@ import assert from "node:assert/strict"
 import { execFileSync, spawn } from "node:child_process"
 import { createBroker } from "ottla/testing"
 async function main() {
-  const broker = await createBroker({ port: 0, topics: { t: 1 } })
-  const client = spawn(process.execPath, [process.argv[2], broker.bootstrap], { stdio: "inherit" })
+  const broker = await createBroker({ port: 0, http: true, topics: { t: 1 } })
+  const client = spawn(process.execPath, [process.argv[2], broker.bootstrap, broker.httpUrl], { stdio: "inherit" })
   assert.equal(await new Promise((resolve) => client.on("exit", resolve)), 0)
   assert.equal(String((await broker.records("t"))[2].value), "last")
   await broker.close()
@@ -85,8 +100,9 @@ void main()
 `,
   client: `
 import assert from "node:assert/strict"
-import { Client } from "ottla/client"
+import { Client, schema } from "ottla/client"
 async function main() {
+  const registry = process.argv[3]${withSchemas}
   const client = new Client({ bootstrap: process.argv[2] })
   // More bytes than are decompressed in one step.
   const large = Buffer.alloc(17 << 20, "text ")

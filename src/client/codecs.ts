@@ -3,6 +3,8 @@
  *
  * A codec is never called with null: missing keys and tombstones stay null.
  */
+import type { ConsumerRecord } from "./consumer/record.js"
+import type { Headers } from "./producer/producer-batch.js"
 import { type StandardSchema, validate } from "./standard-schema.js"
 
 /** `T` is the type that is read. `Sent` is the type that is sent, if it differs. */
@@ -10,6 +12,22 @@ export interface Codec<T, Sent = T> {
   /** An error that is thrown here becomes a CodecError that names the record. */
   encode(value: Sent): Uint8Array | string | Promise<Uint8Array | string>
   decode(bytes: Buffer): T | Promise<T>
+  /**
+   * For a codec that needs the topic or the headers. A topic calls it once, and uses the result in place of this codec.
+   * `encode` and `decode` get no second argument, because functions of other libraries give it their own meaning.
+   */
+  inTopic?(context: CodecContext): TopicCodec<T, Sent>
+}
+
+export interface CodecContext {
+  readonly topic: string
+  readonly part: "key" | "value"
+}
+
+/** A codec for the keys or the values of one topic. It also gets the headers of the record. */
+export interface TopicCodec<T, Sent = T> {
+  encode(value: Sent, headers: Headers | undefined): Uint8Array | string | Promise<Uint8Array | string>
+  decode(bytes: Buffer, headers: ConsumerRecord["headers"]): T | Promise<T>
 }
 
 /** Text in UTF-8. Bytes that are not valid UTF-8 are an error. */

@@ -5,11 +5,18 @@
  * `ottla:producer:send` (SendEvent) and `ottla:consumer:batch` (BatchEvent) of `node:diagnostics_channel`.
  */
 import { channel } from "node:diagnostics_channel"
-import type { LogLevel } from "../env/env.js"
+import type { Env, LogLevel } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
+import type { AvroInput, AvroValue } from "../schema/avro/infer.js"
+import type { JsonSchemaValue } from "../schema/json/infer.js"
+import type { Codec } from "./codecs.js"
 import { ClientCore } from "./core.js"
 import type { Observer } from "./observer.js"
 import type { ClientOptions } from "./options.js"
+import { registryOptionsOf, schemaCodec } from "./schema/codec.js"
+import type { SchemaOptions } from "./schema/options.js"
+import { RegistryClient } from "./schema/registry-client.js"
+import { type RegistryOptions, webTransport } from "./schema/transport.js"
 
 const channels: Observer = {
   request: channel("ottla:client:request"),
@@ -17,15 +24,42 @@ const channels: Observer = {
   batch: channel("ottla:consumer:batch"),
 }
 
+const clientEnv = (): Env => createNodeEnv({ native: false, timersKeepAlive: true })
+
 export class Client extends ClientCore {
   constructor(options: ClientOptions = {}) {
-    const env = createNodeEnv({ native: false, timersKeepAlive: true })
+    const env = clientEnv()
     const to = (level: LogLevel) => (message: string, fields?: object) => env.log.log(level, message, { ...fields })
     const logger = options.logger ?? { info: to("info"), warn: to("warn"), error: to("error") }
     super(env, { ...options, logger }, channels)
   }
 }
 
+/** The client of a schema registry. It has no connection to close. */
+export class SchemaRegistry extends RegistryClient {
+  constructor(options: RegistryOptions["url"] | RegistryOptions) {
+    super(webTransport(clientEnv(), registryOptionsOf(options)))
+  }
+}
+
+/**
+ * A codec whose schemas are in a registry. With `avro`, `json` or `protobuf` it writes with that schema, otherwise with
+ * the latest version at the time of its first record. It reads the records of all versions.
+ */
+export function schema<const S extends object | AvroPrimitive>(
+  options: SchemaOptions & { readonly avro: S },
+): Codec<AvroValue<S>, AvroInput<S>>
+export function schema<const S extends object>(options: SchemaOptions & { readonly json: S }): Codec<JsonSchemaValue<S>>
+export function schema<T = unknown>(options: SchemaOptions): Codec<T>
+export function schema(options: SchemaOptions): Codec<unknown> {
+  return schemaCodec(clientEnv(), options)
+}
+
+type AvroPrimitive = "null" | "boolean" | "int" | "long" | "float" | "double" | "bytes" | "string"
+
+export type { AvroInput, AvroValue, JsonSchemaValue, RegistryOptions, SchemaOptions }
+export type { CompatibilityLevel } from "../schema/compatibility.js"
+export type { SchemaReference, SchemaType } from "../schema/format.js"
 export type { SaslExchange, SaslLogin } from "../security/connection-security.js"
 export type { OauthOptions, PasswordOptions, SaslOptions } from "../security/sasl/logins.js"
 export type { BearerToken, TokenProvider } from "../security/sasl/oauth-client.js"
@@ -46,7 +80,7 @@ export type * from "./admin/topics.js"
 export type * from "./admin/transactions.js"
 export type * from "./admin/users.js"
 export type { Abortable } from "./abort.js"
-export { bytes, type Codec, json, string } from "./codecs.js"
+export { bytes, type Codec, type CodecContext, json, string, type TopicCodec } from "./codecs.js"
 export type { Consumer } from "./consumer/consumer.js"
 export type { Until } from "./consumer/fetcher.js"
 export type { OffsetAndMetadata } from "./consumer/group/commits.js"
@@ -90,6 +124,16 @@ export type { Producer, ProducerRecord, RecordMetadata } from "./producer/produc
 export type { ProcessOptions, RecordsHandler } from "./producer/exactly-once.js"
 export type { GroupOffsetsToSend, Transaction } from "./producer/transaction.js"
 export type { TransactionalProducer } from "./producer/transactional-producer.js"
+export { SchemaMismatchError, SchemaRegistryError } from "./schema/errors.js"
+export type { SubjectContext } from "./schema/options.js"
+export type {
+  CompatibilityResult,
+  NewSchema,
+  RegistryConfig,
+  RegistryMode,
+  SchemaText,
+  SchemaVersion,
+} from "./schema/registry-client.js"
 export type { SecurityOptions, TlsOptions } from "./security-options.js"
 export type { StandardSchema } from "./standard-schema.js"
 export { CodecError, Topic, topic, type TopicCodecs, type TypedProducerRecord, type TypedRecord } from "./topic.js"

@@ -15,6 +15,8 @@ import type {
   ProducerConfig,
   TransactionalProducerConfig,
 } from "./options.js"
+import type { SchemaOptions } from "./schema/options.js"
+import type { RegistryOptions } from "./schema/transport.js"
 import type { TlsOptions } from "./security-options.js"
 
 type Names<T> = Readonly<Record<keyof T, true>>
@@ -112,6 +114,31 @@ const acl: Names<Acl> = {
   permission: true,
 }
 
+const schema: Names<SchemaOptions> = {
+  registry: true,
+  avro: true,
+  json: true,
+  protobuf: true,
+  messageName: true,
+  references: true,
+  subjectStrategy: true,
+  subject: true,
+  autoRegister: true,
+  normalize: true,
+  version: true,
+  id: true,
+}
+
+const registry: Names<RegistryOptions> = {
+  url: true,
+  username: true,
+  password: true,
+  token: true,
+  tls: true,
+  timeoutMs: true,
+  retries: true,
+}
+
 const all = {
   client,
   producer,
@@ -122,6 +149,8 @@ const all = {
   admin,
   "TLS connection": tlsOptionNames,
   "rule or filter of ACLs": acl,
+  schema,
+  "schema registry": registry,
 }
 
 /** Errors: ConfigError, which names the option and all known ones. */

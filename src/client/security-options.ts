@@ -39,7 +39,8 @@ export function connectionSecurity(env: Env, { tls = false, sasl }: SecurityOpti
   }
 }
 
-function checkTls(options: TlsOptions): void {
+/** Errors: ConfigError. */
+export function checkTls(options: TlsOptions): void {
   if (typeof options !== "object" || options === null) throw new ConfigError("tls: use true, false or an object")
   refuseUnknownOptions("TLS connection", options)
   for (const name of ["ca", "cert", "key"] as const)

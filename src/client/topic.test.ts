@@ -174,3 +174,28 @@ test("bytes that are not UTF-8 are an error, but an encoded replacement characte
 test("a value that cannot be written as JSON is not sent", () => {
   assert.throws(() => json().encode(undefined), /undefined cannot be written/)
 })
+
+test("a codec gets its topic and the headers only through inTopic, and no second argument otherwise", async () => {
+  const count: Codec<string> = { encode: (...given) => `${given.length}`, decode: (...given) => `${given.length}` }
+  const placed: Codec<string> = {
+    ...string,
+    inTopic: ({ topic, part }) => ({
+      encode: (_value, headers) => `${topic} ${part} ${JSON.stringify(headers)}`,
+      decode: (_bytes, headers) => headers[0]!.key,
+    }),
+  }
+  const both = topic("t", { key: count, value: placed })
+  const sent = await both.encode({ key: "k", value: "v", headers: { h: "1" } })
+  assert.deepEqual([sent.key, sent.value], ["1", 't value {"h":"1"}'])
+  const [data, headers] = [Buffer.from("x"), [{ key: "h", value: null }]]
+  const read = await both.decode({
+    topic: "t",
+    partition: 0,
+    offset: 0n,
+    timestamp: 0,
+    key: data,
+    value: data,
+    headers,
+  })
+  assert.deepEqual([read.key, read.value], ["1", "h"])
+})

@@ -1,11 +1,12 @@
 /** A topic whose keys and values have types: converts records before they are sent and after they are read. */
 import type { Abortable } from "./abort.js"
-import type { Codec } from "./codecs.js"
+import type { Codec, CodecContext, TopicCodec } from "./codecs.js"
 import type { RecordReader } from "./consumer/record-reader.js"
 import type { ConsumerRecord } from "./consumer/record.js"
-import { ClientError, ConfigError, notStored } from "./errors.js"
+import { ClientError, ConfigError, copyOf, notStored } from "./errors.js"
 import type { Bytes, Headers } from "./producer/producer-batch.js"
 import type { ProducerRecord, RecordMetadata } from "./producer/producer.js"
+import { SchemaOptionError, SchemaRegistryError } from "./schema/errors.js"
 
 /**
  * `K` and `V` are the types that are read. `SentK` and `SentV` are the types that are sent, if a codec accepts other
@@ -58,52 +59,73 @@ export class Topic<K, V, SentK = K, SentV = V> {
    */
   readonly #coming = new WeakMap<RecordSender, Promise<void>>()
 
+  readonly #key: TopicCodec<K, SentK>
+  readonly #value: TopicCodec<V, SentV>
+
   constructor(
     readonly name: string,
-    private readonly codecs: TopicCodecs<K, V, SentK, SentV>,
-  ) {}
+    codecs: TopicCodecs<K, V, SentK, SentV>,
+  ) {
+    this.#key = inTopic(codecs.key, { topic: name, part: "key" })
+    this.#value = inTopic(codecs.value, { topic: name, part: "value" })
+  }
 
-  /** Encodes a record. Returns no promise if both codecs return none. Throws or rejects with CodecError. */
+  /**
+   * Encodes a record. Returns no promise if both codecs return none. Throws or rejects with CodecError or
+   * SchemaRegistryError.
+   */
   encode({ key, value, ...rest }: TypedProducerRecord<SentK, SentV>): ProducerRecord | Promise<ProducerRecord> {
-    const codedKey = this.#coded(this.codecs.key, "key", key)
-    const codedValue = this.#coded(this.codecs.value, "value", value)
+    const codedKey = this.#coded(this.#key, "key", key, rest.headers)
+    let codedValue: Bytes | Promise<Bytes>
+    try {
+      codedValue = this.#coded(this.#value, "value", value, rest.headers)
+    } catch (error) {
+      // Nobody waits for the key any more.
+      if (codedKey instanceof Promise) codedKey.catch(() => {})
+      throw error
+    }
     const whole = ([key, value]: readonly [Bytes, Bytes]): ProducerRecord => ({ ...rest, topic: this.name, key, value })
     if (codedKey instanceof Promise || codedValue instanceof Promise)
       return Promise.all([codedKey, codedValue]).then(whole)
     return whole([codedKey, codedValue])
   }
 
-  #coded<Sent>(codec: Codec<unknown, Sent>, part: string, given: Sent | null | undefined): Bytes | Promise<Bytes> {
+  #coded<Sent>(
+    codec: TopicCodec<unknown, Sent>,
+    part: string,
+    given: Sent | null | undefined,
+    headers: Headers | undefined,
+  ): Bytes | Promise<Bytes> {
     if (given === null || given === undefined) return null
     const refuse = (error: unknown): never => {
+      if (isNotAboutRecord(error)) throw notStored(copyOf(error))
       const message = `the ${part} of a record for ${this.name} cannot be encoded: ${messageOf(error)}`
       throw notStored(new CodecError(message, error))
     }
     try {
-      const coded = codec.encode(given)
+      const coded = codec.encode(given, headers)
       return coded instanceof Promise ? coded.catch(refuse) : coded
     } catch (error) {
       return refuse(error)
     }
   }
 
-  /** Decodes a record that a consumer returned. Rejects with CodecError. */
+  /** Decodes a record that a consumer returned. Rejects with CodecError or SchemaRegistryError. */
   async decode(record: ConsumerRecord): Promise<TypedRecord<K, V>> {
-    const read = async <T>(codec: Codec<T, never>, part: string, stored: Buffer | null) => {
-      if (stored === null) return null
-      try {
-        return await codec.decode(stored)
-      } catch (error) {
-        const { topic, partition, offset } = record
-        const message = `the ${part} of the record at offset ${offset} of ${topic}-${partition} cannot be decoded: ${messageOf(error)}`
-        throw new CodecError(`${message}. To skip this record, seek to offset ${offset + 1n}`, error, record)
-      }
-    }
-    return {
-      ...record,
-      key: await read(this.codecs.key, "key", record.key),
-      value: await read(this.codecs.value, "value", record.value),
-    }
+    return this.#decoded(record)
+  }
+
+  /** Returns no promise if both codecs return none. */
+  #decoded(record: ConsumerRecord): TypedRecord<K, V> | Promise<TypedRecord<K, V>> {
+    const key = decodePart(this.#key, "key", record.key, record)
+    return key instanceof Promise ? key.then((ready) => this.#withValue(record, ready)) : this.#withValue(record, key)
+  }
+
+  #withValue(record: ConsumerRecord, key: K | null): TypedRecord<K, V> | Promise<TypedRecord<K, V>> {
+    const value = decodePart(this.#value, "value", record.value, record)
+    return value instanceof Promise
+      ? value.then((ready) => ({ ...record, key, value: ready }))
+      : { ...record, key, value }
   }
 
   /**
@@ -159,7 +181,8 @@ export class Topic<K, V, SentK = K, SentV = V> {
     for await (const record of consumer.records({ signal })) {
       let typed: TypedRecord<K, V>
       try {
-        typed = await this.decode(record)
+        const decoded = this.#decoded(record)
+        typed = decoded instanceof Promise ? await decoded : decoded
       } catch (error) {
         try {
           if (!(error instanceof CodecError) || onInvalid === undefined) throw error
@@ -180,6 +203,38 @@ export const topic = <K, V, SentK = K, SentV = V>(
   name: string,
   codecs: TopicCodecs<K, V, SentK, SentV>,
 ): Topic<K, V, SentK, SentV> => new Topic(name, codecs)
+
+const inTopic = <T, Sent>(codec: Codec<T, Sent>, context: CodecContext): TopicCodec<T, Sent> =>
+  codec?.inTopic?.(context) ?? { encode: (value) => codec.encode(value), decode: (bytes) => codec.decode(bytes) }
+
+function decodePart<T>(
+  codec: TopicCodec<T, never>,
+  part: string,
+  stored: Buffer | null,
+  record: ConsumerRecord,
+): T | null | Promise<T> {
+  if (stored === null) return null
+  try {
+    const decoded = codec.decode(stored, record.headers)
+    // It may be a promise of another library or of another realm.
+    if (typeof (decoded as Partial<Promise<T>> | null)?.then !== "function") return decoded
+    return Promise.resolve(decoded).catch((error) => Promise.reject(undecodable(error, part, record)))
+  } catch (error) {
+    throw undecodable(error, part, record)
+  }
+}
+
+const isNotAboutRecord = (error: unknown): error is ClientError =>
+  error instanceof SchemaRegistryError || error instanceof SchemaOptionError
+
+function undecodable(error: unknown, part: string, record: ConsumerRecord): Error {
+  // The record may be valid, so it must not be skipped.
+  if (isNotAboutRecord(error)) return error
+  const { topic, partition, offset } = record
+  const what = `the ${part} of the record at offset ${offset} of ${topic}-${partition}`
+  const message = `${what} cannot be decoded: ${messageOf(error)}. To skip this record, seek to offset ${offset + 1n}`
+  return new CodecError(message, error, record)
+}
 
 /** Moves the consumer back, so that the record is read again after the error. */
 function returnTo(consumer: RecordReader, { topic, partition, offset }: ConsumerRecord): void {

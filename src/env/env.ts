@@ -6,8 +6,9 @@
  * line and the sockets of the HTTP API do not use these interfaces. The documentation of an asynchronous call says what
  * is true when it resolves. After a simulated crash, calls of that process never resolve or reject.
  */
+import type { X509Certificate } from "node:crypto"
 import type { Uuid } from "../base/ids.js"
-import type { Tls } from "./tls.js"
+import type { Tls, TlsMaterial } from "./tls.js"
 
 export interface Env {
   readonly clock: Clock
@@ -210,10 +211,24 @@ export interface Network {
   connect(address: { host: string; port: number }): Promise<Connection>
 }
 
+export type WebMethod = "GET" | "POST" | "PUT" | "DELETE"
+
+/** The names are those of Node's `tls.connect`. */
+export interface WebTls extends TlsMaterial {
+  readonly servername?: string | undefined
+  readonly rejectUnauthorized?: boolean | undefined
+  readonly checkServerIdentity?:
+    | ((host: string, certificate: ReturnType<X509Certificate["toLegacyObject"]>) => Error | undefined)
+    | undefined
+}
+
 export interface WebRequest {
+  /** Default: POST with a body, GET without one. */
+  readonly method?: WebMethod
   readonly headers?: Readonly<Record<string, string>>
-  /** Present: POST. Absent: GET. */
-  readonly body?: string
+  readonly body?: string | undefined
+  /** For `https` addresses. Default: the public authorities are trusted. */
+  readonly tls?: WebTls | undefined
   readonly timeoutMs: number
   /** Largest size of the response. */
   readonly bytesMax: number

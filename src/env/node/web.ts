@@ -2,14 +2,14 @@
 import { NetworkError, type Web } from "../env.js"
 
 export const nodeWeb: Web = {
-  async request(url, { headers = {}, body, timeoutMs, bytesMax }) {
+  async request(url, { headers = {}, body = null, method = body === null ? "GET" : "POST", tls, timeoutMs, bytesMax }) {
+    const signal = AbortSignal.timeout(timeoutMs)
     try {
-      const response = await fetch(url, {
-        ...(body !== undefined && { method: "POST", body }),
-        headers,
-        redirect: "manual",
-        signal: AbortSignal.timeout(timeoutMs),
-      })
+      const sent = { method, headers, body, signal }
+      const response =
+        tls !== undefined && url.startsWith("https:")
+          ? await (await import("./web-tls.js")).fetchWithTls(url, sent, tls)
+          : await fetch(url, { ...sent, redirect: "manual" })
       const pieces: Uint8Array[] = []
       let bytes = 0
       for await (const piece of response.body ?? []) {
@@ -19,8 +19,8 @@ export const nodeWeb: Web = {
       }
       return { status: response.status, body: Buffer.concat(pieces) }
     } catch (error) {
-      const { code, name, message } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
-      if (name === "TimeoutError") throw new NetworkError("ETIMEDOUT", `no response within ${timeoutMs} ms`)
+      const { code, message } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
+      if (signal.aborted) throw new NetworkError("ETIMEDOUT", `no response within ${timeoutMs} ms`)
       throw new NetworkError(code ?? "EIO", message || String(code))
     }
   },

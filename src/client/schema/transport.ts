@@ -1,0 +1,142 @@
+/** Sends the requests of the registry client by HTTP, with credentials, time limits, retries and several addresses. */
+import type { Env, NetworkError, WebMethod } from "../../env/env.js"
+import { ConfigError } from "../errors.js"
+import { refuseUnknownOptions } from "../option-names.js"
+import { checkTls, type TlsOptions } from "../security-options.js"
+import { isRetriableStatus, SchemaRegistryError } from "./errors.js"
+
+export interface RegistryResponse {
+  readonly status: number
+  readonly body: string
+}
+
+/** `path` begins with a slash and includes the query. `body` is JSON. Rejects only if there is no response. */
+export type RegistryTransport = (method: WebMethod, path: string, body?: string) => Promise<RegistryResponse>
+
+const mediaType = "application/vnd.schemaregistry.v1+json"
+
+/** The headers of every request. */
+export const registryHeaders: Readonly<Record<string, string>> = {
+  accept: `${mediaType}, application/json`,
+  "content-type": mediaType,
+  "confluent-accept-unknown-properties": "true",
+}
+
+export interface RegistryOptions {
+  /** Addresses of one registry, as an array or separated by commas. They may contain `user:password@`. */
+  readonly url: string | readonly string[]
+  readonly username?: string | undefined
+  readonly password?: string | undefined
+  /** A bearer token. A function is called for each request. */
+  readonly token?: string | (() => string | Promise<string>) | undefined
+  /** For `https` addresses. Default: the public authorities are trusted. */
+  readonly tls?: TlsOptions | undefined
+  /** Time limit of one attempt. Default: 15,000. */
+  readonly timeoutMs?: number | undefined
+  /** How often all addresses are tried again. Default: 3. */
+  readonly retries?: number | undefined
+}
+
+const defaults = { timeoutMs: 15_000, retries: 3 }
+const timeoutMsMax = 2 ** 31 - 1
+const retriesMax = 1000
+const backoffMs = { first: 100, max: 5000 }
+const responseBytesMax = 256 << 20
+
+interface Address {
+  /** Without credentials, and without a slash at the end. */
+  readonly base: string
+  readonly authorization: string | undefined
+}
+
+const basic = (username: string, password: string): string =>
+  `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`
+
+/** Errors: ConfigError, which does not repeat the address, because it may contain a password. */
+export function registryAddresses(urls: RegistryOptions["url"]): Address[] {
+  const texts = [urls].flat().flatMap((text) => String(text).split(/,\s*(?=https?:)/i))
+  const wrong = new ConfigError("registry: give an http or https address, such as http://127.0.0.1:8082")
+  if (texts.length === 0) throw wrong
+  return texts.map((text) => {
+    try {
+      const { protocol, origin, pathname, username, password } = new URL(text)
+      if (!/^https?:$/.test(protocol)) throw wrong
+      const authorization = username ? basic(decodeURIComponent(username), decodeURIComponent(password)) : undefined
+      return { base: origin + pathname.replace(/\/$/, ""), authorization }
+    } catch {
+      throw wrong
+    }
+  })
+}
+
+function check(options: RegistryOptions): void {
+  refuseUnknownOptions("schema registry", options)
+  const { username, password, token, tls, timeoutMs = defaults.timeoutMs, retries = defaults.retries } = options
+  if ((username === undefined) !== (password === undefined))
+    throw new ConfigError("registry: give both username and password")
+  if (username !== undefined && token !== undefined) throw new ConfigError("registry: give a password or a token")
+  if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > timeoutMsMax)
+    throw new ConfigError(`timeoutMs: give a whole number from 1 to ${timeoutMsMax}`)
+  if (!Number.isInteger(retries) || retries < 0 || retries > retriesMax)
+    throw new ConfigError(`retries: give a whole number from 0 to ${retriesMax}`)
+  if (tls !== undefined) checkTls(tls)
+}
+
+async function authorizationOf({ username, password, token }: RegistryOptions): Promise<string | undefined> {
+  if (token === undefined) return username === undefined ? undefined : basic(username, password!)
+  try {
+    const text = (typeof token === "function" ? await token() : token).trim()
+    // The error of an invalid header would contain the token.
+    if (!/^[!-~]+$/.test(text)) throw new Error("it is empty or has characters that a token cannot have")
+    return `Bearer ${text}`
+  } catch (error) {
+    const message = `there is no token for the schema registry: ${(error as Error).message}`
+    throw new SchemaRegistryError(message, undefined, undefined, error)
+  }
+}
+
+/** Errors: ConfigError. The transport rejects with SchemaRegistryError. */
+export function webTransport(
+  { web, timers, random }: Pick<Env, "web" | "timers" | "random">,
+  options: RegistryOptions,
+): RegistryTransport {
+  check(options)
+  if (web === undefined) throw new ConfigError("registry: the simulated network has no HTTP")
+  const { tls, timeoutMs = defaults.timeoutMs, retries = defaults.retries } = options
+  const addresses = registryAddresses(options.url)
+  /** The address that has answered last. */
+  let preferred = 0
+  const pause = (round: number): Promise<void> => {
+    const halfMs = Math.min(backoffMs.max, backoffMs.first * 2 ** round) / 2
+    return new Promise((resolve) => void timers.after(halfMs + random.int(halfMs), resolve))
+  }
+  return async (method, path, body) => {
+    const common = await authorizationOf(options)
+    const first = preferred
+    let refusal: RegistryResponse | undefined
+    const failures = new Map<string, NetworkError>()
+    for (let round = 0; round <= retries; round++) {
+      if (round > 0) await pause(round - 1)
+      for (let step = 0; step < addresses.length; step++) {
+        const index = (first + step) % addresses.length
+        const { base, authorization: own } = addresses[index]!
+        const authorization = common ?? own
+        const headers = { ...registryHeaders, ...(authorization !== undefined && { authorization }) }
+        try {
+          const request = { method, headers, body, tls, timeoutMs, bytesMax: responseBytesMax }
+          const { status, body: bytes } = await web.request(base + path, request)
+          refusal = { status, body: bytes.toString() }
+          if (isRetriableStatus(status)) continue
+          preferred = index
+          return refusal
+        } catch (error) {
+          failures.set(base, error as NetworkError)
+        }
+      }
+    }
+    if (refusal !== undefined) return refusal
+    const reasons = [...failures].map(([base, { message }]) => `${base}: ${message}`).join("; ")
+    const [cause] = failures.values()
+    throw new SchemaRegistryError(`the schema registry cannot be reached. ${reasons}`, undefined, undefined, cause)
+  }
+}

@@ -1,0 +1,38 @@
+/** Encodes values with one registered schema, and puts its id before them. */
+import { SchemaValueError, type ValueCodec } from "../../schema/format.js"
+import { SchemaMismatchError, schemaName } from "./errors.js"
+import { prefixBytes, writePrefix } from "./wire-format.js"
+
+/** Both methods throw SchemaMismatchError. */
+export class SchemaWriter {
+  constructor(
+    private readonly codec: ValueCodec,
+    readonly id: number,
+    readonly subject: string | undefined,
+  ) {}
+
+  encode(value: unknown): Buffer {
+    try {
+      const bytes = this.codec.encode(value, prefixBytes)
+      writePrefix(bytes, this.id)
+      return bytes
+    } catch (error) {
+      throw mismatch(error, this.id, this.subject)
+    }
+  }
+
+  encodeJson(text: string): Buffer {
+    try {
+      return this.encode(this.codec.fromJson(text))
+    } catch (error) {
+      throw mismatch(error, this.id, this.subject)
+    }
+  }
+}
+
+/** Adds the schema to a SchemaValueError. Other errors are returned unchanged. */
+export function mismatch(error: unknown, schema: number | string, subject: string | undefined): unknown {
+  if (!(error instanceof SchemaValueError)) return error
+  const message = `it does not match ${schemaName(schema, subject)}${error.path === "" ? ":" : ""} ${error.message}`
+  return new SchemaMismatchError(message, subject, error.path, error)
+}

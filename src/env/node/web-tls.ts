@@ -1,0 +1,36 @@
+/** Sends an HTTPS request with its own certificates, which the `fetch` of Node.js cannot do. */
+import { once } from "node:events"
+import type { IncomingMessage } from "node:http"
+import { type RequestOptions, request } from "node:https"
+import type { WebMethod, WebTls } from "../env.js"
+import { secureContextOptions } from "./tls-options.js"
+
+export interface Sent {
+  readonly method: WebMethod
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: string | null
+  readonly signal: AbortSignal
+}
+
+export async function fetchWithTls(
+  url: string,
+  { body, ...sent }: Sent,
+  tls: WebTls,
+): Promise<{ readonly status: number; readonly body: AsyncIterable<Uint8Array> }> {
+  const { servername, rejectUnauthorized = true, checkServerIdentity } = tls
+  const options: RequestOptions = {
+    ...sent,
+    ...secureContextOptions(tls),
+    ...(servername && { servername }),
+    ...(checkServerIdentity && { checkServerIdentity }),
+    rejectUnauthorized,
+    // A shared connection may have been verified in another way.
+    agent: false,
+  }
+  const outgoing = request(url, options)
+  // After the response has begun, reading it reports the error.
+  outgoing.on("error", () => {})
+  outgoing.end(body ?? undefined)
+  const [response] = (await once(outgoing, "response")) as [IncomingMessage]
+  return { status: response.statusCode!, body: response }
+}
