@@ -6,6 +6,7 @@
 import { outputForms } from "./forms.js"
 
 export const defaultBootstrap = "127.0.0.1:9092"
+export const defaultRegistry = "http://127.0.0.1:8082"
 
 /** For commands that connect to a cluster. `connection/connection.ts` evaluates them. */
 export const connection = {
@@ -16,6 +17,9 @@ export const connection = {
   commandConfig: text("file", "Client properties for TLS and the login, with the names of Kafka or librdkafka"),
   profile: text("name", "Saved addresses and properties (or OTTLA_PROFILE); see ottla profile"),
 } as const
+
+/** `schema/registry.ts` evaluates it. */
+export const registry = text("url", `Address of the schema registry (or OTTLA_REGISTRY); default: ${defaultRegistry}`)
 
 export const toggle = (brief: string) => ({ kind: "boolean", brief, default: false }) as const
 
@@ -34,7 +38,7 @@ export const listing = { ...connection, output } as const
 export const listingAliases = { b: "bootstrapServer", o: "output" } as const
 
 /** A name that the shell can complete from the cluster. */
-const named = (what: "topic" | "group", brief: string) =>
+export const named = (what: "topic" | "group" | "subject", brief: string) =>
   ({
     parse: String,
     brief,

@@ -43,6 +43,17 @@ export const jsonKeys = {
     "error",
     "message",
   ],
+  "schema list": ["subject", "version", "id", "schemaType"],
+  /** One object, as for `schema check`, `config` and `mode`. */
+  "schema get": ["subject", "version", "id", "guid", "schemaType", "references", "metadata", "ruleSet", "schema"],
+  "schema register": ["name", "version", "id", "error", "message"],
+  "schema check": ["subject", "isCompatible", "breaks"],
+  /** Rows of `breaks` in `schema check`. */
+  "schema check break": ["type", "path", "description"],
+  "schema delete": ["name", "versions", "permanent", "dryRun", "error", "message"],
+  /** Followed by the other settings that the registry reports. */
+  "schema config": ["subject", "compatibilityLevel"],
+  "schema mode": ["subject", "mode"],
   "user list": ["name", "credentials"],
   /** Also `user password`. `password` is null unless it was generated. */
   "user create": ["name", "password", "error", "message"],

@@ -21,6 +21,7 @@ import { gatewayCommand, registryCommand } from "./gateway-commands.js"
 import { groupRoutes } from "./group/commands.js"
 import { profileRoutes } from "./profile/commands.js"
 import { catCommand, consumeCommand, produceCommand, tailCommand } from "./records/commands.js"
+import { schemaRoutes } from "./schema/commands.js"
 import { securityRoutes } from "./secure/commands.js"
 import { tapCommand } from "./tap/commands.js"
 import { quotaRoutes } from "./quota/commands.js"
@@ -170,6 +171,7 @@ const routes = buildRouteMap({
     consume: consumeCommand,
     cat: catCommand,
     tail: tailCommand,
+    schema: schemaRoutes,
     group: groupRoutes,
     transaction: transactionRoutes,
     quota: quotaRoutes,

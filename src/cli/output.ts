@@ -6,6 +6,7 @@
  */
 import { BrokerError, type ClientError, withSecurityAdvice } from "../client/errors.js"
 import { isNotFound } from "../client/admin/routing.js"
+import { SchemaRegistryError } from "../client/schema/errors.js"
 import { exitCodes } from "./errors.js"
 import type { OutputForm } from "./forms.js"
 import { table, visibleLines } from "./text.js"
@@ -90,7 +91,7 @@ export function exitCodeOfAll(errors: readonly (ClientError | undefined)[]): num
   const failed = errors.filter((error) => error !== undefined)
   if (failed.length === 0) return exitCodes.ok
   if (failed.length < errors.length) return exitCodes.partial
-  return failed.every((error) => error instanceof BrokerError && isNotFound(error))
-    ? exitCodes.notFound
-    : exitCodes.failed
+  const isMissing = (error: ClientError): boolean =>
+    error instanceof SchemaRegistryError ? error.isNotFound : error instanceof BrokerError && isNotFound(error)
+  return failed.every(isMissing) ? exitCodes.notFound : exitCodes.failed
 }

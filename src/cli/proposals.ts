@@ -1,17 +1,23 @@
 /**
- * Returns names of topics and groups for shell completion, from the cluster of OTTLA_BOOTSTRAP or the profile.
+ * Returns names of topics, groups and subjects for shell completion. The variables or the profile name the cluster.
  *
  * It gives up quickly, because the shell waits for it.
  */
 import { Client } from "../client/index.js"
 import { clientOptionsFor } from "./connection/connection.js"
+import { registryFor } from "./schema/registry.js"
 import { commandEnv, exitCodeOf } from "./session.js"
 
 const waitMs = 1000
 
-export async function proposals(what: "topic" | "group", partial: string): Promise<string[]> {
+export async function proposals(what: "topic" | "group" | "subject", partial: string): Promise<string[]> {
   let client: Client | undefined
   try {
+    if (what === "subject") {
+      const registry = await registryFor(commandEnv(), {}, { timeoutMs: waitMs, retries: 0 })
+      // A shell would print or run other characters.
+      return (await registry.subjects()).filter((name) => name.startsWith(partial) && /^[\w.:/@+-]+$/.test(name))
+    }
     client = new Client({ ...(await clientOptionsFor(commandEnv(), {})), requestTimeoutMs: waitMs, logger: {} })
     const admin = client.admin({ timeoutMs: waitMs })
     const names =

@@ -6,7 +6,8 @@
 import { type Admin, Client, type ClientOptions } from "../client/index.js"
 import { isNotFound } from "../client/admin/routing.js"
 import { ClientError, ConfigError, TimeoutError, withSecurityAdvice } from "../client/errors.js"
-import type { Env } from "../env/env.js"
+import { SchemaRegistryError } from "../client/schema/errors.js"
+import type { Env, NetworkError } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { type ConnectionChoice, type ConnectionFlags, clientOptionsFor } from "./connection/connection.js"
 import { CommandError, exitCodes } from "./errors.js"
@@ -82,6 +83,7 @@ export async function runToExitCode(
 export const reasonOf = (error: unknown): string =>
   withSecurityAdvice(error instanceof ClientError ? error.code : "", (error as Error).message)
     .replace(/^bootstrap:/, "--bootstrap-server:")
+    .replace(/^registry:/, "--registry:")
     .replace(/, but (none is|TLS is not) configured$/, "$&; set security.protocol in the file of --command-config")
 
 export const say = (line: string): void => {
@@ -94,5 +96,8 @@ export function exitCodeOf(error: unknown): number | undefined {
   if (error instanceof TimeoutError) return exitCodes.timedOut
   if (error instanceof ConfigError) return exitCodes.usage
   if (isNotFound(error)) return exitCodes.notFound
+  if (error instanceof SchemaRegistryError && error.isNotFound) return exitCodes.notFound
+  if (error instanceof SchemaRegistryError && (error.cause as NetworkError | undefined)?.code === "ETIMEDOUT")
+    return exitCodes.timedOut
   return error instanceof ClientError ? exitCodes.failed : undefined
 }

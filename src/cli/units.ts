@@ -202,3 +202,6 @@ export const within =
       throw new UsageError(`${option} ${text}: write a value from ${min} to ${max}`)
     return value
   }
+
+/** A version or an id of a schema. */
+export const schemaNumber = (flag: string): ((text: string) => number) => wholeNumber(flag, 1, 2 ** 31 - 1)

@@ -6,7 +6,7 @@ import type { OutputForm } from "../forms.js"
 import { printChanges, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { kebab, visible } from "../text.js"
-import { aclsOf, filtersOf, type SelectionFlags } from "./selection.js"
+import { aclsOf, filtersOf, type SelectionFlags, subjectOf } from "./selection.js"
 
 interface AclFlags extends SessionFlags, SelectionFlags {
   readonly output: OutputForm
@@ -24,10 +24,17 @@ export interface DeleteFlags extends AddFlags, ListFlags {
   readonly yes: boolean
 }
 
-const patternText = ({ resourceName, patternType }: Acl): string =>
+type ShownAcl = Omit<Acl, "resourceType"> & { readonly resourceType: Acl["resourceType"] | "subject" }
+
+function shown(acl: Acl): ShownAcl {
+  const subject = subjectOf(acl)
+  return subject === undefined ? acl : { ...acl, resourceType: "subject", resourceName: subject }
+}
+
+const patternText = ({ resourceName, patternType }: ShownAcl): string =>
   resourceName + (patternType === "prefixed" ? "*" : "")
 
-const aclText = (acl: Acl): string =>
+const aclText = (acl: ShownAcl): string =>
   visible(
     `${acl.permission} ${acl.principal} to ${kebab(acl.operation)} ${kebab(acl.resourceType)} ${patternText(acl)}${acl.host === "*" ? "" : ` from ${acl.host}`}`,
   )
@@ -55,12 +62,12 @@ const add =
       const { dryRun } = flags
       const acls = aclsOf(flags, users, permission)
       const results = dryRun ? [] : await admin.createAcls(acls)
-      if (permission === "allow" && flags.consumer && !flags.group?.length)
+      if (permission === "allow" && flags.consumer && !flags.group?.length && flags.topic?.length)
         say("note: a consumer in a group also needs --consumer --group NAME")
       if (!dryRun)
         for (const name of await unknownUsers(admin, acls))
           say(`note: there is no SCRAM user ${name}; check the name, unless the user logs in in another way`)
-      const changes = acls.map((acl, index) => ({
+      const changes = acls.map(shown).map((acl, index) => ({
         name: aclText(acl),
         done: `${dryRun ? "would add" : "added"}: ${aclText(acl)}`,
         data: { ...acl, dryRun },
@@ -83,7 +90,7 @@ export const list = (flags: ListFlags, ...users: string[]): Promise<void> =>
     )
     printListing(
       {
-        rows: await findAcls(admin, filters),
+        rows: (await findAcls(admin, filters)).map(shown),
         columns: [
           { head: "PRINCIPAL", of: ({ principal }) => principal },
           { head: "PERMISSION", of: ({ permission }) => permission },
@@ -108,10 +115,10 @@ export const remove = (flags: DeleteFlags, ...users: string[]): Promise<void> =>
       throw new UsageError("name a user, or a resource such as --topic orders")
     const acls = await findAcls(admin, filters)
     if (acls.length === 0) throw new NotFoundError("there are no such ACLs; see ottla acl list")
-    if (!dryRun) await confirm(`${acls.map(aclText).join("\n")}\nDelete these ACLs?`, flags.yes)
+    if (!dryRun) await confirm(`${acls.map(shown).map(aclText).join("\n")}\nDelete these ACLs?`, flags.yes)
     // Only the confirmed ACLs are deleted, even if the filters select more by now.
     const results = dryRun ? [] : await admin.deleteAcls(acls)
-    const changes = acls.map((acl, index) => ({
+    const changes = acls.map(shown).map((acl, index) => ({
       name: aclText(acl),
       done: `${dryRun ? "would delete" : "deleted"}: ${aclText(acl)}`,
       data: { ...acl, dryRun },

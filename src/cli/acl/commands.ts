@@ -7,6 +7,7 @@ const selection = {
   topic: texts("name", "A topic, a prefix such as 'orders*', or '*' for all; may be given several times"),
   group: texts("name", "A group, a prefix or '*'"),
   transactionalId: texts("id", "A transactional id, a prefix or '*'"),
+  subject: texts("name", "A subject of the schema registry, a prefix or '*'"),
   cluster: toggle("The cluster itself"),
   token: texts("id", "A delegation token"),
   tokensOf: texts("user", "The delegation tokens of a user"),

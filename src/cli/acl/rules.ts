@@ -28,6 +28,13 @@ export const roles: Readonly<Record<"producer" | "consumer", Partial<Operations>
   consumer: { topic: ["read", "describe"], group: ["read"] },
 }
 
+/** ACLs of subjects are those of topics with a special name. A producer also reads schemas. */
+export const subjectOperations: Readonly<Record<"possible" | keyof typeof roles, readonly OperationName[]>> = {
+  possible: ["all", "read", "write", "delete", "describe", "alterConfigs"],
+  producer: ["read", "write", "describe"],
+  consumer: ["read", "describe"],
+}
+
 /** Accepts `describe-configs`, `DescribeConfigs` and `DESCRIBE_CONFIGS`. */
 export const operationNamed = (text: string): OperationName | undefined =>
   Object.values(operationsOf)

@@ -1,15 +1,16 @@
 /** Converts the flags of `ottla acl` to new ACLs, or to filters for existing ones. Errors are UsageError. */
 import { isIP } from "node:net"
 import type { Acl, AclFilter } from "../../client/index.js"
-import { clusterResource, type OperationName, type ResourceTypeName } from "../../security/acl.js"
+import { clusterResource, type OperationName, type ResourceTypeName, subjectResource } from "../../security/acl.js"
 import { UsageError } from "../errors.js"
 import { kebab } from "../text.js"
-import { operationNamed, operationsOf, principalOf, roles } from "./rules.js"
+import { operationNamed, operationsOf, principalOf, roles, subjectOperations } from "./rules.js"
 
 export interface SelectionFlags {
   readonly topic?: readonly string[]
   readonly group?: readonly string[]
   readonly transactionalId?: readonly string[]
+  readonly subject?: readonly string[]
   readonly token?: readonly string[]
   readonly tokensOf?: readonly string[]
   readonly cluster: boolean
@@ -21,10 +22,16 @@ export interface SelectionFlags {
 
 type Pattern = Pick<Acl, "resourceType" | "resourceName" | "patternType">
 
+/** Undefined: the pattern is not one of subjects. */
+export const subjectOf = ({ resourceType, resourceName }: Pattern): string | undefined =>
+  resourceType === "topic" && resourceName.startsWith(subjectResource(""))
+    ? resourceName.slice(subjectResource("").length)
+    : undefined
+
 /** `orders*` is a prefix. */
 function patternsOf(flags: SelectionFlags): Pattern[] {
   const names: Record<ResourceTypeName, readonly string[] | undefined> = {
-    topic: flags.topic,
+    topic: [...(flags.topic ?? []), ...(flags.subject ?? []).map(subjectResource)],
     group: flags.group,
     transactionalId: flags.transactionalId,
     delegationToken: flags.token,
@@ -42,17 +49,22 @@ function patternsOf(flags: SelectionFlags): Pattern[] {
 }
 
 /** Empty: the flags name no operation. */
-function operationsFor(flags: SelectionFlags, type: ResourceTypeName | undefined): OperationName[] {
-  const possible = type === undefined ? [...new Set(Object.values(operationsOf).flat())] : operationsOf[type]
+function operationsFor(flags: SelectionFlags, pattern: Pattern | undefined): OperationName[] {
+  const type = pattern?.resourceType
+  const isSubject = pattern !== undefined && subjectOf(pattern) !== undefined
+  const ofType = type === undefined ? [...new Set(Object.values(operationsOf).flat())] : operationsOf[type]
+  const possible = isSubject ? subjectOperations.possible : ofType
+  const what = isSubject ? "subject" : kebab(type ?? "resource")
   const named = (flags.operation ?? [])
     .flatMap((list) => list.split(","))
     .map((text) => {
       const operation = operationNamed(text)
       if (operation !== undefined && possible.includes(operation)) return operation
-      throw new UsageError(`--operation ${text}: a ${kebab(type ?? "resource")} has ${possible.map(kebab).join(", ")}`)
+      throw new UsageError(`--operation ${text}: a ${what} has ${possible.map(kebab).join(", ")}`)
     })
   const chosen = (["producer", "consumer"] as const).filter((role) => flags[role])
-  const all = [...new Set([...named, ...chosen.flatMap((role) => (type && roles[role][type]) ?? [])])]
+  const ofRoles = chosen.flatMap((role) => (isSubject ? subjectOperations[role] : ((type && roles[role][type]) ?? [])))
+  const all = [...new Set([...named, ...ofRoles])]
   if (chosen.length > 0 && all.length === 0)
     throw new UsageError("--producer applies to --topic and --transactional-id, and --consumer to --topic and --group")
   return all
@@ -64,7 +76,7 @@ const orAny = <T>(values: readonly T[] = []): readonly (T | undefined)[] => (val
 export const filtersOf = (flags: SelectionFlags, users: readonly string[]): AclFilter[] =>
   orAny(users.map(principalOf)).flatMap((principal) =>
     orAny(patternsOf(flags)).flatMap((pattern) =>
-      orAny(operationsFor(flags, pattern?.resourceType)).flatMap((operation) =>
+      orAny(operationsFor(flags, pattern)).flatMap((operation) =>
         orAny(flags.host).map((host) => ({ principal, operation, ...pattern, host })),
       ),
     ),

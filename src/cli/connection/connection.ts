@@ -25,7 +25,13 @@ export const bootstrapOf = (properties: ClientProperties): string | undefined =>
 
 const addressesOf = (list = ""): string[] => list.split(",").map((address) => address.trim())
 
-function chosenProperties({ bootstrapServer, commandConfig, profile, properties }: ConnectionChoice): ClientProperties {
+/** Errors: CommandError. */
+export function chosenProperties({
+  bootstrapServer,
+  commandConfig,
+  profile,
+  properties,
+}: ConnectionChoice): ClientProperties {
   if (properties !== undefined) return properties
   if (commandConfig !== undefined && profile !== undefined)
     throw new UsageError("use either --command-config or --profile")

@@ -1,7 +1,9 @@
 /** Converts the security properties of Kafka's Java client, or those of librdkafka, to the options `tls` and `sasl`. */
+import type { RegistryOptions } from "../../client/schema/transport.js"
 import type { SecurityOptions, TlsOptions } from "../../client/security-options.js"
 import type { Env } from "../../env/env.js"
-import { saslLoginOf } from "../../security/sasl/login-settings.js"
+import { saslLoginOf, saslOptionsOf } from "../../security/sasl/login-settings.js"
+import { readTokenFile, TokenEndpoint } from "../../security/sasl/token-sources.js"
 import { SecuritySettingError, type Settings } from "../../security/settings.js"
 import { UsageError } from "../errors.js"
 import { type ClientProperties, readText } from "../kafka/client-properties.js"
@@ -44,6 +46,31 @@ export async function securityOptionsOf(env: Env, properties: ClientProperties):
     const mechanism = settings("sasl.mechanism")
     if (!mechanism) throw new UsageError(`security.protocol ${protocol} needs sasl.mechanism, such as SCRAM-SHA-512`)
     return { tls, sasl: saslLoginOf(env, mechanism, settings) }
+  } catch (error) {
+    throw error instanceof SecuritySettingError ? new UsageError(error.message) : error
+  }
+}
+
+/** The same login, for HTTP. Errors: UsageError. */
+export function httpLoginOf(
+  env: Env,
+  properties: ClientProperties,
+): Pick<RegistryOptions, "username" | "password" | "token"> {
+  if (!protocolOf(properties).startsWith("SASL")) return {}
+  const settings = settingsOf(properties)
+  try {
+    const login = saslOptionsOf(env, settings("sasl.mechanism") ?? "", settings)
+    if ("username" in login) return { username: login.username, password: login.password }
+    if ("tokenFile" in login) return { token: () => readTokenFile(env, login.tokenFile) }
+    if ("tokenEndpoint" in login) {
+      const endpoint = new TokenEndpoint(env, login)
+      return { token: () => endpoint.token() }
+    }
+    const token = async (): Promise<string> => {
+      const given = typeof login.token === "function" ? await login.token() : login.token
+      return typeof given === "string" ? given : given.value
+    }
+    return { token }
   } catch (error) {
     throw error instanceof SecuritySettingError ? new UsageError(error.message) : error
   }

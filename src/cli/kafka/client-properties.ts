@@ -144,7 +144,7 @@ const groupFields: Fields<Omit<GroupConsumerConfig, keyof ConsumerConfig>> = {
 
 /** Properties that other modules read, or that only a Java client needs. They cause no warning. */
 const needless =
-  /^(bootstrap\.servers|security\.protocol|(enable\.)?ssl\..*|sasl\..*|client\.dns\.lookup|(key|value)\.(de)?serializer|max\.poll\.records)$/
+  /^(bootstrap\.servers|security\.protocol|(enable\.)?ssl\..*|sasl\..*|client\.dns\.lookup|(key|value)\.(de)?serializer|max\.poll\.records|schema\.registry\..*|basic\.auth\..*)$/
 
 type Chosen<T> = { -readonly [K in keyof T]?: T[K] }
 

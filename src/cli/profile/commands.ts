@@ -13,6 +13,7 @@ const set = buildCommand({
   parameters: {
     flags: {
       bootstrapServer: text("host:port", "Addresses of brokers, separated by commas"),
+      registry: text("url", "Address of the schema registry"),
       commandConfig: connection.commandConfig,
     },
     aliases: { b: "bootstrapServer" },

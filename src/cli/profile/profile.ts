@@ -1,6 +1,7 @@
 /** `ottla profile set`, `list`, `use` and `delete`. No command prints a secret. */
 import { resolve } from "node:path"
 import { parseBootstrap } from "../../client/options.js"
+import { registryAddresses } from "../../client/schema/transport.js"
 import { bootstrapOf, clientOptionsFor } from "../connection/connection.js"
 import {
   defaultProfile,
@@ -16,14 +17,16 @@ import { UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
 import { propertiesFile } from "../kafka/client-properties.js"
 import { printLines, printListing } from "../output.js"
+import { registryProperty } from "../schema/registry.js"
 import { commandEnv, runToExitCode } from "../session.js"
 
 export interface SetFlags {
   readonly bootstrapServer?: string
   readonly commandConfig?: string
+  readonly registry?: string
 }
 
-export const set = ({ bootstrapServer, commandConfig }: SetFlags, name: string): Promise<void> =>
+export const set = ({ bootstrapServer, commandConfig, registry }: SetFlags, name: string): Promise<void> =>
   runToExitCode(async () => {
     const keepsOthers = commandConfig === undefined && profileNames().includes(name)
     const properties = keepsOthers ? readProfile(name) : propertiesFile(commandConfig)
@@ -32,10 +35,14 @@ export const set = ({ bootstrapServer, commandConfig }: SetFlags, name: string):
       throw new UsageError("a profile needs --bootstrap-server, or --command-config with bootstrap.servers")
     parseBootstrap(bootstrap)
     properties.set("bootstrap.servers", bootstrap)
+    if (registry !== undefined) {
+      registryAddresses(registry)
+      properties.set(registryProperty, registry)
+    }
     await clientOptionsFor(commandEnv(), { properties })
     // A profile is used from any directory.
     for (const [key, value] of properties)
-      if (/^ssl\..*\.location$/.test(key) && !["", "probe"].includes(value.trim()))
+      if (/^(schema\.registry\.)?ssl\..*\.location$/.test(key) && !["", "probe"].includes(value.trim()))
         properties.set(key, resolve(value.trim()))
     writeProfile(name, properties)
     printLines([`profile ${name} is in ${profilePath(name)}`])

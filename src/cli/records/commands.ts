@@ -3,8 +3,8 @@
  * called.
  */
 import { buildCommand } from "@stricli/core"
-import { connection, oneName, parsed, text, texts } from "../flags.js"
-import { parseDuration, parsePartitions, parseRate, wholeNumber } from "../units.js"
+import { connection, oneName, parsed, registry, text, texts, toggle } from "../flags.js"
+import { parseDuration, parsePartitions, parseRate, schemaNumber, wholeNumber } from "../units.js"
 import type { ConsumeFlags, ReadingFlags } from "./consume.js"
 import type { ProduceFlags } from "./produce.js"
 
@@ -14,7 +14,7 @@ export const produceCommand = buildCommand({
   docs: {
     brief: "Store records from standard input, one per line",
     fullDescription:
-      "Examples:\n  echo hello | ottla produce greetings\n  printf 'k1:v1\\nk2:v2\\n' | ottla produce orders -K :\n  ottla produce orders -k customer-7 -H source=shell --file order.json        (the whole file is one record)\n  ottla produce logs --rate 100/s -o jsonl < app.log",
+      "Examples:\n  echo hello | ottla produce greetings\n  printf 'k1:v1\\nk2:v2\\n' | ottla produce orders -K :\n  ottla produce orders -k customer-7 -H source=shell --file order.json        (the whole file is one record)\n  ottla produce logs --rate 100/s -o jsonl < app.log\n  ottla produce orders --schema < orders.jsonl",
   },
   parameters: {
     flags: {
@@ -25,6 +25,13 @@ export const produceCommand = buildCommand({
       partition: parsed(wholeNumber("--partition", 0, 1_000_000), "number", "Partition of all records"),
       null: { kind: "boolean", brief: "Store empty values as null (tombstones)", default: false },
       file: text("path", "Store this file as one record"),
+      schema: toggle("Values are JSON; encode them with the latest schema of the subject TOPIC-value"),
+      keySchema: toggle("The same for keys, with the subject TOPIC-key"),
+      subject: text("name", "With --schema: another subject"),
+      keySubject: text("name", "With --key-schema: another subject"),
+      schemaVersion: parsed(schemaNumber("--schema-version"), "number", "With --schema: another version"),
+      messageName: text("name", "With --schema: another Protobuf message than the first"),
+      registry,
       rate: parsed(parseRate, "100/s", "Largest rate, such as 100/s"),
       acks: { kind: "enum", values: ["all", "1"], brief: "Which replicas must have a record", default: "all" },
       compression: {
@@ -66,9 +73,16 @@ const format = {
   placeholder: "format",
 } as const
 
+const decoding = {
+  schema: toggle("Decode values with the schema registry, and print them as JSON"),
+  keySchema: toggle("The same for keys"),
+  registry,
+} as const
+
 const reading = {
   ...connection,
   format,
+  ...decoding,
   partition: parsed(parsePartitions, "0,2-4", "Only these partitions"),
   isolation: {
     kind: "enum",
@@ -127,6 +141,7 @@ export const tailCommand = buildCommand({
     flags: {
       ...connection,
       format,
+      ...decoding,
       partition: reading.partition,
       isolation: reading.isolation,
       lines: {

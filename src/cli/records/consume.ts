@@ -4,15 +4,16 @@ import type { Consumer } from "../../client/consumer/consumer.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Env } from "../../env/env.js"
 import { prepareCompression } from "../../protocol/compression/compression.js"
-import { exitCodes, UsageError } from "../errors.js"
+import { CommandError, exitCodes, UsageError } from "../errors.js"
 import { locate, parsePosition, type LocatedPartition } from "../position.js"
-import { runSession, type Session, type SessionFlags } from "../session.js"
+import type { DecodingFlags } from "../schema/records.js"
+import { runSession, type Session } from "../session.js"
 import { partitionsOf } from "../topic/change.js"
 import { createIfMissing } from "../topic/missing-topic.js"
 import { parseFormat } from "./record-format.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
 
-export interface ReadingFlags extends SessionFlags {
+export interface ReadingFlags extends DecodingFlags {
   readonly format: string
   readonly partition?: readonly number[]
   /** Default: "read_uncommitted". */
@@ -34,8 +35,11 @@ const lookIntervalMs = 200
 
 export const consume = (flags: ConsumeFlags, topic: string): Promise<void> =>
   runSession(flags, async (session) => {
-    const format = parseFormat(flags.format)
+    const format = parseFormat(flags.format, { key: flags.keySchema, value: flags.schema })
     if (flags.end && flags.follow) throw new UsageError("--end and --follow cannot be used together")
+    const hasSchema = flags.schema || flags.keySchema
+    if (!hasSchema && flags.registry !== undefined) throw new UsageError("--registry needs --schema or --key-schema")
+    const decode = hasSchema && (await (await import("../schema/records.js")).recordDecoder(session, flags))
     const stopping = new AbortController()
     whenAskedToStop(() => stopping.abort())
     await prepareCompression()
@@ -43,13 +47,40 @@ export const consume = (flags: ConsumeFlags, topic: string): Promise<void> =>
       flags.group === undefined
         ? await readAlone(session, flags, topic)
         : await readAsMember(session, flags, topic, () => createIfMissing(session, topic))
-    const isInTime = await printRecords(session.env, reading, flags, stopping.signal, async (records) => {
+    const counts = { printed: 0, skipped: 0 }
+    const isInTime = await printRecords(session.env, reading, flags, stopping.signal, async (given) => {
+      const records = decode ? await decodeAll(given, decode, reading, session) : given
+      counts.printed += records.length
+      counts.skipped += given.length - records.length
       if (!process.stdout.write(Buffer.concat(records.map(format)))) await once(process.stdout, "drain")
     })
     if (!isInTime) session.say(`no records within ${flags.timeout} ms`)
     await reading.finish()
-    return isInTime ? exitCodes.ok : exitCodes.timedOut
+    if (!isInTime) return exitCodes.timedOut
+    return counts.skipped === 0 ? exitCodes.ok : counts.printed > 0 ? exitCodes.partial : exitCodes.failed
   })
+
+/** Reports and leaves out the records that are invalid. After any other error, none of the records is committed. */
+async function decodeAll(
+  records: readonly ConsumerRecord[],
+  decode: (record: ConsumerRecord) => Promise<ConsumerRecord>,
+  reading: Reading,
+  { say }: Session,
+): Promise<ConsumerRecord[]> {
+  const decoded: ConsumerRecord[] = []
+  for (const record of records) {
+    try {
+      decoded.push(await decode(record))
+    } catch (error) {
+      if (error instanceof CommandError) say(error.message)
+      else {
+        reading.stopBefore(records[0]!)
+        throw error
+      }
+    }
+  }
+  return decoded
+}
 
 /** Returns false if no record arrived within `timeout`. */
 export async function printRecords(

@@ -5,15 +5,17 @@ import type { ProducerRecord } from "../../client/index.js"
 import { ClientError } from "../../client/errors.js"
 import { prepareCompression } from "../../protocol/compression/compression.js"
 import { CommandError, exitCodes, UsageError } from "../errors.js"
+import { readText } from "../kafka/client-properties.js"
 import { jsonText } from "../output.js"
 import { Progress } from "../progress.js"
-import { runSession, type SessionFlags } from "../session.js"
+import type { EncodingFlags } from "../schema/records.js"
+import { runSession, type Session } from "../session.js"
 import { partitionsOf } from "../topic/change.js"
 import { createIfMissing } from "../topic/missing-topic.js"
 import { linesOf, splitKey } from "./lines.js"
 import { PacedSender, type SendOutcome } from "./paced-sender.js"
 
-export interface ProduceFlags extends SessionFlags {
+export interface ProduceFlags extends EncodingFlags {
   readonly key?: string
   readonly keyDelimiter?: string
   readonly header?: readonly string[]
@@ -36,6 +38,7 @@ export const produce = (flags: ProduceFlags, topic: string): Promise<void> =>
       )
     if (flags.compression !== "none") await prepareCompression()
     const recordOf = recordMaker(flags, topic)
+    const encode = await encoderOf(session, flags, topic)
     await createIfMissing(session, topic)
     await partitionsOf({ admin }, topic, flags.partition === undefined ? undefined : [flags.partition])
     const { acks, compression } = flags
@@ -48,11 +51,12 @@ export const produce = (flags: ProduceFlags, topic: string): Promise<void> =>
     })
     const sender = new PacedSender(producer, env, flags.rate)
     const progress = new Progress(env.clock, "bytes", inputBytes())
-    const sending = new Sending(sender, flags.output, (line) => {
+    const sending = new Sending(sender, encode, flags.output, (line) => {
       progress.clear()
       say(line)
     })
-    if (flags.file !== undefined) await sending.send(recordOf(readWhole(flags.file), false))
+    if (flags.file !== undefined)
+      await sending.send(recordOf(flags.schema ? Buffer.from(readText(flags.file)) : readWhole(flags.file), false))
     else {
       if (process.stdin.isTTY) say("write one record per line; Ctrl-D ends the input")
       const input = new ReadBytes()
@@ -70,6 +74,18 @@ export const produce = (flags: ProduceFlags, topic: string): Promise<void> =>
     say(`${sending.failed} of ${sending.failed + sending.stored} records were not stored`)
     return sending.stored > 0 ? exitCodes.partial : sending.exitCode
   })
+
+type Encode = (record: ProducerRecord) => ProducerRecord
+
+async function encoderOf(session: Session, flags: ProduceFlags, topic: string): Promise<Encode> {
+  if (!flags.schema && (flags.subject ?? flags.schemaVersion ?? flags.messageName) !== undefined)
+    throw new UsageError("--subject, --schema-version and --message-name need --schema")
+  if (!flags.keySchema && flags.keySubject !== undefined) throw new UsageError("--key-subject needs --key-schema")
+  if (flags.schema || flags.keySchema)
+    return (await import("../schema/records.js")).recordEncoder(session, flags, topic)
+  if (flags.registry !== undefined) throw new UsageError("--registry needs --schema or --key-schema")
+  return (record) => record
+}
 
 /** Errors: UsageError for headers. The returned function throws CommandError for a line without a delimiter. */
 export function recordMaker(
@@ -137,9 +153,11 @@ class Sending {
   /** After an error that will occur again. */
   isOver = false
   readonly #outcome: SendOutcome
+  #count = 0
 
   constructor(
     private readonly sender: PacedSender,
+    private readonly encode: Encode,
     output: ProduceFlags["output"],
     say: (line: string) => void,
   ) {
@@ -159,7 +177,16 @@ class Sending {
 
   /** If it returns a promise, the next record must wait for it. */
   send(record: ProducerRecord): Promise<unknown> | undefined {
-    const room = this.sender.send(record, this.#outcome)
+    this.#count++
+    let encoded: ProducerRecord
+    try {
+      encoded = this.encode(record)
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error
+      this.#outcome.failed(new CommandError(`record ${this.#count}: ${error.message}`))
+      return undefined
+    }
+    const room = this.sender.send(encoded, this.#outcome)
     return process.stdout.writableNeedDrain ? Promise.all([room, once(process.stdout, "drain")]) : room
   }
 }

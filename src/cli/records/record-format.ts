@@ -27,8 +27,23 @@ const letters: Readonly<Record<string, (record: ConsumerRecord) => Uint8Array | 
   "%": () => "%",
 }
 
+/** The parts of records that are JSON texts. */
+export interface JsonParts {
+  readonly key?: boolean | undefined
+  readonly value?: boolean | undefined
+}
+
+/** The JSON texts are not parsed, because large numbers would lose digits. */
+function withJsonParts(record: ConsumerRecord, json: JsonParts): string {
+  const texts = new Map(Object.entries(recordData(record)).map(([name, data]) => [name, jsonText(data)]))
+  for (const part of ["key", "value"] as const)
+    if (json[part] && record[part] !== null) texts.set(part, String(record[part])).set(`${part}Encoding`, '"json"')
+  return `{${[...texts].map(([name, text]) => `"${name}":${text}`).join(",")}}`
+}
+
 /** Errors: UsageError, naming the unknown letter. */
-export function parseFormat(format: string): RecordFormat {
+export function parseFormat(format: string, json: JsonParts = {}): RecordFormat {
+  if (format === "json" && (json.key || json.value)) return (record) => Buffer.from(`${withJsonParts(record, json)}\n`)
   if (format === "json") return (record) => Buffer.from(`${jsonText(recordData(record))}\n`)
   const parts: (Buffer | ((record: ConsumerRecord) => Uint8Array | string))[] = []
   for (const [, plain, letter, escaped] of format.matchAll(/([^%\\]+)|%([\s\S]?)|\\([\s\S]?)/g)) {

@@ -16,10 +16,14 @@ const passwordMechanisms: readonly PasswordOptions["mechanism"][] = ["plain", "s
 const unsecuredLifetimeSeconds = 3600
 
 /** Errors: SecuritySettingError. */
-export function saslLoginOf(env: Env, mechanism: string, settings: Settings): SaslLogin {
+export const saslLoginOf = (env: Env, mechanism: string, settings: Settings): SaslLogin =>
+  saslLogin(env, saslOptionsOf(env, mechanism, settings))
+
+/** Errors: SecuritySettingError. */
+export function saslOptionsOf(env: Env, mechanism: string, settings: Settings): PasswordOptions | OauthOptions {
   const text = settings("sasl.jaas.config")
   const jaas: JaasOptions = text ? parseJaas(text).options : new Map()
-  if (mechanism.toLowerCase() === "oauthbearer") return saslLogin(env, oauthOptions(env, settings, jaas))
+  if (mechanism.toLowerCase() === "oauthbearer") return oauthOptions(env, settings, jaas)
   const known = passwordMechanisms.find((name) => name === mechanism.toLowerCase())
   if (known === undefined)
     throw new SecuritySettingError(
@@ -30,7 +34,7 @@ export function saslLoginOf(env: Env, mechanism: string, settings: Settings): Sa
   if (!username || !password)
     throw new SecuritySettingError(`sasl.jaas.config: a login with ${mechanism} needs username="..." password="..."`)
   const isDelegationToken = jaas.get("tokenauth")?.toLowerCase() === "true"
-  return saslLogin(env, { mechanism: known, username, password, isDelegationToken })
+  return { mechanism: known, username, password, isDelegationToken }
 }
 
 /** Returns the options whose names have the prefix, without the prefix. */

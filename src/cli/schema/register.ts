@@ -1,0 +1,79 @@
+/** `ottla schema register` and `check`. */
+import { SchemaRegistryError } from "../../client/schema/errors.js"
+import { CommandError, exitCodes } from "../errors.js"
+import { jsonText, printChanges, printLines } from "../output.js"
+import { say } from "../session.js"
+import { visible } from "../text.js"
+import { withRegistry } from "./registry.js"
+import { type FileFlags, schemaFile } from "./schema-text.js"
+import type { PrintingFlags } from "./subjects.js"
+
+interface Break {
+  readonly type: string | null
+  readonly path: string | null
+  readonly description: string
+}
+
+const differenceForm = /^\{errorType:\s*['"](\w+)['"],\s*description:\s*['"](.*?)['"](?:,\s*additionalInfo:.*)?\}$/s
+/** Messages that describe the old version. */
+const contextForm = /^\{(oldSchema|oldSchemaVersion|validateFields|compatibility):/
+
+/** Confluent's registry and Ottla's have a form for messages. Others are kept as they are. */
+const breaksOf = (messages: readonly string[]): Break[] =>
+  messages
+    .filter((message) => !contextForm.test(message))
+    .map((message) => {
+      const [, type = null, description = message] = differenceForm.exec(message) ?? []
+      return { type, path: /'(#|#?\/[^']*)'/.exec(description)?.[1] ?? null, description }
+    })
+
+function refusalLines(subject: string, file: string, messages: readonly string[]): string[] {
+  const version = messages.map((message) => /^\{oldSchemaVersion: (\d+)/.exec(message)?.[1]).find(Boolean)
+  const level = messages
+    .map((message) => /^\{(?:validateFields.*)?compatibility: '(\w+)'/.exec(message)?.[1])
+    .find(Boolean)
+  const old = `${version === undefined ? "" : `version ${version} of `}subject ${subject}`
+  return [
+    `${file} is not compatible with ${old}${level === undefined ? "" : ` (${level})`}`,
+    ...breaksOf(messages).map(({ description }) => `  ${description}`),
+  ].map(visible)
+}
+
+export const register = (flags: PrintingFlags & FileFlags, subject: string, file: string): Promise<void> =>
+  withRegistry(flags, async (registry) => {
+    const options = { normalize: flags.normalize }
+    const schema = await schemaFile(registry, subject, file, flags)
+    const id = await registry.register(subject, schema, options).catch(async (error) => {
+      if (!(error instanceof SchemaRegistryError) || error.code !== "INCOMPATIBLE_SCHEMA") throw error
+      const { messages } = await registry.compatibility(subject, schema, options).catch(() => ({ messages: [] }))
+      throw messages.length === 0 ? error : new CommandError(refusalLines(subject, file, messages).join("\n"))
+    })
+    // The schema is registered, even if the user may not read the subject.
+    const { version } = await registry.lookUp(subject, schema, options).catch(() => ({ version: null }))
+    const done = visible(
+      `subject ${subject} has the schema${version === null ? "" : ` as version ${version}`} with id ${id}`,
+    )
+    return printChanges([{ name: subject, done, data: { version, id } }], flags.output, say)
+  })
+
+export const check = (
+  flags: PrintingFlags & FileFlags & { readonly version?: number },
+  subject: string,
+  file: string,
+): Promise<void> =>
+  withRegistry(flags, async (registry) => {
+    const { output, normalize, version } = flags
+    const schema = await schemaFile(registry, subject, file, flags)
+    const { isCompatible, messages } = await registry.compatibility(subject, schema, { normalize, version })
+    const breaks = isCompatible ? [] : breaksOf(messages)
+    if (output === "name") printLines(breaks.flatMap(({ path }) => path ?? []))
+    else if (output !== "table")
+      printLines([jsonText({ subject, isCompatible, breaks }, output === "json" ? 2 : undefined)])
+    else if (isCompatible) printLines([visible(`${file} is compatible with subject ${subject}`)])
+    else printLines(refusalLines(subject, file, messages))
+    // A misspelt subject accepts every schema.
+    const isNew = (error: unknown): boolean => error instanceof SchemaRegistryError && error.status === 404
+    if (isCompatible && (await registry.versions(subject).then(() => false, isNew)))
+      say(`note: subject ${subject} does not exist yet`)
+    return isCompatible ? exitCodes.ok : exitCodes.failed
+  })

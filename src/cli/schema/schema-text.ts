@@ -1,0 +1,83 @@
+/** Reads schemas from files, and lays out their texts for people. */
+import { extname } from "node:path"
+import { buffer } from "node:stream/consumers"
+import { ownValue } from "../../base/own-value.js"
+import { decodeText } from "../../base/text-encoding.js"
+import { inContextOf, type ReferenceChoice } from "../../client/schema/references.js"
+import type { NewSchema, RegistryClient, SchemaText } from "../../client/schema/registry-client.js"
+import { type SchemaReference, type SchemaType, schemaDepthMax } from "../../schema/format.js"
+import { CommandError, UsageError } from "../errors.js"
+import { readText } from "../kafka/client-properties.js"
+
+export interface FileFlags {
+  readonly type?: SchemaType
+  readonly reference?: readonly string[]
+  readonly normalize: boolean
+}
+
+const typesByExtension: Readonly<Record<string, SchemaType>> = {
+  ".avsc": "AVRO",
+  ".json": "JSON",
+  ".proto": "PROTOBUF",
+}
+
+function referenceOf(text: string): ReferenceChoice {
+  const [, name, subject, version] = /^([^=]+)=(.+?)(?:@(\d{1,9}|latest))?$/.exec(text) ?? []
+  if (name === undefined || Number(version) === 0)
+    throw new UsageError(`--reference ${text}: write it as name=subject or name=subject@version`)
+  return { name, subject: subject!, version: Number(version) || undefined }
+}
+
+async function standardInput(): Promise<string> {
+  try {
+    return decodeText(await buffer(process.stdin))
+  } catch (error) {
+    throw new CommandError(`standard input cannot be read: ${(error as Error).message}`)
+  }
+}
+
+/** Any JSON object is a valid JSON Schema, so the registry would accept an Avro schema that is in a `.json` file. */
+const looksLikeAvro = (text: string): boolean => /"type"\s*:\s*"record"/.test(text) && /"fields"\s*:\s*\[/.test(text)
+
+/** `subject` is the one that the file is meant for. Errors: CommandError, SchemaRegistryError. */
+export async function schemaFile(
+  registry: RegistryClient,
+  subject: string,
+  path: string,
+  { type, reference = [] }: FileFlags,
+): Promise<SchemaText> {
+  const schemaType = type ?? ownValue(typesByExtension, extname(path).toLowerCase())
+  if (schemaType === undefined) throw new UsageError(`${path}: add --type avro, --type json or --type protobuf`)
+  const choices = reference.map(referenceOf)
+  const schema = (path === "-" ? await standardInput() : readText(path)).replaceAll("\r\n", "\n")
+  // A registry would register the latest version again.
+  if (schema.trim() === "") throw new CommandError(`${path} is empty`)
+  if (type === undefined && schemaType === "JSON" && looksLikeAvro(schema))
+    throw new UsageError(`${path} looks like an Avro schema: add --type avro or --type json`)
+  const references: SchemaReference[] = []
+  for (const { version, ...rest } of choices)
+    references.push({
+      ...rest,
+      version: version ?? (await registry.version(inContextOf(subject, rest.subject))).version,
+    })
+  return { schemaType, schema, references }
+}
+
+const jsonToken = /"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:"]+/g
+
+/** JSON is indented. Numbers keep their digits, and properties their order. */
+export function schemaLines({ schemaType, schema }: NewSchema): string[] {
+  if (schemaType === "PROTOBUF") return schema.trimEnd().split(/\r?\n/)
+  let depth = 0
+  let text = ""
+  const newLine = (change: number): string => {
+    depth += change
+    return `\n${"  ".repeat(Math.max(0, Math.min(depth, schemaDepthMax)))}`
+  }
+  for (const [token] of schema.matchAll(jsonToken)) {
+    if (token === "{" || token === "[") text += token + newLine(1)
+    else if (token === "}" || token === "]") text += newLine(-1) + token
+    else text += token === "," ? token + newLine(0) : token === ":" ? ": " : token
+  }
+  return text.split("\n")
+}
