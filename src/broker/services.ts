@@ -16,6 +16,8 @@ import type { ReplicaManager } from "../replication/replica-manager.js"
 import type { Authorizer } from "./access/authorizer.js"
 import type { ConfigView } from "./config-view.js"
 import type { ControllerChannel } from "./controller-channel.js"
+import type { SchemaRule } from "../config/log-config.js"
+import type { RefusedBatch } from "../protocol/batch-validator.js"
 import type { LargeBatches } from "./large-batches.js"
 import type { DoubtfulLeaders } from "./doubtful-leaders.js"
 import type { FetchSessions } from "./fetch-sessions.js"
@@ -58,6 +60,15 @@ export interface ControllerServices extends NodeServices {
 }
 
 /** For APIs on listeners of brokers. */
+export interface SchemaChecks {
+  /** Undefined: all records of the batch follow the rules. Its memory must stay valid until the result is known. */
+  check(
+    topic: string,
+    rules: readonly SchemaRule[],
+    batch: Buffer,
+  ): RefusedBatch | undefined | Promise<RefusedBatch | undefined>
+}
+
 export interface Services extends NodeServices {
   readonly channel: ControllerChannel
   readonly topics: TopicCreation
@@ -70,6 +81,7 @@ export interface Services extends NodeServices {
   readonly producerIds: ProducerIds
   readonly doubtfulLeaders: DoubtfulLeaders
   readonly largeBatches: LargeBatches
+  readonly schemaChecks: SchemaChecks
   /** Whether other brokers may lead this broker's partitions already. */
   isCutOff(): boolean
 }

@@ -469,6 +469,10 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "segment.bytes": "Size at which a new segment is started.",
     "segment.index.bytes": "Largest size of an index file.",
     "segment.jitter.ms": "Largest random reduction of `segment.ms`.",
+    "confluent.key.schema.validation": "Refuses records whose key has no id of a registered schema.",
+    "confluent.key.subject.name.strategy": "Names the subject in which the schema of a key must be.",
+    "confluent.value.schema.validation": "Refuses records whose value has no id of a registered schema.",
+    "confluent.value.subject.name.strategy": "Names the subject in which the schema of a value must be.",
     "segment.ms": "Age at which a new segment is started.",
     "unclean.leader.election.enable": "Allows a replica that lacks records to become the leader if there is no other.",
     "ottla.flush.policy":

@@ -6,6 +6,7 @@
  */
 import type { CompressionType } from "../protocol/batch-header.js"
 import { type BrokerLayers, type ConfigValues, topicConfigText } from "./config-layers.js"
+import type { SubjectStrategy } from "./topic-configs.js"
 
 /**
  * When a record counts for the high watermark. `flush`: when it is on the disk. `replicated`: when it is appended, as
@@ -15,6 +16,11 @@ import { type BrokerLayers, type ConfigValues, topicConfigText } from "./config-
 export type FlushPolicy = "flush" | "replicated" | "memory"
 
 export type TimestampType = "CreateTime" | "LogAppendTime"
+
+export interface SchemaRule {
+  readonly part: "key" | "value"
+  readonly strategy: SubjectStrategy
+}
 
 export interface LogConfig {
   /** Largest size of a segment in bytes; also the largest batch. `segment.bytes` */
@@ -49,6 +55,8 @@ export interface LogConfig {
   readonly compressionGzipLevel: number
   readonly compressionLz4Level: number
   readonly compressionZstdLevel: number
+  /** The parts of a record that must have the id of a registered schema. `confluent.value.schema.validation` */
+  readonly schemaRules: readonly SchemaRule[]
   /** `ottla.flush.policy` */
   readonly flushPolicy: FlushPolicy
   /**
@@ -85,6 +93,7 @@ export const defaultLogConfig: LogConfig = {
   compressionGzipLevel: -1,
   compressionLz4Level: 9,
   compressionZstdLevel: 3,
+  schemaRules: [],
   flushPolicy: "flush",
   flushMessages: 2 ** 63,
   flushMs: 2 ** 63,
@@ -139,6 +148,12 @@ export function logConfigOf(layers: BrokerLayers, overrides: ConfigValues): LogC
     compressionGzipLevel: number("compression.gzip.level"),
     compressionLz4Level: number("compression.lz4.level"),
     compressionZstdLevel: number("compression.zstd.level"),
+    schemaRules: (["key", "value"] as const)
+      .filter((part) => flag(`confluent.${part}.schema.validation`))
+      .map((part) => ({
+        part,
+        strategy: text(`confluent.${part}.subject.name.strategy`).split(".").at(-1) as SubjectStrategy,
+      })),
     flushPolicy: text("ottla.flush.policy") as FlushPolicy,
     flushMessages: number("flush.messages"),
     flushMs: number("flush.ms"),

@@ -4,6 +4,10 @@
  */
 import { type ConfigEntry, define } from "./config-entry.js"
 
+export const subjectStrategies = ["TopicNameStrategy", "RecordNameStrategy", "TopicRecordNameStrategy"] as const
+export type SubjectStrategy = (typeof subjectStrategies)[number]
+const strategyClasses = subjectStrategies.map((name) => `io.confluent.kafka.serializers.subject.${name}`)
+
 export const topicConfigs: readonly ConfigEntry[] = [
   define("cleanup.policy", "list", "delete", {
     valid: "[compact, delete]",
@@ -96,4 +100,12 @@ export const topicConfigs: readonly ConfigEntry[] = [
     importance: "high",
     serverDefault: "ottla.flush.policy",
   }),
+  // Apache Kafka does not have these settings of Confluent's broker, so they are listed only if they are set.
+  ...["key", "value"].flatMap((part) => [
+    define(`confluent.${part}.schema.validation`, "boolean", "false", { internal: true }),
+    define(`confluent.${part}.subject.name.strategy`, "string", strategyClasses[0]!, {
+      valid: `[${strategyClasses.join(", ")}]`,
+      internal: true,
+    }),
+  ]),
 ]

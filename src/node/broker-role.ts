@@ -49,6 +49,8 @@ import { TopicCreation } from "../broker/topic-creation.js"
 import { TransactionConfirmations } from "../broker/transaction-confirmations.js"
 import { accessOf } from "../broker/access/access.js"
 import { alterConfigs } from "../protocol/messages/alter-configs.js"
+import type { ConnectionSecurity } from "../security/connection-security.js"
+import { LazySchemaChecks } from "./schema-checks.js"
 import type { ListenerCertificates } from "./security/listener-certificates.js"
 
 export interface BrokerRoleOptions {
@@ -59,6 +61,8 @@ export interface BrokerRoleOptions {
   readonly logs: LogManager
   /** To other brokers. */
   readonly connect: ConnectPeer
+  /** How `connect` secures its connections. */
+  readonly brokerSecurity: ConnectionSecurity | undefined
   readonly connectController: ConnectPeer
   readonly certificates: ListenerCertificates
   /** The controller on this node, if there is one. */
@@ -91,6 +95,7 @@ export class BrokerRole {
   readonly #transactions: TransactionCoordinator
   readonly #confirmations: TransactionConfirmations
   readonly #producerIds: ProducerIds
+  readonly #schemaChecks: LazySchemaChecks
   /** The newest image, whether or not it is applied. */
   #newest: MetadataImage | undefined
   #isServing = false
@@ -203,6 +208,11 @@ export class BrokerRole {
       ...peers,
       confirmHere: (transaction) => addOrVerify(services, transaction, addPartitionsToTxnVersion),
     })
+    this.#schemaChecks = new LazySchemaChecks(env, () => {
+      const { host, port } = this.#endpointOf(nodeId)!
+      const bootstrap = `${host.includes(":") ? `[${host}]` : host}:${port}`
+      return { bootstrap, security: options.brokerSecurity, topic: config.string("ottla.registry.topic") ?? undefined }
+    })
     const applied = () => atMost(env.timers, appliedWaitMs, this.replicas.applied())
     const topics = new TopicCreation({ channel: this.channel, metadata: this.#metadata, applied })
     const services: Services = {
@@ -227,6 +237,7 @@ export class BrokerRole {
       producerIds: this.#producerIds,
       isCutOff: () => this.#lifecycle.isCutOff || majoritySilenceMs() > config.int("broker.session.timeout.ms"),
       largeBatches: new LargeBatches(env.timers),
+      schemaChecks: this.#schemaChecks,
       doubtfulLeaders: new DoubtfulLeaders({
         env,
         metadata: this.#metadata,
@@ -361,6 +372,7 @@ export class BrokerRole {
     this.#transactions.stop()
     this.#markers.stop()
     this.#confirmations.stop()
+    await this.#schemaChecks.close()
     await this.replicas.stop()
     this.channel.close()
   }

@@ -21,7 +21,6 @@ import { WorkSlices } from "../observe/work-slices.js"
 import { FramePool } from "../net/frame-pool.js"
 import { SharedReceiveBuffer } from "../net/frame-reader.js"
 import { Lateness } from "../net/lateness.js"
-import type { ConnectPeer } from "../net/peer.js"
 import { RequestMemory } from "../net/request-memory.js"
 import { Server } from "../net/server.js"
 import type { HandledRequest, InboundFrame, ServerConnection } from "../net/server-connection.js"
@@ -30,7 +29,7 @@ import { PacedEvents } from "../rsm/paced-events.js"
 import { StateMachine } from "../rsm/state-machine.js"
 import { TurnPace } from "../rsm/turn-pace.js"
 import type { LogManager } from "../storage/log-manager.js"
-import { BrokerRole } from "./broker-role.js"
+import { type BrokerRoleOptions, BrokerRole } from "./broker-role.js"
 import { ConfigView } from "../broker/config-view.js"
 import { ControllerMembership } from "./controller-membership.js"
 import { ControllerRole } from "./controller-role.js"
@@ -127,7 +126,7 @@ export class Node {
     private readonly metadataLog: MetadataLog,
     private readonly lateness: Lateness,
     private readonly security: NodeSecurity,
-    peers: { readonly broker: ConnectPeer; readonly controller: ConnectPeer },
+    peers: Pick<BrokerRoleOptions, "connect" | "connectController" | "brokerSecurity">,
     framePool: FramePool,
     bootstrapRecords: readonly MetadataRecord[] | undefined,
   ) {
@@ -205,7 +204,7 @@ export class Node {
         directoryId: logs.metadataDirectory.directoryId,
         incarnationId,
         clusterId: logs.clusterId,
-        connect: peers.controller,
+        connect: peers.connectController,
         local: this.#controller.local,
         endpoints: () => this.#controllerEndpoints,
         image: () => this.#machine.committed,
@@ -221,8 +220,7 @@ export class Node {
           node,
           incarnationId,
           logs,
-          connect: peers.broker,
-          connectController: peers.controller,
+          ...peers,
           certificates: security.certificates,
           local: this.#controller?.local,
           majoritySilenceMs: () => metadataLog.majoritySilenceMs,
@@ -309,7 +307,7 @@ export class Node {
         patienceMs: lateness.patienceMs,
       })
       const bootstrapRecords = (await metadataLog.bootstrapValues(home.path))?.map(decodeRecord)
-      const peers = { broker: peersOf("broker"), controller: connect }
+      const peers = { connect: peersOf("broker"), connectController: connect, brokerSecurity: links.broker }
       node = new Node(env, config, options, logs, metadataLog, lateness, security, peers, framePool, bootstrapRecords)
       await node.#startInItsCluster(watchForForeignCluster({ ...formation, clusterId: logs.clusterId }))
       return node

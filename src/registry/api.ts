@@ -10,6 +10,7 @@ import type { Mount, MountedRequest } from "../http/mount.js"
 import type { Problem } from "../http/problem.js"
 import { mediaTypeOf, plainProblem } from "../http/route.js"
 import type { SimpleAnswer } from "../http/simple-requests.js"
+import { InvalidSchemaError } from "../schema/format.js"
 import { Call, RawText, type RegistryRoute, type RegistryServices } from "./call.js"
 import { errors, incompatibleCode, RegistryError } from "./errors.js"
 import { schemaRoutes } from "./schema-routes.js"
@@ -74,6 +75,11 @@ async function jsonOf(request: MountedRequest): Promise<unknown> {
   }
 }
 
+function registryErrorOf(thrown: unknown): unknown {
+  if (thrown instanceof InvalidSchemaError) return errors.invalidSchema(thrown.message)
+  return thrown instanceof ClientError ? errors.storeFailed(thrown.message) : thrown
+}
+
 const errorBody = (code: number, message: string): string => JSON.stringify({ error_code: code, message })
 
 export class RegistryApi implements Mount {
@@ -118,7 +124,7 @@ export class RegistryApi implements Mount {
       if (result === undefined) return { status: 204, headers, body: "" }
       return { status: 200, headers, body: result instanceof RawText ? result.text : JSON.stringify(result) }
     } catch (thrown) {
-      const error = thrown instanceof ClientError ? errors.storeFailed(thrown.message) : thrown
+      const error = registryErrorOf(thrown)
       if (!(error instanceof RegistryError)) throw error
       const code = error.code === incompatibleCode && !acceptsNewFields ? error.status : error.code
       return { status: error.status, headers, body: errorBody(code, error.message) }

@@ -68,15 +68,21 @@ export class RegistryStore {
    * memory; then "not found" becomes an error that clients retry. Errors: RegistryError.
    */
   async read<T>(query: (state: RegistryState) => T): Promise<T> {
-    const isLoaded = this.#reader.readMs !== undefined
-    const failure = await this.#refreshWithin(isLoaded ? refreshWaitMsMax : changeMsMax)
-    if (failure === undefined) return query(this.#reader.state)
+    const { state, failure } = await this.newest()
+    if (failure === undefined) return query(state!)
     try {
-      if (isLoaded) return query(this.#reader.state)
+      if (state !== undefined) return query(state)
     } catch (error) {
       if (!(error instanceof RegistryError) || error.status !== 404) throw error
     }
     throw errors.storeFailed(failure)
+  }
+
+  /** With `failure`, the state may be old, or is undefined if the topic was never read. */
+  async newest(): Promise<{ readonly state: RegistryState | undefined; readonly failure: string | undefined }> {
+    const reader = this.#reader
+    const failure = await this.#refreshWithin(reader.readMs === undefined ? changeMsMax : refreshWaitMsMax)
+    return { state: reader.readMs === undefined ? undefined : reader.state, failure }
   }
 
   /** Resolves with the reason of a failure. */

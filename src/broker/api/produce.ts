@@ -18,13 +18,7 @@ import {
   batchProducerId,
   isTransactionalBatch,
 } from "../../protocol/batch-header.js"
-import {
-  type BatchRules,
-  type LargeBatch,
-  type RefusedBatch,
-  type ValidBatch,
-  validateBatches,
-} from "../../protocol/batch-validator.js"
+import { type BatchRules, type RefusedBatch, type ValidBatch, validateBatches } from "../../protocol/batch-validator.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { produce } from "../../protocol/messages/produce.js"
@@ -54,6 +48,10 @@ type Response = ResponseInputOf<typeof produce>
 type PartitionAnswer = Response["responses"][number]["partitionResponses"][number]
 
 type Checked = ValidBatch | RefusedBatch
+/** The records are checked in steps, or wait for the schema registry. */
+interface Later {
+  readonly checked: Promise<Checked>
+}
 
 export const produceHandler = handler(produce, (services, request, context) => {
   if (services.replicas.appendsHeld !== undefined) return whenAppendsResume(services, request, context)
@@ -211,10 +209,10 @@ class ProduceRound {
           continue
         }
         const entry: Entry = { topicData, index, records, answers, slot, parked: undefined, parkedBefore: undefined }
-        const large = this.#decide(entry, topic)
-        if (large === undefined) continue
+        const later = this.#decide(entry, topic)
+        if (later === undefined) continue
         checks ??= []
-        checks.push(this.#decideLater(entry, large))
+        checks.push(this.#decideLater(entry, later))
       }
       return { name, topicId, partitionResponses: answers }
     })
@@ -233,13 +231,13 @@ class ProduceRound {
     return this.#byId ? topicById(image, topicId) : image.topics.get(name)
   }
 
-  /** Stores the answer of the entry, unless its batch must be checked in steps first. */
-  #decide(entry: Entry, topic: TopicImage | undefined, checked?: Checked): LargeBatch | undefined {
+  /** Stores the answer of the entry, unless the check of its batch takes time. */
+  #decide(entry: Entry, topic: TopicImage | undefined, checked?: Checked): Later | undefined {
     const { replicas } = this.services
     const { topicData, index, records, answers, slot } = entry
     const partition = topic === undefined ? undefined : replicas.partition(topic.name, index)
     const decided = this.#attempt(entry, topic, partition, checked)
-    if ("check" in decided) return decided
+    if ("checked" in decided) return decided
     answers[slot] = decided
     const refusedBatches = RefusedBatches.of(this.context.connection.state, replicas.absentPartitions)
     const said = this.#byId ? topicData.topicId : topicData.name
@@ -254,11 +252,11 @@ class ProduceRound {
     return undefined
   }
 
-  async #decideLater(entry: Entry, batch: LargeBatch): Promise<void> {
-    const { largeBatches, replicas } = this.services
+  async #decideLater(entry: Entry, later: Later): Promise<void> {
+    const { replicas } = this.services
     const release = this.#lease.take()
     try {
-      const checked = await largeBatches.check(batch)
+      const checked = await later.checked
       while (replicas.appendsHeld !== undefined) await replicas.appendsHeld
       this.#decide(entry, this.#find(entry.topicData), checked)
     } finally {
@@ -271,14 +269,14 @@ class ProduceRound {
     topic: TopicImage | undefined,
     partition: Partition | undefined,
     checked: Checked | undefined,
-  ): PartitionAnswer | LargeBatch {
+  ): PartitionAnswer | Later {
     const { request, context } = this
     const { index } = entry
     const refused = refusal(request.acks, topic, this.#byId)
     if (refused !== undefined) return failed(index, refused)
     if (partition === undefined) return failed(index, this.services.replicas.absenceOf(topic!, index))
-    const valid = checked ?? validateBatches(entry.records, rulesOf(partition, context))
-    if (valid.ok === "later") return valid
+    const valid = checked ?? this.#check(entry, partition)
+    if (valid instanceof Promise) return { checked: valid }
     if (!valid.ok) return invalid(index, valid)
     if (valid.isTransactional && partition.isLeader) {
       const isAdding = context.version >= addsPartitionsSince
@@ -287,6 +285,19 @@ class ProduceRound {
       if (unfit !== undefined) return failed(index, unfit)
     }
     return this.#append(entry, partition, valid)
+  }
+
+  #check({ records }: Entry, partition: Partition): Checked | Promise<Checked> {
+    const valid = validateBatches(records, rulesOf(partition, this.context))
+    if (valid.ok !== "later") return this.#checkSchemas(valid, partition)
+    return this.services.largeBatches.check(valid).then((checked) => this.#checkSchemas(checked, partition))
+  }
+
+  #checkSchemas(checked: Checked, { topic, log }: Partition): Checked | Promise<Checked> {
+    const { schemaRules } = log.config
+    if (!checked.ok || schemaRules.length === 0) return checked
+    const refused = this.services.schemaChecks.check(topic, schemaRules, checked.bytes)
+    return refused instanceof Promise ? refused.then((found) => found ?? checked) : (refused ?? checked)
   }
 
   /** The answer counts only if the records become safe. */
