@@ -1,7 +1,7 @@
 /**
  * Runs one load on an HTTP API, in its own process. `load-worker.js requests PORT PATH RECORDS RECORD_BYTES CONNECTIONS
  * SECONDS` sends records with POST requests. `load-worker.js readers PORT TOPIC READERS RECORDS` opens event streams,
- * and measures until each has got all records.
+ * and measures until each has got all records. `load-worker.js get PORT PATH CONNECTIONS SECONDS` repeats a GET.
  *
  * Uses raw sockets and prepared requests, with one request in flight on each connection, so that the result shows the
  * server and not the client. Prints one line of JSON.
@@ -60,17 +60,12 @@ function lane(port: number, request: Buffer, goesOn: () => boolean): Promise<voi
 const lengthIn = (headers: string): number =>
   Number(/\r\ncontent-length: (\d+)/i.exec(headers)?.[1] ?? fail(`no length: ${headers}`))
 
-async function requests(
-  port: number,
-  path: string,
-  records: number,
-  recordBytes: number,
-  connections: number,
-  seconds: number,
-) {
+function recordsBody(records: number, recordBytes: number): string {
   const record = `{"value":"${Buffer.alloc(recordBytes, "v").toString("base64")}"}`
-  const body = records === 1 ? record : `{"messages":[${Array.from({ length: records }, () => record).join()}]}`
-  const request = requestOf("POST", path, body)
+  return records === 1 ? record : `{"messages":[${Array.from({ length: records }, () => record).join()}]}`
+}
+
+async function requests(port: number, request: Buffer, connections: number, seconds: number) {
   const began = performance.now()
   const endsAt = began + seconds * 1000
   let answered = 0
@@ -164,6 +159,8 @@ const [load, port, place, ...numbers] = process.argv.slice(2) as [string, string
 const [a, b, c, d] = numbers.map(Number) as [number, number, number, number]
 const result = await (load === "readers"
   ? readers(Number(port), place, a, b)
-  : requests(Number(port), place, a, b, c, d))
+  : load === "get"
+ ? requests(Number(port), requestOf("GET", place, ""), a, b)
+ : requests(Number(port), requestOf("POST", place, recordsBody(a, b)), c, d))
 process.stdout.write(`${JSON.stringify({ ...result, cpuSeconds: process.cpuUsage().user / 1e6 })}\n`)
 process.exit(0)

@@ -1,0 +1,135 @@
+/** Measures the registry of a broker: loading, lookups by id, compatibility checks, and its cost when it is unused. */
+import { mkdirSync, rmSync } from "node:fs"
+import { join } from "node:path"
+import { fileURLToPath } from "node:url"
+import { freePort } from "../../src/cli/fixtures/free-port.js"
+import type { Processes } from "../processes.js"
+import { buildCommit } from "../regression/release.js"
+import { median } from "../statistics.js"
+import { host, type Server, watchStart } from "../systems.js"
+
+export const runs = 5
+const schemas = 10_000
+const versions = 100
+const starts = 41
+const connections = 64
+const lookupSeconds = 3
+const lastCommitWithoutRegistry = "274c69436f064a583b7a90a56f83f0fbe270500f"
+const worker = fileURLToPath(new URL("../http/load-worker.js", import.meta.url))
+
+const names = (extra: string): string[] => [..."abcdefghi", extra]
+/** Schemas with 10 fields. All are compatible with each other. */
+const texts: Readonly<Record<string, (number: number) => string>> = {
+  AVRO: (number) =>
+    JSON.stringify({
+      type: "record",
+      name: "Order",
+      fields: names(`f${number}`).map((name) => ({ name, type: "string", default: "" })),
+    }),
+  JSON: (number) =>
+    JSON.stringify({
+      type: "object",
+      title: `Order ${number}`,
+      properties: Object.fromEntries(names("j").map((name) => [name, { type: "string" }])),
+    }),
+  PROTOBUF: (number) =>
+    `syntax = "proto3"; message Order { ${names(`f${number}`).map((name, at) => `string ${name} = ${at + 1};`).join(" ")} }`,
+}
+
+export async function startBroker(processes: Processes, root: string, work: string, isNew: boolean) {
+  const directory = join(work, "broker")
+  if (isNew) rmSync(directory, { recursive: true, force: true })
+  mkdirSync(directory, { recursive: true })
+  const [port, httpPort] = [await freePort(), await freePort()]
+  const settings = [`listeners=PLAINTEXT://${host}:${port}`, `ottla.http.listeners=http://${host}:${httpPort}`]
+  const args = [join(root, "dist", "ottla.js"), "server", "start", ...settings.flatMap((each) => ["--set", each])]
+  const server: Server = await watchStart(processes, directory, port, process.execPath, args)
+  return { ...server, httpPort, url: `http://${host}:${httpPort}` }
+}
+
+async function ask(url: string, method = "GET", body?: object): Promise<Record<string, unknown>> {
+  const headers = { "content-type": "application/json" }
+  for (;;) {
+    const response = await fetch(url, { method, headers, body: body === undefined ? null : JSON.stringify(body) })
+    const text = await response.text()
+    if (response.ok) return JSON.parse(text) as Record<string, unknown>
+    // The broker is starting.
+    if (response.status !== 503) throw new Error(`${method} ${url}: ${text}`)
+  }
+}
+
+async function timed(work: () => Promise<unknown>): Promise<number> {
+  const beganMs = performance.now()
+  await work()
+  return performance.now() - beganMs
+}
+
+async function fill(url: string): Promise<void> {
+  for (const [schemaType, textOf] of Object.entries(texts)) {
+    for (let number = 0; number < versions; number++)
+      await ask(`${url}/subjects/${schemaType}/versions`, "POST", { schemaType, schema: textOf(number) })
+    await ask(`${url}/config/${schemaType}`, "PUT", { compatibility: "FULL_TRANSITIVE" })
+  }
+  for (let number = 3 * versions; number < schemas; number++)
+    await ask(`${url}/subjects/s${number}/versions`, "POST", { schema: texts.AVRO!(number) })
+}
+
+/** The difference of the medians, in ms. */
+async function addedStartMs(processes: Processes, root: string, work: string): Promise<number> {
+  const roots = [root, await buildCommit(processes, root, work, lastCommitWithoutRegistry)]
+  const found = roots.map((): number[] => [])
+  for (let run = 0; run < starts; run++)
+    for (const [index, each] of roots.entries()) {
+      const broker = await startBroker(processes, each, work, true)
+      found[index]!.push(broker.startMs)
+      await broker.kill()
+    }
+  return median(found[0]!)! - median(found[1]!)!
+}
+
+export async function serverTable(processes: Processes, root: string, work: string): Promise<string> {
+  const figures = new Map<string, number[]>()
+  const add = (name: string, value: number) => figures.set(name, [...(figures.get(name) ?? []), value])
+  const first = await startBroker(processes, root, work, true)
+  await fill(first.url).finally(() => first.stop())
+  for (let run = 0; run < runs; run++) {
+    const { url, httpPort, stop } = await startBroker(processes, root, work, false)
+    try {
+      await ask(`${url}/readyz`)
+      add("load", await timed(() => ask(`${url}/schemas/ids/${schemas}`)))
+      for (const [schemaType, textOf] of Object.entries(texts))
+        for (const kind of ["first", "later"]) {
+          const check = async () => {
+            const request = { schemaType, schema: textOf(versions) }
+            const answer = await ask(`${url}/compatibility/subjects/${schemaType}/versions`, "POST", request)
+            if (answer.is_compatible !== true) throw new Error("the check has ended before the last version")
+          }
+          add(`${schemaType} ${kind}`, await timed(check))
+        }
+      const args = [worker, "get", httpPort, "/schemas/ids/5000", connections, lookupSeconds].map(String)
+      await processes.run(process.execPath, args)
+      const { answered, seconds } = JSON.parse(await processes.run(process.execPath, args))
+      add("lookups", answered / seconds)
+    } finally {
+      await stop()
+    }
+  }
+  const of = (name: string): number => median(figures.get(name)!)!
+  const row = (title: string, value: number, unit: string, limit: number, isMinimum = false): string => {
+    const verdict = (isMinimum ? value >= limit : value <= limit) ? "met" : "missed"
+    const [measured, target] = [value, limit].map((each) => Math.round(each).toLocaleString("en"))
+    return `| ${title} | ${measured} ${unit} | ${isMinimum ? ">=" : "<="} ${target} (${verdict}) |`
+  }
+  const check = `check against ${versions} versions with 10 fields, FULL_TRANSITIVE`
+  return [
+    "| work | measured | target |",
+    "|---|---:|---|",
+    row(`first request after a start, which loads ${schemas.toLocaleString("en")} schemas`, of("load"), "ms", 1000),
+    row(`lookups by id, ${connections} connections`, of("lookups"), "requests/s", 20_000, true),
+    ...Object.keys(texts).flatMap((type) => [
+      row(`${type}: ${check}, first after a start`, of(`${type} first`), "ms", 100),
+      row(`${type}: the same again`, of(`${type} later`), "ms", 100),
+    ]),
+    row(`start of a broker, minus that of the last commit without a registry (${starts} runs)`, await addedStartMs(processes, root, work), "ms", 5),
+  ].join("\n")
+}
