@@ -13,9 +13,9 @@ import { leaseMsDefault, leaseMsMax, leaseMsMin } from "./group-sessions.js"
 import { protocolToJoin } from "./groups-of-cluster.js"
 import { earliestTimestamp, latestTimestamp } from "../client/lookup.js"
 import { namedValues, strictObject } from "../http/objects.js"
-import { offsetOutOfRange, outputRecordSchema, outputText, topicNameSchema } from "./payload.js"
+import { offsetOutOfRange, outputRecordSchema, topicNameSchema } from "./payload.js"
 import { badField, Problem } from "../http/problem.js"
-import { isolationSchema, linesOf, messagesAnswer, offsetMax, valueFormSchema } from "./read-routes.js"
+import { isolationSchema, linesOf, messagesAnswer, offsetMax, keyFormSchema, valueFormSchema } from "./read-routes.js"
 import { accepts, integerText, jsonAnswer, type Route, route } from "../http/route.js"
 import type { Services } from "./services.js"
 
@@ -173,6 +173,7 @@ export function groupRoutes(services: Services): Route[] {
         timeout_ms: v.optional(integerText("timeout_ms", 0, pollTimeoutMsMax)),
         consumer_id: consumerIdSchema,
         value: valueFormSchema,
+        key: keyFormSchema,
       }),
       answers: {
         200: {
@@ -189,7 +190,7 @@ export function groupRoutes(services: Services): Route[] {
             timeoutMs: query.timeout_ms ?? pollTimeoutMsDefault,
             signal: signal(),
           })
-          const messages = records.map((record) => outputText(record, query.value))
+          const messages = await services.schemaRecords.outputTexts(records, query)
           const state = records.length > 0 ? "reading" : await stateAfterEmptyPoll(services, session)
           if (!accepts(context, ndjson)) return messagesAnswer(messages, { state })
           return new Response(linesOf(messages), { headers: { "content-type": ndjson, "consumer-state": state } })

@@ -56,6 +56,28 @@ export const topicNameSchema = v.pipe(
   v.metadata({ pattern: topicNamePattern.source }),
 )
 
+const idOrVersion = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(partitionMax))
+const schemaChoice = (json: string, subject: string) =>
+  v.pipe(
+    v.optional(
+      v.union(
+        [
+          v.boolean(),
+          strictObject({
+            subject: v.optional(v.string()),
+            version: v.optional(idOrVersion),
+            id: v.optional(idOrVersion),
+            messageName: v.optional(v.string()),
+          }),
+        ],
+        "write true, or an object with subject, version, id or messageName",
+      ),
+    ),
+    v.description(
+      `Checks ${json} and encodes it with a schema of the registry. Default: the latest version of the subject ${subject}, and its first Protobuf message.`,
+    ),
+  )
+
 const recordEntries = {
   key: v.optional(v.nullable(v.string("key: not text; use keyBase64 for bytes and keyJson for other JSON"))),
   keyBase64: v.optional(base64("keyBase64")),
@@ -63,6 +85,8 @@ const recordEntries = {
   value: v.optional(v.nullable(base64("value"))),
   valueText: v.optional(v.string("valueText: not text")),
   valueJson: v.optional(anyJson),
+  schema: schemaChoice("valueJson", "TOPIC-value"),
+  keySchema: schemaChoice("keyJson", "TOPIC-key"),
   headers: v.optional(
     v.union(
       [
@@ -248,8 +272,16 @@ function toHeaders(headers: NonNullable<RecordInput["headers"]>, at: string): He
 }
 
 /** Requested forms of values. */
-export const valueForms = ["base64", "text", "json"] as const
+export const valueForms = ["base64", "text", "json", "schema"] as const
 export type ValueForm = (typeof valueForms)[number]
+
+export interface OutputForms {
+  readonly value: ValueForm
+  readonly key?: "schema" | undefined
+}
+
+/** A key or a value that was decoded with its schema, or the reason why it was not. */
+export type Decoded = { readonly json: string; readonly error?: undefined } | { readonly json?: undefined; readonly error: string }
 
 export const outputHeaderSchema = v.strictObject({
   name: v.string(),
@@ -264,39 +296,47 @@ export const outputRecordSchema = v.pipe(
     timestamp: v.pipe(v.number(), v.integer()),
     key: v.optional(v.nullable(v.string())),
     keyBase64: v.optional(v.string()),
+    keyJson: v.optional(v.unknown()),
     value: v.optional(v.nullable(v.string())),
     valueText: v.optional(v.string()),
     valueJson: v.optional(v.unknown()),
+    keyError: v.optional(v.string()),
+    valueError: v.optional(v.string()),
     headers: v.array(outputHeaderSchema),
   }),
   v.description(
-    "A stored record. `key` and the `value` of a header are text if the bytes are UTF-8. Otherwise `keyBase64` and `valueBase64` contain the bytes. Both are null if there is none. `value` is base64, or null for a tombstone. With value=text or value=json it becomes `valueText` or `valueJson` if the bytes are UTF-8 or JSON.",
+    "A stored record. `key` and the `value` of a header are text if the bytes are UTF-8. Otherwise `keyBase64` and `valueBase64` contain the bytes. Both are null if there is none. `value` is base64, or null for a tombstone. With value=text or value=json it becomes `valueText` or `valueJson` if the bytes are UTF-8 or JSON. With value=schema and key=schema, `valueJson` and `keyJson` are decoded with the schema that the record names; if that fails, `valueError` or `keyError` has the reason.",
   ),
 )
 
 /** A record as one line of JSON, as in `outputRecordSchema`. */
-export function outputText(record: ConsumerRecord, form: ValueForm): string {
+export function outputText(
+  record: ConsumerRecord,
+  form: ValueForm,
+  decoded?: { readonly key: Decoded | undefined; readonly value: Decoded | undefined },
+): string {
   const { topic, partition, offset, timestamp, key, value, headers } = record
-  const start = {
-    topic,
-    partition,
-    offset: Number(offset),
-    timestamp,
-    ...(key === null || isUtf8(key)
-      ? { key: key === null ? null : key.toString() }
-      : { keyBase64: key.toString("base64") }),
-  }
+  const start = { topic, partition, offset: Number(offset), timestamp }
+  const keyAndValue = `${decodedText("key", decoded?.key, keyText(key))},${decodedText("value", decoded?.value, valueText(value, form))}`
   const headersData = headers.map(({ key: name, value: bytes }) =>
     bytes === null || isUtf8(bytes)
       ? { name, value: bytes === null ? null : bytes.toString() }
       : { name, valueBase64: bytes.toString("base64") },
   )
-  return `${JSON.stringify(start).slice(0, -1)},${valueText(value, form)},"headers":${JSON.stringify(headersData)}}`
+  return `${JSON.stringify(start).slice(0, -1)},${keyAndValue},"headers":${JSON.stringify(headersData)}}`
 }
+
+function decodedText(part: string, decoded: Decoded | undefined, otherwise: string): string {
+  if (decoded?.json !== undefined) return `"${part}Json":${compactJson(decoded.json)}`
+  return decoded === undefined ? otherwise : `${otherwise},"${part}Error":${JSON.stringify(decoded.error)}`
+}
+
+const keyText = (key: Buffer | null): string =>
+  key === null || isUtf8(key) ? `"key":${JSON.stringify(key && key.toString())}` : `"keyBase64":"${key.toString("base64")}"`
 
 function valueText(value: Buffer | null, form: ValueForm): string {
   if (value === null) return '"value":null'
-  if (form !== "base64" && isUtf8(value)) {
+  if ((form === "text" || form === "json") && isUtf8(value)) {
     const text = value.toString()
     if (form === "text") return `"valueText":${JSON.stringify(text)}`
     if (isJson(text)) return `"valueJson":${compactJson(text)}`

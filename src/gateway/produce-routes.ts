@@ -39,6 +39,7 @@ import {
 } from "../http/problem.js"
 import type { SimpleAnswer } from "../http/simple-requests.js"
 import { type Call, responseOf, type Route, route } from "../http/route.js"
+import { hasSchema } from "./schema-records.js"
 import type { Services } from "./services.js"
 
 const params = v.strictObject({ topic: topicNameSchema })
@@ -101,8 +102,8 @@ export const resultSchema = v.strictObject({
 const mixedSchema = v.strictObject({ topic: v.string(), results: v.array(resultSchema) })
 
 const problems = {
-  400: "the body is not a valid record: `field` names the place",
-  404: "the topic does not exist and the cluster does not create it, or the partition does not exist; nothing is stored",
+  400: "the body is not a valid record, or does not match its schema: `field` names the place",
+  404: "the topic does not exist and the cluster does not create it, or the partition or the schema does not exist; nothing is stored",
   413: "the body, or a record, is too large",
   415: "the body is not JSON",
   422: "the Idempotency-Key was used with another body",
@@ -120,17 +121,28 @@ const headers = {
 }
 
 export function produceRoutes(services: Services): Route[] {
-  const { lookup, producer } = services
+  const { lookup, producer, schemaRecords } = services
 
   const place = async (topic: string): Promise<TopicView> =>
     lookup.known(topic) ?? (await services.missingTopics.findOrCreate(topic))
 
-  const send = (topic: string, record: RecordInput, view: TopicView, at?: string): Promise<RecordMetadata> => {
-    const { partition } = record
-    const send = () => producer.send(toProducerRecord(topic, record, at))
+  const sendRecord = (record: ProducerRecord, view: TopicView): Promise<RecordMetadata> => {
+    const { topic, partition } = record
     return partition === undefined || partition < view.partitions.length
-      ? send()
-      : lookup.findPartition(topic, partition).then(send)
+      ? producer.send(record)
+      : lookup.findPartition(topic, partition).then(() => producer.send(record))
+  }
+
+  /** Returns a function that sends records in the order of its calls, also if some wait for their schema. */
+  const senderFor = (topic: string, view: TopicView): ((input: RecordInput) => Promise<RecordMetadata>) => {
+    let before: Promise<unknown> | undefined
+    return (input) => {
+      if (before === undefined && !hasSchema(input)) return sendRecord(toProducerRecord(topic, input), view)
+      const encoded = Promise.resolve(before).then(() => schemaRecords.encode(topic, input))
+      const stored = encoded.then((record) => sendRecord(record, view))
+      before = encoded.catch(() => {})
+      return stored
+    }
   }
 
   /**
@@ -148,7 +160,7 @@ export function produceRoutes(services: Services): Route[] {
   const storeOne = async (topic: string, record: RecordInput): Promise<StoredOutcome> => {
     const view = await place(topic)
     try {
-      return done(200, storedText(await send(topic, record, view)))
+      return done(200, storedText(await senderFor(topic, view)(record)))
     } catch (error) {
       throw await whyFailed(topic, error)
     }
@@ -167,6 +179,12 @@ export function produceRoutes(services: Services): Route[] {
     return toProducerRecord(topic, message, `messages.${index}.`)
   }
 
+  /** Replaces the records that have a schema by their encoded form. */
+  const encodeAll = async (records: ProducerRecord[], messages: readonly RecordInput[]): Promise<void> => {
+    for (const [index, message] of messages.entries())
+      if (hasSchema(message)) records[index] = await schemaRecords.encode(records[index]!.topic, message, `messages.${index}.`)
+  }
+
   const storeAtomically = async (topic: string, messages: BatchInput["messages"]): Promise<StoredOutcome> => {
     const byTopic = new Map<string, RecordInput[]>([[topic, []]])
     for (const message of messages) {
@@ -181,6 +199,7 @@ export function produceRoutes(services: Services): Route[] {
       const name = message.topic ?? topic
       return checked(name, counts.get(name)!, message, index)
     })
+    if (messages.some(hasSchema)) await encodeAll(records, messages)
     const stored = await services.atomicRecords.store(records)
     const hasTopics = messages.some((message) => message.topic !== undefined)
     return done(
@@ -207,6 +226,7 @@ export function produceRoutes(services: Services): Route[] {
         )
       return checked(topic, count, message, index)
     })
+    if (messages.some(hasSchema)) await encodeAll(records, messages)
     const settled = await producer.sendAllSettled(records)
     const { offsets, partitions, failed } = settled
     if (failed.size === 0) return done(200, JSON.stringify({ topic, offsets, partitions }))
@@ -257,10 +277,7 @@ export function produceRoutes(services: Services): Route[] {
           description: "One record per line. The response is application/x-ndjson with one result per line.",
           handle: async (call) => {
             const { topic } = call.params
-            const open = async () => {
-              const view = await place(topic)
-              return (record: RecordInput) => send(topic, record, view)
-            }
+            const open = async () => senderFor(topic, await place(topic))
             const key = call.context.req.header("idempotency-key")
             const keyed =
               key === undefined ? undefined : services.keyedBodies.begin(scopeOf(services, call.context), key)

@@ -13,9 +13,8 @@ import { earliestTimestamp, type Isolation, isolations, latestTimestamp } from "
 import {
   offsetOutOfRange,
   outputRecordSchema,
-  outputText,
+  type OutputForms,
   topicNameSchema,
-  type ValueForm,
   valueForms,
 } from "./payload.js"
 import { badField, type ProblemBody, problemOf, defect } from "../http/problem.js"
@@ -36,7 +35,11 @@ export const partitionText = integerText("partition", 0, 0x7fffffff)
 export const timestampText = integerText("timestamp", 0, 8.64e15)
 export const valueFormSchema = v.pipe(
   v.optional(v.picklist(valueForms, `value: write ${valueForms.join(", ")}`), "base64"),
-  v.description("Form of values if their bytes allow it: base64 as `value`, UTF-8 as `valueText`, JSON as `valueJson`"),
+  v.description("Form of values if their bytes allow it: base64 as `value`, UTF-8 as `valueText`, JSON as `valueJson`; schema: decoded with the registry, as `valueJson`"),
+)
+export const keyFormSchema = v.pipe(
+  v.optional(v.picklist(["schema"], "key: write schema, or omit it")),
+  v.description("Decodes keys with the registry, as `keyJson`"),
 )
 export const isolationSchema = v.pipe(
   v.optional(v.picklist(isolations, `isolation: write ${isolations.join(" or ")}`), "read_uncommitted"),
@@ -87,6 +90,7 @@ export function readRoutes(services: Services): Route[] {
         timestamp: v.optional(timestampText),
         limit: v.optional(integerText("limit", 1, answerRecordsMax)),
         value: valueFormSchema,
+        key: keyFormSchema,
         isolation: isolationSchema,
       }),
       answers: {
@@ -102,7 +106,7 @@ export function readRoutes(services: Services): Route[] {
         503: "no broker can be reached, or the partition has no leader",
       },
       async handle({ context, params: { topic, partition }, query }) {
-        const { offset, timestamp, limit = limitDefault, value, isolation } = query
+        const { offset, timestamp, limit = limitDefault, isolation } = query
         if (offset !== undefined && timestamp !== undefined)
           throw badField("timestamp", "offset and timestamp are both given", "write one of them")
         const from =
@@ -116,7 +120,7 @@ export function readRoutes(services: Services): Route[] {
               )
         const page = await lookup.read(topic, partition, from, { limit, maxBytes: answerBytesMax, isolation })
         if (page.isOutOfRange) throw offsetOutOfRange("offset", from, page.logStartOffset, page.highWatermark)
-        const messages = page.records.map((record) => outputText(record, value))
+        const messages = await services.schemaRecords.outputTexts(page.records, query)
         if (accepts(context, ndjson))
           return new Response(linesOf(messages), {
             headers: { "content-type": ndjson, "next-offset": String(page.nextOffset) },
@@ -146,6 +150,7 @@ export function readRoutes(services: Services): Route[] {
         ),
         partition: v.optional(partitionText),
         value: valueFormSchema,
+        key: keyFormSchema,
         isolation: isolationSchema,
       }),
       headers: {
@@ -184,7 +189,7 @@ export function readRoutes(services: Services): Route[] {
         for (const [partition, offset] of cursor) consumer.seek(topic, partition, BigInt(offset))
         const asLines = accepts(context, ndjson)
         const leaving = new AbortController()
-        const events = follow(consumer, cursor, asLines, query.value, leaving.signal)
+        const events = follow(services, consumer, cursor, asLines, query, leaving.signal)
         return new Response(
           streamOf(events, () => {
             leaving.abort()
@@ -265,10 +270,11 @@ const positionEvent = (cursor: Cursor): string => `id: ${cursorText(cursor)}\nev
 const errorEvent = (body: ProblemBody): string => `event: error\ndata: ${JSON.stringify(body)}\n\n`
 
 async function* follow(
+  { schemaRecords }: Services,
   consumer: Consumer,
   cursor: Cursor,
   asLines: boolean,
-  form: ValueForm,
+  forms: OutputForms,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer> {
   // The first event confirms the connection and contains the position.
@@ -278,9 +284,9 @@ async function* follow(
     try {
       const records = await consumer.poll({ max: streamRecordsMax, timeoutMs: heartbeatIntervalMs, signal })
       if (signal.aborted) return
-      for (const record of records) {
-        cursor.set(record.partition, Number(record.offset) + 1)
-        const data = outputText(record, form)
+      for (const [index, data] of (await schemaRecords.outputTexts(records, forms)).entries()) {
+        const { partition, offset } = records[index]!
+        cursor.set(partition, Number(offset) + 1)
         text += asLines ? `${data}\n` : `id: ${cursorText(cursor)}\nevent: record\ndata: ${data}\n\n`
       }
       if (records.length === 0) text = asLines ? "\n" : ": alive\n\n"

@@ -13,6 +13,7 @@ import type { Idempotency } from "../http/idempotency.js"
 import type { KeyedBodies } from "./keyed-lines.js"
 import type { Occupancy } from "../http/occupancy.js"
 import type { Isolation, Lookup } from "../client/lookup.js"
+import type { SchemaRecords } from "./schema-records.js"
 import type { MissingTopics } from "./missing-topics.js"
 
 export interface Probes {
@@ -65,6 +66,7 @@ export interface Services extends SharedServices {
   readonly groups: GroupSessions
   /** The schema registry, with the rights of the caller. */
   readonly registry: RegistryApi
+  readonly schemaRecords: SchemaRecords
   /** Keeps the clients open until the returned function is called. */
   hold(): () => void
   /**

@@ -22,6 +22,8 @@ import { Observer, type RecordsOptions, type TopicSpec, type TopicState } from "
 import type { RealWorld } from "./real-world.js"
 import { manualClientDefaults, manualProducerDefaults } from "./short-pauses.js"
 import { Until } from "./until.js"
+import type { RegistryClient } from "../client/schema/registry-client.js"
+import type { TestRegistry } from "./registry.js"
 import type { TestUser } from "./security.js"
 
 /** The HTTP API of a test broker. */
@@ -48,6 +50,7 @@ export interface BrokerParts {
   /** Undefined in `simulate`. */
   readonly real?: RealWorld
   readonly http?: HttpApi | undefined
+  readonly registry?: TestRegistry | undefined
   fork(state: BrokerState): Promise<Broker>
   onClosed(): Promise<void>
 }
@@ -136,6 +139,16 @@ export class Broker implements AsyncDisposable {
     const { http } = this.parts
     if (http === undefined) throw new ConfigError("this broker has no HTTP API; create it with http: true")
     return http.url
+  }
+
+  /**
+   * A client of the schema registry, connected in memory and with all rights. It is the option `registry` of
+   * `schema()`. Errors: ConfigError if the broker was created without it.
+   */
+  get registry(): RegistryClient {
+    const { registry } = this.parts
+    if (registry === undefined) throw new ConfigError("this broker has no schema registry; create it with registry: true")
+    return registry.client
   }
 
   /** The option `tls` of a client for the port, and `ssl` of kafkajs. Errors: ConfigError if the broker has no TLS. */
@@ -316,7 +329,7 @@ export class Broker implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    const { cluster, time, http, onClosed } = this.parts
+    const { cluster, time, http, registry, onClosed } = this.parts
     this.#observer.close()
     const clients = [...this.#clients, ...(this.#own === undefined ? [] : [this.#own.client])]
     // Closing waits for a producer's records and for the leave request of a group member. No broker may be running to
@@ -324,7 +337,7 @@ export class Broker implements AsyncDisposable {
     const patience = new Promise<void>((resolve) =>
       time.envOf(cluster.observer).timers.after(clientCloseMsMax, () => resolve()),
     )
-    const closing = [...clients.map((client) => client.close()), ...(http === undefined ? [] : [http.finish()])]
+    const closing = [...clients.map((client) => client.close()), http?.finish(), registry?.close()].filter(Boolean)
     if (closing.length > 0) await time.passUntil(Promise.race([Promise.allSettled(closing), patience]))
     await onClosed()
   }

@@ -40,6 +40,8 @@ export interface BrokerOptions extends SecurityOptions {
    * `ottla.http.listeners` does the same. Default: no HTTP API.
    */
   readonly http?: boolean | number
+  /** Provides `broker.registry`, a schema registry that needs no port. The HTTP API always has one. */
+  readonly registry?: boolean
   /** Default: "memory". `{ directory }` keeps the data as a server would, in one folder for each broker. */
   readonly storage?: "memory" | { readonly directory: string }
   /** Broker settings with Kafka's names, as in server.properties. A setting without effect is refused. */
@@ -77,6 +79,7 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
     }),
     onRefused: (reason) => cluster.observer.env.log.log("warn", "a TLS handshake has failed", { reason }),
   }
+  const openRegistry = options.registry ? await (await import("./registry.js")).loadRegistry() : undefined
   const hasRealWork = storage !== "memory" || port !== false || hasHttp
   const wallMs = state?.wallMs ?? real.wallMs()
   const world = quietWorld(seed, wallMs)
@@ -134,6 +137,7 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
       users,
       ca: certificate?.ca ?? certificate?.cert,
       http,
+      registry: openRegistry?.(cluster),
       real,
       fork: (copied) =>
         createBroker(
@@ -226,7 +230,7 @@ function fail(message: string): never {
 
 const isPort = (port: number): boolean => Number.isInteger(port) && port >= 0 && port <= 65_535
 
-const known = ["port", "http", "storage", "settings", "topics", "brokers", "seed", "clock", "users", "acls", "tls"]
+const known = ["port", "http", "registry", "storage", "settings", "topics", "brokers", "seed", "clock", "users", "acls", "tls"]
 
 function check(options: BrokerOptions): void {
   const { port = false, http = false, storage = "memory", brokers = 1, clock = "real" } = options

@@ -20,6 +20,7 @@ import { exemptFrom, faultGate } from "./fault-gate.js"
 import { Faults } from "./faults.js"
 import type { TopicSpec } from "./observer.js"
 import type { RealWorld } from "./real-world.js"
+import type { OpenRegistry } from "./registry.js"
 import { ignoredSettings, type TestSettings, textsOf } from "./settings.js"
 import { type Misfortune, WorldFaults } from "./world-faults.js"
 import { worldGlobals } from "./world-globals.js"
@@ -34,6 +35,8 @@ export interface SimulateOptions {
   readonly brokers?: 1 | 3
   readonly topics?: Readonly<Record<string, number | TopicSpec>>
   readonly settings?: TestSettings
+  /** Provides `broker.registry`, a schema registry. */
+  readonly registry?: boolean
   /** Maximum virtual time of one seed. Default: 1 hour. */
   readonly virtualTimeMax?: Duration
 }
@@ -99,12 +102,13 @@ export async function simulate(
     throw new ConfigError(
       "simulate: this runtime is not supported, because its promises cannot be run in turns; use a current version of Node.js",
     )
+  const openRegistry = options.registry ? await (await import("./registry.js")).loadRegistry() : undefined
   let done = 0
   for (; done < count && (done === 0 || real.monotonicMs() < endMs); done++) {
-    const outcome = await runSeed(first + done, options, scenario)
+    const outcome = await runSeed(first + done, options, openRegistry, scenario)
     await leaveWorld()
     if (outcome.failure === undefined) continue
-    const again = await runSeed(first + done, options, scenario)
+    const again = await runSeed(first + done, options, openRegistry, scenario)
     await leaveWorld()
     const isSame = again.failure !== undefined && again.traceHash === outcome.traceHash
     throw new SimulationError(first + done, failureText(outcome, isSame), outcome.failure.error)
@@ -137,6 +141,7 @@ interface Outcome {
 async function runSeed(
   seed: number,
   options: SimulateOptions,
+  openRegistry: OpenRegistry | undefined,
   scenario: (world: SimulatedWorld) => Promise<void>,
 ): Promise<Outcome> {
   const world = new World(seed)
@@ -168,6 +173,7 @@ async function runSeed(
     faults,
     failures,
     isInMemory: true,
+    registry: openRegistry?.(cluster),
     fork: () => Promise.reject(new ConfigError("fork is not available in simulate; use snapshot and restore")),
     onClosed: async () => {
       for (const { id } of cluster.members) cluster.crash(id)

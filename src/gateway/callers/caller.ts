@@ -19,6 +19,7 @@ import { probeRoutes } from "../probe-routes.js"
 import { produceRoutes } from "../produce-routes.js"
 import { readRoutes } from "../read-routes.js"
 import { RouteLookup } from "../route-lookup.js"
+import { SchemaRecords } from "../schema-records.js"
 import type { Services, SharedServices } from "../services.js"
 import type { Credentials } from "./credentials.js"
 
@@ -83,6 +84,7 @@ export class Caller {
     const rights = new Rights(security && lookup)
     const store =
       schemas.store ?? (() => (this.#ownStore ??= new RegistryStore(env, { ...schemas, bootstrap, security })))
+    const registry = new RegistryApi(env, () => ({ store: store(), rights, lookup, version: schemas.version }), schemas.isAlone)
     this.services = {
       ...shared,
       occupancy,
@@ -98,11 +100,8 @@ export class Caller {
         deliveryTimeoutMs,
       ),
       admin,
-      registry: new RegistryApi(
-        env,
-        () => ({ store: store(), rights, lookup, version: schemas.version }),
-        schemas.isAlone,
-      ),
+      registry,
+      schemaRecords: new SchemaRecords(env.clock, registry),
       groups: new GroupSessions(
         env,
         openGroupConsumer,

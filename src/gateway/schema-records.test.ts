@@ -1,0 +1,60 @@
+import assert from "node:assert/strict"
+import { before, test } from "node:test"
+import { loadLanguages } from "../client/schema/languages.js"
+import { avro, inRegistryWorld } from "../registry/fixtures/registry-world.js"
+
+before(loadLanguages)
+
+const schemas = {
+  AVRO: '{"type":"record","name":"R","fields":[{"name":"n","type":"long"}]}',
+  JSON: '{"type":"object","properties":{"n":{"type":"integer"}},"required":["n"]}',
+  PROTOBUF: 'syntax = "proto3"; message R { int64 n = 1; }',
+}
+const page = "/topics/t/partitions/0/records"
+
+for (const [schemaType, schema] of Object.entries(schemas))
+  test(`${schemaType}: JSON is checked, stored with the id of its schema, and returned with all digits`, () =>
+    inRegistryWorld(async (r) => {
+      const { g } = r
+      await g.t.createTopic("t")
+      await g.refused(g.post("/topics/t/messages", { valueJson: { n: 1 }, schema: true }), 404, "schema")
+      await r.register("t-value", schema, { schemaType })
+      await r.register("keys", '"string"')
+      const body = '{"keyJson":"k","keySchema":{"subject":"keys"},"valueJson":{"n":9007199254740993},"schema":true}'
+      assert.equal((await g.post("/topics/t/messages", body)).status, 200)
+      const messages = [{ n: 1 }, { n: "x" }].map((valueJson) => ({ valueJson, schema: true }))
+      await g.refused(g.post("/topics/t/messages/batch", { messages }), 400, "messages.1.valueJson.n")
+      await g.refused(g.post("/topics/t/messages", { valueText: "x", schema: true }), 400, "schema")
+      const stored = (await g.get(page)).json.messages
+      assert.deepEqual(stored.map(({ value }) => Buffer.from(value as string, "base64").toString("hex", 0, 5)), ["0000000001"])
+      assert.match((await g.get(`${page}?value=schema&key=schema`)).text, /"keyJson":"k","valueJson":\{"n":"?9007199254740993"?\}/)
+    }))
+
+test("lines keep their order while some wait for a schema, and a record that cannot be decoded keeps its bytes", () =>
+  inRegistryWorld(async (r) => {
+    const { g } = r
+    await g.t.createTopic("t")
+    await r.register("t-value", avro("R", "a"))
+    await r.register("t-value", avro("R", "a", "b?"))
+    const lines = [
+      { valueJson: { a: 1 }, schema: true },
+      { valueText: "text" },
+      { valueJson: { a: "x" }, schema: true },
+      { valueJson: { a: 2 }, schema: { version: 1 } },
+      { key: "k", schema: true },
+    ]
+    const headers = { "content-type": "application/x-ndjson" }
+    const { text } = await g.post("/topics/t/messages", lines.map((each) => JSON.stringify(each)).join("\n"), { headers })
+    assert.deepEqual(text.trim().split("\n").map((line) => JSON.parse(line).offset), [0, 1, undefined, 2, 3])
+    const [first, second, third, tombstone] = (await g.get(`${page}?value=schema`)).json.messages
+    assert.deepEqual([first!.valueJson, third!.valueJson, tombstone!.value], [{ a: 1, b: 0 }, { a: 2 }, null])
+    assert.equal(second!.value, btoa("text"))
+    assert.match(second!.valueError as string, /no id of a schema/)
+    const stream = await g.request("GET", "/topics/t/stream?from=earliest&value=schema", undefined, {
+      headers: { accept: "application/x-ndjson" },
+    })
+    for await (const chunk of stream.body!) {
+      assert.match(Buffer.from(chunk).toString(), /"valueJson":\{"a":1,"b":0\}/)
+      break
+    }
+  }))
