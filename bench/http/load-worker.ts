@@ -160,7 +160,7 @@ const [a, b, c, d] = numbers.map(Number) as [number, number, number, number]
 const result = await (load === "readers"
   ? readers(Number(port), place, a, b)
   : load === "get"
- ? requests(Number(port), requestOf("GET", place, ""), a, b)
- : requests(Number(port), requestOf("POST", place, recordsBody(a, b)), c, d))
+    ? requests(Number(port), requestOf("GET", place, ""), a, b)
+    : requests(Number(port), requestOf("POST", place, recordsBody(a, b)), c, d))
 process.stdout.write(`${JSON.stringify({ ...result, cpuSeconds: process.cpuUsage().user / 1e6 })}\n`)
 process.exit(0)

@@ -50,7 +50,8 @@ function libraryAlone(type: Type): Trip {
     }
   }
   const message = protobuf.parse(proto).root.lookupType("shop.Order")
-  return () => message.verify(order) ?? message.toObject(message.decode(message.encode(order).finish()), { defaults: true })
+  return () =>
+    message.verify(order) ?? message.toObject(message.decode(message.encode(order).finish()), { defaults: true })
 }
 
 async function trips(type: Type, url: string, load: NodeJS.Require): Promise<Trip[]> {
@@ -67,12 +68,17 @@ async function trips(type: Type, url: string, load: NodeJS.Require): Promise<Tri
   const name = { AVRO: "Avro", JSON: "Json", PROTOBUF: "Protobuf" }[type]
   const checks = type === "JSON" && { validate: true }
   const reader = new library[`${name}Deserializer`](client, library.SerdeType.VALUE, { ...checks })
-  const writer = new library[`${name}Serializer`](client, library.SerdeType.VALUE, { useLatestVersion: true, ...checks })
+  const writer = new library[`${name}Serializer`](client, library.SerdeType.VALUE, {
+    useLatestVersion: true,
+    ...checks,
+  })
   let value: object = order
   if (type === "PROTOBUF") {
     // This client writes only messages of a type that it knows.
     const { createFileRegistry, create, fromBinary } = load("@bufbuild/protobuf")
-    const { schema: bytes } = (await (await fetch(`${url}/schemas/ids/${id}?format=serialized`)).json()) as { schema: string }
+    const { schema: bytes } = (await (await fetch(`${url}/schemas/ids/${id}?format=serialized`)).json()) as {
+      schema: string
+    }
     const file = fromBinary(load("@bufbuild/protobuf/wkt").FileDescriptorProtoSchema, Buffer.from(bytes, "base64"))
     const message = createFileRegistry(file, () => undefined).getMessage("shop.Order")
     writer.registry.add(message)
@@ -118,7 +124,9 @@ export async function codecTable(processes: Processes, work: string, url: string
     const [own, library, ...others] = rates as [number, number, ...number[]]
     const ratio = (to: number, target: number) => `${(own / to).toFixed(2)} (${own / to >= target ? "met" : "missed"})`
     const cells = rates.map((rate) => Math.round(rate).toLocaleString("en"))
-    lines.push(`| ${[type, ...cells, ratio(library, targets.library), ratio(Math.max(...others), targets.clients)].join(" | ")} |`)
+    lines.push(
+      `| ${[type, ...cells, ratio(library, targets.library), ratio(Math.max(...others), targets.clients)].join(" | ")} |`,
+    )
   }
   return lines.join("\n")
 }

@@ -33,7 +33,9 @@ const texts: Readonly<Record<string, (number: number) => string>> = {
       properties: Object.fromEntries(names("j").map((name) => [name, { type: "string" }])),
     }),
   PROTOBUF: (number) =>
-    `syntax = "proto3"; message Order { ${names(`f${number}`).map((name, at) => `string ${name} = ${at + 1};`).join(" ")} }`,
+    `syntax = "proto3"; message Order { ${names(`f${number}`)
+      .map((name, at) => `string ${name} = ${at + 1};`)
+      .join(" ")} }`,
 }
 
 export async function startBroker(processes: Processes, root: string, work: string, isNew: boolean) {
@@ -130,6 +132,11 @@ export async function serverTable(processes: Processes, root: string, work: stri
       row(`${type}: ${check}, first after a start`, of(`${type} first`), "ms", 100),
       row(`${type}: the same again`, of(`${type} later`), "ms", 100),
     ]),
-    row(`start of a broker, minus that of the last commit without a registry (${starts} runs)`, await addedStartMs(processes, root, work), "ms", 5),
+    row(
+      `start of a broker, minus that of the last commit without a registry (${starts} runs)`,
+      await addedStartMs(processes, root, work),
+      "ms",
+      5,
+    ),
   ].join("\n")
 }

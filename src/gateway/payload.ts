@@ -281,7 +281,9 @@ export interface OutputForms {
 }
 
 /** A key or a value that was decoded with its schema, or the reason why it was not. */
-export type Decoded = { readonly json: string; readonly error?: undefined } | { readonly json?: undefined; readonly error: string }
+export type Decoded =
+  | { readonly json: string; readonly error?: undefined }
+  | { readonly json?: undefined; readonly error: string }
 
 export const outputHeaderSchema = v.strictObject({
   name: v.string(),
@@ -332,7 +334,9 @@ function decodedText(part: string, decoded: Decoded | undefined, otherwise: stri
 }
 
 const keyText = (key: Buffer | null): string =>
-  key === null || isUtf8(key) ? `"key":${JSON.stringify(key && key.toString())}` : `"keyBase64":"${key.toString("base64")}"`
+  key === null || isUtf8(key)
+    ? `"key":${JSON.stringify(key && key.toString())}`
+    : `"keyBase64":"${key.toString("base64")}"`
 
 function valueText(value: Buffer | null, form: ValueForm): string {
   if (value === null) return '"value":null'

@@ -182,7 +182,8 @@ export function produceRoutes(services: Services): Route[] {
   /** Replaces the records that have a schema by their encoded form. */
   const encodeAll = async (records: ProducerRecord[], messages: readonly RecordInput[]): Promise<void> => {
     for (const [index, message] of messages.entries())
-      if (hasSchema(message)) records[index] = await schemaRecords.encode(records[index]!.topic, message, `messages.${index}.`)
+      if (hasSchema(message))
+        records[index] = await schemaRecords.encode(records[index]!.topic, message, `messages.${index}.`)
   }
 
   const storeAtomically = async (topic: string, messages: BatchInput["messages"]): Promise<StoredOutcome> => {

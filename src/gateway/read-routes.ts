@@ -10,13 +10,7 @@ import * as v from "valibot"
 import type { Consumer } from "../client/consumer/consumer.js"
 import { answerBytesMax, answerRecordsMax } from "./limits.js"
 import { earliestTimestamp, type Isolation, isolations, latestTimestamp } from "../client/lookup.js"
-import {
-  offsetOutOfRange,
-  outputRecordSchema,
-  type OutputForms,
-  topicNameSchema,
-  valueForms,
-} from "./payload.js"
+import { offsetOutOfRange, outputRecordSchema, type OutputForms, topicNameSchema, valueForms } from "./payload.js"
 import { badField, type ProblemBody, problemOf, defect } from "../http/problem.js"
 import { accepts, integerText, type Route, route, textAnswer } from "../http/route.js"
 import type { Services } from "./services.js"
@@ -35,7 +29,9 @@ export const partitionText = integerText("partition", 0, 0x7fffffff)
 export const timestampText = integerText("timestamp", 0, 8.64e15)
 export const valueFormSchema = v.pipe(
   v.optional(v.picklist(valueForms, `value: write ${valueForms.join(", ")}`), "base64"),
-  v.description("Form of values if their bytes allow it: base64 as `value`, UTF-8 as `valueText`, JSON as `valueJson`; schema: decoded with the registry, as `valueJson`"),
+  v.description(
+    "Form of values if their bytes allow it: base64 as `value`, UTF-8 as `valueText`, JSON as `valueJson`; schema: decoded with the registry, as `valueJson`",
+  ),
 )
 export const keyFormSchema = v.pipe(
   v.optional(v.picklist(["schema"], "key: write schema, or omit it")),

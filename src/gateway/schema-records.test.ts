@@ -26,8 +26,14 @@ for (const [schemaType, schema] of Object.entries(schemas))
       await g.refused(g.post("/topics/t/messages/batch", { messages }), 400, "messages.1.valueJson.n")
       await g.refused(g.post("/topics/t/messages", { valueText: "x", schema: true }), 400, "schema")
       const stored = (await g.get(page)).json.messages
-      assert.deepEqual(stored.map(({ value }) => Buffer.from(value as string, "base64").toString("hex", 0, 5)), ["0000000001"])
-      assert.match((await g.get(`${page}?value=schema&key=schema`)).text, /"keyJson":"k","valueJson":\{"n":"?9007199254740993"?\}/)
+      assert.deepEqual(
+        stored.map(({ value }) => Buffer.from(value as string, "base64").toString("hex", 0, 5)),
+        ["0000000001"],
+      )
+      assert.match(
+        (await g.get(`${page}?value=schema&key=schema`)).text,
+        /"keyJson":"k","valueJson":\{"n":"?9007199254740993"?\}/,
+      )
     }))
 
 test("lines keep their order while some wait for a schema, and a record that cannot be decoded keeps its bytes", () =>
@@ -44,8 +50,16 @@ test("lines keep their order while some wait for a schema, and a record that can
       { key: "k", schema: true },
     ]
     const headers = { "content-type": "application/x-ndjson" }
-    const { text } = await g.post("/topics/t/messages", lines.map((each) => JSON.stringify(each)).join("\n"), { headers })
-    assert.deepEqual(text.trim().split("\n").map((line) => JSON.parse(line).offset), [0, 1, undefined, 2, 3])
+    const { text } = await g.post("/topics/t/messages", lines.map((each) => JSON.stringify(each)).join("\n"), {
+      headers,
+    })
+    assert.deepEqual(
+      text
+        .trim()
+        .split("\n")
+        .map((line) => JSON.parse(line).offset),
+      [0, 1, undefined, 2, 3],
+    )
     const [first, second, third, tombstone] = (await g.get(`${page}?value=schema`)).json.messages
     assert.deepEqual([first!.valueJson, third!.valueJson, tombstone!.value], [{ a: 1, b: 0 }, { a: 2 }, null])
     assert.equal(second!.value, btoa("text"))

@@ -111,9 +111,24 @@ function problemFor(error: unknown, choiceField: string, jsonField: string): unk
   if (!(error instanceof SchemaRegistryError)) return error
   const common = { field: choiceField, detail, slug: "schema-unavailable", title: "The schema cannot be read" }
   if (error.retriable)
-    return new Problem({ ...common, status: 503, kafka: "BROKER_NOT_AVAILABLE", retriable: true, remedy: "try again later" })
+    return new Problem({
+      ...common,
+      status: 503,
+      kafka: "BROKER_NOT_AVAILABLE",
+      retriable: true,
+      remedy: "try again later",
+    })
   if (error.status === 403)
-    return new Problem({ ...common, status: 403, kafka: "TOPIC_AUTHORIZATION_FAILED", remedy: "add an ACL that allows Read on the subject" })
+    return new Problem({
+      ...common,
+      status: 403,
+      kafka: "TOPIC_AUTHORIZATION_FAILED",
+      remedy: "add an ACL that allows Read on the subject",
+    })
   const status = error.isNotFound ? 404 : 400
-  return new Problem({ ...common, status, remedy: "register it with POST /subjects/{subject}/versions; GET /subjects lists all" })
+  return new Problem({
+    ...common,
+    status,
+    remedy: "register it with POST /subjects/{subject}/versions; GET /subjects lists all",
+  })
 }

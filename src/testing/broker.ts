@@ -147,7 +147,8 @@ export class Broker implements AsyncDisposable {
    */
   get registry(): RegistryClient {
     const { registry } = this.parts
-    if (registry === undefined) throw new ConfigError("this broker has no schema registry; create it with registry: true")
+    if (registry === undefined)
+      throw new ConfigError("this broker has no schema registry; create it with registry: true")
     return registry.client
   }
 

@@ -230,7 +230,20 @@ function fail(message: string): never {
 
 const isPort = (port: number): boolean => Number.isInteger(port) && port >= 0 && port <= 65_535
 
-const known = ["port", "http", "registry", "storage", "settings", "topics", "brokers", "seed", "clock", "users", "acls", "tls"]
+const known = [
+  "port",
+  "http",
+  "registry",
+  "storage",
+  "settings",
+  "topics",
+  "brokers",
+  "seed",
+  "clock",
+  "users",
+  "acls",
+  "tls",
+]
 
 function check(options: BrokerOptions): void {
   const { port = false, http = false, storage = "memory", brokers = 1, clock = "real" } = options

@@ -84,7 +84,11 @@ export class Caller {
     const rights = new Rights(security && lookup)
     const store =
       schemas.store ?? (() => (this.#ownStore ??= new RegistryStore(env, { ...schemas, bootstrap, security })))
-    const registry = new RegistryApi(env, () => ({ store: store(), rights, lookup, version: schemas.version }), schemas.isAlone)
+    const registry = new RegistryApi(
+      env,
+      () => ({ store: store(), rights, lookup, version: schemas.version }),
+      schemas.isAlone,
+    )
     this.services = {
       ...shared,
       occupancy,
