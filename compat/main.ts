@@ -52,6 +52,9 @@ import { MovingCluster } from "./cluster/moving-cluster.js"
 import { killLoop } from "./kill-loop.js"
 import { librdkafkaSuite } from "./librdkafka/suite.js"
 import { parseOptions } from "./options.js"
+import { registryClients } from "./registry/clients.js"
+import { registryKarapace } from "./registry/karapace.js"
+import { registryKillLoop } from "./registry/kill-loop.js"
 import { securityQuotas } from "./security/quotas.js"
 import { renewalUnderLoad } from "./security/renewal.js"
 import { tlsScan } from "./security/tls-scan.js"
@@ -100,6 +103,9 @@ const checks: readonly Check[] = [
   ...securityMatrixChecks,
   securityDataDirectory,
   ...otherClientChecks,
+  registryClients,
+  registryKarapace,
+  registryKillLoop,
   connectStandalone,
   streamsWordCount,
   renewalUnderLoad,

@@ -18,12 +18,16 @@ export const modules = {
 }
 
 /** Builds the program in the folder `sources` and returns its path. Errors: `Skip`. */
-export async function goProgram(name: string, sources: string): Promise<string> {
+export async function goProgram(
+  name: string,
+  sources: string,
+  required: Readonly<Record<string, string>> = modules,
+): Promise<string> {
   if (!onPath("go")) throw new Skip("go is missing")
   const home = join(workDirectory, name)
   mkdirSync(home, { recursive: true })
   for (const file of readdirSync(sources)) copyFileSync(join(sources, file), join(home, file))
-  const requirements = Object.entries(modules).map(([module, version]) => `require ${module} ${version}\n`)
+  const requirements = Object.entries(required).map(([module, version]) => `require ${module} ${version}\n`)
   writeFileSync(join(home, "go.mod"), `module compat/program\n\ngo 1.25.0\n\n${requirements.join("")}`)
   const options = { cwd: home, timeoutMs: 300_000 }
   const tidied = await run("go", ["mod", "tidy"], options)
