@@ -11,7 +11,7 @@ import { host, type Server, watchStart } from "../systems.js"
 export const runs = 5
 const schemas = 10_000
 const versions = 100
-const starts = 41
+const starts = 31
 const connections = 64
 const lookupSeconds = 3
 const lastCommitWithoutRegistry = "274c69436f064a583b7a90a56f83f0fbe270500f"

@@ -15,7 +15,7 @@ import type { Route } from "../http/route.js"
 import type { SimpleAnswer, SimpleRequest } from "../http/simple-requests.js"
 import { Samples, type Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
-import { RegistryStore } from "../registry/store.js"
+import { LazyStore } from "../registry/mount.js"
 import type { GatewayAccess } from "./callers/access.js"
 import { Caller, type CallerOptions } from "./callers/caller.js"
 import { Callers } from "./callers/callers.js"
@@ -60,7 +60,6 @@ export class Gateway {
   /** It has no credentials. With security it serves only the routes that are open to everybody. */
   readonly #common: Caller
   readonly #callers: Callers | undefined
-  #schemas: RegistryStore | undefined
   #isClosed = false
 
   constructor(
@@ -83,7 +82,7 @@ export class Gateway {
       },
       bodyBytesMax,
       schemas: {
-        store: own && (() => (this.#schemas ??= new RegistryStore(env, { ...own, topic }))),
+        store: own && new LazyStore(env, { ...own, topic }),
         topic,
         version,
         isAlone: options.isRegistry === true,
@@ -152,7 +151,7 @@ export class Gateway {
     const callers = [this.#common, ...(this.#callers?.all ?? [])]
     await Promise.all(callers.map(({ services }) => services.groups.close()))
     await this.#shared.occupancy.empty(this.env.timers, stopWaitMsMax)
-    await Promise.all([...callers, this.#schemas].map((each) => each?.close()))
+    await Promise.all([...callers, this.#shared.schemas.store].map((each) => each?.close()))
   }
 }
 

@@ -335,7 +335,7 @@ function decodedText(part: string, decoded: Decoded | undefined, otherwise: stri
 
 const keyText = (key: Buffer | null): string =>
   key === null || isUtf8(key)
-    ? `"key":${JSON.stringify(key && key.toString())}`
+    ? `"key":${JSON.stringify(key?.toString() ?? null)}`
     : `"keyBase64":"${key.toString("base64")}"`
 
 function valueText(value: Buffer | null, form: ValueForm): string {

@@ -5,8 +5,7 @@ import type { Producer } from "../client/producer/producer.js"
 import type { Env } from "../env/env.js"
 import type { Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
-import type { RegistryApi } from "../registry/api.js"
-import type { RegistryStore } from "../registry/store.js"
+import type { LazyStore, RegistryMount } from "../registry/mount.js"
 import type { AtomicRecords } from "./atomic-records.js"
 import type { GroupSessions } from "./group-sessions.js"
 import type { Idempotency } from "../http/idempotency.js"
@@ -45,8 +44,8 @@ export interface SharedServices {
 }
 
 export interface SharedSchemas {
-  /** Opens the store on first use. Undefined: each caller has its own. */
-  readonly store: (() => RegistryStore) | undefined
+  /** Undefined: each caller has its own. */
+  readonly store: LazyStore | undefined
   readonly topic: string | undefined
   readonly version: string
   /** Only the registry and the probes are served. */
@@ -65,7 +64,7 @@ export interface Services extends SharedServices {
   readonly admin: Admin
   readonly groups: GroupSessions
   /** The schema registry, with the rights of the caller. */
-  readonly registry: RegistryApi
+  readonly registry: RegistryMount
   readonly schemaRecords: SchemaRecords
   /** Keeps the clients open until the returned function is called. */
   hold(): () => void

@@ -1,6 +1,5 @@
 /** One request to the registry, as its routes see it: parameters, body, and the form of schemas in the response. */
 import * as v from "valibot"
-import type { Lookup } from "../client/lookup.js"
 import { guidOf, numberMax } from "./content.js"
 import { withoutEmpty } from "./contracts.js"
 import { errors, RegistryError } from "./errors.js"
@@ -15,8 +14,6 @@ import { tagsOf } from "./tags.js"
 export interface RegistryServices {
   readonly store: RegistryStore
   readonly rights: Rights
-  /** With the login of the caller. */
-  readonly lookup: Lookup
   readonly version: string
 }
 

@@ -1,5 +1,7 @@
 /** Lists the errors of the registry, with the codes and messages of Confluent's. Clients compare both. */
 
+export const registryMediaType = "application/vnd.schemaregistry.v1+json"
+
 export class RegistryError extends Error {
   override name = "RegistryError"
   constructor(
@@ -12,6 +14,10 @@ export class RegistryError extends Error {
 
   get status(): number {
     return this.code < 1000 ? this.code : Math.floor(this.code / 100)
+  }
+
+  body(code = this.code): string {
+    return JSON.stringify({ error_code: code, message: this.message })
   }
 }
 

@@ -3,7 +3,7 @@ import { RegistryClient } from "../client/schema/registry-client.js"
 import { registryHeaders } from "../client/schema/transport.js"
 import { type Mount, targetOf } from "../http/mount.js"
 
-export const clientOf = (api: Mount): RegistryClient =>
+export const clientOf = (api: Pick<Mount, "answer">): RegistryClient =>
   new RegistryClient((method, path, body = "") =>
     api.answer({
       method,

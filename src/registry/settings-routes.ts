@@ -93,8 +93,8 @@ export const settingsRoutes: readonly RegistryRoute[] = [
   }),
   on("GET /", () => ({})),
   on("POST /", () => ({})),
-  on("GET /v1/metadata/id", async (_, { lookup }) => {
-    const { clusterId } = await lookup.metadata([])
+  on("GET /v1/metadata/id", async (_, { store }) => {
+    const { clusterId } = await store.lookup.metadata([])
     return {
       scope: { path: [], clusters: { "kafka-cluster": clusterId, "schema-registry-cluster": "schema-registry" } },
     }

@@ -13,12 +13,15 @@ import type { ProbeSource } from "../gateway/gateway.js"
 import { loadGateway } from "../gateway/load-gateway.js"
 import { version } from "../gateway/version.js"
 import { HttpServer } from "../http/sockets/server.js"
+import { loadRegistryCode } from "../registry/mount.js"
 import type { HttpApi } from "./broker.js"
 import { configOf, type TestCluster } from "./cluster.js"
 import { gatewayPauseMsMax } from "./short-pauses.js"
 
 /** Errors: NetworkError for a port that is in use. */
 export async function serveHttp(cluster: TestCluster, hasUsers: boolean): Promise<HttpApi> {
+  // A manual clock does not wait for an import.
+  await loadRegistryCode()
   const config = configOf(cluster.member(1).settings)
   const settings = gatewaySettings(config)
   const server = new HttpServer()

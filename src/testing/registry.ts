@@ -8,7 +8,6 @@ import type { RegistryClient } from "../client/schema/registry-client.js"
 import { version } from "../gateway/version.js"
 import { RegistryApi } from "../registry/api.js"
 import { clientOf } from "../registry/in-process.js"
-import { Rights } from "../registry/rights.js"
 import { RegistryStore } from "../registry/store.js"
 import { configOf, type TestCluster } from "./cluster.js"
 import { gatewayPauseMsMax } from "./short-pauses.js"
@@ -26,7 +25,6 @@ export async function loadRegistry(): Promise<OpenRegistry> {
     const env = cluster.envOf("observer", gatewayPauseMsMax)
     const topic = configOf(cluster.member(1).settings).string("ottla.registry.topic") ?? undefined
     const store = new RegistryStore(env, { bootstrap: cluster.internalBootstrap, topic })
-    const services = { store, rights: new Rights(undefined), lookup: store.lookup, version }
-    return { client: clientOf(new RegistryApi(env, () => services)), close: () => store.close() }
+    return { client: clientOf(new RegistryApi(env, store, undefined, version)), close: () => store.close() }
   }
 }

@@ -3,9 +3,7 @@ import { ClientCore } from "../../client/core.js"
 import { unobserved } from "../../client/observer.js"
 import { parseBootstrap } from "../../client/options.js"
 import type { Route } from "../../http/route.js"
-import { RegistryApi } from "../../registry/api.js"
-import { Rights } from "../../registry/rights.js"
-import { RegistryStore } from "../../registry/store.js"
+import { LazyStore, RegistryMount } from "../../registry/mount.js"
 import type { ConnectionSecurity } from "../../security/connection-security.js"
 import { excludesWaiting } from "../../client/options.js"
 import { adminRoutes } from "../admin-routes.js"
@@ -47,7 +45,7 @@ export class Caller {
   usedMs = 0
   #holds = 0
   readonly #clients: readonly ClientCore[]
-  #ownStore: RegistryStore | undefined
+  readonly #ownStore: LazyStore | undefined
 
   constructor(
     shared: SharedServices,
@@ -81,14 +79,8 @@ export class Caller {
     const idPrefix = credentials?.user === undefined ? "ottla-http-" : `ottla-http-${credentials.user}:`
     const occupancy = credentials === undefined ? shared.occupancy : shared.occupancy.half()
     const members = new NamedMembers(env, admin, lookup.cluster, credentials?.identity)
-    const rights = new Rights(security && lookup)
-    const store =
-      schemas.store ?? (() => (this.#ownStore ??= new RegistryStore(env, { ...schemas, bootstrap, security })))
-    const registry = new RegistryApi(
-      env,
-      () => ({ store: store(), rights, lookup, version: schemas.version }),
-      schemas.isAlone,
-    )
+    const store = schemas.store ?? (this.#ownStore = new LazyStore(env, { topic: schemas.topic, bootstrap, security }))
+    const registry = new RegistryMount(env, { ...schemas, store, caller: security && lookup })
     this.services = {
       ...shared,
       occupancy,
