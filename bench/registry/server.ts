@@ -1,4 +1,7 @@
 /** Measures the registry of a broker: loading, lookups by id, compatibility checks, and its cost when it is unused. */
+import { once } from "node:events"
+import { createServer } from "node:http"
+import type { AddressInfo } from "node:net"
 import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
@@ -13,7 +16,7 @@ const schemas = 10_000
 const versions = 100
 const starts = 31
 const connections = 64
-const lookupSeconds = 3
+const lookupSeconds = 2
 const lastCommitWithoutRegistry = "274c69436f064a583b7a90a56f83f0fbe270500f"
 const worker = fileURLToPath(new URL("../http/load-worker.js", import.meta.url))
 
@@ -76,6 +79,21 @@ async function fill(url: string): Promise<void> {
     await ask(`${url}/subjects/s${number}/versions`, "POST", { schema: texts.AVRO!(number) })
 }
 
+/** Of the second run. */
+async function lookupRate(processes: Processes, port: number): Promise<number> {
+  const args = [worker, "get", port, "/schemas/ids/5000", connections, lookupSeconds].map(String)
+  await processes.run(process.execPath, args)
+  const { answered, seconds } = JSON.parse(await processes.run(process.execPath, args))
+  return answered / seconds
+}
+
+/** The rate of a server that only sends `body`. */
+async function limitRate(processes: Processes, body: string): Promise<number> {
+  const server = createServer((_, response) => response.end(body)).listen(0, host)
+  await once(server, "listening")
+  return lookupRate(processes, (server.address() as AddressInfo).port).finally(() => server.close())
+}
+
 /** The difference of the medians, in ms. */
 async function addedStartMs(processes: Processes, root: string, work: string): Promise<number> {
   const roots = [root, await buildCommit(processes, root, work, lastCommitWithoutRegistry)]
@@ -108,10 +126,8 @@ export async function serverTable(processes: Processes, root: string, work: stri
           }
           add(`${schemaType} ${kind}`, await timed(check))
         }
-      const args = [worker, "get", httpPort, "/schemas/ids/5000", connections, lookupSeconds].map(String)
-      await processes.run(process.execPath, args)
-      const { answered, seconds } = JSON.parse(await processes.run(process.execPath, args))
-      add("lookups", answered / seconds)
+      add("lookups", await lookupRate(processes, httpPort))
+      add("limit", await limitRate(processes, JSON.stringify(await ask(`${url}/schemas/ids/5000`))))
     } finally {
       await stop()
     }
@@ -128,6 +144,7 @@ export async function serverTable(processes: Processes, root: string, work: stri
     "|---|---:|---|",
     row(`first request after a start, which loads ${schemas.toLocaleString("en")} schemas`, of("load"), "ms", 1000),
     row(`lookups by id, ${connections} connections`, of("lookups"), "requests/s", 20_000, true),
+    `| the same response from \`node:http\` alone | ${Math.round(of("limit")).toLocaleString("en")} requests/s | |`,
     ...Object.keys(texts).flatMap((type) => [
       row(`${type}: ${check}, first after a start`, of(`${type} first`), "ms", 100),
       row(`${type}: the same again`, of(`${type} later`), "ms", 100),
