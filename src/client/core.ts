@@ -22,6 +22,7 @@ import {
   compressionOption,
   type ConsumerConfig,
   excludesWaiting,
+  isolatesRecords,
   type GroupConsumerConfig,
   limitOption,
   numberOption,
@@ -145,6 +146,7 @@ export class ClientCore implements AsyncDisposable {
       deliveryTimeoutMs: atLeastOne(limitOption("deliveryTimeoutMs", config.deliveryTimeoutMs, 120_000)),
       // By default a `sendAll` of any size succeeds as long as the brokers store records.
       limitsWaiting: config.deliveryTimeoutMs !== undefined && !(excludesWaiting in config),
+      isolatesRecords: isolatesRecords in config && kind === "producer",
       maxBlockMs: limitOption("maxBlockMs", config.maxBlockMs, 60_000),
       requestTimeoutMs: this.#requestTimeoutMs,
       retryBackoffMs: this.#retryBackoffMs,

@@ -50,7 +50,7 @@ export function schema<const S extends object | AvroPrimitive>(
   options: SchemaOptions & { readonly avro: S },
 ): Codec<AvroValue<S>, AvroInput<S>>
 export function schema<const S extends object>(options: SchemaOptions & { readonly json: S }): Codec<JsonSchemaValue<S>>
-export function schema<T = unknown>(options: SchemaOptions): Codec<T>
+export function schema<T = unknown, Sent = T>(options: SchemaOptions): Codec<T, Sent>
 export function schema(options: SchemaOptions): Codec<unknown> {
   return schemaCodec(clientEnv(), options)
 }

@@ -182,6 +182,8 @@ export interface AdminConfig {
  * include the wait for memory or for the topic, as in Kafka's Java client.
  */
 export const excludesWaiting: unique symbol = Symbol("excludesWaiting")
+/** Another such key, for records of unrelated senders: a record that the topic refuses does not fail its batch. */
+export const isolatesRecords: unique symbol = Symbol("isolatesRecords")
 
 const defaultPort = 9092
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { before, test } from "node:test"
 import { loadLanguages } from "../client/schema/languages.js"
 import { avro, inRegistryWorld } from "../registry/fixtures/registry-world.js"
+import "../registry/record-check.js"
 
 before(loadLanguages)
 
@@ -71,4 +72,19 @@ test("lines keep their order while some wait for a schema, and a record that can
       assert.match(Buffer.from(chunk).toString(), /"valueJson":\{"a":1,"b":0\}/)
       break
     }
+  }))
+
+test("a record that the topic refuses does not fail the requests that share its batch", () =>
+  inRegistryWorld(async (r) => {
+    await r.g.t.createTopic("t", 1, { "confluent.value.schema.validation": "true" })
+    await r.register("t-value", '"int"')
+    await r.g.post("/topics/t/messages", { valueJson: 0, schema: true })
+    const good = { value: Buffer.from([0, 0, 0, 0, 1, 2]).toString("base64") }
+    const bodies = Array.from({ length: 20 }, (_, index) => (index % 7 === 3 ? { valueText: "x" } : good))
+    const answers = await Promise.all(bodies.map((body) => r.g.post("/topics/t/messages", body)))
+    assert.deepEqual(
+      answers.map(({ status }) => status),
+      bodies.map((body) => (body === good ? 200 : 400)),
+    )
+    assert.equal((await r.g.t.readAll()).length, 18)
   }))

@@ -1,6 +1,12 @@
 /** Prepares the schema of a request, and compares it with the versions of a subject. */
-import { findConflict, type TypedSchema } from "../schema/compatibility.js"
-import { type Difference, type SchemaReference, type SchemaType, schemaTypes } from "../schema/format.js"
+import { findConflict } from "../schema/compatibility.js"
+import {
+  type Difference,
+  InvalidSchemaError,
+  type SchemaReference,
+  type SchemaType,
+  schemaTypes,
+} from "../schema/format.js"
 import { formats } from "../schema/formats.js"
 import { type Content, guidOf } from "./content.js"
 import {
@@ -13,7 +19,7 @@ import {
 } from "./contracts.js"
 import { errors, RegistryError } from "./errors.js"
 import { reservedFieldMessages } from "./field-checks.js"
-import { asSchemaOf, parsedVersion, sourceOf } from "./parsing.js"
+import { asSchemaOf, lengthOf, parsedVersion, type SizedSchema, sourceOf } from "./parsing.js"
 import { configInScope, type FullConfig } from "./settings.js"
 import { latest, type RegistryState, type Version } from "./state.js"
 import { contextOf } from "./subjects.js"
@@ -27,7 +33,7 @@ export interface SchemaRequest {
 }
 
 /** A parsed schema with its canonical or normalised text. */
-export interface Candidate extends Content, TypedSchema {}
+export interface Candidate extends Content, SizedSchema {}
 
 /** Characters of a text. A topic stores half of it by default, and the node does nothing else while it parses. */
 const textLengthMax = 2 << 20
@@ -35,6 +41,19 @@ const textLengthMax = 2 << 20
 const repeatedLengthMax = 10 * 1024
 /** Differences that a response lists. */
 const differencesMax = 1000
+
+/** Characters of the earlier versions that one compatibility check reads, with their references. */
+const comparedLengthMax = 8 << 20
+/** The same for a search by structure. Older versions are found only by their canonical text. */
+const searchedLengthMax = 2 << 20
+
+export class SearchBudget {
+  length = 0
+
+  get isUsedUp(): boolean {
+    return this.length > searchedLengthMax
+  }
+}
 
 export const isEmptyText = ({ schema }: SchemaRequest): boolean => (schema ?? "").trim() === ""
 
@@ -63,7 +82,9 @@ export function candidateOf(
     const references = normalize ? sortedReferences(given.references) : given.references
     const schema = normalize ? first.normalized() : first.canonical
     const parsed = schema === first.canonical ? first : formats[type].parse({ ...given, text: schema }, false)
-    return { ...content, schema, references, type, parsed }
+    // UTF-8 cannot store it, so different texts would get one guid.
+    if (/\p{Surrogate}/u.test(schema)) throw new InvalidSchemaError("the text contains half of a surrogate pair")
+    return { ...content, schema, references, type, parsed, length: lengthOf(given) }
   })
 }
 
@@ -87,7 +108,9 @@ export function withContract<C extends Content>(state: RegistryState, subject: s
 
 /** The versions in all subjects of the context that have exactly this content. */
 export const sameContents = (state: RegistryState, subject: string, content: Content): Version[] =>
-  [...state.withGuid(contextOf(subject), guidOf(content))].filter(({ schemaType }) => schemaType === content.schemaType)
+  [...state.withGuid(contextOf(subject), guidOf(content))].filter(
+    ({ schemaType, schema }) => schemaType === content.schemaType && schema === content.schema,
+  )
 
 const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b)
 
@@ -100,13 +123,21 @@ function hasSameContract(candidate: Candidate, version: Version): boolean {
   return isSame(withoutVersion(candidate.metadata), withoutVersion(version.metadata))
 }
 
-export function isEquivalent(state: RegistryState, candidate: Candidate, version: Version): boolean {
+export function isEquivalent(
+  state: RegistryState,
+  candidate: Candidate,
+  version: Version,
+  budget = new SearchBudget(),
+): boolean {
   const { references } = candidate
   if (version.schemaType !== candidate.type || !hasSameContract(candidate, version)) return false
   if (references.length > 0 && !isSame(references, version.references)) return false
   try {
-    return candidate.parsed.isEquivalent(parsedVersion(state, version).parsed)
+    const { parsed, length } = parsedVersion(state, version)
+    budget.length += length
+    return candidate.parsed.isEquivalent(parsed)
   } catch (error) {
+    budget.length += version.schema.length
     if (error instanceof RegistryError) return false
     throw error
   }
@@ -118,12 +149,15 @@ export function findVersion(
   subject: string,
   candidate: Candidate,
   withDeleted: boolean,
+  budget = new SearchBudget(),
 ): Version | undefined {
   const fits = (each: Version): boolean => each.subject === subject && (withDeleted || !each.deleted)
   const same = sameContents(state, subject, candidate).filter(fits)
   return (
     same.sort((a, b) => b.version - a.version)[0] ??
-    state.versions(subject, withDeleted).findLast((each) => isEquivalent(state, candidate, each))
+    state
+      .versions(subject, withDeleted)
+      .findLast((each) => !budget.isUsedUp && isEquivalent(state, candidate, each, budget))
   )
 }
 
@@ -145,9 +179,17 @@ export function conflictMessages(
   const groupOf = ({ metadata }: Content) => (group === undefined ? undefined : metadata?.properties?.[group])
   const compared = versions.filter((each) => groupOf(each) === groupOf(candidate))
   const rules = { level, isLenient: config.compatibilityPolicy === "LENIENT" }
-  const conflict = asSchemaOf(candidate, () =>
-    findConflict(candidate, compared, (each) => parsedVersion(state, each), rules),
-  )
+  let length = 0
+  const schemaOf = (version: Version): SizedSchema => {
+    if (length > comparedLengthMax)
+      throw errors.invalidSchema(
+        `The earlier versions have more than ${comparedLengthMax} characters; delete old ones, or use a level that is not transitive`,
+      )
+    const schema = parsedVersion(state, version)
+    length += schema.length
+    return schema
+  }
+  const conflict = asSchemaOf(candidate, () => findConflict(candidate, compared, schemaOf, rules))
   const reserved = validateFields ? reservedFieldMessages(candidate, versions.at(-1)).slice(0, differencesMax) : []
   const settings = `{validateFields: '${validateFields}', compatibility: '${level}'}`
   if (conflict === undefined) return reserved.length > 0 ? [...reserved, settings] : []

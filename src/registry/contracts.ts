@@ -23,10 +23,13 @@ const textSet = v.pipe(
   v.array(v.string()),
   v.transform((all) => [...new Set(all)].sort()),
 )
+/** Unlike `v.record`, it keeps names such as `constructor`. Null values count as absent. */
 const sortedRecord = <T>(value: v.GenericSchema<unknown, T>) =>
   v.pipe(
-    v.record(v.string(), value),
-    v.transform((all) => Object.fromEntries(sortedEntries(all))),
+    v.custom<Record<string, unknown>>((all) => typeof all === "object" && !Array.isArray(all)),
+    v.transform((all) => sortedEntries(all).filter(([, each]) => each !== null)),
+    v.array(v.tuple([v.string(), value])) as v.GenericSchema<[string, unknown][], [string, T][]>,
+    v.transform((all) => Object.fromEntries(all)),
   )
 const compact = <E extends v.ObjectEntries>(entries: E) =>
   v.pipe(
@@ -104,8 +107,8 @@ export function mergedMetadata(...all: (Metadata | undefined)[]): Metadata | und
   const given = all.filter((each) => each !== undefined)
   if (given.length < 2) return given[0]
   return v.parse(metadataSchema, {
-    tags: Object.assign({}, ...given.map(({ tags }) => tags)),
-    properties: Object.assign({}, ...given.map(({ properties }) => properties)),
+    tags: Object.fromEntries(given.flatMap(({ tags }) => sortedEntries(tags))),
+    properties: Object.fromEntries(given.flatMap(({ properties }) => sortedEntries(properties))),
     sensitive: given.flatMap(({ sensitive = [] }) => sensitive),
   })
 }

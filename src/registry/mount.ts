@@ -12,7 +12,7 @@ import type { RegistryApi } from "./api.js"
 import { errors, RegistryError, registryMediaType } from "./errors.js"
 import type { RegistryStore, StoreOptions } from "./store.js"
 
-const ownPaths = /^\/(?:$|(?:schemas|subjects|compatibility|config|mode|contexts|associations|v1\/metadata)(?:\/|$))/
+const ownPaths = /^\/(?:$|\/?(?:schemas|subjects|compatibility|config|mode|contexts|associations|v1\/metadata)(?:\/|$))/
 const probePaths = /^(?:\/v1)?\/(?:healthz|readyz|metrics)$/
 
 let code: typeof import("./api.js") | undefined

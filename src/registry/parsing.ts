@@ -12,8 +12,16 @@ export const sourceLengthMax = 8 << 20
 /** Characters of the sources whose parsed schemas are kept. A parsed schema needs about 20 bytes for each. */
 const cachedLengthMax = 4 << 20
 
-const lengthOf = ({ text, referenced }: SchemaSource): number =>
-  [...referenced.values()].reduce((sum, each) => sum + each.length, text.length)
+/** A short text costs as much time as this number of further characters. */
+const textOverheadLength = 200
+
+export const lengthOf = ({ text, referenced }: SchemaSource): number =>
+  [text, ...referenced.values()].reduce((sum, each) => sum + each.length + textOverheadLength, 0)
+
+export interface SizedSchema extends TypedSchema {
+  /** See `lengthOf`. */
+  readonly length: number
+}
 
 /**
  * Replaces the version `latest` in the references. `isNew`: they must not name soft-deleted versions. Errors:
@@ -59,29 +67,29 @@ export function asSchemaOf<T>({ schemaType }: Pick<Content, "schemaType">, work:
 
 interface Cache {
   readonly removals: number
-  readonly schemas: Map<Version, { readonly schema: TypedSchema; readonly length: number }>
+  readonly schemas: Map<Version, SizedSchema>
   length: number
 }
 
 const caches = new WeakMap<RegistryState, Cache>()
 
 /** Errors: RegistryError if another registry has stored a text that is not a schema. */
-export function parsedVersion(state: RegistryState, version: Version): TypedSchema {
+export function parsedVersion(state: RegistryState, version: Version): SizedSchema {
   let cache = caches.get(state)
   if (cache?.removals !== state.removals)
     caches.set(state, (cache = { removals: state.removals, schemas: new Map(), length: 0 }))
   const known = cache.schemas.get(version)
-  if (known !== undefined) return known.schema
+  if (known !== undefined) return known
   const type = version.schemaType
   const source = asSchemaOf(version, () => sourceOf(state, version.subject, version, false))
-  const schema = { type, parsed: asSchemaOf(version, () => formats[type].parse(source, false)) }
   const length = lengthOf(source)
+  const schema = { type, length, parsed: asSchemaOf(version, () => formats[type].parse(source, false)) }
   for (const [oldest, each] of cache.schemas) {
     if (cache.length + length <= cachedLengthMax) break
     cache.schemas.delete(oldest)
     cache.length -= each.length
   }
-  cache.schemas.set(version, { schema, length })
+  cache.schemas.set(version, schema)
   cache.length += length
   return schema
 }

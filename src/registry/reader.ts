@@ -8,7 +8,7 @@ import { BrokerError, UnreadableError } from "../client/errors.js"
 import { earliestTimestamp, type Lookup } from "../client/lookup.js"
 import type { Env } from "../env/env.js"
 import { Errors } from "../protocol/errors.js"
-import { readEntry, usedIdOf } from "./records.js"
+import { readEntry, type StoredRecord, usedNumbersOf } from "./records.js"
 import { RegistryState } from "./state.js"
 
 const page = { limit: Number.POSITIVE_INFINITY, maxBytes: 1 << 20 }
@@ -66,6 +66,17 @@ export class RegistryReader {
     return (this.#following ??= this.#running.then(again, again))
   }
 
+  /** Whether the topic has these records from `offset` on. The first and the last are compared. Errors: ClientError. */
+  async hasAt(offset: number, records: readonly StoredRecord[]): Promise<boolean> {
+    for (const index of new Set([0, records.length - 1])) {
+      const [found] = (await this.lookup.read(this.topic, 0, offset + index, { ...page, limit: 1 })).records
+      const { key, value } = records[index]!
+      const isSame = found?.key?.equals(Buffer.from(key)) && (found.value?.toString() ?? null) === value
+      if (!isSame || Number(found!.offset) !== offset + index) return false
+    }
+    return true
+  }
+
   async #readToEnd(): Promise<void> {
     const beganMs = this.env.clock.monotonicMs()
     try {
@@ -108,8 +119,7 @@ export class RegistryReader {
       const entry = readEntry(record)
       if (entry !== undefined) replica.state.apply(entry, record.key, timestamp)
     } catch (error) {
-      const used = usedIdOf(record)
-      if (used !== undefined) replica.state.apply(used, record.key, timestamp)
+      for (const used of usedNumbersOf(record)) replica.state.apply(used, record.key, timestamp)
       this.#skipped(replica, offset, error as Error)
     }
   }

@@ -13,7 +13,7 @@ import { recordsOf } from "../protocol/record-batch.js"
 import { RegistryError } from "./errors.js"
 import { parsedVersion } from "./parsing.js"
 import type { RegistryState, Version } from "./state.js"
-import { RegistryStore, type StoreOptions } from "./store.js"
+import { RegistryStore, reasonOf, type StoreOptions } from "./store.js"
 import { defaultContext } from "./subjects.js"
 
 /** Bytes of records that are checked before other requests get their turn. A record counts with some overhead. */
@@ -124,13 +124,15 @@ export class RecordCheck {
         await new Promise<void>((resolve) => this.env.timers.soon(resolve))
       if (failure === undefined || step.value?.isUnknown !== true) return refusalOf(step.value)
     }
+    const reason = reasonOf(failure!)
     const nowMs = this.env.clock.monotonicMs()
     if (nowMs - this.#warnedMs > warningIntervalMs) {
       this.#warnedMs = nowMs
-      this.env.log.log("warn", "the schemas of records cannot be checked", { topic, reason: failure })
+      this.env.log.log("warn", "the schemas of records cannot be checked", { topic, reason })
     }
-    // Producers send the records again after this error.
-    return { ok: false, error: Errors.NOT_ENOUGH_REPLICAS, message: `The schemas cannot be checked: ${failure}` }
+    // Producers send the records again after the first error, and give up after the second.
+    const error = failure!.retriable ? Errors.NOT_ENOUGH_REPLICAS : Errors.POLICY_VIOLATION
+    return { ok: false, error, message: `The schemas cannot be checked: ${reason}` }
   }
 
   close(): Promise<void> {

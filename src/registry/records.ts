@@ -78,6 +78,7 @@ export type Entry =
   | { readonly kind: "deleted subject"; readonly subject: string; readonly upTo: number }
   | { readonly kind: "cleared subject"; readonly subject: string }
   | { readonly kind: "used id"; readonly context: string; readonly id: number }
+  | { readonly kind: "used version"; readonly subject: string; readonly version: number }
 
 /** Other registries skip records of the type NOOP. */
 const highestIdName = "__ottla_highest_id"
@@ -114,11 +115,16 @@ export function readEntry({ key, value }: StoredRecord): Entry | undefined {
   }
 }
 
-/** The id in a record of a schema that cannot be read. Records of topics may have it, so it is not given again. */
-export function usedIdOf({ key, value }: StoredRecord): Entry | undefined {
-  const id = Number(/"id":\s*(\d{1,9})\b/.exec(value ?? "")?.[1])
-  if (!/"keytype":\s*"SCHEMA"/.test(key) || Number.isNaN(id)) return undefined
-  return { kind: "used id", context: contextOf(/"subject":\s*"([^"]*)/.exec(key)?.[1] ?? ""), id }
+/** The id and the version in a record of a schema that cannot be read. They are not given again. */
+export function usedNumbersOf({ key, value }: StoredRecord): Entry[] {
+  const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), v.omit(keySchema, ["magic"])), key)
+  if (!parsed.success || parsed.output.keytype !== "SCHEMA") return []
+  const { subject, version } = parsed.output
+  const id = Number(/"id":\s*(\d{1,9})\b/.exec(value ?? "")?.[1] ?? 0)
+  return [
+    { kind: "used id", context: contextOf(subject), id },
+    { kind: "used version", subject, version },
+  ]
 }
 
 const record = (key: object, value: object | null): StoredRecord => ({

@@ -12,10 +12,11 @@ import {
   isEmptyText,
   isEquivalent,
   type SchemaRequest,
+  SearchBudget,
   sameContents,
   withContract,
 } from "./candidates.js"
-import { guidOf, numberMax } from "./content.js"
+import { numberMax } from "./content.js"
 import { versionProperty, withVersion } from "./contracts.js"
 import { errors } from "./errors.js"
 import { checkFieldNames } from "./field-checks.js"
@@ -61,18 +62,32 @@ function prepare(state: RegistryState, subject: string, request: SchemaRequest, 
   return candidate
 }
 
-const findWithContract = (state: RegistryState, subject: string, candidate: Candidate, withDeleted: boolean) =>
-  findVersion(state, subject, candidate, withDeleted) ??
-  findVersion(state, subject, withContract(state, subject, candidate), withDeleted)
+function findWithContract(
+  state: RegistryState,
+  subject: string,
+  candidate: Candidate,
+  withDeleted: boolean,
+  budget = new SearchBudget(),
+): Version | undefined {
+  const found = findVersion(state, subject, candidate, withDeleted, budget)
+  const completed = withContract(state, subject, candidate)
+  if (found !== undefined || (completed.metadata ?? completed.ruleSet) === undefined) return found
+  return findVersion(state, subject, completed, withDeleted, budget)
+}
 
 /** Errors: RegistryError for an invalid schema. */
-export const lookUp = (
+export function lookUp(
   state: RegistryState,
   subject: string,
   request: SchemaRequest,
   { normalize, withDeleted }: { readonly normalize: boolean; readonly withDeleted: boolean },
-): Version | undefined =>
-  findWithContract(state, subject, prepare(state, subject, request, false, normalize), withDeleted)
+  budget: SearchBudget,
+): Version | undefined {
+  const candidate = prepare(state, subject, request, false, normalize)
+  const found = findWithContract(state, subject, candidate, withDeleted, budget)
+  budget.length += candidate.length
+  return found
+}
 
 /** The messages of `conflictMessages`. Errors: RegistryError for an invalid schema. */
 export function checkCompatibility(
@@ -127,7 +142,7 @@ function idOf(state: RegistryState, subject: string, candidate: Candidate, wante
     return id
   }
   const [owner] = state.withId(context, wanted)
-  if (owner === undefined || (owner.guid === guidOf(candidate) && owner.schemaType === candidate.type)) return wanted
+  if (owner === undefined || sameContents(state, subject, candidate).includes(owner)) return wanted
   throw errors.notPermitted(`Overwrite new schema with id ${wanted} in context ${inContext(context)} is not permitted.`)
 }
 
@@ -146,7 +161,7 @@ export function register(
   if (isImport !== request.id >= 0) throw wrongMode(subject, isImport ? "not in read-write" : "not in import")
 
   const all = state.versions(subject, true)
-  const next = (all.at(-1)?.version ?? 0) + 1
+  const next = state.highestVersion(subject) + 1
   const version = request.version > 0 ? request.version : next
   if (version > numberMax) throw errors.invalidVersion(String(version))
   let candidate = prepare(state, subject, tagged(state, subject, request, tagSource), !isImport, normalize)

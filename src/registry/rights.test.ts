@@ -2,17 +2,18 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { createBroker } from "../testing/index.js"
 
-test("the ACLs of subject:NAME decide what a user may see and change", async () => {
+test("the ACLs of :subject:NAME decide what a user may see and change", async () => {
   const acl = (user: string, operation: string, resourceName: string, more = {}) =>
     ({ principal: `User:${user}`, operation, resourceType: "topic", resourceName, ...more }) as never
   await using broker = await createBroker({
     http: true,
     users: { admin: { password: "p", superUser: true }, shop: "p", reader: "p" },
     acls: [
-      acl("shop", "write", "subject:shop-", { patternType: "prefixed" }),
-      acl("shop", "read", "subject:shop-", { patternType: "prefixed" }),
-      acl("shop", "alterConfigs", "subject:shop-alias"),
-      acl("reader", "read", "subject:shop-value"),
+      acl("shop", "write", ":subject:shop-", { patternType: "prefixed" }),
+      acl("shop", "read", ":subject:shop-", { patternType: "prefixed" }),
+      acl("shop", "alterConfigs", ":subject:shop-alias"),
+      acl("reader", "all", "sub", { patternType: "prefixed" }),
+      acl("reader", "read", ":subject:shop-value"),
     ],
   })
   const ask = async (user: string, request: string, body?: object) => {
@@ -45,6 +46,8 @@ test("the ACLs of subject:NAME decide what a user may see and change", async () 
     ["shop", "POST /subjects/shop-value/versions?force=true", secret],
     ["shop", "DELETE /subjects/shop-value"],
     ["shop", "PUT /config/shop-value", { compatibility: "NONE" }],
+    ["shop", "PUT /mode/shop-alias", { mode: "IMPORT" }],
+    ["shop", "POST /subjects/shop-value/versions", { ...secret, id: 2 ** 31 - 1 }],
     ["shop", "PUT /config", { compatibility: "NONE" }],
     ["shop", "PUT /mode/:.__GLOBAL:", { mode: "READONLY" }],
   ] as const)

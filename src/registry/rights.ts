@@ -1,7 +1,7 @@
 /**
  * Asks the brokers what a caller may do with subjects.
  *
- * Kafka has no ACLs for subjects. The ACLs of the topic name `subject:NAME` apply instead; no real topic can have this
+ * Kafka has no ACLs for subjects. The ACLs of the topic name `:subject:NAME` apply instead; no real topic has this
  * name. The brokers report the allowed operations in Metadata responses, so this works with any Kafka.
  */
 import type { Lookup } from "../client/lookup.js"
@@ -62,7 +62,13 @@ export class Rights {
   /** Everybody may read the settings of the whole registry. Changing them needs the right for the cluster. */
   async needForSettings(operation: "describe" | "alterConfigs", scope: string): Promise<void> {
     if (!isTopScope(scope)) return this.need(operation, scope)
-    if (operation === "describe" || this.lookup === undefined) return
+    if (operation === "alterConfigs") await this.needForCluster()
+  }
+
+  /** Imports need it too, because they choose ids, which all subjects share, and remove soft-deleted schemas. */
+  async needForCluster(): Promise<void> {
+    const operation = "alterConfigs"
+    if (this.lookup === undefined) return
     const answer = await this.lookup.ask(describeCluster, {
       includeClusterAuthorizedOperations: true,
       includeFencedBrokers: false,

@@ -229,3 +229,42 @@ test("a subject without a context is also found in other contexts, and only an e
     assert.equal((await r.ask("DELETE /contexts/.x")).status, 204)
     assert.deepEqual(await r.ok("GET /contexts"), ["."])
   }))
+
+test("a text that cannot be stored unchanged is refused, and metadata keeps every name", () =>
+  inRegistryWorld(async (r) => {
+    for (const [schemaType, schema] of [
+      ["PROTOBUF", 'option java_package = "\ud83d";'],
+      ["AVRO", '{"type":"int","note":"\ud83d"}'],
+      ["JSON", '{"title":"\ud83d"}'],
+    ]) {
+      const { status, text } = await r.ask(`POST /subjects/${schemaType}/versions`, { schemaType, schema }, newClient)
+      if (status !== 200) assert.equal(JSON.parse(text).error_code, 42201)
+      else assert.equal((await r.ok(`GET /subjects/${schemaType}/versions/1`)).schema, JSON.parse(text).schema)
+    }
+    const properties = JSON.parse('{"__proto__":"a","constructor":"b","prototype":"c"}')
+    await r.ok("PUT /config/s", { defaultMetadata: { properties: { other: "d" } } })
+    await r.register("s", a, { metadata: { properties } })
+    assert.deepEqual((await r.ok("GET /subjects/s/versions/1")).metadata.properties, { ...properties, other: "d" })
+  }))
+
+test("a lookup ignores contexts in which its references are missing", () =>
+  inRegistryWorld(async (r) => {
+    await r.register("r", a)
+    await r.register("u", '"int"')
+    await r.register(":.x:u", '"int"')
+    await r.fails(40403, "POST /subjects/u", { schema: user, ...toR(1) })
+  }))
+
+test("the work of one request has a limit in a subject with large versions", () =>
+  inRegistryWorld(async (r) => {
+    const large = (number: number) => JSON.stringify({ type: "int", number, note: "x".repeat(900_000) })
+    for (let number = 0; number < 40; number++) await r.register("s", large(number))
+    assert.equal((await r.ok("POST /subjects/s", { schema: large(0) })).version, 1)
+    assert.match(await r.fails(422, "GET /schemas"), /limit/)
+    assert.equal((await r.ok("GET /schemas?limit=2")).length, 2)
+    await r.ok("PUT /config/s", { compatibility: "FULL_TRANSITIVE" })
+    assert.match(await r.fails(42201, "POST /subjects/s/versions", { schema: '"int"' }), /not transitive/)
+  }))
+
+test("an address with a slash at its end works", () =>
+  inRegistryWorld(async (r) => assert.deepEqual(await r.ok("GET //subjects"), [])))

@@ -8,8 +8,9 @@ import type { RegistryState, Version } from "./state.js"
 import { withAlias } from "./subject-routes.js"
 import { contextOf, defaultContext, hasPrefix, inContext, splitSubject } from "./subjects.js"
 
-/** Schemas in one response. */
+/** Schemas in one response, and characters of their texts. */
 const listedSchemasMax = 1000
+const listedLengthMax = 32 << 20
 
 interface Found {
   readonly state: RegistryState
@@ -130,7 +131,10 @@ export const schemaRoutes: readonly RegistryRoute[] = [
   on("GET /schemas", async (call, { store, rights }) => {
     const { versions, aliases } = await store.read((state) => listed(call, state))
     const visible = await rights.filter("read", versions, ({ subject }) => subject)
-    return call.page(visible, listedSchemasMax).map((each) => {
+    const page = call.page(visible, listedSchemasMax)
+    if (page.reduce((sum, { schema }) => sum + schema.length, 0) > listedLengthMax)
+      throw new RegistryError(422, `The schemas have more than ${listedLengthMax} characters; use offset and limit`)
+    return page.map((each) => {
       const { subject, version, id, schema } = each
       return { subject, version, id, ...call.contentOf(each, schema), aliases: aliases.get(subject) }
     })

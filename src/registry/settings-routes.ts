@@ -77,6 +77,7 @@ export const settingsRoutes: readonly RegistryRoute[] = [
     const given = call.body(modeRequest).mode?.toUpperCase()
     const mode = modes.find((each) => each === given)
     if (mode === undefined) throw errors.invalidMode()
+    if (mode === "IMPORT") await services.rights.needForCluster()
     return { mode: await change(call, services, (state, scope) => changeMode(state, scope, mode, call.flag("force"))) }
   }),
   ...inEachScope("DELETE /mode", async (call, services) => ({

@@ -68,8 +68,7 @@ export function changeMode(state: RegistryState, scope: string, mode: Mode, isFo
   if (mode === "FORWARD" && scope !== globalScope)
     throw errors.invalidMode("Forward mode only supported on global level")
   const beginsImport = mode === "IMPORT" && modeInScope(state, scope) !== "IMPORT" && !isForced
-  const subjects = beginsImport ? [...state.subjects].filter((each) => isInScope(scope, each)) : []
-  const versions = subjects.flatMap((subject) => state.versions(subject, true))
+  const versions = beginsImport ? state.versionsIn(scope) : []
   if (versions.some(({ deleted }) => !deleted)) throw errors.notPermitted("Cannot import since found existing subjects")
   refuseIfReferenced(state, versions, true)
   return { records: [...removalOf(state, versions), records.mode(scope, mode)], result: mode }

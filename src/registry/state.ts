@@ -6,7 +6,7 @@
  */
 import { guidOf } from "./content.js"
 import type { Config, Entry, Mode, Registration, StoredRecord } from "./records.js"
-import { besideSubject, contextOf, defaultContext, isInScope } from "./subjects.js"
+import { besideSubject, contextOf, defaultContext, isInScope, splitSubject } from "./subjects.js"
 
 export interface Version extends Registration {
   readonly guid: string
@@ -73,6 +73,8 @@ export class RegistryState {
   readonly #byGuid = new Index()
   readonly #referrers = new Index()
   readonly #highestIds = new Map<string, number>()
+  /** By subject, the highest version whose record cannot be read. */
+  readonly #unreadVersions = new Map<string, number>()
 
   /** Includes those whose versions are all soft-deleted. */
   get subjects(): Iterable<string> {
@@ -114,19 +116,30 @@ export class RegistryState {
     return this.#highestIds.get(context) ?? 0
   }
 
+  highestVersion(subject: string): number {
+    return Math.max(this.versions(subject, true).at(-1)?.version ?? 0, this.#unreadVersions.get(subject) ?? 0)
+  }
+
+  /** All versions of a subject, or of all subjects of a context. */
+  versionsIn(scope: string): Version[] {
+    const isContext = splitSubject(scope).name === ""
+    const subjects = isContext ? [...this.subjects].filter((each) => isInScope(scope, each)) : [scope]
+    return subjects.flatMap((subject) => this.versions(subject, true))
+  }
+
   /** Throws, without a change, if the record gives an id to a second text. */
   apply(entry: Entry, key: string, timestamp: number): void {
     if (entry.kind === "schema") this.#setVersion(entry, key, timestamp)
     else if (entry.kind === "config") put(this.configs, entry.subject, key, entry.value)
     else if (entry.kind === "mode") put(this.modes, entry.subject, key, entry.value)
     else if (entry.kind === "used id") this.#useId(entry.context, entry.id)
+    else if (entry.kind === "used version")
+      this.#unreadVersions.set(entry.subject, Math.max(entry.version, this.#unreadVersions.get(entry.subject) ?? 0))
     else if (entry.kind === "context") {
       if (entry.context !== defaultContext) put(this.contexts, entry.context, key, entry.value)
     } else if (entry.kind === "deleted subject") {
       for (const each of this.versions(entry.subject, true)) each.deleted ||= each.version <= entry.upTo
-    } else
-      for (const subject of [...this.subjects].filter((each) => isInScope(entry.subject, each)))
-        for (const each of this.versions(subject, true).toReversed()) if (each.deleted) this.#index(each, false)
+    } else for (const each of this.versionsIn(entry.subject).reverse()) if (each.deleted) this.#index(each, false)
   }
 
   #useId(context: string, id: number): void {
@@ -140,6 +153,7 @@ export class RegistryState {
       throw new Error(`the id ${owner.id} belongs to another schema, in the subject ${owner.subject}`)
     const before = this.version(subject, version, true)
     if (before !== undefined) this.#index(before, false)
+    if (this.#unreadVersions.get(subject) === version) this.#unreadVersions.delete(subject)
     if (value === undefined) return
     this.#index({ ...value, guid: guidOf(value), ts, keys: withKey(before?.keys, key) }, true)
     this.#useId(context, value.id)

@@ -213,3 +213,34 @@ for (let seed = 1; seed <= Number(process.env.REGISTRY_SEEDS ?? 8); seed++)
       },
       { seed },
     ))
+
+test("a change whose response is lost while another node takes over is carried out once", () =>
+  inRegistryWorld(async (r) => {
+    const { world, node } = r.g.t
+    const cutOff = new RegistryCaller(
+      new Gateway(world.addNode("cut").env, { bootstrap: r.bootstrap, version: "0", isOnLoopback: true }),
+    )
+    for (const field of ["a?", "b?", "c?"]) await cutOff.register("s", avro("R", field))
+    const before = (await r.stored()).length
+    // Responses to this node are slow, so it learns the result only after the other one has taken over.
+    world.network.slowLink(node.name, "cut", { least: 400e6, spread: 0 })
+    const deleted = cutOff.ok("DELETE /subjects/s/versions/latest")
+    while ((await r.ok("GET /subjects/s/versions")).length === 3) await r.g.t.passTime(1)
+    assert.equal((await r.stored()).length, before + 1)
+    world.network.cutLink(node.name, "cut", false)
+    await r.register("other", '"int"')
+    await r.g.t.passTime(12_000)
+    world.network.heal()
+    assert.equal(await deleted, 3)
+    assert.deepEqual(await r.ok("GET /subjects/s/versions"), [1, 2])
+  }))
+
+test("the version of a record that cannot be read is not used again, and null properties can be read", () =>
+  inRegistryWorld(async (r) => {
+    await r.store(
+      [key("s", 1), { ...value("s", 1, 1, '"int"'), metadata: { properties: { owner: null } } }],
+      [key("s", 2), { ...value("s", 2, 2, "x"), schemaType: "XML" }],
+    )
+    await r.register("s", '"long"')
+    assert.deepEqual(await r.ok("GET /subjects/s/versions"), [1, 3])
+  }))

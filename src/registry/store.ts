@@ -5,7 +5,7 @@
  * right after it. If another node has become the writer meanwhile, the append fails and the change is decided again.
  */
 import { ClientCore } from "../client/core.js"
-import { ClientError, ClosedError } from "../client/errors.js"
+import { AuthenticationError, ClientError, ClosedError, TimeoutError } from "../client/errors.js"
 import { Lookup } from "../client/lookup.js"
 import { unobserved } from "../client/observer.js"
 import { parseBootstrap } from "../client/options.js"
@@ -23,6 +23,11 @@ export interface StoreOptions {
   readonly topic?: string | undefined
 }
 
+interface Sent<T> extends Change<T> {
+  /** Of the first record, if it is stored. */
+  readonly offset: number
+}
+
 const clientId = "ottla-registry"
 const requestTimeoutMs = 10_000
 /** Time limit of a change, including its wait for earlier ones. */
@@ -35,6 +40,12 @@ const cutOffWaitMs = 50
 export const recentMsMax = 1000
 /** Limits of the random pause after a node was fenced. It doubles with each attempt. */
 const pauseMs = { min: 10, max: 500 }
+
+/** A refusal is about the login of the registry, which callers could take for their own. */
+export const reasonOf = (error: ClientError): string =>
+  error instanceof AuthenticationError || error.code.endsWith("_AUTHORIZATION_FAILED")
+    ? `the registry needs a login that may use its topic; a node has that of sasl.mechanism.inter.broker.protocol and sasl.jaas.config (${error.message})`
+    : error.message
 
 export class RegistryStore {
   readonly lookup: Lookup
@@ -75,31 +86,33 @@ export class RegistryStore {
     } catch (error) {
       if (!(error instanceof RegistryError) || error.status !== 404) throw error
     }
-    throw errors.storeFailed(failure)
+    throw errors.storeFailed(`${this.#reader.topic} cannot be read: ${reasonOf(failure)}`)
   }
 
   /** With `failure`, the state may be old, or is undefined if the topic was never read. */
-  async newest(): Promise<{ readonly state: RegistryState | undefined; readonly failure: string | undefined }> {
+  async newest(): Promise<{ readonly state: RegistryState | undefined; readonly failure: ClientError | undefined }> {
     const reader = this.#reader
     const failure = await this.#refreshWithin(reader.readMs === undefined ? changeMsMax : refreshWaitMsMax)
     return { state: reader.readMs === undefined ? undefined : reader.state, failure }
   }
 
-  /** Resolves with the reason of a failure. */
-  #refreshWithin(waitMs: number): Promise<string | undefined> {
+  /** Resolves with the failure, if there is one. */
+  #refreshWithin(waitMs: number): Promise<ClientError | undefined> {
     let timer: Timer | undefined
-    return new Promise<string | undefined>((resolve, reject) => {
-      const giveUp = (reason: string): void => {
+    return new Promise<ClientError | undefined>((resolve, reject) => {
+      const giveUp = (failure: ClientError): void => {
         this.#isCutOff = this.#reader.readMs !== undefined
-        resolve(`${this.#reader.topic} cannot be read: ${reason}`)
+        resolve(failure)
       }
-      timer = this.env.timers.after(this.#isCutOff ? cutOffWaitMs : waitMs, () => giveUp("the brokers do not respond"))
+      timer = this.env.timers.after(this.#isCutOff ? cutOffWaitMs : waitMs, () =>
+        giveUp(new TimeoutError("the brokers do not respond")),
+      )
       this.#reader.refresh().then(
         () => {
           this.#isCutOff = false
           resolve(undefined)
         },
-        (error: unknown) => (error instanceof ClientError ? giveUp(error.message) : reject(error)),
+        (error: unknown) => (error instanceof ClientError ? giveUp(error) : reject(error)),
       )
     }).finally(() => timer?.cancel())
   }
@@ -121,13 +134,14 @@ export class RegistryStore {
 
   async #changeUntil<T>(deadlineMs: number, decide: (state: RegistryState) => Change<T>): Promise<T> {
     let reason = "earlier changes took too long"
+    const sent: Sent<T>[] = []
     for (let attempts = 0; this.env.clock.monotonicMs() < deadlineMs; attempts++) {
       try {
         if (this.#isClosed) throw new ClosedError("the schema registry")
-        return await this.#attempt(decide)
+        return await this.#attempt(decide, sent)
       } catch (error) {
         if (!(error instanceof FencedError || error instanceof ClientError)) throw error
-        if (error instanceof ClientError && !error.retriable) throw errors.storeFailed(error.message)
+        if (error instanceof ClientError && !error.retriable) throw errors.storeFailed(reasonOf(error))
         reason = error.message
       }
       const longestMs = Math.min(pauseMs.max, pauseMs.min * 2 ** attempts)
@@ -136,14 +150,19 @@ export class RegistryStore {
     throw errors.timedOut(reason)
   }
 
-  async #attempt<T>(decide: (state: RegistryState) => Change<T>): Promise<T> {
+  /** `sent` has the attempt before, if its append has failed. */
+  async #attempt<T>(decide: (state: RegistryState) => Change<T>, sent: Sent<T>[]): Promise<T> {
     const reader = this.#reader
     if (!this.#writer.endsAt(reader.topicId, reader.offset)) {
       await this.#readUpTo(await this.#writer.takeOver(reader.topicId !== undefined))
       if (!this.#writer.endsAt(reader.topicId, reader.offset)) throw new FencedError("other nodes are writing")
     }
+    // The earlier attempt is fenced now. If only its response was lost, the change must not be made a second time.
+    const [earlier] = sent
+    if (earlier !== undefined && (await reader.hasAt(earlier.offset, earlier.records))) return earlier.result
     const { records, result } = decide(reader.state)
     if (records.length === 0) return result
+    sent[0] = { offset: reader.offset, records, result }
     const endOffset = await this.#writer.append(records)
     // The change is stored, so it must not be decided again. The next read gets what is missing.
     await this.#readUpTo(endOffset).catch((error: unknown) => {

@@ -2,6 +2,7 @@
 import * as v from "valibot"
 import type { SchemaReference } from "../schema/format.js"
 import { type Call, on, RawText, type RegistryRoute, type RegistryServices } from "./call.js"
+import { SearchBudget } from "./candidates.js"
 import { checkRules, mergedRules, metadataSchema, ruleSetSchema, withoutRules } from "./contracts.js"
 import { deleteSubject, deleteVersion } from "./deletion.js"
 import { errors, invalidSchemaCode, RegistryError } from "./errors.js"
@@ -161,8 +162,19 @@ export const subjectRoutes: readonly RegistryRoute[] = [
   on("POST /subjects/{subject}", (call, services) => {
     const request = call.body(schemaRequest)
     const options = { normalize: call.flag("normalize"), withDeleted: call.flag("deleted") }
-    const find = (state: RegistryState, subject: string) =>
-      search(state, subject, options.withDeleted, (each) => lookUp(state, each, request, options), errors.noSchema)
+    const find = (state: RegistryState, subject: string) => {
+      const budget = new SearchBudget()
+      const inSubject = (each: string): Version | undefined => {
+        try {
+          return budget.isUsedUp ? undefined : lookUp(state, each, request, options, budget)
+        } catch (error) {
+          // The references may be missing in another context.
+          if (each !== subject && error instanceof RegistryError) return undefined
+          throw error
+        }
+      }
+      return search(state, subject, options.withDeleted, inSubject, errors.noSchema)
+    }
     return readVersion(call, services, find, (state, found) => call.schemaOf(state, found), request.references)
   }),
   on("DELETE /subjects/{subject}", async (call, services) => {
@@ -193,6 +205,7 @@ export const subjectRoutes: readonly RegistryRoute[] = [
   on("POST /subjects/{subject}/versions", async (call, services) => {
     const request = call.body(schemaRequest)
     checkRules(request.ruleSet)
+    if (request.id >= 0) await services.rights.needForCluster()
     const subject = await subjectFor("write", call, services, request.references)
     const version = request.version ?? (changesTags(request) ? latest : 0)
     return registered(call, services, subject, () => ({ ...request, version }))

@@ -38,5 +38,5 @@ export type OperationName = Exclude<keyof typeof Operation, "any">
 /** The name of the only resource of the type `cluster`. */
 export const clusterResource = "kafka-cluster"
 
-/** The name of the topic whose ACLs apply to a subject of the schema registry. No real topic name has a colon. */
-export const subjectResource = (subject: string): string => `subject:${subject}`
+/** The topic name whose ACLs apply to a subject of the schema registry. No prefix of a real topic matches it. */
+export const subjectResource = (subject: string): string => `:subject:${subject}`

@@ -167,7 +167,8 @@ class Sending {
         if (output === "jsonl") process.stdout.write(`${jsonText(metadata)}\n`)
       },
       failed: (error) => {
-        if (this.failed++ === 0) say(error.message)
+        // An error of the brokers is the same for many records.
+        if (this.failed++ === 0 || error instanceof CommandError) say(error.message)
         if (!(error instanceof ClientError)) return
         this.isOver ||= error.code === "TIMED_OUT" || error.code === "INVALID_CONFIG"
         if (error.code === "TIMED_OUT") this.exitCode = exitCodes.timedOut

@@ -24,6 +24,8 @@ export interface SenderOptions {
   /** 0: there is no response, so a batch is finished when it is sent. */
   readonly acks: -1 | 0 | 1
   readonly isIdempotent: boolean
+  /** A batch with an invalid record is split until that record is alone. */
+  readonly isolatesRecords?: boolean
   readonly lingerMs: number
   readonly requestBytesMax: number
   readonly inFlightMax: number
@@ -463,9 +465,11 @@ export class Sender {
       return
     }
     if (!queue.landed(batch)) return
-    // The batch is too large for the topic. Its parts may be small enough.
-    if (errorCode === Errors.MESSAGE_TOO_LARGE && batch.count > 1 && !batch.isExpired) {
-      queue.refusesLargeBatches = true
+    // The topic may accept parts of the batch.
+    const isTooLarge = errorCode === Errors.MESSAGE_TOO_LARGE
+    const hasInvalid = errorCode === Errors.INVALID_RECORD && this.options.isolatesRecords === true
+    if ((isTooLarge || hasInvalid) && batch.count > 1 && !batch.isExpired) {
+      queue.refusesLargeBatches ||= isTooLarge
       this.#replace(queue, batch, batch.halves())
       return
     }

@@ -5,7 +5,7 @@ import { parseBootstrap } from "../../client/options.js"
 import type { Route } from "../../http/route.js"
 import { LazyStore, RegistryMount } from "../../registry/mount.js"
 import type { ConnectionSecurity } from "../../security/connection-security.js"
-import { excludesWaiting } from "../../client/options.js"
+import { excludesWaiting, isolatesRecords } from "../../client/options.js"
 import { adminRoutes } from "../admin-routes.js"
 import { AtomicRecords } from "../atomic-records.js"
 import { groupRoutes } from "../group-routes.js"
@@ -71,6 +71,7 @@ export class Caller {
       batchBytes,
       deliveryTimeoutMs,
       [excludesWaiting]: true,
+      [isolatesRecords]: true,
       maxBlockMs: requestTimeoutMs,
       // The topic limits the size of records, not the producer.
       maxRequestBytes: Math.max(requestBytesMaxMin, bodyBytesMax),
