@@ -154,6 +154,7 @@ class Sending {
   isOver = false
   readonly #outcome: SendOutcome
   #count = 0
+  #refusals = 0
 
   constructor(
     private readonly sender: PacedSender,
@@ -168,7 +169,8 @@ class Sending {
       },
       failed: (error) => {
         // An error of the brokers is the same for many records.
-        if (this.failed++ === 0 || error instanceof CommandError) say(error.message)
+        this.failed++
+        if (error instanceof CommandError || this.#refusals++ === 0) say(error.message)
         if (!(error instanceof ClientError)) return
         this.isOver ||= error.code === "TIMED_OUT" || error.code === "INVALID_CONFIG"
         if (error.code === "TIMED_OUT") this.exitCode = exitCodes.timedOut
