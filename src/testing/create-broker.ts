@@ -233,7 +233,6 @@ const isPort = (port: number): boolean => Number.isInteger(port) && port >= 0 &&
 const known = [
   "port",
   "http",
-  "registry",
   "storage",
   "settings",
   "topics",
@@ -243,6 +242,7 @@ const known = [
   "users",
   "acls",
   "tls",
+  "registry",
 ]
 
 function check(options: BrokerOptions): void {
