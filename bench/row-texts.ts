@@ -20,7 +20,7 @@ export const rowTexts: Readonly<Record<string, string>> = {
   latency:
     "Each record waits for a sync, and that of Apache Kafka does not. The sync's p99 alone is above half of Kafka's p99. The rest is handling two requests and waking a thread.",
   "many-producers":
-    "The two cores decide: broker and load generator need most of them, so threads wait for a core. About half of the broker's CPU is JavaScript and Node for 20,000 requests and the fetches of each sync. This part is not physical.",
+    "The two cores decide: broker and load generator need most of them, so threads wait for a core. About half of the broker's CPU is JavaScript and Node for 20,000 requests and the fetches of each sync, on one thread. No function has more than 3 % of it. This part is not physical; with more cores, `--brokers auto` divides it.",
   replicated:
     "One disk stores all three replicas and decides the rate; twice the rate of Apache Kafka is above its limit. Each replica has the costs of produce-1k, with smaller writes and more syncs. O_DIRECT on the followers gave no measurable gain.",
   "catch-up":

@@ -99,8 +99,8 @@ async function addedStartMs(processes: Processes, root: string, work: string): P
   const roots = [root, await buildCommit(processes, root, work, lastCommitWithoutRegistry)]
   const found = roots.map((): number[] => [])
   for (let run = 0; run < starts; run++)
-    for (const [index, each] of roots.entries()) {
-      const broker = await startBroker(processes, each, work, true)
+    for (const index of run % 2 === 0 ? [0, 1] : [1, 0]) {
+      const broker = await startBroker(processes, roots[index]!, work, true)
       found[index]!.push(broker.startMs)
       await broker.kill()
     }
