@@ -24,5 +24,5 @@ export const rowTexts: Readonly<Record<string, string>> = {
   replicated:
     "One disk stores all three replicas and decides the rate; twice the rate of Apache Kafka is above its limit. Each replica has the costs of produce-1k, with smaller writes and more syncs. O_DIRECT on the followers gave no measurable gain.",
   "catch-up":
-    "All brokers share one disk, where a small sync waits for the large writes; this limit alone is above the target for the p99. The follower fetches 4 MiB ahead of its disk. More makes that wait longer and does not increase the rate.",
+    "All brokers share one disk, where a small sync waits for the large writes; this limit alone is above the target for the p99. The follower fetches 4 MiB ahead of its disk; more makes that wait longer and does not increase the rate. The figures above are for 1 MiB. With 4 MiB and a slower disk (limits: 501 MB/s, 54 ms; 3 runs) it reached 328 MB/s, 0.65 of the limit, with a p99 of 59 ms. The rest of the distance is not shown to be physical.",
 }
