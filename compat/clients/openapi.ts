@@ -48,6 +48,8 @@ interface Document {
 const requestsPerOperation = 16
 const seed = 20_260_101
 const answerTimeoutMs = 3_000
+/** Creating thousands of partitions takes longer than `answerTimeoutMs`. */
+const partitionsMax = 10
 
 export const openapi: Check = {
   name: "openapi",
@@ -155,7 +157,9 @@ async function ask(
   const content = requestBody?.content["application/json"]
   if (content !== undefined) {
     headers["content-type"] = "application/json"
-    body = JSON.stringify(madeFrom(content.schema, random))
+    body = JSON.stringify(madeFrom(content.schema, random), (name, value) =>
+      name === "partitions" && typeof value === "number" ? Math.min(value, partitionsMax) : value,
+    )
     if (isDamaged) body = body.slice(0, random.int(body.length))
   }
   const url = `${base}${target}?${query}`
