@@ -80,7 +80,7 @@ export class Topic<K, V, SentK = K, SentV = V> {
     try {
       codedValue = this.#coded(this.#value, "value", value, rest.headers)
     } catch (error) {
-      // Nobody waits for the key any more.
+      // The error of the value is thrown, so that of the key is not needed.
       if (codedKey instanceof Promise) codedKey.catch(() => {})
       throw error
     }

@@ -21,8 +21,8 @@ import { prepareTopic } from "./topic.js"
 /** A change with more bytes is split, because a topic limits the size of a batch. Each batch is atomic. */
 const batchBytesMax = 512 << 10
 /**
- * After epoch 32,766 the coordinator changes the producer id, and a new id fences nobody. So the last epochs are used
- * only for the empty record.
+ * After epoch 32,766 the coordinator changes the producer id, which does not fence the old id. So the last epochs
+ * are used only for the empty record.
  */
 const epochMax = 32_750
 /** Time for which the result of `prepareTopic` is used. */
