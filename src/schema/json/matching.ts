@@ -1,8 +1,8 @@
 /** Decides whether each member of one side of a bipartite graph can have its own partner on the other side. */
 
 /**
- * `candidates` has the possible partners of each member, as numbers below `partnerCount`. `spend` is told how many
- * edges are visited.
+ * `candidates` has the possible partners of each member, as numbers below `partnerCount`. `spend` gets the number
+ * of visited edges.
  */
 export function hasFullMatching(
   candidates: readonly (readonly number[])[],
