@@ -9,6 +9,7 @@ const simulationSeconds = process.env.OTTLA_CHECK_SIMULATION_SECONDS ?? "60"
 const fuzzSeconds = process.env.OTTLA_CHECK_FUZZ_SECONDS ?? "20"
 const steps = [
   ["types", bin("tsc"), ["--noEmit"]],
+  ["types", bin("tsc"), ["-p", "src/console/web"]],
   ["lint", bin("biome"), ["lint", "--error-on-warnings", "src", "verify", "bench", "compat", "examples", "scripts"]],
   ["format", bin("biome"), ["format", "src", "verify", "bench", "compat", "examples"]],
   ["comments", process.execPath, ["scripts/comment-width.mjs"]],

@@ -6,6 +6,7 @@ import { createRequire } from "node:module"
 import { dirname, join, relative } from "node:path"
 import { fileURLToPath } from "node:url"
 import { gzipSync } from "node:zlib"
+import { buildConsole } from "./build-console.mjs"
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const buildDir = join(root, "build")
@@ -50,7 +51,9 @@ function install() {
 }
 
 function stamp() {
-  return [join(root, "package-lock.json"), fileURLToPath(import.meta.url), ...sourceFiles(), ...sourceFiles(".cts")]
+  const scripts = ["prepare.mjs", "build-console.mjs"].map((name) => join(root, "scripts", name))
+  const others = [...sourceFiles(".cts"), ...sourceFiles("", ["src/console/web"])]
+  return [join(root, "package-lock.json"), ...scripts, ...sourceFiles(), ...others]
     .map((file) => {
       const stat = statSync(file)
       return `${relative(root, file)} ${stat.size} ${stat.mtimeMs}`
@@ -68,7 +71,9 @@ function build() {
   const common = { format: "esm", platform: "node", target: "node20.19", logLevel: "warning" }
   // Tests and tools run these files: one output file per source file.
   buildSync({ ...common, entryPoints: sourceFiles(), outdir: buildDir, outbase: root, sourcemap: "linked" })
+  const consoleAssets = buildConsole(buildSync, root)
   writeRequiredPackages(buildSync, join(buildDir, "src", "base"))
+  writeFileSync(join(buildDir, "src", "console", "console-assets.cjs"), consoleAssets)
   // The command and the published modules are bundled into few files, because each module increases the start-up time.
   rmSync(join(root, "dist"), { recursive: true, force: true })
   buildSync({
@@ -85,7 +90,7 @@ function build() {
     bundle: true,
     splitting: true,
     packages: "external",
-    external: ["*/required-packages.cjs"],
+    external: ["*/required-packages.cjs", "*/console-assets.cjs"],
     chunkNames: "chunk-[hash]",
     legalComments: "none",
     sourcemap: false,
@@ -97,6 +102,7 @@ function build() {
     outdir: join(root, "dist"),
   })
   writeRequiredPackages(buildSync, join(root, "dist"))
+  writeFileSync(join(root, "dist", "console-assets.cjs"), consoleAssets)
   writeFileSync(join(root, "dist", "package.json"), '{ "type": "commonjs" }\n')
   writeFileSync(stampFile, now)
   say(`built in ${Number((process.hrtime.bigint() - started) / 1000000n)} ms`)

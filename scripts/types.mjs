@@ -26,7 +26,7 @@ createRequire(join(root, "package.json"))("esbuild").buildSync({
   target: "node20.19",
   bundle: true,
   packages: "external",
-  external: ["*/required-packages.cjs"],
+  external: ["*/required-packages.cjs", "*/console-assets.cjs"],
   minifyWhitespace: true,
   minifySyntax: true,
   legalComments: "none",

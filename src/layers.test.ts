@@ -10,7 +10,7 @@ const level = new Map(layers.flatMap((row, index) => row.map((folder) => [folder
 function files(dir: string): string[] {
   return readdirSync(dir, { withFileTypes: true }).flatMap((entry) => {
     const path = join(dir, entry.name)
-    return entry.isDirectory() ? files(path) : entry.name.endsWith(".ts") ? [path] : []
+    return entry.isDirectory() ? files(path) : /\.tsx?$/.test(entry.name) ? [path] : []
   })
 }
 
@@ -161,7 +161,8 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
 ]
 
 test("only env/node, the sockets of the HTTP API and the commands touch clock, timers, randomness, files and sockets", () => {
-  const isFree = (path: string) => ["env/node/", "cli/", sockets].some((folder) => path.startsWith(folder))
+  const isFree = (path: string) =>
+    ["env/node/", "cli/", "console/web/", sockets].some((folder) => path.startsWith(folder))
   const found = [...sources, ...verification]
     .filter(({ path }) => !isFree(path) && !isTest(path))
     .flatMap(({ path, text }) => {

@@ -2,13 +2,13 @@
  * Lists which folders of `src/` may import which.
  *
  * A folder may import itself and the folders in the rows below its own. Folders of one row do not import each other.
- * `layers.test.ts` checks this. It also checks that only `env/node/`, `cli/`, `http/sockets/` and a few listed files
- * use the real clock, timers, random numbers, files and sockets.
+ * `layers.test.ts` checks this. It also checks that only `env/node/`, `cli/`, `http/sockets/`, the console's web app
+ * and a few listed files use the real clock, timers, random numbers, files and sockets.
  */
 export const layers: readonly (readonly string[])[] = [
   ["cli", "testing"],
   ["gateway", "node"],
-  ["registry"],
+  ["console", "registry"],
   ["http", "broker", "kafkajs"],
   ["coordinator", "client", "controller"],
   ["replication"],

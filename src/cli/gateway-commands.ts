@@ -1,7 +1,7 @@
-/** Declares `ottla gateway` and `ottla registry`. `--help` loads this file, so it must stay small. */
+/** Declares `ottla gateway`, `registry` and `console`. `--help` loads this file, so it must stay small. */
 import { buildCommand } from "@stricli/core"
 import { connection, text, texts, toggle } from "./flags.js"
-import type { GatewayStartOptions } from "./gateway-start.js"
+import type { ConsoleFlags, GatewayStartOptions } from "./gateway-start.js"
 
 const serverFlags = (what: string, address: string, commandConfig: string) =>
   ({
@@ -36,7 +36,7 @@ export const gatewayCommand = buildCommand({
   },
   loader: async () => {
     const { startGateway } = await import("./gateway-start.js")
-    return (flags: GatewayStartOptions) => startGateway(flags)
+    return (flags: GatewayStartOptions) => startGateway(flags, { kind: "gateway" })
   },
 })
 
@@ -55,6 +55,27 @@ export const registryCommand = buildCommand({
   },
   loader: async () => {
     const { startGateway } = await import("./gateway-start.js")
-    return (flags: GatewayStartOptions & { readonly topic: string }) => startGateway(flags, flags.topic)
+    return (flags: GatewayStartOptions & { readonly topic: string }) =>
+      startGateway(flags, { kind: "registry", topic: flags.topic })
+  },
+})
+
+export const consoleCommand = buildCommand({
+  docs: {
+    brief: "Serve the web console for any Kafka cluster",
+    fullDescription:
+      "Serves the web console for the cluster at --bootstrap-server. A broker of Ottla also serves it on its HTTP port.\nUsers on other machines log in with their Kafka credentials, or with the password in OTTLA_CONSOLE_PASSWORD.\nExample: ottla console --bootstrap-server kafka:9092",
+  },
+  parameters: {
+    flags: {
+      ...serverFlags("the console", "127.0.0.1:8080", "users log in with their own credentials"),
+      readOnly: toggle("Refuse all changes"),
+      registry: text("url", "Address of a schema registry; default: the console reads the topic _schemas itself"),
+    },
+    aliases: { b: "bootstrapServer" },
+  },
+  loader: async () => {
+    const { startGateway } = await import("./gateway-start.js")
+    return (flags: GatewayStartOptions & ConsoleFlags) => startGateway(flags, { kind: "console", ...flags })
   },
 })

@@ -1,12 +1,15 @@
 /**
- * `ottla gateway` and `ottla registry`: run the HTTP API, or only its schema registry, for any Kafka cluster.
+ * `ottla gateway`, `registry` and `console`: run the HTTP API, the schema registry or the web console for any Kafka
+ * cluster.
  *
  * Exit codes: 0 stopped, 1 failed, 2 an invalid argument.
  */
 import { isValidTopicName } from "../base/ids.js"
 import { parseBootstrap } from "../client/options.js"
 import { type HttpAllowed, resolveHttpAllowed } from "../config/http-allowed.js"
-import { type HttpListener, resolveHttpListeners } from "../config/http-listeners.js"
+import { type HttpListener, isLoopbackHost, resolveHttpListeners } from "../config/http-listeners.js"
+import type { ConsoleSettings } from "../console/options.js"
+import type { Env } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { bodyBytesMaxDefault } from "../http/request-body.js"
 import { prepareCompression } from "../protocol/compression/compression.js"
@@ -17,6 +20,7 @@ import { gatewayAccess } from "./gateway-access.js"
 import { HttpGateway, HttpStartError } from "./http-gateway.js"
 import { ProcessMetrics } from "./process-metrics.js"
 import { runUntilStopped } from "./run-until-stopped.js"
+import { chosenRegistry, registryFor } from "./schema/registry.js"
 import { exitCodeOf, reasonOf, say } from "./session.js"
 import { readText } from "./kafka/client-properties.js"
 
@@ -33,6 +37,18 @@ export interface GatewayStartOptions {
   readonly log: "text" | "json"
 }
 
+export interface ConsoleFlags {
+  readonly readOnly: boolean
+  readonly registry?: string
+}
+
+export type Service =
+  | { readonly kind: "gateway" }
+  | { readonly kind: "registry"; readonly topic: string }
+  | ({ readonly kind: "console" } & ConsoleFlags)
+
+const serviceNames = { gateway: "HTTP API", registry: "schema registry", console: "console" } as const
+
 /** Errors name the settings of a node. Here they become flags. */
 const flagNames = [
   ["ottla.http.listeners", "--listen"],
@@ -46,18 +62,24 @@ const flagNames = [
 const withFlagNames = (message: string): string =>
   flagNames.reduce((text, [name, flag]) => text.replace(name, flag), message)
 
-/** With `schemasTopic`, only the schema registry is served. */
-export async function startGateway(options: GatewayStartOptions, schemasTopic?: string): Promise<void> {
-  const isRegistry = schemasTopic !== undefined
+export async function startGateway(options: GatewayStartOptions, service: Service): Promise<void> {
+  const isRegistry = service.kind === "registry"
+  const schemasTopic = isRegistry ? service.topic : undefined
   outliveReaders()
   const env = createNodeEnv({ json: options.log === "json" })
   try {
-    if (isRegistry && !isValidTopicName(schemasTopic))
+    if (isRegistry && !isValidTopicName(service.topic))
       throw new UsageError(`--topic ${schemasTopic} is not the name of a topic`)
     const listeners = listenersOf(options)
     const allowed = allowedOf(options)
     const { bootstrap, access } = await gatewayAccess(env, options, isRegistry)
     parseBootstrap(bootstrap)
+    const console = service.kind === "console" ? await consoleSettings(env, options, service) : undefined
+    const hasLogin = Boolean(access?.methods.length) || console?.password !== undefined
+    if (console !== undefined && !hasLogin && !listeners.every(({ host }) => isLoopbackHost(host)))
+      throw new UsageError(
+        `--listen ${options.listen} can be reached from other machines, so the console needs a login; set OTTLA_CONSOLE_PASSWORD, or name a cluster with SASL in --command-config`,
+      )
     await prepareCompression()
     const http = await HttpGateway.listen(env, {
       listeners,
@@ -66,22 +88,36 @@ export async function startGateway(options: GatewayStartOptions, schemasTopic?: 
       allowed,
       schemasTopic,
       isRegistry,
+      console,
       bodyBytesMax: bodyBytesMaxDefault,
       tls: tlsSettings(options),
-      danger: access?.methods.length
-        ? undefined
-        : "there is no authentication; name a cluster with SASL in --command-config",
+      danger: hasLogin ? undefined : "there is no authentication; name a cluster with SASL in --command-config",
     })
     const ownProcess = new ProcessMetrics()
     http.serve(bootstrap, async () => access, { samples: () => ownProcess.samples() })
     runUntilStopped(env, () => http.close().then(() => true))
-    const what = isRegistry ? "schema registry" : "HTTP API"
+    const what = serviceNames[service.kind]
     process.stdout.write(`ottla is ready: ${what} at ${http.urls.join(", ")}, in front of ${bootstrap.join(", ")}\n`)
   } catch (error) {
     const exitCode = error instanceof HttpStartError ? exitCodes.failed : exitCodeOf(error)
     if (exitCode === undefined) throw error
     say(!(error instanceof HttpStartError) ? reasonOf(error) : withFlagNames(reasonOf(error)))
     process.exit(exitCode)
+  }
+}
+
+/** Errors: CommandError, ConfigError. */
+async function consoleSettings(
+  env: Env,
+  { commandConfig }: GatewayStartOptions,
+  { readOnly, registry }: ConsoleFlags,
+): Promise<ConsoleSettings> {
+  const flags = { ...(commandConfig !== undefined && { commandConfig }), ...(registry !== undefined && { registry }) }
+  return {
+    isAlone: true,
+    isReadOnly: readOnly,
+    password: process.env.OTTLA_CONSOLE_PASSWORD || undefined,
+    registry: chosenRegistry(flags).url === undefined ? undefined : await registryFor(env, flags),
   }
 }
 

@@ -19,7 +19,7 @@ import type { CertificateStore } from "../security/tls/certificate-store.js"
 import { type OpenAccess, remoteDanger } from "./http-access.js"
 import { version } from "./version.js"
 
-export interface HttpSettings extends Pick<GatewayOptions, "schemasTopic" | "isRegistry"> {
+export interface HttpSettings extends Pick<GatewayOptions, "schemasTopic" | "isRegistry" | "console"> {
   readonly listeners: readonly HttpListener[]
   /** The listeners are set explicitly, so a listener that cannot open is an error. */
   readonly areSet: boolean
@@ -150,6 +150,7 @@ export class HttpGateway {
         bodyBytesMax: settings.bodyBytesMax,
         schemasTopic: settings.schemasTopic,
         isRegistry: settings.isRegistry,
+        console: settings.console && { ...settings.console, recordsFromStart: true },
         access: this.#access,
         probes: { ...probes, samples: async () => [...((await probes?.samples?.()) ?? []), ...this.#samples()] },
       })

@@ -17,7 +17,7 @@ import { completionScript, type Shell, shells } from "./completion.js"
 import { configRoutes } from "./config/commands.js"
 import type { DevFlags } from "./dev.js"
 import { CommandError, exitCodes, UsageError } from "./errors.js"
-import { gatewayCommand, registryCommand } from "./gateway-commands.js"
+import { consoleCommand, gatewayCommand, registryCommand } from "./gateway-commands.js"
 import { groupRoutes } from "./group/commands.js"
 import { profileRoutes } from "./profile/commands.js"
 import { catCommand, consumeCommand, produceCommand, tailCommand } from "./records/commands.js"
@@ -180,6 +180,7 @@ const routes = buildRouteMap({
     acl: aclRoutes,
     token: tokenRoutes,
     profile: profileRoutes,
+    console: consoleCommand,
     gateway: gatewayCommand,
     registry: registryCommand,
     cluster: clusterRoutes,

@@ -426,6 +426,10 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "ottla.http.allowed.origins":
       "Origins of web pages that may use the HTTP API: `https://app.example.com` or `https://*.example.com`.",
     "ottla.http.body.bytes.max": "Largest body of an HTTP request.",
+    "ottla.console.enable": "Serves the web console on the listeners of the HTTP API.",
+    "ottla.console.password":
+      "Password of the console, for a cluster without SASL. If it is set, the console needs a login on this machine too.",
+    "ottla.console.read.only": "The console refuses all changes. The HTTP API still accepts them.",
     "ottla.registry.topic": "Topic in which the schema registry stores its schemas.",
     "ottla.http.listeners":
       "Addresses of the HTTP API, as `http://host:port` or `https://host:port`, separated by commas; empty disables it.",

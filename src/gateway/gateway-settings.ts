@@ -4,7 +4,7 @@ import type { ServerConfig } from "../config/server-config.js"
 import type { GatewayOptions } from "./gateway.js"
 
 export type GatewaySettings = Required<
-  Pick<GatewayOptions, "isOnLoopback" | "allowed" | "bodyBytesMax" | "schemasTopic">
+  Pick<GatewayOptions, "isOnLoopback" | "allowed" | "bodyBytesMax" | "schemasTopic" | "console">
 >
 
 export const gatewaySettings = (config: ServerConfig): GatewaySettings => ({
@@ -12,4 +12,10 @@ export const gatewaySettings = (config: ServerConfig): GatewaySettings => ({
   allowed: config.httpAllowed,
   bodyBytesMax: config.int("ottla.http.body.bytes.max"),
   schemasTopic: config.string("ottla.registry.topic") ?? undefined,
+  console: config.bool("ottla.console.enable")
+    ? {
+        isReadOnly: config.bool("ottla.console.read.only"),
+        password: config.string("ottla.console.password") || undefined,
+      }
+    : undefined,
 })

@@ -6,13 +6,16 @@
  */
 import type { Buffer } from "node:buffer"
 import { type HttpAllowed, nothingAllowed } from "../config/http-allowed.js"
+import { ConsoleMount } from "../console/mount.js"
+import type { ConsoleSettings } from "../console/options.js"
 import type { Env } from "../env/env.js"
 import { HttpApi } from "../http/api.js"
 import { Idempotency } from "../http/idempotency.js"
+import type { MountedAnswer } from "../http/mount.js"
 import { Occupancy } from "../http/occupancy.js"
 import { bodyBytesMaxDefault } from "../http/request-body.js"
 import type { Route } from "../http/route.js"
-import type { SimpleAnswer, SimpleRequest } from "../http/simple-requests.js"
+import type { SimpleRequest } from "../http/simple-requests.js"
 import { Samples, type Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
 import { LazyStore } from "../registry/mount.js"
@@ -20,6 +23,7 @@ import type { GatewayAccess } from "./callers/access.js"
 import { Caller, type CallerOptions } from "./callers/caller.js"
 import { Callers } from "./callers/callers.js"
 import { openGroupConsumer } from "./client-group-consumer.js"
+import { consoleOptions } from "./console-options.js"
 import type { OpenGroupConsumer } from "./group-sessions.js"
 import { KeyedBodies } from "./keyed-lines.js"
 import type { SharedServices } from "./services.js"
@@ -42,6 +46,8 @@ export interface GatewayOptions {
   readonly schemasTopic?: string | undefined
   /** Serves only the schema registry and the probes. */
   readonly isRegistry?: boolean | undefined
+  /** Undefined: there is no console. */
+  readonly console?: ConsoleSettings | undefined
   /** For tests: replaces the consumers that are members of groups. */
   readonly openGroupConsumer?: OpenGroupConsumer
 }
@@ -60,6 +66,7 @@ export class Gateway {
   /** It has no credentials. With security it serves only the routes that are open to everybody. */
   readonly #common: Caller
   readonly #callers: Callers | undefined
+  readonly #console: ConsoleMount | undefined
   #isClosed = false
 
   constructor(
@@ -70,6 +77,7 @@ export class Gateway {
     const occupancy = new Occupancy(options.streamsMax)
     const own = access === undefined ? { bootstrap } : access.own
     const topic = options.schemasTopic
+    const isConsole = options.console?.isAlone === true
     this.#shared = {
       env,
       occupancy,
@@ -81,6 +89,7 @@ export class Gateway {
         readiness: () => this.#readiness(),
       },
       bodyBytesMax,
+      hasOnlyProbes: isConsole || options.isRegistry === true,
       schemas: {
         store: own && new LazyStore(env, { ...own, topic }),
         topic,
@@ -96,13 +105,16 @@ export class Gateway {
       )
     this.#common = open({ bootstrap })
     this.#callers = access && new Callers(env, access, open)
+    this.#console =
+      options.console && new ConsoleMount(env, consoleOptions(options.console, options, this.#callers ?? this.#common))
     this.#api = new HttpApi(env, this.#common.routes, {
       version,
       isOnLoopback,
       allowed: options.allowed ?? nothingAllowed,
       bodyBytesMax,
       occupancy,
-      mount: this.#common.services.registry,
+      mount: isConsole ? undefined : this.#common.services.registry,
+      openMount: this.#console,
       gate: this.#callers,
     })
   }
@@ -117,7 +129,7 @@ export class Gateway {
   }
 
   /** See `HttpApi.answerPlain`. */
-  answerPlain(request: SimpleRequest, readBody: () => Promise<Buffer>): Promise<SimpleAnswer> | undefined {
+  answerPlain(request: SimpleRequest, readBody: () => Promise<Buffer>): Promise<MountedAnswer> | undefined {
     return this.#api.answerPlain(request, readBody)
   }
 
@@ -151,7 +163,7 @@ export class Gateway {
     const callers = [this.#common, ...(this.#callers?.all ?? [])]
     await Promise.all(callers.map(({ services }) => services.groups.close()))
     await this.#shared.occupancy.empty(this.env.timers, stopWaitMsMax)
-    await Promise.all([...callers, this.#shared.schemas.store].map((each) => each?.close()))
+    await Promise.all([...callers, this.#shared.schemas.store, this.#console].map((each) => each?.close()))
   }
 }
 

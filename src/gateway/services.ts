@@ -40,6 +40,8 @@ export interface SharedServices {
   readonly groupConsumers: { count: number }
   readonly probes: Probes
   readonly bodyBytesMax: number
+  /** The routes for topics, records and groups are not served. */
+  readonly hasOnlyProbes: boolean
   readonly schemas: SharedSchemas
 }
 

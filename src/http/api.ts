@@ -13,7 +13,7 @@ import { docsPage, docsPolicy, docsStyle } from "./docs-page.js"
 import { corsOf } from "./cors.js"
 import { RouteCounts } from "./counts.js"
 import type { Admission, Gate, Sender } from "./gate.js"
-import { type Mount, type MountedRequest, targetOf } from "./mount.js"
+import { type Mount, type MountedAnswer, type MountedRequest, targetOf } from "./mount.js"
 import type { Occupancy } from "./occupancy.js"
 import { openApiDocument } from "./openapi.js"
 import { checkOrigin, checkPath, type OriginRules } from "./origin.js"
@@ -22,19 +22,23 @@ import { defect, Problem, problemOf, stopping, storedOf, storingProblem } from "
 import { cutBody, readWhole } from "./request-body.js"
 import { plainProblem, problemAnswer, responseOf, type Route } from "./route.js"
 
+type AnyMount = Mount<MountedAnswer>
+
 export interface HttpApiOptions extends OriginRules {
   readonly version: string
   readonly bodyBytesMax: number
   readonly occupancy: Occupancy
   /** It gets the requests that it owns. With a gate, that of the sender answers them. */
-  readonly mount: Mount
+  readonly mount: Mount | undefined
+  /** It gets the requests that it owns, before `mount`, and identifies their senders itself. */
+  readonly openMount?: AnyMount | undefined
   /** Undefined: there is no authentication. */
   readonly gate?: Gate | undefined
 }
 
 export class HttpApi {
   readonly #app = new Hono<{ Bindings: { socket: SimpleRequest["socket"] } }>()
-  readonly #counts = new Map<Route | Mount, RouteCounts>()
+  readonly #counts = new Map<Route | AnyMount, RouteCounts>()
   readonly #plainRoutes: SimpleRoutes
   #isStopping = false
 
@@ -50,23 +54,24 @@ export class HttpApi {
   /** Answers one request. Never rejects. */
   async fetch(request: Request, socket?: SimpleRequest["socket"]): Promise<Response> {
     const cors = corsOf(this.options.allowed, request.method, (name) => request.headers.get(name) ?? undefined)
-    const { mount, bodyBytesMax } = this.options
+    const { bodyBytesMax } = this.options
     const { path, query } = targetOf(request.url)
     const header = (name: string) => request.headers.get(name) ?? undefined
-    const isMounted = mount.owns(path, header)
+    const mount = this.#ownerOf(path, header)
     let response: Response
     try {
-      if (!isMounted) checkPath(path)
+      if (mount === undefined) checkPath(path)
       checkOrigin(request, this.options, () => this.#isPage(path))
       if (cors.isPreflight) response = new Response(null, { status: 204 })
-      else if (!isMounted) response = await this.#app.fetch(request, { socket })
+      else if (mount === undefined) response = await this.#app.fetch(request, { socket })
       else {
         const target = { method: request.method, path, query, header }
-        response = responseOf(await this.#mounted(target, socket, (taken) => readWhole(request, bodyBytesMax, taken)))
+        const readBody = (taken: Taken) => readWhole(request, bodyBytesMax, taken)
+        response = responseOf(await this.#mounted(mount, target, socket, readBody))
       }
     } catch (error) {
       const problem = this.#problemOf(error)
-      response = isMounted ? responseOf(mount.refusal(problem)) : problemAnswer(problem)
+      response = mount === undefined ? problemAnswer(problem) : responseOf(mount.refusal(problem))
     }
     for (const name in cors.headers) response.headers.set(name, cors.headers[name]!)
     return response
@@ -76,7 +81,7 @@ export class HttpApi {
    * Answers common requests like `fetch`, with much less processor time. Undefined: call `fetch`. `readBody` is called
    * at most once; it resolves with the declared number of bytes, or rejects if the connection has ended. Never rejects.
    */
-  answerPlain(request: SimpleRequest, readBody: () => Promise<Buffer>): Promise<SimpleAnswer> | undefined {
+  answerPlain(request: SimpleRequest, readBody: () => Promise<Buffer>): Promise<MountedAnswer> | undefined {
     const bodyOf = (bytes: number, taken: Taken): Promise<Buffer> => {
       taken(bytes)
       return readBody().catch(() => {
@@ -95,24 +100,33 @@ export class HttpApi {
     }
     const header = (name: string) => headerOf(request, name)
     const { path, query } = targetOf(request.url)
-    const body = this.options.mount.owns(path, header) ? this.#plainRoutes.bodyOf(request.rawHeaders) : undefined
+    const mount = this.#ownerOf(path, header)
+    const body = mount && this.#plainRoutes.bodyOf(request.rawHeaders)
     if (body === undefined || !request.url.startsWith("/")) return undefined
-    return this.#mounted({ method: request.method, path, query, header }, request.socket, (taken) =>
+    return this.#mounted(mount!, { method: request.method, path, query, header }, request.socket, (taken) =>
       bodyOf(body.bytes, taken),
     )
   }
 
+  #ownerOf(path: string, header: MountedRequest["header"]): AnyMount | undefined {
+    const { openMount, mount } = this.options
+    if (openMount?.owns(path, header)) return openMount
+    return mount?.owns(path, header) ? mount : undefined
+  }
+
   #mounted(
-    { method, path, query, header }: Omit<MountedRequest, "body">,
+    mount: AnyMount,
+    { method, path, query, header }: Omit<MountedRequest, "body" | "address">,
     socket: SimpleRequest["socket"],
     readBody: (taken: Taken) => Promise<Buffer>,
-  ): Promise<SimpleAnswer> {
-    const { mount } = this.options
-    return this.#counted(
+  ): Promise<MountedAnswer> {
+    const address = socket?.remoteAddress ?? ""
+    const sender = () => ({ address, authorization: header("authorization"), host: header("host") })
+    return this.#counted<MountedAnswer>(
       mount,
-      () => ({ address: socket?.remoteAddress ?? "", authorization: header("authorization"), host: header("host") }),
+      mount === this.options.openMount ? undefined : sender,
       (admission, taken) =>
-        (admission?.mount ?? mount).answer({ method, path, query, header, body: () => readBody(taken) }),
+        (admission?.mount ?? mount).answer({ method, path, query, address, header, body: () => readBody(taken) }),
       (problem) => mount.refusal(problem),
     )
   }
@@ -133,7 +147,8 @@ export class HttpApi {
   }
 
   #serve(): void {
-    this.#counts.set(this.options.mount, new RouteCounts(this.options.mount.name))
+    for (const mount of [this.options.mount, this.options.openMount])
+      if (mount !== undefined) this.#counts.set(mount, new RouteCounts(mount.name))
     for (const each of this.routes) {
       const path = each.path.replace(/\{(\w+)\}/g, ":$1")
       this.#counts.set(each, new RouteCounts(`${each.method} ${each.path}`))
@@ -180,7 +195,7 @@ export class HttpApi {
    * it stores them. Without `sender` the request needs no credentials.
    */
   async #counted<A extends { readonly status: number }>(
-    target: Route | Mount,
+    target: Route | AnyMount,
     sender: (() => Sender) | undefined,
     work: (admission: Admission | undefined, taken: Taken) => Promise<A>,
     answerOf: (problem: Problem, error: unknown) => A,

@@ -1,4 +1,4 @@
-/** Defines an API that shares the port, limits and authentication of the routes, and has its own conventions. */
+/** Defines an API that shares the port and the limits of the routes, and has its own conventions. */
 import type { Buffer } from "node:buffer"
 import type { Problem } from "./problem.js"
 import type { SimpleAnswer } from "./simple-requests.js"
@@ -9,18 +9,24 @@ export interface MountedRequest {
   readonly path: string
   /** Without the question mark. */
   readonly query: string
+  /** As in `Sender`. */
+  readonly address: string
   /** `name` is in lower case. */
   header(name: string): string | undefined
   /** Errors: Problem. */
   body(): Promise<Buffer>
 }
 
-export interface Mount {
+export interface MountedAnswer extends Omit<SimpleAnswer, "body"> {
+  readonly body: string | Uint8Array
+}
+
+export interface Mount<Answer extends MountedAnswer = SimpleAnswer> {
   /** For metrics. */
   readonly name: string
   owns(path: string, header: MountedRequest["header"]): boolean
   /** Errors: Problem, or any other error. */
-  answer(request: MountedRequest): Promise<SimpleAnswer>
+  answer(request: MountedRequest): Promise<Answer>
   /** The response for a request that was refused or has failed. */
   refusal(problem: Problem): SimpleAnswer
 }

@@ -13,6 +13,7 @@ import * as v from "valibot"
 import { withoutMark } from "../base/text-encoding.js"
 import { parseJson } from "./json.js"
 import type { AnySchema } from "./json-schema.js"
+import type { MountedAnswer } from "./mount.js"
 import type { SimpleAnswer, SimpleHandler } from "./simple-requests.js"
 import { badField, Problem } from "./problem.js"
 
@@ -235,7 +236,7 @@ export const plainProblem = (problem: Problem): SimpleAnswer => ({
   body: JSON.stringify(problem.body),
 })
 
-export const responseOf = ({ status, headers, body }: SimpleAnswer): Response =>
+export const responseOf = ({ status, headers, body }: MountedAnswer): Response =>
   new Response(status === 204 ? null : body, { status, headers })
 
 export const problemAnswer = (problem: Problem): Response => responseOf(plainProblem(problem))

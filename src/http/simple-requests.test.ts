@@ -44,7 +44,7 @@ test("a plain request gets the same response as by `fetch`, also if it is refuse
       assert.equal(short.status, long.status, body)
       for (const [name, value] of Object.entries(short.headers)) assert.equal(long.headers.get(name), value)
       const differing = /"(offsets?|timestamp)":\[?\d+/g
-      assert.equal(short.body.replace(differing, ""), long.text.replace(differing, ""))
+      assert.equal(String(short.body).replace(differing, ""), long.text.replace(differing, ""))
     }
   }))
 

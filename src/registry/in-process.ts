@@ -8,6 +8,7 @@ export const clientOf = (api: Pick<Mount, "answer">): RegistryClient =>
     api.answer({
       method,
       ...targetOf(path),
+      address: "",
       header: (name) => registryHeaders[name],
       body: async () => Buffer.from(body),
     }),

@@ -6,6 +6,7 @@
  */
 import type { HttpListener } from "../config/http-listeners.js"
 import type { ServerConfig } from "../config/server-config.js"
+import { loadConsoleCode } from "../console/mount.js"
 import { NetworkError } from "../env/env.js"
 import { type BrokerPath, type GatewayAccess, mechanismOrder } from "../gateway/callers/access.js"
 import { gatewaySettings } from "../gateway/gateway-settings.js"
@@ -21,7 +22,7 @@ import { gatewayPauseMsMax } from "./short-pauses.js"
 /** Errors: NetworkError for a port that is in use. */
 export async function serveHttp(cluster: TestCluster, hasUsers: boolean): Promise<HttpApi> {
   // A manual clock does not wait for an import.
-  await loadRegistryCode()
+  await Promise.all([loadRegistryCode(), loadConsoleCode()])
   const config = configOf(cluster.member(1).settings)
   const settings = gatewaySettings(config)
   const server = new HttpServer()

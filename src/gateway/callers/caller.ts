@@ -120,7 +120,9 @@ export class Caller {
         return { consumer, close: () => own.close() }
       },
     }
-    const kinds = schemas.isAlone ? [probeRoutes] : [produceRoutes, readRoutes, groupRoutes, adminRoutes, probeRoutes]
+    const kinds = shared.hasOnlyProbes
+      ? [probeRoutes]
+      : [produceRoutes, readRoutes, groupRoutes, adminRoutes, probeRoutes]
     this.routes = kinds.flatMap((routesOf) => routesOf(this.services))
   }
 

@@ -24,6 +24,12 @@ interface Entry {
   login: Login | undefined
 }
 
+export interface HeldCaller {
+  readonly caller: Caller
+  readonly user: string | undefined
+  release(): void
+}
+
 export class Callers implements Gate {
   readonly logins: Logins
   readonly #entries = new Map<string, Entry>()
@@ -43,8 +49,15 @@ export class Callers implements Gate {
     return [...this.#entries.values()].map(({ caller }) => caller)
   }
 
-  async admit({ address: given, authorization, host = "localhost" }: Sender): Promise<Admission> {
-    const { methods, anonymous, isInsecure } = this.access
+  async admit(sender: Sender): Promise<Admission> {
+    const { caller, release } = await this.hold(sender, this.access.isInsecure)
+    const { routes, services } = caller
+    return { routes, mount: services.registry, occupancy: services.occupancy, release }
+  }
+
+  /** `isInsecure`: a sender without credentials may be on another machine. Errors: as `Gate.admit`. */
+  async hold({ address: given, authorization, host = "localhost" }: Sender, isInsecure: boolean): Promise<HeldCaller> {
+    const { methods, anonymous } = this.access
     const address = given.replace(/^::ffff:(?=.*\.)/, "")
     // The client has disconnected. Without its address, an ACL that denies the address would not apply.
     if (address === "") throw this.#unauthenticated("the address of the client is not known")
@@ -61,8 +74,7 @@ export class Callers implements Gate {
     const key = `${address} ${login?.sasl.mechanism} ${login?.credentials.owner}`
     const entry = this.#entries.get(key) ?? this.#add(key, address, login)
     if (login !== undefined && login.credentials.expiresMs >= entry.login!.credentials.expiresMs) entry.login = login
-    const { routes, services } = entry.caller
-    return { routes, mount: services.registry, occupancy: services.occupancy, release: entry.caller.hold() }
+    return { caller: entry.caller, user: login?.credentials.user, release: entry.caller.hold() }
   }
 
   #add(key: string, address: string, login: Login | undefined): Entry {

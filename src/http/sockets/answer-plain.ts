@@ -1,7 +1,6 @@
 /** Answers plain requests (see `SimpleRoutes`) with the objects of `node:http` only. */
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { HttpApi } from "../api.js"
-import type { SimpleAnswer } from "../simple-requests.js"
 
 export type PlainApi = Pick<HttpApi, "answerPlain">
 
@@ -11,7 +10,7 @@ export function answerPlain(api: PlainApi, incoming: IncomingMessage, outgoing: 
   const answer = api.answerPlain({ method, url, rawHeaders, socket }, () => bodyOf(incoming))
   if (answer === undefined) return false
   answer.then(
-    ({ status, headers, body }: SimpleAnswer) => {
+    ({ status, headers, body }) => {
       // Alternating names and values are written unchanged, which saves a sixth of Node's time for a request.
       const rawHeaders = ["content-length", String(Buffer.byteLength(body))]
       for (const name in headers) rawHeaders.push(name, headers[name]!)

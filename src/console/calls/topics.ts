@@ -1,0 +1,5 @@
+/** Answers the calls for topics. */
+import type { Handlers } from "../handler.js"
+import type { TopicCalls } from "../shared/topics.js"
+
+export const topicHandlers: Handlers<TopicCalls> = {}

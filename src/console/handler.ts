@@ -1,0 +1,39 @@
+/** Defines how a call of the console is declared, and what its handler can use. */
+import type * as v from "valibot"
+import type { Admin } from "../client/admin/admin.js"
+import type { Lookup } from "../client/lookup.js"
+import type { Producer } from "../client/producer/producer.js"
+import type { RegistryClient } from "../client/schema/registry-client.js"
+import type { Env } from "../env/env.js"
+import type { Call } from "./shared/calls.js"
+
+/** Clients with the login of one user, so the brokers decide all rights. The object lives as long as its clients. */
+export interface UserClients {
+  readonly env: Env
+  readonly hasSecurity: boolean
+  readonly lookup: Lookup
+  readonly admin: Admin
+  readonly producer: Producer
+  readonly registry: RegistryClient
+}
+
+export interface Handler<Input, Output> {
+  /** A read-only console refuses `change`. */
+  readonly kind: "read" | "change"
+  readonly input: v.GenericSchema<unknown, Input>
+  /** Errors: Problem, ClientError. */
+  run(clients: UserClients, input: Input): Promise<Output>
+}
+
+export type Handlers<Calls> = {
+  readonly [Name in keyof Calls]: Calls[Name] extends Call<infer Input, infer Output> ? Handler<Input, Output> : never
+}
+
+/** Returns a function that creates one object for each user, such as a cache. */
+export function perUser<T>(create: (clients: UserClients) => T): (clients: UserClients) => T {
+  const created = new WeakMap<UserClients, T>()
+  return (clients) => {
+    if (!created.has(clients)) created.set(clients, create(clients))
+    return created.get(clients)!
+  }
+}

@@ -1,0 +1,2 @@
+/** Defines the calls for the overview, brokers and the quorum. */
+export type ClusterCalls = Record<never, never>

@@ -1,0 +1,2 @@
+/** Defines the calls for consumer groups. */
+export type GroupCalls = Record<never, never>

@@ -1,0 +1,2 @@
+/** Defines the calls for the charts. */
+export type LoadCalls = Record<never, never>

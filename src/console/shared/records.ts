@@ -1,0 +1,2 @@
+/** Defines the calls for records: reading, searching and producing. */
+export type RecordCalls = Record<never, never>

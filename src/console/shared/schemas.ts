@@ -1,0 +1,2 @@
+/** Defines the calls for schemas. */
+export type SchemaCalls = Record<never, never>

@@ -1,0 +1,2 @@
+/** Defines the calls for users, ACLs and quotas. */
+export type SecurityCalls = Record<never, never>

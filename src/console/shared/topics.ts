@@ -1,0 +1,2 @@
+/** Defines the calls for topics. */
+export type TopicCalls = Record<never, never>

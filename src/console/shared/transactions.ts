@@ -1,0 +1,2 @@
+/** Defines the calls for transactions. */
+export type TransactionCalls = Record<never, never>

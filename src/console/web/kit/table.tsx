@@ -1,0 +1,204 @@
+/**
+ * Tables for any number of rows. Only the visible rows are in the document, so all rows have one line and one height.
+ *
+ * `Table` adds a filter, sorting and export to `Rows`, and keeps the filter and the order in the address.
+ */
+import type { ComponentChildren } from "preact"
+import { useMemo, useState } from "preact/hooks"
+import { type Cell, csvOf } from "../../shared/csv.js"
+import { download } from "./download.js"
+import { countText } from "./format.js"
+import { useParam } from "./router.js"
+
+export interface Column<Row> {
+  readonly title: string
+  /** For the filter, the order and the export. Undefined: the column has only buttons. */
+  value?(row: Row): Cell
+  /** Default: the value as text. */
+  show?(row: Row): ComponentChildren
+  /** In rem. Default: 8 for numbers; other columns share the rest. */
+  readonly width?: number
+  readonly isNumber?: boolean
+}
+
+export interface RowsProps<Row> {
+  /** For screen readers, and the name of exported files. */
+  readonly label: string
+  readonly rows: readonly Row[]
+  readonly columns: readonly Column<Row>[]
+  keyOf(row: Row): string | number
+}
+
+/** As in `style.css`. */
+const rowRem = 2.25
+const flexibleRemMin = 12
+/** Rows above and below the visible ones. The Tab key moves into them, which scrolls the table. */
+const extraRows = 10
+/** Up to this number, all rows are in the document, so the search of the browser finds them. */
+const plainRowsMax = 100
+
+const widthOf = <Row,>({ width, isNumber }: Column<Row>): number | undefined => width ?? (isNumber ? 8 : undefined)
+
+interface Order {
+  readonly title: string
+  readonly isDescending: boolean
+  sortBy(title: string): void
+}
+
+export function Rows<Row>({ label, rows, columns, keyOf, order }: RowsProps<Row> & { readonly order?: Order }) {
+  const rowPx = useMemo(() => rowRem * Number.parseFloat(getComputedStyle(document.documentElement).fontSize), [])
+  const [block, setBlock] = useState(0)
+  const count = rows.length <= plainRowsMax ? rows.length : Math.ceil(innerHeight / rowPx) + 2 * extraRows
+  const first = Math.max(0, Math.min((block - 1) * extraRows, rows.length - count))
+  const shown = rows.slice(first, first + count)
+  const widthRem = columns.reduce((sum, column) => sum + (widthOf(column) ?? flexibleRemMin), 0)
+  const onScroll = ({ currentTarget }: { readonly currentTarget: HTMLElement }) =>
+    setBlock(Math.floor(currentTarget.scrollTop / rowPx / extraRows))
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the arrow keys scroll an element only if it has the focus
+    <section class="rows" aria-label={`${label}, table`} tabIndex={0} onScroll={onScroll}>
+      <table aria-label={label} aria-rowcount={rows.length + 1} style={{ minWidth: `${widthRem}rem` }}>
+        <thead>
+          <tr aria-rowindex={1}>
+            {columns.map((column) => (
+              <Head key={column.title} column={column} order={order} />
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          <Gap rows={first} />
+          {shown.map((row, index) => (
+            <tr key={keyOf(row)} aria-rowindex={first + index + 2}>
+              {columns.map((column) => (
+                <Data key={column.title} column={column} row={row} />
+              ))}
+            </tr>
+          ))}
+          <Gap rows={rows.length - first - shown.length} />
+        </tbody>
+      </table>
+    </section>
+  )
+}
+
+function Gap({ rows }: { readonly rows: number }) {
+  // biome-ignore lint/a11y/noAriaHiddenOnFocusable: a row cannot have the focus
+  return rows > 0 ? <tr aria-hidden="true" style={{ height: `${rows * rowRem}rem` }} /> : null
+}
+
+function Head<Row>({ column, order }: { readonly column: Column<Row>; readonly order: Order | undefined }) {
+  const { title, value, isNumber } = column
+  const sort = order?.title !== title ? undefined : order.isDescending ? "descending" : "ascending"
+  const width = widthOf(column)
+  return (
+    <th scope="col" class={isNumber ? "number" : undefined} aria-sort={sort} style={{ width: width && `${width}rem` }}>
+      {order && value ? (
+        <button type="button" onClick={() => order.sortBy(title)}>
+          {title}
+        </button>
+      ) : (
+        title
+      )}
+    </th>
+  )
+}
+
+/** Longer text is cut: a cell shows only its start, and the browser would lay out all of it. */
+const cellLengthMax = 500
+
+function Data<Row>({ column: { value, show, isNumber }, row }: { readonly column: Column<Row>; readonly row: Row }) {
+  const cell = value?.(row) ?? null
+  const text = cell === null ? "–" : String(cell).slice(0, cellLengthMax)
+  return (
+    <td class={isNumber ? "number" : undefined} title={typeof cell === "string" ? text : undefined}>
+      {show ? show(row) : text}
+    </td>
+  )
+}
+
+export interface TableProps<Row> extends RowsProps<Row> {
+  /** The start of the names of its parameters. Only a page with several tables needs it. */
+  readonly id?: string
+  /** The title of a column, with `-` before it for descending order. Default: the order of `rows`. */
+  readonly sort?: string
+  /** Replaces the table if there are no rows. */
+  readonly empty: ComponentChildren
+  /** Further controls beside the filter. They are also shown without rows. */
+  readonly tools?: ComponentChildren
+}
+
+const collator = new Intl.Collator("en", { numeric: true })
+
+/** Unknown values are the smallest. */
+function compare(a: Cell, b: Cell): number {
+  if (a === null || b === null) return Number(a !== null) - Number(b !== null)
+  return typeof a === "string" ? collator.compare(a, String(b)) : Number(a) - Number(b)
+}
+
+/** Define `columns` outside the component or with `useMemo`: new columns or rows are filtered and sorted again. */
+export function Table<Row>({ id, sort: initialSort, empty, tools, ...props }: TableProps<Row>) {
+  const { label, rows: all, columns } = props
+  const prefix = id === undefined ? "" : `${id}.`
+  const [filter, setFilter] = useParam(`${prefix}q`)
+  const [sort, setSort] = useParam(`${prefix}sort`, initialSort)
+  const [title, isDescending] = [sort.replace(/^-/, ""), sort.startsWith("-")]
+  const rows = useMemo(() => {
+    const words = filter.toLowerCase().split(/\s+/).filter(Boolean)
+    const matches = (row: Row) => {
+      const text = columns
+        .map(({ value }) => value?.(row) ?? "")
+        .join("\n")
+        .toLowerCase()
+      return words.every((word) => text.includes(word))
+    }
+    const found = words.length === 0 ? all : all.filter(matches)
+    const value = columns.find((column) => column.title === title)?.value
+    return value ? found.toSorted((a, b) => compare(value(a), value(b)) * (isDescending ? -1 : 1)) : found
+  }, [all, columns, filter, title, isDescending])
+  const sortBy = (next: string) => {
+    const isNumber = columns.find((column) => column.title === next)?.isNumber === true
+    setSort((next === title ? !isDescending : isNumber) ? `-${next}` : next)
+  }
+  const exported = columns.filter(({ value }) => value)
+  const cellsOf = (row: Row) => exported.map(({ value }) => value!(row))
+  const lineOf = (row: Row) =>
+    JSON.stringify(Object.fromEntries(exported.map((each) => [each.title, each.value!(row)])))
+  const exports = {
+    CSV: () => download(`${label}.csv`, [csvOf([exported.map((each) => each.title), ...rows.map(cellsOf)])]),
+    "JSON lines": () =>
+      download(
+        `${label}.jsonl`,
+        rows.map((row) => `${lineOf(row)}\n`),
+      ),
+  }
+  return (
+    <div class="stack tight">
+      <div class="row">
+        {all.length > 0 && (
+          <input
+            type="search"
+            aria-label={`Filter ${label}`}
+            placeholder="Filter"
+            value={filter}
+            onInput={(event) => setFilter(event.currentTarget.value)}
+          />
+        )}
+        {tools}
+        {all.length > 0 && (
+          <div class="row end">
+            <span class="muted" aria-live={filter === "" ? "off" : "polite"}>
+              {rows.length < all.length && `${countText(rows.length)} of `}
+              {countText(all.length)} {all.length === 1 ? "row" : "rows"}
+            </span>
+            {Object.entries(exports).map(([form, save]) => (
+              <button key={form} type="button" class="quiet" aria-label={`Export ${label} as ${form}`} onClick={save}>
+                {form}
+              </button>
+            ))}
+          </div>
+        )}
+      </div>
+      {all.length === 0 ? empty : <Rows {...props} rows={rows} order={{ title, isDescending, sortBy }} />}
+    </div>
+  )
+}

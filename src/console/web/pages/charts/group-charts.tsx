@@ -1,0 +1,3 @@
+export function GroupCharts({ group }: { readonly group: string }) {
+  return <p>{group}</p>
+}

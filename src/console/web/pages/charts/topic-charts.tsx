@@ -1,0 +1,3 @@
+export function TopicCharts({ topic }: { readonly topic: string }) {
+  return <p>{topic}</p>
+}

@@ -1,0 +1,5 @@
+import { Page } from "../../kit/layout.js"
+
+export function GroupsPage() {
+  return <Page title="Groups" />
+}

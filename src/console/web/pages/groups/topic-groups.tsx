@@ -1,0 +1,3 @@
+export function TopicGroups({ topic }: { readonly topic: string }) {
+  return <p>{topic}</p>
+}

@@ -1,0 +1,3 @@
+export function TopicRecords({ topic }: { readonly topic: string }) {
+  return <p>{topic}</p>
+}

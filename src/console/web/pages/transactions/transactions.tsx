@@ -1,0 +1,5 @@
+import { Page } from "../../kit/layout.js"
+
+export function TransactionsPage() {
+  return <Page title="Transactions" />
+}

@@ -1,0 +1,33 @@
+/** Lists the pages of the console in the order of the navigation. */
+import type { FunctionComponent } from "preact"
+import { BrokerPage } from "./pages/brokers/broker.js"
+import { BrokersPage } from "./pages/brokers/brokers.js"
+import { GroupPage } from "./pages/groups/group.js"
+import { GroupsPage } from "./pages/groups/groups.js"
+import { OverviewPage } from "./pages/overview/overview.js"
+import { SchemasPage } from "./pages/schemas/schemas.js"
+import { SubjectPage } from "./pages/schemas/subject.js"
+import { SecurityPage } from "./pages/security/security.js"
+import { TopicPage } from "./pages/topics/topic.js"
+import { TopicsPage } from "./pages/topics/topics.js"
+import { TransactionPage } from "./pages/transactions/transaction.js"
+import { TransactionsPage } from "./pages/transactions/transactions.js"
+
+export interface Section {
+  readonly path: string
+  readonly title: string
+  /** The page at `#/PATH`. */
+  readonly List: FunctionComponent
+  /** The page at `#/PATH/NAME`. */
+  readonly One?: FunctionComponent<{ readonly name: string }>
+}
+
+export const sections: readonly Section[] = [
+  { path: "", title: "Overview", List: OverviewPage },
+  { path: "topics", title: "Topics", List: TopicsPage, One: TopicPage },
+  { path: "groups", title: "Groups", List: GroupsPage, One: GroupPage },
+  { path: "brokers", title: "Brokers", List: BrokersPage, One: BrokerPage },
+  { path: "schemas", title: "Schemas", List: SchemasPage, One: SubjectPage },
+  { path: "transactions", title: "Transactions", List: TransactionsPage, One: TransactionPage },
+  { path: "security", title: "Security", List: SecurityPage },
+]

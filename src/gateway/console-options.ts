@@ -1,0 +1,43 @@
+/** Gives the console the callers of the gateway, so that its users log in to the brokers like those of the HTTP API. */
+import type { UserClients } from "../console/handler.js"
+import type { ConsoleOptions, ConsoleSettings } from "../console/options.js"
+import { clientOf } from "../registry/in-process.js"
+import { Caller } from "./callers/caller.js"
+import type { Callers } from "./callers/callers.js"
+import type { GatewayOptions } from "./gateway.js"
+
+/** `callers` is one caller if the cluster has no security. */
+export function consoleOptions(
+  settings: ConsoleSettings,
+  { version, access, ...options }: GatewayOptions,
+  callers: Callers | Caller,
+): ConsoleOptions {
+  const bootstrap = [options.bootstrap].flat()
+  const known = new WeakMap<Caller, UserClients>()
+  const clientsOf = (caller: Caller): UserClients => {
+    const { env, hasSecurity, lookup, admin, producer, registry } = caller.services
+    if (!known.has(caller))
+      known.set(caller, {
+        env,
+        hasSecurity,
+        lookup,
+        admin,
+        producer,
+        registry: settings.registry ?? clientOf(registry),
+      })
+    return known.get(caller)!
+  }
+  const methods = access?.methods.map(({ mechanism }) => (mechanism === "OAUTHBEARER" ? "token" : "user"))
+  return {
+    ...settings,
+    version,
+    bootstrap,
+    own: access === undefined ? { bootstrap, security: undefined } : access.own,
+    methods: [...new Set(methods)],
+    async admit(sender) {
+      if (callers instanceof Caller) return { clients: clientsOf(callers), name: undefined, release: callers.hold() }
+      const { caller, user, release } = await callers.hold(sender, true)
+      return { clients: clientsOf(caller), name: user, release }
+    },
+  }
+}
