@@ -17,6 +17,7 @@ import { parseAddress } from "./client.js"
 import { connectStandalone } from "./clients/connect.js"
 import { compactionChecks } from "./clients/compaction.js"
 import { compactionComparedChecks } from "./clients/compaction-compared.js"
+import { consoleKafka } from "./clients/console-kafka.js"
 import { dashboardBrowser } from "./clients/dashboard-browser.js"
 import { dataDirectoryChecks } from "./clients/data-directory.js"
 import { dataDirectoryTransactionChecks } from "./clients/data-directory-transactions.js"
@@ -80,6 +81,7 @@ const checks: readonly Check[] = [
   openapi,
   schemathesis,
   dashboardBrowser,
+  consoleKafka,
   kafkajs,
   kafkajsFacade,
   platformaticKafka,
