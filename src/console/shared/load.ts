@@ -1,2 +1,14 @@
 /** Defines the calls for the charts. */
-export type LoadCalls = Record<never, never>
+import type { Call, Nothing } from "./calls.js"
+
+export interface TopicRates {
+  readonly topic: string
+  readonly recordsInPerS: number | null
+  readonly bytesInPerS: number | null
+  readonly bytesOutPerS: number | null
+}
+
+export interface LoadCalls {
+  /** The rates between the last two samples. */
+  "load.topicRates": Call<Nothing, readonly TopicRates[]>
+}
