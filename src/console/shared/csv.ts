@@ -3,7 +3,7 @@
 export type Cell = string | number | boolean | null
 
 /** A spreadsheet evaluates a cell with such a start. Some locales also split a line at semicolons and tabs. */
-const formula = /(^|[;\t\r\n])(\s*"*[=+\-@＝＋－＠])/g
+const formula = /(^|[;\t\r\n])((?:[^\S\t\r\n]|")*[=+\-@＝＋－＠])/g
 /** A spreadsheet would remove leading zeros or round digits. */
 const changedNumber = /^(?:0\d+|\d{16,})$/
 

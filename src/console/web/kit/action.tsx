@@ -67,7 +67,7 @@ export function Action({ id, title, isAllowed, button, isWide, children }: Actio
   return (
     <>
       {button !== "none" && (
-        <button type="button" class={button} onClick={() => openAction(id)}>
+        <button type="button" class={button} aria-haspopup="dialog" onClick={() => openAction(id)}>
           {title}
         </button>
       )}
