@@ -1,39 +1,23 @@
 /**
  * Parses values of options: sizes, durations, rates, times, settings, partitions, percentages and whole numbers.
  *
- * Errors: UsageError with the text and the expected format. Only `isoDurationMs` and `dateTimeMs` return undefined
- * instead, because Kafka's tools have their own messages.
+ * Errors: UsageError with the text and the expected format. Only `dateTimeMs` returns undefined instead, because
+ * Kafka's tools have their own messages.
  */
 import { ownValue } from "../base/own-value.js"
+import { durationMs, plainSettingValue, sizeBytes, sizeUnits } from "../base/units.js"
 import { UsageError } from "./errors.js"
 
-const sizes: Readonly<Record<string, number>> = {
-  "": 1,
-  b: 1,
-  k: 1 << 10,
-  kib: 1 << 10,
-  kb: 1000,
-  m: 1 << 20,
-  mib: 1 << 20,
-  mb: 1000 ** 2,
-  g: 1 << 30,
-  gib: 1 << 30,
-  gb: 1000 ** 3,
-  t: 2 ** 40,
-  tib: 2 ** 40,
-  tb: 1000 ** 4,
-  pib: 2 ** 50,
-  pb: 1000 ** 5,
+function notSize(text: string): never {
+  throw new UsageError(`${text} is not a size; write it as 64KiB, 10MB or 2GiB`)
+}
+
+function notDuration(text: string): never {
+  throw new UsageError(`${text} is not a duration; write it as 500ms, 10s, 5m, 1h30m or 7d`)
 }
 
 /** Returns bytes: 1048576, 64KiB, 2GiB, 10MB (decimal). */
-export function parseSize(text: string): number {
-  const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/i.exec(text.trim())
-  const unit = ownValue(sizes, match?.[2]?.toLowerCase() ?? "?")
-  if (match === null || unit === undefined)
-    throw new UsageError(`${text} is not a size; write it as 64KiB, 10MB or 2GiB`)
-  return Math.round(Number(match[1]) * unit)
-}
+export const parseSize = (text: string): number => sizeBytes(text) ?? notSize(text)
 
 /** Like `parseSize`, but the unit must be complete: 48TB or 48TiB, not 48T or 48. */
 export function parseCapacity(text: string): number {
@@ -60,24 +44,8 @@ export function parseByteRate(text: string): number {
     const start = `${number}${prefix.replace(/^./, (letter) => letter.toUpperCase())}`
     throw new UsageError(`${text} can mean bits or bytes; write ${start}bit/${period} or ${start}B/${period}`)
   }
-  const bytes = Number(number) * sizes[`${prefix.toLowerCase()}b`]!
+  const bytes = Number(number) * sizeUnits[`${prefix.toLowerCase()}b`]!
   return bytes / (unit.length > 1 ? 8 : 1) / seconds
-}
-
-const durations: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
-
-const isoPattern =
-  /^([+-]?)P(?:([+-]?\d+)D)?(?:T(?=.)(?:([+-]?\d+)H)?(?:([+-]?\d+)M)?(?:([+-]?\d+(?:[.,]\d{0,9})?)S)?)?$/i
-
-/**
- * Returns the milliseconds of a text such as "P1DT2H30M10.5S", in the format of Java's Duration. Undefined if it has
- * another format.
- */
-export function isoDurationMs(text: string): number | undefined {
-  const match = isoPattern.exec(text.trim())
-  if (match === null || match.slice(2).every((part) => part === undefined)) return undefined
-  const [days, hours, minutes, seconds] = match.slice(2).map((part) => Number((part ?? "0").replace(",", ".")))
-  return (match[1] === "-" ? -1 : 1) * (((days! * 24 + hours!) * 60 + minutes!) * 60 + seconds!) * 1000
 }
 
 const dateTimePattern =
@@ -109,15 +77,7 @@ export function dateTimeMs(text: string): number | undefined {
 }
 
 /** Returns milliseconds of 500ms, 10s, 5m, 1h30m, 7d, or PT1H30M as in Kafka's tools. */
-export function parseDuration(text: string): number {
-  const iso = isoDurationMs(text)
-  if (iso !== undefined && iso >= 0) return iso
-  const parts = [...text.trim().matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/g)]
-  const whole = parts.map(([part]) => part).join("")
-  if (whole === "" || whole !== text.trim())
-    throw new UsageError(`${text} is not a duration; write it as 500ms, 10s, 5m, 1h30m or 7d`)
-  return parts.reduce((sum, [, number, unit]) => sum + Number(number) * durations[unit!]!, 0)
-}
+export const parseDuration = (text: string): number => durationMs(text) ?? notDuration(text)
 
 /** Returns a number per second: 100, 5k/s, 60/m. */
 export function parseRate(text: string): number {
@@ -149,15 +109,9 @@ export function parseSetting(text: string): [name: string, value: string] {
   return [text.slice(0, at).trim(), text.slice(at + 1)]
 }
 
-const sizeSettings = /\.bytes$/
-const durationSettings = /\.ms$/
-
 /** Converts a value with a unit to Kafka's format if the setting is a size or a duration. */
-export function settingValue(name: string, value: string): string {
-  if (durationSettings.test(name) && /^[\d.]+(ms|s|m|h|d)/.test(value)) return String(parseDuration(value))
-  if (sizeSettings.test(name) && /^[\d.]+\s*[a-z]+$/i.test(value)) return String(parseSize(value))
-  return value
-}
+export const settingValue = (name: string, value: string): string =>
+  plainSettingValue(name, value) ?? (name.endsWith(".ms") ? notDuration(value) : notSize(value))
 
 /** Parses partitions: 0, 0,3, 0-4. */
 export function parsePartitions(text: string): number[] {

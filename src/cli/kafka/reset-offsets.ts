@@ -3,11 +3,12 @@
  *
  * Without --execute, the new offsets are only printed.
  */
+import { isoDurationMs } from "../../base/units.js"
 import type { Admin, TopicPartition } from "../../client/index.js"
 import { exitCodes } from "../errors.js"
 import { locate, offsetOf, type Position } from "../position.js"
 import type { Session } from "../session.js"
-import { dateTimeMs, isoDurationMs } from "../units.js"
+import { dateTimeMs } from "../units.js"
 import { readText } from "./client-properties.js"
 import { topicPartitions } from "./consumer-groups.js"
 import { type ResetRow, resetLines } from "./group-tables.js"

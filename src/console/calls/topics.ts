@@ -1,5 +1,6 @@
 /** Answers the calls for topics. */
 import type { Handlers } from "../handler.js"
 import type { TopicCalls } from "../shared/topics.js"
+import { settingHandlers } from "./topics/settings.js"
 
-export const topicHandlers: Handlers<TopicCalls> = {}
+export const topicHandlers: Handlers<TopicCalls> = settingHandlers

@@ -1,2 +1,4 @@
 /** Defines the calls for topics. */
-export type TopicCalls = Record<never, never>
+import type { SettingCalls } from "./settings.js"
+
+export type TopicCalls = SettingCalls

@@ -1,0 +1,83 @@
+/** Sends requests to brokers with a short time limit, and waits until all brokers know a change. */
+import { ClientError } from "../../../client/errors.js"
+import type { Api, RequestInputOf, ResponseOf } from "../../../protocol/message.js"
+import { describeCluster } from "../../../protocol/messages/describe-cluster.js"
+import { metadata } from "../../../protocol/messages/metadata.js"
+import { Operation, type OperationName } from "../../../security/acl.js"
+import type { UserClients } from "../../handler.js"
+
+export type TopicMetadata = ResponseOf<typeof metadata>["topics"][number]
+
+/** A broker that does not respond delays a page by this time. */
+export const answerMsMax = 3000
+const lookIntervalMs = 25
+const noTopicId = "AAAAAAAAAAAAAAAAAAAAAA"
+/** The authorized operations of a broker that does not report them. */
+const unknownOperations = -(2 ** 31)
+
+/** Null: all topics. */
+export const metadataRequest = (names: readonly string[] | null, withOperations = false) => ({
+  topics: names?.map((name) => ({ topicId: noTopicId, name })) ?? null,
+  allowAutoTopicCreation: false,
+  includeClusterAuthorizedOperations: false,
+  includeTopicAuthorizedOperations: withOperations,
+})
+
+/** Errors: ClientError. */
+export const askAny = <A extends Api>({ lookup }: UserClients, api: A, request: RequestInputOf<A>) =>
+  lookup.cluster.askAny(api, request, answerMsMax, "admin")
+
+/** Errors: ClientError. */
+export async function metadataOf(clients: UserClients, names: readonly string[] | null, withOperations = false) {
+  const answer = await askAny(clients, metadata, metadataRequest(names, withOperations))
+  clients.lookup.cluster.learn(answer.brokers)
+  return answer
+}
+
+/** For `catch`, where the result is only a part of a page. */
+export function withoutResult(error: unknown): undefined {
+  if (!(error instanceof ClientError)) throw error
+  return undefined
+}
+
+/** Call `metadataOf` first. Undefined: the broker does not respond, or does not support the request. */
+export const askBroker = <A extends Api>({ lookup }: UserClients, id: number, api: A, request: RequestInputOf<A>) =>
+  lookup.cluster.ask(id, api, request, answerMsMax, "admin").catch(withoutResult)
+
+export const allows = (operations: number, operation: OperationName): boolean =>
+  operations === unknownOperations || (operations & (1 << Operation[operation])) !== 0
+
+/** True if the broker cannot tell. */
+export async function clusterAllows(clients: UserClients, operation: OperationName): Promise<boolean> {
+  const request = { includeClusterAuthorizedOperations: true, includeFencedBrokers: false }
+  const answer = await askAny(clients, describeCluster, request).catch(withoutResult)
+  return allows(answer?.clusterAuthorizedOperations ?? unknownOperations, operation)
+}
+
+/** The authorized operations for a topic name. The topic need not exist. Errors: ClientError. */
+export const topicOperations = async (clients: UserClients, name: string): Promise<number> =>
+  (await metadataOf(clients, [name], true)).topics[0]?.topicAuthorizedOperations ?? 0
+
+/**
+ * Repeats a request until the response of each broker shows a change. Brokers learn of a change at different times, and
+ * the next call may ask any of them. The change is already made, so a broker that fails or lags is no error.
+ */
+export async function untilBrokersShow<A extends Api>(
+  clients: UserClients,
+  api: A,
+  request: RequestInputOf<A>,
+  shows: (answer: ResponseOf<A>) => boolean,
+  onlyBroker?: number,
+): Promise<void> {
+  const { clock, timers } = clients.env
+  const deadlineMs = clock.monotonicMs() + answerMsMax
+  const { brokers = [] } = (await metadataOf(clients, []).catch(withoutResult)) ?? {}
+  const wait = async (id: number): Promise<void> => {
+    while (clock.monotonicMs() < deadlineMs) {
+      const answer = await askBroker(clients, id, api, request)
+      if (answer === undefined || shows(answer)) return
+      await new Promise<void>((resolve) => timers.after(lookIntervalMs, resolve))
+    }
+  }
+  await Promise.all((onlyBroker === undefined ? brokers.map(({ nodeId }) => nodeId) : [onlyBroker]).map(wait))
+}
