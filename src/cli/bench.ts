@@ -6,7 +6,7 @@
 import { randomBytes } from "node:crypto"
 import { NotFoundError } from "./errors.js"
 import { jsonText } from "./output.js"
-import { locate } from "./position.js"
+import { locate } from "../client/admin/positions.js"
 import { PacedSender } from "./records/paced-sender.js"
 import { Progress } from "./progress.js"
 import { runSession, type SessionFlags } from "./session.js"

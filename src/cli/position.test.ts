@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { offsetOf, parsePosition } from "./position.js"
+import { offsetOf } from "../client/admin/positions.js"
+import { parsePosition } from "./position.js"
 
 const bounds = { start: 10n, end: 100n }
 

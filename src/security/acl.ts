@@ -40,3 +40,6 @@ export const clusterResource = "kafka-cluster"
 
 /** The topic name whose ACLs apply to a subject of the schema registry. No prefix of a real topic matches it. */
 export const subjectResource = (subject: string): string => `:subject:${subject}`
+
+/** Only a user with an ACL for all names may describe this name. */
+export const unusedName = "-ottla-permission-check"

@@ -1,12 +1,13 @@
 /** `ottla acl allow`, `deny`, `list` and `delete`. */
 import type { Acl, AclFilter, Admin } from "../../client/index.js"
+import { subjectOf } from "../../security/acl-rules.js"
 import { confirm } from "../confirm.js"
 import { NotFoundError, UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
 import { printChanges, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { kebab, visible } from "../text.js"
-import { aclsOf, filtersOf, type SelectionFlags, subjectOf } from "./selection.js"
+import { aclsOf, filtersOf, type SelectionFlags } from "./selection.js"
 
 interface AclFlags extends SessionFlags, SelectionFlags {
   readonly output: OutputForm

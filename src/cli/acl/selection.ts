@@ -4,7 +4,7 @@ import type { Acl, AclFilter } from "../../client/index.js"
 import { clusterResource, type OperationName, type ResourceTypeName, subjectResource } from "../../security/acl.js"
 import { UsageError } from "../errors.js"
 import { kebab } from "../text.js"
-import { operationNamed, operationsOf, principalOf, roles, subjectOperations } from "./rules.js"
+import { operationNamed, operationsOf, principalOf, roles, subjectOf, subjectOperations } from "../../security/acl-rules.js"
 
 export interface SelectionFlags {
   readonly topic?: readonly string[]
@@ -21,12 +21,6 @@ export interface SelectionFlags {
 }
 
 type Pattern = Pick<Acl, "resourceType" | "resourceName" | "patternType">
-
-/** Undefined: the pattern is not one of subjects. */
-export const subjectOf = ({ resourceType, resourceName }: Pattern): string | undefined =>
-  resourceType === "topic" && resourceName.startsWith(subjectResource(""))
-    ? resourceName.slice(subjectResource("").length)
-    : undefined
 
 /** `orders*` is a prefix. */
 function patternsOf(flags: SelectionFlags): Pattern[] {

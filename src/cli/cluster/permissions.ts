@@ -5,6 +5,7 @@
  * it can stop, although this is not true.
  */
 import { type Admin, ClientError } from "../../client/index.js"
+import { unusedName } from "../../security/acl.js"
 import { CommandError } from "../errors.js"
 
 const remedy = "ottla acl allow USER --operation describe,describe-configs --cluster --topic '*'"
@@ -28,9 +29,6 @@ export async function expectNoHiddenTopic(
   // A topic that was created or deleted in the meantime is not refused.
   for (const { error } of await admin.describeTopics(others)) expectPermitted(error, "Describe on all topics")
 }
-
-/** Only a user with an ACL for all names may describe this name. */
-export const unusedName = "-ottla-permission-check"
 
 /** Permissions on the cluster also show the names of hidden topics. */
 async function allTopicNames(admin: Admin, timeoutMs: number): Promise<string[]> {

@@ -1,10 +1,11 @@
 /**
  * `ottla group explain`: prints the members of a group, its lag and its latest events. The data comes from the broker.
  */
+import { rangesText } from "../../base/partitions-text.js"
+import { eventText, generationWord } from "../../client/admin/group-events.js"
 import type { GroupExplanation } from "../../client/index.js"
 import { notAwaited } from "../../protocol/messages/explain-group.js"
 import { runSession, type SessionFlags } from "../session.js"
-import { rangesText } from "./groups.js"
 import { durationText, table, visible } from "../text.js"
 
 export interface ExplainFlags extends SessionFlags {
@@ -32,7 +33,7 @@ function jsonOf(groupId: string, explanation: GroupExplanation): string {
 /** The text output. `nowMs` is wall time. */
 export function textOf(groupId: string, explanation: GroupExplanation, nowMs: number): string {
   const { groupType, groupState, protocol, generation, members, topics, events } = explanation
-  const word = groupType === "consumer" ? "epoch" : "generation"
+  const word = generationWord(groupType)
   const lines = [
     `Group ${groupId}: ${groupState}, ${groupType} protocol${protocol === "" ? "" : ` (${protocol})`}, ${word} ${generation}, ${count(members.length, "member")}`,
     "",
@@ -73,7 +74,7 @@ export function textOf(groupId: string, explanation: GroupExplanation, nowMs: nu
   lines.push(events.length === 0 ? "No events since the broker started." : "Latest events:")
   for (const event of events)
     lines.push(
-      `  ${new Date(event.timestampMs).toISOString()}  ${durationText(Math.max(0, nowMs - event.timestampMs)).padStart(8)} ago  ${eventText(event, word)}`,
+      `  ${new Date(event.timestampMs).toISOString()}  ${durationText(Math.max(0, nowMs - event.timestampMs)).padStart(8)} ago  ${eventText(event, word, durationText)}`,
     )
   return `${lines.map(visible).join("\n")}\n`
 }
@@ -84,42 +85,4 @@ const count = (number: number, what: string): string => `${number} ${what}${numb
 function deadlineText(lateByMs: number): string {
   if (lateByMs === notAwaited) return "-"
   return lateByMs > 0 ? `${durationText(lateByMs)} late` : `in ${durationText(-lateByMs)}`
-}
-
-const eventTexts: Readonly<Record<string, string>> = {
-  "group-created": "the group was created",
-  "group-emptied": "the group has no members",
-  "group-loaded": "the broker took over the group",
-  "group-converted": "the group changed its protocol",
-  "member-joined": "joined",
-  "member-rejoined": "joined again",
-  "member-replaced": "took the place of an earlier member",
-  "member-left": "left",
-  "member-missed-deadline": "was removed",
-  "member-fenced": "was fenced",
-  "rebalance-started": "a rebalance started",
-  "rebalance-completed": "the rebalance is complete",
-  "assignment-computed": "a new assignment was computed",
-  "assignment-received": "received its assignment",
-  "partitions-revoked": "was asked to give up partitions",
-  "offsets-expired": "committed offsets expired",
-  "offsets-deleted": "committed offsets were deleted",
-}
-
-function eventText(event: GroupExplanation["events"][number], word: string): string {
-  const who = event.groupInstanceId ?? event.memberId
-  const from =
-    event.type === "member-joined" && event.clientHost !== null ? ` (${event.clientId} at ${event.clientHost})` : ""
-  const details = [
-    event.deadline === null
-      ? undefined
-      : `it missed its ${event.deadline} deadline${event.lateByMs > 0 ? ` by ${durationText(event.lateByMs)}` : ""}`,
-    event.reason ?? undefined,
-    event.generation < 0 ? undefined : `${word} ${event.generation}`,
-    event.members < 0 ? undefined : count(event.members, "member"),
-    event.partitions < 0 ? undefined : count(event.partitions, "partition"),
-    event.tookMs < 0 ? undefined : `took ${durationText(event.tookMs)}`,
-  ].filter((detail) => detail !== undefined)
-  const what = eventTexts[event.type] ?? event.type
-  return `${who === null ? what : `${who}${from} ${what}`}${details.length > 0 ? `: ${details.join(", ")}` : ""}`
 }

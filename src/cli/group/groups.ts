@@ -1,5 +1,6 @@
 /** `ottla group list`, `describe` and `delete`. */
-import type { GroupDescription, TopicPartition } from "../../client/index.js"
+import { partitionsText } from "../../base/partitions-text.js"
+import type { GroupDescription } from "../../client/index.js"
 import { confirm } from "../confirm.js"
 import type { OutputForm } from "../forms.js"
 import { exitCodeOfAll, jsonText, printLines, printListing, printChanges } from "../output.js"
@@ -75,26 +76,6 @@ export function describedLines(
           ]),
         )),
   ]
-}
-
-/** "orders 0-2,5, payments 1". */
-export function partitionsText(partitions: readonly TopicPartition[]): string {
-  const topics = new Map<string, number[]>()
-  for (const { topic, partition } of partitions) topics.set(topic, [...(topics.get(topic) ?? []), partition])
-  if (topics.size === 0) return "none"
-  return [...topics].map(([topic, indexes]) => `${topic} ${rangesText(indexes)}`).join(", ")
-}
-
-/** 0, 1, 2, 5 as `0-2,5`. */
-export function rangesText(numbers: readonly number[]): string {
-  const sorted = [...numbers].sort((a, b) => a - b)
-  const parts: string[] = []
-  for (let at = 0; at < sorted.length; at++) {
-    const first = sorted[at]!
-    while (sorted[at + 1] === sorted[at]! + 1) at++
-    parts.push(sorted[at] === first ? String(first) : `${first}-${sorted[at]}`)
-  }
-  return parts.join(",")
 }
 
 export const remove = (flags: DeleteFlags, groupIds: readonly string[]): Promise<void> =>

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { partitionsText } from "./groups.js"
+import { partitionsText } from "../../base/partitions-text.js"
 import { type LagRow, summary } from "./lag.js"
 
 test("a summary of the lag contains the rate since the last refresh", () => {

@@ -2,7 +2,8 @@
 import { UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
 import { type Change, printChanges } from "../output.js"
-import { locate, parsePosition } from "../position.js"
+import { locate } from "../../client/admin/positions.js"
+import { parsePosition } from "../position.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { partitionsOf } from "../topic/change.js"
 

@@ -1,7 +1,7 @@
 /** Converts the options of `kafka-acls.sh` to resources and their entries. Errors are OptionError with Kafka's text. */
 import type { Acl, AclFilter } from "../../client/index.js"
 import { clusterResource, type OperationName, type ResourceTypeName } from "../../security/acl.js"
-import { operationNamed, operationsOf, roles } from "../acl/rules.js"
+import { operationNamed, operationsOf, roles } from "../../security/acl-rules.js"
 import { OptionError, type Options } from "./options.js"
 
 export type Resource = Pick<Acl, "resourceType" | "resourceName"> & Pick<AclFilter, "patternType">

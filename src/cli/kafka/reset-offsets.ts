@@ -6,7 +6,7 @@
 import { isoDurationMs } from "../../base/units.js"
 import type { Admin, TopicPartition } from "../../client/index.js"
 import { exitCodes } from "../errors.js"
-import { locate, offsetOf, type Position } from "../position.js"
+import { locate, offsetOf, type Position } from "../../client/admin/positions.js"
 import type { Session } from "../session.js"
 import { dateTimeMs } from "../units.js"
 import { readText } from "./client-properties.js"

@@ -1,5 +1,5 @@
 /** `ottla token create`, `list`, `renew` and `expire`. Only `create` prints the secret of a token. */
-import { principalOf } from "../acl/rules.js"
+import { principalOf } from "../../security/acl-rules.js"
 import { NotFoundError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
 import { printChanges, printListing } from "../output.js"

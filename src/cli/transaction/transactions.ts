@@ -1,8 +1,8 @@
 /** `ottla transaction list`, `describe` and `abort`. */
+import { partitionsText } from "../../base/partitions-text.js"
 import { confirm } from "../confirm.js"
 import { UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
-import { partitionsText } from "../group/groups.js"
 import { exitCodeOfAll, printChanges, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { durationText } from "../text.js"

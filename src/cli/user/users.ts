@@ -1,4 +1,5 @@
 /** `ottla user create`, `password`, `list` and `delete`. */
+import { setEveryPassword } from "../../client/admin/passwords.js"
 import { BrokerError, type ScramMechanismName } from "../../client/index.js"
 import { confirm } from "../confirm.js"
 import { CommandError, NotFoundError, UsageError } from "../errors.js"
@@ -40,12 +41,7 @@ const setPassword =
         throw new CommandError(`user ${name} exists; change its password with ottla user password`)
       if (!isNew && user.error !== undefined) throw new NotFoundError(`there is no user ${name}`)
       const password = generate ? env.random.bytes(generatedBytes).toString("hex") : await readPassword()
-      // The old password must not stay valid for any mechanism.
-      const wanted = new Map<ScramMechanismName | undefined, number | undefined>()
-      if (user.error === undefined) for (const each of user.credentials) wanted.set(each.mechanism, each.iterations)
-      if (isNew || mechanism !== undefined) wanted.set(mechanism, wanted.get(mechanism))
-      for (const [each, before] of wanted)
-        await admin.setUser({ name, password, mechanism: each, iterations: iterations ?? before })
+      await setEveryPassword(admin, { name, password, mechanism, iterations }, user.error === undefined ? user : undefined)
       const what = isNew ? `created user ${name}` : `changed the password of user ${name}`
       const done = generate ? `${what}\npassword: ${password}` : what
       return printChanges([{ name, done, data: { password: generate ? password : null } }], output, say)

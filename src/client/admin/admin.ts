@@ -18,6 +18,7 @@ import * as acls from "./acls.js"
 import * as clusters from "./cluster.js"
 import * as configs from "./configs.js"
 import * as tokens from "./delegation-tokens.js"
+import { describeGroupDetails } from "./group-details.js"
 import { groupLag } from "./group-lag.js"
 import * as groupOffsets from "./group-offsets.js"
 import * as groups from "./groups.js"
@@ -112,6 +113,16 @@ export class Admin {
   readonly alterGroupOffsets = this.#method(groupOffsets.alterGroupOffsets)
   /** Deletes committed offsets of a group. */
   readonly deleteGroupOffsets = this.#method(groupOffsets.deleteGroupOffsets)
+  /**
+   * Like `describeGroups`, with subscriptions and the rights of the user.
+   * @internal
+   */
+  readonly describeGroupDetails = this.#method(describeGroupDetails)
+  /**
+   * Returns the committed offsets of many groups.
+   * @internal
+   */
+  readonly listOffsetsOfGroups = this.#method(groupOffsets.listOffsetsOfGroups)
 
   // Transactions
 

@@ -4,16 +4,17 @@
  * Users name topics. Newer versions of the protocol use topic ids.
  */
 import { Errors } from "../../protocol/errors.js"
+import type { ResponseOf } from "../../protocol/message.js"
 import { metadata } from "../../protocol/messages/metadata.js"
 import { offsetCommit } from "../../protocol/messages/offset-commit.js"
 import { offsetDelete } from "../../protocol/messages/offset-delete.js"
 import { offsetFetch } from "../../protocol/messages/offset-fetch.js"
 import { BrokerError } from "../errors.js"
 import {
-  accept,
   byTopic,
   type Call,
   type CallOptions,
+  type ItemOutcome,
   matched,
   nameOf,
   outcome,
@@ -42,40 +43,69 @@ export async function listGroupOffsets(
   groupId: string,
   options: CallOptions = {},
 ): Promise<CommittedOffset[]> {
-  const [result] = await routing.byCoordinator([{ groupId }], routing.begin(options), async (nodeId, items, call) => {
-    const answer = await routing.node(
-      nodeId,
-      offsetFetch,
-      { groupId: "", topics: [], groups: [{ groupId, memberId: null, memberEpoch: -1, topics: null }] },
-      call,
-    )
-    const group = answer.groups[0] ?? { topics: [], errorCode: Errors.UNKNOWN_SERVER_ERROR }
-    accept(group.errorCode, `the offsets of group ${groupId}`)
-    const unnamed = group.topics.filter(({ name }) => name === "").map(({ topicId }) => topicId)
-    const names = await namesOf(routing, unnamed, call)
-    const offsets = group.topics.flatMap(({ name, topicId, partitions }) => {
-      const topic = name || names.get(topicId)
-      // The topic was deleted in the meantime, together with its offsets.
-      if (topic === undefined) return []
-      return partitions
-        .filter(({ committedOffset }) => committedOffset >= 0)
-        .map((each) => {
-          accept(each.errorCode, `the offset of ${topic}-${each.partitionIndex} in group ${groupId}`)
-          return {
-            topic,
-            partition: each.partitionIndex,
-            offset: BigInt(each.committedOffset),
-            leaderEpoch: each.committedLeaderEpoch,
-            metadata: each.metadata ?? "",
-          }
-        })
-    })
-    return items.map(() => ({ value: offsets }))
-  })
+  const [result] = await listOffsetsOfGroups(routing, [groupId], options)
   if (result!.error !== undefined) throw result!.error
-  return [...result!.value].sort((a, b) =>
-    a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
-  )
+  return result!.offsets.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
+}
+
+type FetchedGroup = ResponseOf<typeof offsetFetch>["groups"][number]
+
+/** Like `listGroupOffsets`, with one request for all groups of a coordinator. The offsets are not sorted. */
+export async function listOffsetsOfGroups(
+  routing: Routing,
+  groupIds: readonly string[],
+  options: CallOptions = {},
+): Promise<Result<{ readonly groupId: string }, { readonly offsets: CommittedOffset[] }>[]> {
+  const items = groupIds.map((groupId) => ({ groupId }))
+  const outcomes = await routing.byCoordinator(items, routing.begin(options), async (nodeId, batch, call) => {
+    const ask = async (part: typeof batch): Promise<readonly FetchedGroup[]> => {
+      const groups = part.map(({ groupId }) => ({ groupId, memberId: null, memberEpoch: -1, topics: null }))
+      return (await routing.node(nodeId, offsetFetch, { groupId: "", topics: [], groups }, call)).groups
+    }
+    const groups = await ask(batch).catch(async (error: unknown) => {
+      // Before Apache Kafka 3.0, a request names one group.
+      const isOld = error instanceof BrokerError && error.errorCode === Errors.UNSUPPORTED_VERSION
+      if (!isOld || batch.length === 1) throw error
+      const found: FetchedGroup[] = []
+      for (const item of batch) found.push(...(await ask([item])))
+      return found
+    })
+    const unnamed = groups.flatMap(({ topics }) => topics.filter(({ name }) => name === ""))
+    const names = await namesOf(routing, [...new Set(unnamed.map(({ topicId }) => topicId))], call)
+    return matched(
+      batch,
+      ({ groupId }) => groupId,
+      groups.map((group) => [group.groupId, group] as const),
+      (group) => offsetsOf(group, names),
+    )
+  })
+  return results(items, outcomes)
+}
+
+function offsetsOf(
+  { groupId, errorCode, topics }: FetchedGroup,
+  names: ReadonlyMap<string, string>,
+): ItemOutcome<{ readonly offsets: CommittedOffset[] }> {
+  const offsets: CommittedOffset[] = []
+  if (errorCode !== Errors.NONE) return outcome(errorCode, `the offsets of group ${groupId}`, { offsets })
+  for (const { name, topicId, partitions } of topics) {
+    const topic = name || names.get(topicId)
+    // The topic was deleted in the meantime, together with its offsets.
+    if (topic === undefined) continue
+    for (const each of partitions) {
+      if (each.committedOffset < 0) continue
+      if (each.errorCode !== Errors.NONE)
+        return outcome(each.errorCode, `the offset of ${topic}-${each.partitionIndex} in group ${groupId}`, { offsets })
+      offsets.push({
+        topic,
+        partition: each.partitionIndex,
+        offset: BigInt(each.committedOffset),
+        leaderEpoch: each.committedLeaderEpoch,
+        metadata: each.metadata ?? "",
+      })
+    }
+  }
+  return { value: { offsets } }
 }
 
 async function namesOf(routing: Routing, topicIds: readonly string[], call: Call): Promise<Map<string, string>> {

@@ -3,23 +3,17 @@
  *
  * Groups of both protocols have the same format. For the offsets of a group, see `group-offsets.ts`.
  */
-import { MalformedError, Reader } from "../../base/reader.js"
 import { Errors } from "../../protocol/errors.js"
 import type { ResponseOf } from "../../protocol/message.js"
-import { consumerGroupDescribe } from "../../protocol/messages/consumer-group-describe.js"
-import { consumerProtocolAssignment } from "../../protocol/messages/consumer-protocol.js"
 import { deleteGroups as deleteGroupsApi } from "../../protocol/messages/delete-groups.js"
-import { describeGroups as describeGroupsApi } from "../../protocol/messages/describe-groups.js"
 import { explainGroup as explainGroupApi } from "../../protocol/messages/explain-group.js"
 import { leaveGroup } from "../../protocol/messages/leave-group.js"
 import { listGroups as listGroupsApi } from "../../protocol/messages/list-groups.js"
-import { BrokerError } from "../errors.js"
+import { absent, describeGroupDetails, ids, keyOf, what } from "./group-details.js"
 import {
-  type Call,
   type CallOptions,
   matched,
   outcome,
-  type ItemOutcome,
   type Result,
   results,
   type Routing,
@@ -69,11 +63,6 @@ export interface GroupId {
   readonly groupId: string
 }
 
-const ids = (groupIds: readonly string[]): GroupId[] => groupIds.map((groupId) => ({ groupId }))
-const keyOf = ({ groupId }: GroupId): string => groupId
-const what = ({ groupId }: GroupId): string => `group ${groupId}`
-const absent = ({ groupId }: GroupId): string => `there is no group ${groupId}`
-
 /**
  * Lists the groups of all brokers. Throws if one of the brokers refuses the request or does not respond, because the
  * list would be incomplete.
@@ -115,128 +104,11 @@ export async function describeGroups(
   groupIds: readonly string[],
   options: CallOptions = {},
 ): Promise<Result<GroupId, GroupDescription>[]> {
-  const items = ids(groupIds)
-  const outcomes = await routing.byCoordinator(items, routing.begin(options), async (nodeId, batch, call) => {
-    const consumer = await describeConsumerGroups(routing, nodeId, batch, call)
-    const rest = batch.filter((_, index) => isOther(consumer[index]!))
-    if (rest.length === 0) return consumer
-    const classic = (await describeClassicGroups(routing, nodeId, rest, call)).values()
-    return consumer.map((each) => (isOther(each) ? classic.next().value! : each))
+  return (await describeGroupDetails(routing, groupIds, options)).map((each) => {
+    if (each.error !== undefined) return each
+    const { details: _, ...description } = each
+    return description
   })
-  return results(items, outcomes)
-}
-
-/** The group may be a classic one. */
-const isOther = ({ error }: ItemOutcome<GroupDescription>): boolean =>
-  error instanceof BrokerError &&
-  (error.errorCode === Errors.GROUP_ID_NOT_FOUND || error.errorCode === Errors.UNSUPPORTED_VERSION)
-
-async function describeConsumerGroups(
-  routing: Routing,
-  nodeId: number,
-  items: readonly GroupId[],
-  call: Call,
-): Promise<ItemOutcome<GroupDescription>[]> {
-  let answer: ResponseOf<typeof consumerGroupDescribe>
-  try {
-    const request = { groupIds: items.map(keyOf), includeAuthorizedOperations: false }
-    answer = await routing.node(nodeId, consumerGroupDescribe, request, call)
-  } catch (error) {
-    if (!(error instanceof BrokerError)) throw error
-    return items.map(() => ({ error }))
-  }
-  const partitions = (of: (typeof answer)["groups"][number]["members"][number]["assignment"]): TopicPartition[] =>
-    of.topicPartitions.flatMap(({ topicName, partitions: indexes }) =>
-      indexes.map((partition) => ({ topic: topicName, partition })),
-    )
-  return matched(
-    items,
-    keyOf,
-    answer.groups.map((group) => [group.groupId, group] as const),
-    (group, item) =>
-      outcome<GroupDescription>(
-        group.errorCode,
-        what(item),
-        {
-          type: "consumer",
-          state: group.groupState,
-          assignor: group.assignorName,
-          epoch: group.groupEpoch,
-          assignmentEpoch: group.assignmentEpoch,
-          coordinator: nodeId,
-          members: group.members.map((member) => ({
-            memberId: member.memberId,
-            groupInstanceId: member.instanceId,
-            clientId: member.clientId,
-            clientHost: member.clientHost,
-            epoch: member.memberEpoch,
-            assignment: partitions(member.assignment),
-            targetAssignment: partitions(member.targetAssignment),
-          })),
-        },
-        group.errorMessage,
-      ),
-  )
-}
-
-async function describeClassicGroups(
-  routing: Routing,
-  nodeId: number,
-  items: readonly GroupId[],
-  call: Call,
-): Promise<ItemOutcome<GroupDescription>[]> {
-  const request = { groups: items.map(keyOf), includeAuthorizedOperations: false }
-  const answer = await routing.node(nodeId, describeGroupsApi, request, call)
-  return matched(
-    items,
-    keyOf,
-    answer.groups.map((group) => [group.groupId, group] as const),
-    (group, item) => {
-      // Older versions return the state "Dead" for a group that does not exist.
-      const isAbsent = group.errorCode === Errors.GROUP_ID_NOT_FOUND || group.groupState === "Dead"
-      if (isAbsent) return outcome<GroupDescription>(Errors.GROUP_ID_NOT_FOUND, what(item), noGroup, absent(item))
-      const members = group.members.map((member): GroupMember => {
-        const assignment = group.protocolType === "consumer" ? assignmentOf(member.memberAssignment) : []
-        const { memberId, groupInstanceId, clientId, clientHost } = member
-        return { memberId, groupInstanceId, clientId, clientHost, epoch: -1, assignment, targetAssignment: assignment }
-      })
-      const { groupState: state, protocolData: assignor } = group
-      return outcome<GroupDescription>(
-        group.errorCode,
-        what(item),
-        { ...noGroup, state, assignor, coordinator: nodeId, members },
-        group.errorMessage,
-      )
-    },
-  )
-}
-
-const noGroup: GroupDescription = {
-  type: "classic",
-  state: "",
-  assignor: "",
-  epoch: -1,
-  assignmentEpoch: -1,
-  coordinator: -1,
-  members: [],
-}
-
-/**
- * Decodes the assignment that the group's leader gave to a member. Returns no partitions if it is not in the format of
- * consumers.
- */
-function assignmentOf(bytes: Buffer): TopicPartition[] {
-  if (bytes.length < 2) return []
-  try {
-    const reader = new Reader(bytes.subarray(2))
-    const version = Math.min(bytes.readInt16BE(0), consumerProtocolAssignment.versions.max)
-    return consumerProtocolAssignment
-      .read(reader, version)
-      .assignedPartitions.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
-  } catch (error) {
-    if (error instanceof MalformedError) return []
-    throw error
-  }
 }
 
 export async function deleteGroups(

@@ -1,5 +1,5 @@
-/** Lists the operations of each type of resource and of each role, for `ottla acl` and `kafka-acls.sh`. */
-import type { OperationName, ResourceTypeName } from "../../security/acl.js"
+/** Lists the operations of each type of resource and of each role, for the commands and the console. */
+import { type OperationName, type ResourceTypeName, subjectResource } from "./acl.js"
 
 type Operations = Readonly<Record<ResourceTypeName, readonly OperationName[]>>
 
@@ -44,3 +44,9 @@ export const operationNamed = (text: string): OperationName | undefined =>
 /** A name without a type is the name of a user. */
 export const principalOf = (text: string): string =>
   /^[A-Z][A-Za-z]*:/.test(text) ? text : `User:${text.replace(/^user:/, "")}`
+
+/** Undefined: the pattern is not one of subjects. */
+export const subjectOf = ({ resourceType, resourceName }: { readonly resourceType: string; readonly resourceName: string }): string | undefined =>
+  resourceType === "topic" && resourceName.startsWith(subjectResource(""))
+    ? resourceName.slice(subjectResource("").length)
+    : undefined

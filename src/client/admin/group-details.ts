@@ -1,0 +1,176 @@
+/** Describes groups of the classic and the consumer protocol in one format. */
+import { MalformedError, Reader } from "../../base/reader.js"
+import { Errors } from "../../protocol/errors.js"
+import type { ResponseOf } from "../../protocol/message.js"
+import { consumerGroupDescribe } from "../../protocol/messages/consumer-group-describe.js"
+import { consumerProtocolAssignment, consumerProtocolSubscription } from "../../protocol/messages/consumer-protocol.js"
+import { describeGroups as describeGroupsApi } from "../../protocol/messages/describe-groups.js"
+import { BrokerError } from "../errors.js"
+import type { GroupDescription, GroupId, GroupMember } from "./groups.js"
+import { type Call, type CallOptions, type ItemOutcome, matched, outcome, type Result, results, type Routing, type TopicPartition } from "./routing.js"
+
+export interface DetailedGroup extends GroupDescription {
+  /** They are not part of the public API. */
+  readonly details: {
+    readonly protocolType: string
+    /** Of all members. Undefined: a member has a pattern, or the coordinator does not report its subscription. */
+    readonly subscribedTopics: readonly string[] | undefined
+    /** Kafka's bit set. Negative without `withOperations`. */
+    readonly authorizedOperations: number
+  }
+}
+
+export const ids = (groupIds: readonly string[]): GroupId[] => groupIds.map((groupId) => ({ groupId }))
+export const keyOf = ({ groupId }: GroupId): string => groupId
+export const what = ({ groupId }: GroupId): string => `group ${groupId}`
+export const absent = ({ groupId }: GroupId): string => `there is no group ${groupId}`
+
+export async function describeGroupDetails(
+  routing: Routing,
+  groupIds: readonly string[],
+  { withOperations = false, ...options }: CallOptions & { readonly withOperations?: boolean } = {},
+): Promise<Result<GroupId, DetailedGroup>[]> {
+  const items = ids(groupIds)
+  const outcomes = await routing.byCoordinator(items, routing.begin(options), async (nodeId, batch, call) => {
+    const consumer = await describeConsumerGroups(routing, nodeId, batch, call, withOperations)
+    const rest = batch.filter((_, index) => isOther(consumer[index]!))
+    if (rest.length === 0) return consumer
+    const classic = (await describeClassicGroups(routing, nodeId, rest, call, withOperations)).values()
+    return consumer.map((each) => (isOther(each) ? classic.next().value! : each))
+  })
+  return results(items, outcomes)
+}
+
+/** The group may be a classic one. */
+const isOther = ({ error }: ItemOutcome<DetailedGroup>): boolean =>
+  error instanceof BrokerError &&
+  (error.errorCode === Errors.GROUP_ID_NOT_FOUND || error.errorCode === Errors.UNSUPPORTED_VERSION)
+
+async function describeConsumerGroups(
+  routing: Routing,
+  nodeId: number,
+  items: readonly GroupId[],
+  call: Call,
+  includeAuthorizedOperations: boolean,
+): Promise<ItemOutcome<DetailedGroup>[]> {
+  let answer: ResponseOf<typeof consumerGroupDescribe>
+  try {
+    const request = { groupIds: items.map(keyOf), includeAuthorizedOperations }
+    answer = await routing.node(nodeId, consumerGroupDescribe, request, call)
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error
+    return items.map(() => ({ error }))
+  }
+  const partitions = (of: (typeof answer)["groups"][number]["members"][number]["assignment"]): TopicPartition[] =>
+    of.topicPartitions.flatMap(({ topicName, partitions: indexes }) =>
+      indexes.map((partition) => ({ topic: topicName, partition })),
+    )
+  return matched(
+    items,
+    keyOf,
+    answer.groups.map((group) => [group.groupId, group] as const),
+    (group, item) =>
+      outcome<DetailedGroup>(
+        group.errorCode,
+        what(item),
+        {
+          type: "consumer",
+          state: group.groupState,
+          assignor: group.assignorName,
+          epoch: group.groupEpoch,
+          assignmentEpoch: group.assignmentEpoch,
+          coordinator: nodeId,
+          members: group.members.map((member) => ({
+            memberId: member.memberId,
+            groupInstanceId: member.instanceId,
+            clientId: member.clientId,
+            clientHost: member.clientHost,
+            epoch: member.memberEpoch,
+            assignment: partitions(member.assignment),
+            targetAssignment: partitions(member.targetAssignment),
+          })),
+          details: {
+            protocolType: "consumer",
+            subscribedTopics: group.members.some(({ subscribedTopicRegex }) => subscribedTopicRegex)
+              ? undefined
+              : [...new Set(group.members.flatMap(({ subscribedTopicNames }) => subscribedTopicNames))],
+            authorizedOperations: group.authorizedOperations,
+          },
+        },
+        group.errorMessage,
+      ),
+  )
+}
+
+async function describeClassicGroups(
+  routing: Routing,
+  nodeId: number,
+  items: readonly GroupId[],
+  call: Call,
+  includeAuthorizedOperations: boolean,
+): Promise<ItemOutcome<DetailedGroup>[]> {
+  const request = { groups: items.map(keyOf), includeAuthorizedOperations }
+  const answer = await routing.node(nodeId, describeGroupsApi, request, call)
+  return matched(
+    items,
+    keyOf,
+    answer.groups.map((group) => [group.groupId, group] as const),
+    (group, item) => {
+      // Older versions return the state "Dead" for a group that does not exist.
+      const isAbsent = group.errorCode === Errors.GROUP_ID_NOT_FOUND || group.groupState === "Dead"
+      if (isAbsent) return outcome<DetailedGroup>(Errors.GROUP_ID_NOT_FOUND, what(item), noGroup, absent(item))
+      const members = group.members.map((member): GroupMember => {
+        const assignment = group.protocolType === "consumer" ? assignmentOf(member.memberAssignment) : []
+        const { memberId, groupInstanceId, clientId, clientHost } = member
+        return { memberId, groupInstanceId, clientId, clientHost, epoch: -1, assignment, targetAssignment: assignment }
+      })
+      const { groupState: state, protocolData: assignor, protocolType, authorizedOperations } = group
+      const subscriptions = group.members.map(({ memberMetadata }) =>
+        protocolType === "consumer" ? decoded(consumerProtocolSubscription, memberMetadata)?.topics : undefined,
+      )
+      const subscribedTopics = subscriptions.includes(undefined)
+        ? undefined
+        : [...new Set(subscriptions.flatMap((topics) => topics ?? []))]
+      const details = { protocolType, subscribedTopics, authorizedOperations }
+      return outcome<DetailedGroup>(
+        group.errorCode,
+        what(item),
+        { ...noGroup, state, assignor, coordinator: nodeId, members, details },
+        group.errorMessage,
+      )
+    },
+  )
+}
+
+const noGroup: DetailedGroup = {
+  type: "classic",
+  state: "",
+  assignor: "",
+  epoch: -1,
+  assignmentEpoch: -1,
+  coordinator: -1,
+  members: [],
+  details: { protocolType: "", subscribedTopics: undefined, authorizedOperations: 0 },
+}
+
+/** The partitions that the group's leader gave to a member. */
+const assignmentOf = (bytes: Buffer): TopicPartition[] =>
+  decoded(consumerProtocolAssignment, bytes)?.assignedPartitions.flatMap(({ topic, partitions }) =>
+    partitions.map((partition) => ({ topic, partition })),
+  ) ?? []
+
+interface Format<T> {
+  readonly versions: { readonly max: number }
+  read(reader: Reader, version: number): T
+}
+
+/** Undefined: the bytes are not in the format of consumers. */
+function decoded<T>(format: Format<T>, bytes: Buffer): T | undefined {
+  if (bytes.length < 2 || bytes.readInt16BE(0) < 0) return undefined
+  try {
+    return format.read(new Reader(bytes.subarray(2)), Math.min(bytes.readInt16BE(0), format.versions.max))
+  } catch (error) {
+    if (error instanceof MalformedError) return undefined
+    throw error
+  }
+}
