@@ -1,31 +1,7 @@
 /** Formats numbers, sizes, durations and times for the reader. An unknown value is a dash. */
+import { orDash } from "../../shared/format.js"
 
-type Value = number | null | undefined
-
-const orDash =
-  (text: (value: number) => string) =>
-  (value: Value): string =>
-    value === null || value === undefined ? "–" : text(value)
-
-const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 })
-const short = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 })
-
-export const countText = orDash(whole.format)
-/** For rates, which may be below 1. */
-export const rateText = orDash((value) => (Math.abs(value) < 100 ? short : whole).format(value))
-/** `plural(2, "record")` is "2 records". */
-export const plural = (count: number, what: string): string => `${countText(count)} ${what}${count === 1 ? "" : "s"}`
-
-const inUnits = (units: Readonly<Record<string, number>>) =>
-  orDash((value) => {
-    const all = Object.entries(units)
-    const [name, size] = all.findLast(([, each]) => Math.abs(value) >= each) ?? all[0]!
-    return `${rateText(value / size)} ${name}`
-  })
-
-export const bytesText = inUnits({ B: 1, kB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12, PB: 1e15 })
-/** The value is in milliseconds. */
-export const durationText = inUnits({ ms: 1, s: 1000, min: 60_000, h: 3_600_000, d: 86_400_000 })
+export { bytesText, countText, durationText, plural, rateText } from "../../shared/format.js"
 
 const offsetMs = (date: Date): number => -date.getTimezoneOffset() * 60_000
 
