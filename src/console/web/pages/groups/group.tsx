@@ -1,5 +1,82 @@
-import { Page } from "../../kit/layout.js"
+/** The page of one group: why it is behind, and its partitions, members and rebalances. */
+import type { Finding, Group } from "../../../shared/groups.js"
+import { refreshMs, useCall } from "../../kit/api.js"
+import { countText, durationText } from "../../kit/format.js"
+import { Facts, Loaded, Note, Page, Tabs } from "../../kit/layout.js"
+import { href } from "../../kit/router.js"
+import { GroupCharts } from "../charts/group-charts.js"
+import { GroupActions } from "./group-actions.js"
+import { Members, Partitions, Rebalances, recordHref } from "./group-tabs.js"
 
 export function GroupPage({ name }: { readonly name: string }) {
-  return <Page title={name} />
+  const result = useCall("groups.describe", { group: name }, refreshMs)
+  return (
+    <Page kind="Group" title={name} actions={result.data && <GroupActions group={result.data} />}>
+      <Loaded result={result}>
+        {(group) => (
+          <>
+            <section class="stack tight" aria-label="Reasons for the lag">
+              {group.findings.map((finding, index) => (
+                <Reason key={index} finding={finding} />
+              ))}
+            </section>
+            <Summary group={group} />
+            <Tabs
+              tabs={{
+                Partitions: () => <Partitions group={group} />,
+                Members: () => <Members group={group} />,
+                Rebalances: () => <Rebalances group={group} />,
+                Charts: () => <GroupCharts group={name} />,
+              }}
+            />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  )
+}
+
+function Reason({ finding: { title, tone, text, records = [], transactionalIds } }: { readonly finding: Finding }) {
+  return (
+    <Note tone={tone ?? undefined}>
+      <p>
+        <strong>{title}.</strong> {text}
+      </p>
+      <div class="row">
+        {records.map((record) => (
+          <a key={recordHref(record)} href={recordHref(record)}>
+            Record {record.offset} of {record.topic}-{record.partition}
+          </a>
+        ))}
+        {transactionalIds?.map((id) => (
+          <a key={id} href={href(["transactions", id])}>
+            Transaction {id}
+          </a>
+        ))}
+        {transactionalIds?.length === 0 && <a href={href(["transactions"], { tab: "hanging" })}>Hanging transactions</a>}
+      </div>
+    </Note>
+  )
+}
+
+function Summary({ group }: { readonly group: Group }) {
+  const { state, lag, members, type, assignor, coordinator, partitions } = group
+  const oldestMs = partitions.reduce((oldest, { lagMs }) => Math.max(oldest, lagMs ?? 0), 0)
+  const isComplete = partitions.every(({ lagMs }) => lagMs !== null)
+  return (
+    <Facts
+      facts={{
+        State: state,
+        "Lag in records": countText(lag),
+        "Lag in time":
+          lag === null || (!isComplete && oldestMs === 0)
+            ? "–"
+            : `${isComplete ? "" : "at least "}${durationText(oldestMs)}`,
+        Members: countText(members?.length),
+        Type: type,
+        Assignor: assignor || undefined,
+        Coordinator: <a href={href(["brokers", coordinator])}>Broker {coordinator}</a>,
+      }}
+    />
+  )
 }

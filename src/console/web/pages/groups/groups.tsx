@@ -1,5 +1,11 @@
+/** The page with all groups. */
 import { Page } from "../../kit/layout.js"
+import { GroupTable } from "./group-table.js"
 
 export function GroupsPage() {
-  return <Page title="Groups" />
+  return (
+    <Page title="Groups">
+      <GroupTable />
+    </Page>
+  )
 }

@@ -1,3 +1,6 @@
+/** The tab of a topic with the groups that read it. */
+import { GroupTable } from "./group-table.js"
+
 export function TopicGroups({ topic }: { readonly topic: string }) {
-  return <p>{topic}</p>
+  return <GroupTable topic={topic} />
 }

@@ -1,0 +1,262 @@
+/**
+ * Explains in sentences why a group is behind.
+ *
+ * Each rule states only what its facts show. The rules are pure functions, in the order of their importance.
+ */
+import { partitionsText } from "../../../base/partitions-text.js"
+import { countText, durationText, plural, rateText } from "../../shared/format.js"
+import type { Finding, Place } from "../../shared/groups.js"
+import { type GroupFacts, lagOf, type PartitionFacts, type Trend } from "./facts.js"
+
+/** Most clients commit every 5 s. A lag of twice this time is normal. */
+const normalLagMs = 10_000
+const stalledMsMin = 15_000
+/** Kafka Connect commits once a minute. */
+const stuckMsMin = 120_000
+const trendMsMin = 10_000
+/** The lag rises and falls by the records of one commit interval. */
+const noiseMs = 6000
+/** The start of a group causes several rebalances at once, so those within `burstMs` count as one. */
+const rebalances = { countMin: 3, withinMs: 600_000, burstMs: 20_000 }
+const skew = { lagMin: 100, shareMin: 0.8 }
+const namesMax = 5
+const placesLengthMax = 200
+
+type Rule = (group: GroupFacts) => Finding | false
+
+const listed = (names: readonly string[]): string =>
+  names.slice(0, namesMax).join(", ") + (names.length > namesMax ? ` and ${names.length - namesMax} more` : "")
+
+function placesText(places: readonly Place[]): string {
+  const text = partitionsText(places)
+  if (text.length > placesLengthMax) return plural(places.length, "partition")
+  return `${places.length === 1 ? "partition" : "partitions"} ${text}`
+}
+
+const recordsOf = (partitions: readonly PartitionFacts[]) =>
+  partitions
+    .flatMap(({ topic, partition, next }) => (next === null ? [] : [{ topic, partition, offset: next }]))
+    .slice(0, namesMax)
+
+const sumOf = (numbers: readonly number[]): number => numbers.reduce((sum, each) => sum + each, 0)
+const oldestMs = (partitions: readonly PartitionFacts[]): number =>
+  partitions.reduce((oldest, { lagMs }) => Math.max(oldest, lagMs ?? 0), 0)
+const isBehind = ({ lag }: PartitionFacts): boolean => (lag ?? 0) > 0
+const hasMembers = ({ members }: GroupFacts): boolean => (members?.length ?? 0) > 0
+const isRebalancing = ({ state }: GroupFacts): boolean => /Rebalance|Assigning|Reconciling/.test(state)
+const isStalled = (each: PartitionFacts): boolean =>
+  isBehind(each) && each.committed !== null && !each.isBlocked && each.stalledMs >= stalledMsMin
+
+function unsubscribed(group: GroupFacts): PartitionFacts[] {
+  if (!hasMembers(group) || group.subscribedTopics === undefined || isRebalancing(group)) return []
+  const subscribed = new Set(group.subscribedTopics)
+  return group.partitions.filter(({ topic, memberId }) => memberId === null && !subscribed.has(topic))
+}
+
+/** The partitions with a lag that no other rule explains. */
+function unexplained(group: GroupFacts): PartitionFacts[] {
+  if (isRebalancing(group)) return []
+  if (group.state === "Empty" && !(group.trend?.committed ?? 0)) return []
+  const left = new Set(unsubscribed(group))
+  return group.partitions.filter(
+    (each) => isBehind(each) && each.committed !== null && !each.isBlocked && !isStalled(each) && !left.has(each),
+  )
+}
+
+const failure: Rule = ({ failure: text }) => text !== undefined && { title: "Lag unknown", tone: "warn", text }
+
+const withoutLeader: Rule = ({ partitions }) => {
+  const found = partitions.filter(({ hasLeader }) => !hasLeader)
+  const text = `There is no leader for ${placesText(found)}. No member can read there, and the lag is unknown. Check the brokers.`
+  return found.length > 0 && { title: "Partition without leader", tone: "bad", text }
+}
+
+const withoutResponse: Rule = ({ partitions }) => {
+  const found = partitions.filter(({ hasLeader, end }) => hasLeader && end === null)
+  const text = `The leader of ${placesText(found)} has not returned the offsets. The lag there is not counted.`
+  return found.length > 0 && { title: "Lag unknown", tone: "warn", text }
+}
+
+const lostRecords: Rule = ({ partitions }) => {
+  const found = partitions.filter(({ lost }) => lost > 0)
+  const text = `The committed offset is before the first record in ${placesText(found)}. Up to ${plural(sumOf(found.map(({ lost }) => lost)), "record")} had no commit when the retention or a user deleted them. A member continues as its setting auto.offset.reset says.`
+  return found.length > 0 && { title: "Records were deleted unread", tone: "bad", text }
+}
+
+const afterEnd: Rule = ({ partitions }) => {
+  const found = partitions.filter(({ committed, end }) => committed !== null && end !== null && committed > end)
+  const text = `The committed offset is after the end in ${placesText(found)}. The offset was set wrongly, or the log has lost records. A member continues as its setting auto.offset.reset says.`
+  return found.length > 0 && { title: "Offset after the end", tone: "warn", text }
+}
+
+const noMembers: Rule = ({ state, partitions, trend }) => {
+  if (state !== "Empty") return false
+  if (trend !== undefined && trend.committed > 0) {
+    const text = "The group has no members, but its offsets advance. A program commits them without joining the group."
+    return { title: "Commits without members", tone: null, text }
+  }
+  const lag = lagOf(partitions)
+  if (lag === 0) return { title: "No members", tone: null, text: "No consumer is connected to this group." }
+  const age = oldestMs(partitions) > 0 ? `, the oldest known for ${durationText(oldestMs(partitions))}` : ""
+  const text = `No consumer is connected to this group. ${plural(lag, "record")} ${lag === 1 ? "waits" : "wait"}${age}. Start the application, or look in its log why it has stopped.`
+  return { title: "No members", tone: "warn", text }
+}
+
+const rebalancing: Rule = (group) => {
+  if (!isRebalancing(group)) return false
+  const awaited = (group.members ?? []).filter(({ isAwaited }) => isAwaited)
+  const names = awaited.map(({ name, host, state }) => `${name} at ${host}${state === null ? "" : ` (${state})`}`)
+  const reason = group.events?.find(({ type }) => type === "rebalance-started")?.reason
+  const sentences = [
+    "The group assigns its partitions again. Members may stop reading until this is complete.",
+    reason && `The reason: ${reason}.`,
+    names.length > 0 && `It waits for ${listed(names)}.`,
+  ]
+  return { title: "Rebalancing", tone: "warn", text: sentences.filter(Boolean).join(" ") }
+}
+
+const repeatedRebalances: Rule = ({ events = [], nowMs }) => {
+  const recent = events.filter(({ type, atMs }) => type === "rebalance-started" && nowMs - atMs <= rebalances.withinMs)
+  let [bursts, burstAtMs] = [0, Number.POSITIVE_INFINITY]
+  for (const { atMs } of recent) if (burstAtMs - atMs > rebalances.burstMs) [bursts, burstAtMs] = [bursts + 1, atMs]
+  if (bursts < rebalances.countMin) return false
+  const reasons = [...new Set(recent.flatMap(({ reason }) => reason ?? []))].slice(0, 3)
+  const text = `${recent.length} rebalances have started in the last ${durationText(rebalances.withinMs)}. Each can interrupt the reading. The latest reasons: ${reasons.join("; ") || "unknown"}.`
+  return { title: "Repeated rebalances", tone: "warn", text }
+}
+
+const stalled: Rule = (group) => {
+  const found = group.partitions.filter(isStalled).sort((a, b) => b.stalledMs - a.stalledMs)
+  if (found.length === 0 || isRebalancing(group)) return false
+  const owners = new Set(found.map(({ memberId }) => memberId))
+  const names = (group.members ?? []).filter(({ id }) => owners.has(id)).map(({ name, host }) => `${name} at ${host}`)
+  const isLong = found[0]!.stalledMs >= stuckMsMin
+  const sentences = [
+    `${names.length === 1 ? "The member" : "The members"} ${listed(names)} ${names.length === 1 ? "has" : "have"} not advanced in ${placesText(found)} for at least ${durationText(found.at(-1)!.stalledMs)}, with a lag of ${plural(lagOf(found), "record")}.`,
+    "The application may fail on the first unread record, or wait for another system.",
+    !isLong && "It is also possible that it commits rarely.",
+  ]
+  const text = sentences.filter(Boolean).join(" ")
+  return { title: "A member does not commit", tone: isLong ? "bad" : "warn", text, records: recordsOf(found) }
+}
+
+const openTransaction: Rule = ({ partitions, transactionalIds = [] }) => {
+  const found = partitions.filter(({ isBlocked }) => isBlocked)
+  const isLong = found.some(({ stalledMs }) => stalledMs >= stalledMsMin)
+  const text = `The next record in ${placesText(found)} belongs to an open transaction. Members with isolation.level=read_committed cannot continue there until it ends.`
+  return found.length > 0 && { title: "Open transaction", tone: isLong ? "warn" : null, text, transactionalIds }
+}
+
+const noSubscription: Rule = (group) => {
+  const found = unsubscribed(group)
+  const topics = [...new Set(found.map(({ topic }) => topic))]
+  const text = `The group has offsets for ${listed(topics)}, but no member subscribes there. This adds ${plural(lagOf(found), "record")} to the lag. If the group no longer needs them, delete these offsets.`
+  return found.length > 0 && { title: "Topic without subscriber", tone: lagOf(found) > 0 ? "warn" : null, text }
+}
+
+const noCommit: Rule = ({ partitions }) => {
+  const found = partitions.filter((each) => isBehind(each) && each.committed === null && each.memberId !== null)
+  const text = `The group has no committed offset in ${placesText(found)}, so the lag counts from the first record. A member that has started at the end will not read these records.`
+  return found.length > 0 && { title: "No commit yet", tone: null, text, records: recordsOf(found) }
+}
+
+const perSecond = (count: number, { overMs }: Trend): string => rateText((count * 1000) / overMs)
+
+/** Undefined: the time is too short for a statement. */
+const trendOf = ({ trend }: GroupFacts): Trend | undefined => (trend && trend.overMs >= trendMsMin ? trend : undefined)
+
+/** Whether the lag is only that of the time between two commits. */
+function isNormal(group: GroupFacts, partitions: readonly PartitionFacts[]): boolean {
+  if (partitions.every(({ lagMs }) => lagMs !== null && lagMs <= normalLagMs)) return true
+  const trend = trendOf(group)
+  if (trend === undefined || oldestMs(partitions) > normalLagMs) return false
+  return lagOf(partitions) <= (Math.min(trend.produced, trend.committed) * normalLagMs) / trend.overMs
+}
+
+const speed: Rule = (group) => {
+  const found = unexplained(group)
+  if (found.length === 0 || isNormal(group, found)) return false
+  const lag = lagOf(found)
+  const trend = trendOf(group)
+  if (trend === undefined) {
+    const text = `The lag is ${plural(lag, "record")}. The console needs ${durationText(trendMsMin)} to see whether it grows.`
+    return { title: "Behind", tone: null, text }
+  }
+  const { produced, committed, overMs } = trend
+  const rates = `In the last ${durationText(overMs)}, producers wrote ${perSecond(produced, trend)} records per second, and the group committed ${perSecond(committed, trend)}.`
+  const noise = (produced * noiseMs) / overMs
+  if (committed - produced > noise) {
+    const text = `${rates} At this speed it reaches the end in about ${durationText((lag * overMs) / (committed - produced))}.`
+    return { title: "Catching up", tone: null, text }
+  }
+  if (produced - committed > noise && committed > 0)
+    return { title: "Slower than the producers", tone: "warn", text: `${rates} The lag grows.` }
+  return { title: "Behind", tone: "warn", text: `${rates} The lag of ${plural(lag, "record")} does not clearly fall.` }
+}
+
+const onePartition: Rule = (group) => {
+  const found = unexplained(group)
+  if (found.length === 0 || isNormal(group, found)) return false
+  const top = found.reduce((most, each) => (each.lag! > most.lag! ? each : most))
+  const share = top.lag! / lagOf(group.partitions)
+  if (top.lag! < skew.lagMin || share < skew.shareMin) return false
+  if (!group.partitions.some((each) => each !== top && each.topic === top.topic)) return false
+  const text = `${Math.floor(share * 100)} % of the lag is in ${placesText([top])}. Only one member reads a partition, so more members do not help. A frequent key or a slow member can be the cause.`
+  return { title: "Lag in one partition", tone: "warn", text, records: recordsOf([top]) }
+}
+
+const idleMembers: Rule = (group) => {
+  const members = group.members ?? []
+  const count = sumOf(members.map(({ partitions }) => partitions.length))
+  if (isRebalancing(group) || count === 0 || members.length <= count) return false
+  const idle = members.filter(({ partitions }) => partitions.length === 0)
+  const text = `The group has ${countText(members.length)} members for ${plural(count, "partition")}. Without a partition: ${listed(idle.map(({ name }) => name))}. More members do not make the group faster.`
+  return { title: "More members than partitions", tone: null, text }
+}
+
+const onlyMarkers: Rule = ({ partitions }) => {
+  const found = partitions.filter(({ markers }) => markers > 0)
+  const text = `Only transaction markers or aborted records follow the committed offset in ${placesText(found)}. Other tools show a lag of ${countText(sumOf(found.map(({ markers }) => markers)))} for them, but there is nothing to read.`
+  return found.length > 0 && { title: "Only transaction markers", tone: null, text }
+}
+
+const upToDate: Rule = (group) => {
+  const { partitions, state } = group
+  if (state === "Empty" || isRebalancing(group) || partitions.length === 0) return false
+  if (partitions.some(({ lag, lost }) => lag === null || lost > 0)) return false
+  const behind = partitions.filter(isBehind)
+  if (behind.length === 0) return { title: "Up to date", tone: "good", text: "The group has committed all records." }
+  const text = `The lag is less than ${durationText(normalLagMs)}. This is normal between two commits.`
+  const isFine = unexplained(group).length === behind.length && isNormal(group, behind)
+  return isFine && { title: "Up to date", tone: "good", text }
+}
+
+const rules: readonly Rule[] = [
+  failure,
+  withoutLeader,
+  lostRecords,
+  noMembers,
+  rebalancing,
+  stalled,
+  repeatedRebalances,
+  afterEnd,
+  withoutResponse,
+  noSubscription,
+  upToDate,
+  openTransaction,
+  speed,
+  onePartition,
+  noCommit,
+  idleMembers,
+  onlyMarkers,
+]
+
+const tones: readonly Finding["tone"][] = ["bad", "warn", "good", null]
+
+/** Returns at least one finding. Problems come first. */
+export function findingsOf(group: GroupFacts): Finding[] {
+  const findings = rules.flatMap((rule) => rule(group) || [])
+  if (findings.length > 0) return findings.sort((a, b) => tones.indexOf(a.tone) - tones.indexOf(b.tone))
+  const text = `This ${group.type} group has no committed offsets and no assigned partitions that the console can see.`
+  return [{ title: "No offsets", tone: null, text }]
+}

@@ -1,0 +1,94 @@
+/** Remembers the offsets that earlier calls have seen, to find trends and members that do not commit. */
+import { nameOf } from "../../../client/admin/routing.js"
+import type { GroupPartition } from "../../shared/groups.js"
+import type { Trend } from "./facts.js"
+
+/** Of all groups. The groups that were not seen for the longest time are forgotten. */
+const partitionsMax = 200_000
+const trendMs = 60_000
+/** An older observation says little about the present speed. */
+const gapMsMax = 300_000
+const sampleMsMin = 2000
+
+interface Seen extends Pick<GroupPartition, "committed" | "end" | "memberId"> {
+  /** Since when this member has this committed offset and a lag. */
+  readonly sinceMs: number | undefined
+}
+
+/** `produced` and `committed` are sums since the first observation. */
+interface Sample {
+  readonly atMs: number
+  readonly produced: number
+  readonly committed: number
+}
+
+interface History {
+  readonly partitions: ReadonlyMap<string, Seen>
+  readonly last: Sample
+  readonly samples: readonly Sample[]
+}
+
+export interface Observed {
+  readonly trend: Trend | undefined
+  /** For each partition. */
+  readonly stalledMs: readonly number[]
+}
+
+export class Observations {
+  readonly #groups = new Map<string, History>()
+  #size = 0
+
+  /** `atMs` is monotonic time. */
+  observe(key: string, partitions: readonly GroupPartition[], atMs: number): Observed {
+    const before = this.#forget(key)
+    const isReadByMembers = partitions.some(({ memberId }) => memberId !== null)
+    let { produced = 0, committed: advanced = 0 } = before?.last ?? {}
+    let samples = before !== undefined && atMs - before.last.atMs <= gapMsMax ? before.samples : []
+    const seen = new Map<string, Seen>()
+    const stalledMs = partitions.map((each) => {
+      const { committed, end, memberId, lag } = each
+      const old = before?.partitions.get(nameOf(each))
+      const isSame = old?.committed === committed && old.memberId === memberId
+      const sinceMs = lag && memberId !== null ? ((isSame ? old.sinceMs : undefined) ?? atMs) : undefined
+      seen.set(nameOf(each), { committed, end, memberId, sinceMs })
+      const isRead = memberId !== null || !isReadByMembers
+      if (isRead && committed !== null && end !== null && old && old.committed !== null && old.end !== null) {
+        // The offsets were moved, or the members have left.
+        if (committed < old.committed || end < old.end || (old.memberId === null) !== (memberId === null)) samples = []
+        produced += end - old.end
+        advanced += committed - old.committed
+      }
+      return atMs - (sinceMs ?? atMs)
+    })
+    const last = { atMs, produced, committed: advanced }
+    const kept = samples.slice(
+      Math.max(
+        0,
+        samples.findLastIndex((each) => atMs - each.atMs >= trendMs),
+      ),
+    )
+    const first = kept[0]
+    if (first === undefined || atMs - kept.at(-1)!.atMs >= sampleMsMin) kept.push(last)
+    this.#groups.set(key, { partitions: seen, last, samples: kept })
+    this.#size += seen.size + 1
+    while (this.#size > partitionsMax) this.#forget(this.#groups.keys().next().value!)
+    const trend = first && {
+      overMs: atMs - first.atMs,
+      produced: produced - first.produced,
+      committed: advanced - first.committed,
+    }
+    return { trend, stalledMs }
+  }
+
+  /** After a user has changed the offsets, which is no progress of the group. */
+  clear(): void {
+    this.#groups.clear()
+    this.#size = 0
+  }
+
+  #forget(key: string): History | undefined {
+    const history = this.#groups.get(key)
+    if (this.#groups.delete(key)) this.#size -= history!.partitions.size + 1
+    return history
+  }
+}
