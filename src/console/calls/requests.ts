@@ -5,24 +5,17 @@ import { ClientError } from "../../client/errors.js"
 import { Problem } from "../../http/problem.js"
 import { Errors } from "../../protocol/errors.js"
 import { perUser, type UserClients } from "../handler.js"
+import { answerMsMax, metadataOf } from "./topics/brokers.js"
 
 /** Kafka's limit for the length of a text. */
 export const nameSchema = v.pipe(v.string(), v.maxLength(32_767))
 export const offsetSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 export const partitionSchema = v.pipe(offsetSchema, v.maxValue(2 ** 31 - 1))
 
-const readMsMax = 3000
-
 /** For reading. A broker that is down delays a call only for a short time. */
-export const quickAdmin = perUser(({ env, lookup }) => new Admin(env, lookup.cluster, { timeoutMs: readMsMax }))
+export const quickAdmin = perUser(({ env, lookup }) => new Admin(env, lookup.cluster, { timeoutMs: answerMsMax }))
 
 export const hasCode = (error: unknown, code: string): boolean => error instanceof ClientError && error.code === code
-
-/** For `catch`, where a page works without the result. */
-export function unknownIfRefused(error: unknown): undefined {
-  if (error instanceof ClientError) return undefined
-  throw error
-}
 
 /** Throws the first error of these results. */
 export function accepted<T extends { readonly error?: ClientError | undefined }>(results: readonly T[]) {
@@ -34,8 +27,8 @@ export const refused = (status: number, detail: string, remedy?: string): Proble
   new Problem({ status, slug: "refused", title: "The request is refused", detail, ...(remedy && { remedy }) })
 
 /** A request for a coordinator would create this internal topic. */
-export async function lacksTopic({ lookup }: UserClients, topic: string): Promise<boolean> {
-  return (await lookup.metadata([topic])).topics[0]?.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION
+export async function lacksTopic(clients: UserClients, topic: string): Promise<boolean> {
+  return (await metadataOf(clients, [topic])).topics[0]?.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION
 }
 
 /** A broker of Ottla that stops also closes the connection, so the request is tried again after this time. */

@@ -1,2 +1,46 @@
 /** Defines the calls for transactions. */
-export type TransactionCalls = Record<never, never>
+import type { Call, Nothing } from "./calls.js"
+import type { Place } from "./groups.js"
+
+export interface ListedTransaction {
+  readonly id: string
+  /** As Kafka names it, such as `Ongoing` or `CompleteCommit`. */
+  readonly state: string
+  readonly producerId: number
+  readonly coordinator: number
+  /** Null: no transaction is open. */
+  readonly openMs: number | null
+}
+
+export interface Transaction extends ListedTransaction {
+  readonly producerEpoch: number
+  readonly timeoutMs: number
+  readonly startedMs: number | null
+  /** `startOffset`: its first record there. Null: there is none, or the user may not read the topic. */
+  readonly partitions: readonly (Place & { readonly startOffset: number | null })[]
+}
+
+export interface TransactionInPartition extends Place {
+  readonly startOffset: number
+}
+
+export interface HangingTransaction extends TransactionInPartition {
+  readonly producerId: number
+  readonly lastWriteMs: number | null
+}
+
+export interface HangingSearch {
+  readonly hanging: readonly HangingTransaction[]
+  readonly searchedPartitions: number
+  /** They have no leader, or the user may not read them. */
+  readonly skippedPartitions: number
+  readonly mayAbort: boolean
+}
+
+export interface TransactionCalls {
+  "transactions.list": Call<Nothing, readonly ListedTransaction[]>
+  "transactions.describe": Call<{ readonly id: string }, Transaction>
+  "transactions.abort": Call<{ readonly id: string }, null>
+  "transactions.findHanging": Call<Nothing, HangingSearch>
+  "transactions.abortHanging": Call<TransactionInPartition, null>
+}

@@ -3,11 +3,12 @@ import { eventText, generationWord } from "../../../client/admin/group-events.js
 import type { GroupExplanation } from "../../../client/admin/groups.js"
 import { nameOf } from "../../../client/admin/routing.js"
 import { notAwaited } from "../../../protocol/messages/explain-group.js"
-import { Operation } from "../../../security/acl.js"
+import type { OperationName } from "../../../security/acl.js"
 import type { UserClients } from "../../handler.js"
 import { durationText } from "../../shared/format.js"
 import type { Group, Place } from "../../shared/groups.js"
-import { askOttla, hasCode, lacksTopic, quickAdmin, refused, unknownIfRefused } from "../requests.js"
+import { askOttla, hasCode, lacksTopic, quickAdmin, refused } from "../requests.js"
+import { allows, withoutResult } from "../topics/brokers.js"
 import { type GroupFacts, totalLag } from "./facts.js"
 import { findingsOf } from "./findings.js"
 import { gather, type KnownGroup } from "./gather.js"
@@ -30,13 +31,12 @@ export async function describeGroup(clients: UserClients, groupId: string): Prom
   const { coordinator, described } = known
   const [[gathered], explanation] = await Promise.all([
     gather(clients, [known], { fetchedLagMax: Number.POSITIVE_INFINITY }),
-    described && askOttla(clients, () => quickAdmin(clients).explainGroup(groupId)).catch(unknownIfRefused),
+    described && askOttla(clients, () => quickAdmin(clients).explainGroup(groupId)).catch(withoutResult),
   ])
   const facts = explanation === undefined ? gathered! : explained(gathered!, explanation)
   const blocked = facts.partitions.filter(({ isBlocked }) => isBlocked)
-  const transactionalIds = await transactionsIn(clients, blocked).catch(unknownIfRefused)
-  const operations = described?.details.authorizedOperations ?? -1
-  const may = (operation: number) => operations < 0 || (operations & (1 << operation)) !== 0
+  const transactionalIds = await transactionsIn(clients, blocked).catch(withoutResult)
+  const may = (operation: OperationName) => !described || allows(described.details.authorizedOperations, operation)
   return {
     id: groupId,
     type: facts.type,
@@ -51,8 +51,8 @@ export async function describeGroup(clients: UserClients, groupId: string): Prom
     }),
     findings: findingsOf({ ...facts, transactionalIds }),
     events: facts.events ?? null,
-    mayMoveOffsets: may(Operation.read) && ["classic", "consumer", "streams"].includes(facts.type),
-    mayDelete: may(Operation.delete),
+    mayMoveOffsets: may("read") && ["classic", "consumer", "streams"].includes(facts.type),
+    mayDelete: may("delete"),
   }
 }
 

@@ -3,6 +3,7 @@ import { Errors } from "../../../protocol/errors.js"
 import type { UserClients } from "../../handler.js"
 import type { Place } from "../../shared/groups.js"
 import { quickAdmin } from "../requests.js"
+import { metadataOf } from "../topics/brokers.js"
 
 /** An unknown offset and a missing leader are -1. */
 export interface Log extends Place {
@@ -18,8 +19,7 @@ export interface Log extends Place {
 export async function readLogs(clients: UserClients, topics: readonly string[]): Promise<Map<string, Log[]>> {
   const logs = new Map<string, Log[]>()
   if (topics.length === 0) return logs
-  const metadata = await clients.lookup.metadata(topics)
-  clients.lookup.cluster.learn(metadata.brokers)
+  const metadata = await metadataOf(clients, topics)
   for (const { name: topic, topicId, errorCode, partitions } of metadata.topics) {
     if (topic === null || errorCode !== Errors.NONE) continue
     const own = partitions.map(({ partitionIndex: partition, leaderId: leader }) => {

@@ -10,7 +10,7 @@ import { Errors } from "../../../protocol/errors.js"
 import { fetch } from "../../../protocol/messages/fetch.js"
 import { batchEnd } from "../../../protocol/record-batch.js"
 import { perUser, type UserClients } from "../../handler.js"
-import { unknownIfRefused } from "../requests.js"
+import { askBroker, withoutResult } from "../topics/brokers.js"
 import type { Log } from "./logs.js"
 
 const rounds = [
@@ -18,7 +18,6 @@ const rounds = [
   { partitionsMax: 24, bytes: 128 << 10 },
   { partitionsMax: 4, bytes: 1100 << 10 },
 ] as const
-const fetchMsMax = 2000
 const keptMax = 50_000
 /** Compaction can remove a record, and a right can be granted. */
 const keptMs = 600_000
@@ -70,17 +69,15 @@ export async function nextRecords(clients: UserClients, wanted: readonly Unread[
     await Promise.all(
       [...new Set(all.map(({ log }) => log.leader))].map(async (leader) => {
         const own = all.filter(({ log }) => log.leader === leader)
-        await read(clients, leader, own, bytes).catch((error: unknown) => {
-          unknownIfRefused(error)
-          silent.add(leader)
-        })
+        if (!(await read(clients, leader, own, bytes))) silent.add(leader)
       }),
     )
   }
   return searches.map(({ found }) => found)
 }
 
-async function read({ lookup }: UserClients, leader: number, searches: readonly Search[], bytes: number) {
+/** False: the broker does not respond. */
+async function read(clients: UserClients, leader: number, searches: readonly Search[], bytes: number) {
   const topics = byTopic(searches.map((search) => ({ ...search.log, search, from: search.found.offset })))
   const request = {
     maxWaitMs: 0,
@@ -94,8 +91,8 @@ async function read({ lookup }: UserClients, leader: number, searches: readonly 
     })),
     forgottenTopicsData: [],
   }
-  const { responses } = await lookup.cluster.ask(leader, fetch, request, fetchMsMax, "admin")
-  for (const response of responses) {
+  const answer = await askBroker(clients, leader, fetch, request)
+  for (const response of answer?.responses ?? []) {
     const own = topics.get(response.topic) ?? [...topics.values()].find(([one]) => one!.topicId === response.topicId)
     for (const { partitionIndex, errorCode, records, abortedTransactions } of response.partitions) {
       const asked = own?.find(({ partition }) => partition === partitionIndex)
@@ -111,9 +108,10 @@ async function read({ lookup }: UserClients, leader: number, searches: readonly 
         const record = position.next()
         search.found = record ? { offset: Number(record.offset), timestamp: record.timestamp } : { offset: position.offset }
       } catch (error) {
-        unknownIfRefused(error)
+        withoutResult(error)
         search.hasFailed = true
       }
     }
   }
+  return answer !== undefined
 }

@@ -1,5 +1,85 @@
-import { Page } from "../../kit/layout.js"
+/** The page of one transactional id, with its open transaction. */
+import type { Transaction } from "../../../shared/transactions.js"
+import { Action, ActionForm } from "../../kit/action.js"
+import { call, refreshMs, useCall } from "../../kit/api.js"
+import { useOttla } from "../../kit/command.js"
+import { durationText } from "../../kit/format.js"
+import { Badge, Empty, Facts, Loaded, Note, Page, Section, Time } from "../../kit/layout.js"
+import { href } from "../../kit/router.js"
+import { type Column, Table } from "../../kit/table.js"
+import { placeColumns, placeKey, recordHref } from "../groups/group-tabs.js"
+
+export const partitionColumns: readonly Column<Transaction["partitions"][number]>[] = [
+  ...placeColumns,
+  {
+    title: "First offset",
+    value: ({ startOffset }) => startOffset,
+    show: ({ topic, partition, startOffset: offset }) =>
+      offset === null ? "–" : <a href={recordHref({ topic, partition, offset })}>{offset}</a>,
+    isNumber: true,
+  },
+]
+
+export function State({ state }: { readonly state: string }) {
+  return <Badge tone={state === "Ongoing" ? "warn" : state === "CompleteCommit" ? "good" : undefined}>{state}</Badge>
+}
 
 export function TransactionPage({ name }: { readonly name: string }) {
-  return <Page title={name} />
+  const result = useCall("transactions.describe", { id: name }, refreshMs)
+  const abort = (
+    <Action id="abort" title="Abort" button="danger" isAllowed={result.data?.state === "Ongoing"}>
+      <ActionForm
+        submit="Abort the transaction"
+        command={useOttla()(["transaction", "abort"], [name], ["--yes"])}
+        confirm={name}
+        run={async () => {
+          await call("transactions.abort", { id: name })
+          return `The transaction of ${name} was aborted.`
+        }}
+      >
+        <p>
+          Readers of committed records will skip the records of the transaction that is open then. Its producer gets an
+          error and must be created again.
+        </p>
+      </ActionForm>
+    </Action>
+  )
+  return (
+    <Page kind="Transaction" title={name} actions={abort}>
+      <Loaded result={result}>{(transaction) => <Details transaction={transaction} />}</Loaded>
+    </Page>
+  )
+}
+
+function Details({ transaction }: { readonly transaction: Transaction }) {
+  const { state, openMs, startedMs, timeoutMs, producerId, producerEpoch, coordinator, partitions } = transaction
+  const empty = (
+    <Empty title="No partition is in an open transaction">
+      <p>Partitions appear here while the producer writes to them.</p>
+    </Empty>
+  )
+  return (
+    <>
+      {state === "Ongoing" && openMs !== null && (
+        <Note>
+          Readers of committed records wait at the first offset of this transaction. If the producer does not end it, the
+          coordinator aborts it {openMs < timeoutMs ? `in about ${durationText(timeoutMs - openMs)}` : "soon"}.
+        </Note>
+      )}
+      <Facts
+        facts={{
+          State: <State state={state} />,
+          "Open for": openMs === null ? undefined : durationText(openMs),
+          Started: startedMs === null ? undefined : <Time ms={startedMs} />,
+          "Time limit": durationText(timeoutMs),
+          "Producer id": producerId,
+          "Producer epoch": producerEpoch,
+          Coordinator: <a href={href(["brokers", coordinator])}>Broker {coordinator}</a>,
+        }}
+      />
+      <Section title="Partitions">
+        <Table label="Partitions" rows={partitions} columns={partitionColumns} keyOf={placeKey} empty={empty} />
+      </Section>
+    </>
+  )
 }
