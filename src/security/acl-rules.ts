@@ -46,7 +46,13 @@ export const principalOf = (text: string): string =>
   /^[A-Z][A-Za-z]*:/.test(text) ? text : `User:${text.replace(/^user:/, "")}`
 
 /** Undefined: the pattern is not one of subjects. */
-export const subjectOf = ({ resourceType, resourceName }: { readonly resourceType: string; readonly resourceName: string }): string | undefined =>
+export const subjectOf = ({
+  resourceType,
+  resourceName,
+}: {
+  readonly resourceType: string
+  readonly resourceName: string
+}): string | undefined =>
   resourceType === "topic" && resourceName.startsWith(subjectResource(""))
     ? resourceName.slice(subjectResource("").length)
     : undefined

@@ -4,7 +4,14 @@ import type { Acl, AclFilter } from "../../client/index.js"
 import { clusterResource, type OperationName, type ResourceTypeName, subjectResource } from "../../security/acl.js"
 import { UsageError } from "../errors.js"
 import { kebab } from "../text.js"
-import { operationNamed, operationsOf, principalOf, roles, subjectOf, subjectOperations } from "../../security/acl-rules.js"
+import {
+  operationNamed,
+  operationsOf,
+  principalOf,
+  roles,
+  subjectOf,
+  subjectOperations,
+} from "../../security/acl-rules.js"
 
 export interface SelectionFlags {
   readonly topic?: readonly string[]

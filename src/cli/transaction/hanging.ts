@@ -1,5 +1,9 @@
 /** Finds hanging transactions for commands, which fail if ACLs would make the result wrong. */
-import { findHangingTransactions, type OpenTransaction, seesAllTransactionalIds } from "../../client/admin/hanging-transactions.js"
+import {
+  findHangingTransactions,
+  type OpenTransaction,
+  seesAllTransactionalIds,
+} from "../../client/admin/hanging-transactions.js"
 import type { Admin, TopicPartition } from "../../client/index.js"
 import { brokerTimeoutMs } from "../cluster/cluster-state.js"
 import { expectNoHiddenTopic } from "../cluster/permissions.js"

@@ -41,7 +41,11 @@ const setPassword =
         throw new CommandError(`user ${name} exists; change its password with ottla user password`)
       if (!isNew && user.error !== undefined) throw new NotFoundError(`there is no user ${name}`)
       const password = generate ? env.random.bytes(generatedBytes).toString("hex") : await readPassword()
-      await setEveryPassword(admin, { name, password, mechanism, iterations }, user.error === undefined ? user : undefined)
+      await setEveryPassword(
+        admin,
+        { name, password, mechanism, iterations },
+        user.error === undefined ? user : undefined,
+      )
       const what = isNew ? `created user ${name}` : `changed the password of user ${name}`
       const done = generate ? `${what}\npassword: ${password}` : what
       return printChanges([{ name, done, data: { password: generate ? password : null } }], output, say)

@@ -7,7 +7,17 @@ import { consumerProtocolAssignment, consumerProtocolSubscription } from "../../
 import { describeGroups as describeGroupsApi } from "../../protocol/messages/describe-groups.js"
 import { BrokerError } from "../errors.js"
 import type { GroupDescription, GroupId, GroupMember } from "./groups.js"
-import { type Call, type CallOptions, type ItemOutcome, matched, outcome, type Result, results, type Routing, type TopicPartition } from "./routing.js"
+import {
+  type Call,
+  type CallOptions,
+  type ItemOutcome,
+  matched,
+  outcome,
+  type Result,
+  results,
+  type Routing,
+  type TopicPartition,
+} from "./routing.js"
 
 export interface DetailedGroup extends GroupDescription {
   /** They are not part of the public API. */

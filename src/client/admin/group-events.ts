@@ -26,7 +26,11 @@ const eventTexts: Readonly<Record<string, string>> = {
 }
 
 /** `word`: see `generationWord`. */
-export function eventText(event: GroupExplanation["events"][number], word: string, durationText: (ms: number) => string): string {
+export function eventText(
+  event: GroupExplanation["events"][number],
+  word: string,
+  durationText: (ms: number) => string,
+): string {
   const who = event.groupInstanceId ?? event.memberId
   const from =
     event.type === "member-joined" && event.clientHost !== null ? ` (${event.clientId} at ${event.clientHost})` : ""

@@ -112,7 +112,8 @@ export const securityHandlers: Handlers<SecurityCalls> = {
     kind: "read",
     input: v.strictObject({ resource: v.optional(v.strictObject({ type: resourceType, name })) }),
     run(clients, { resource }) {
-      const filter = resource && ({ resourceType: resource.type, resourceName: resource.name, patternType: "match" } as const)
+      const filter =
+        resource && ({ resourceType: resource.type, resourceName: resource.name, patternType: "match" } as const)
       return listing(clients, quickAdmin(clients).describeAcls(filter), "alter")
     },
   },
@@ -154,6 +155,10 @@ export const securityHandlers: Handlers<SecurityCalls> = {
   "security.throttled": {
     kind: "read",
     input: nothing,
-    run: (clients) => listing(clients, askOttla(clients, () => throttled(clients))),
+    run: (clients) =>
+      listing(
+        clients,
+        askOttla(clients, () => throttled(clients)),
+      ),
   },
 }

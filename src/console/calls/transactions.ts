@@ -5,7 +5,16 @@ import type { TransactionDescription } from "../../client/admin/transactions.js"
 import type { Handlers, UserClients } from "../handler.js"
 import type { Place } from "../shared/groups.js"
 import type { HangingSearch, ListedTransaction, Transaction, TransactionCalls } from "../shared/transactions.js"
-import { accepted, hasCode, lacksTopic, nameSchema, offsetSchema, partitionSchema, quickAdmin, refused } from "./requests.js"
+import {
+  accepted,
+  hasCode,
+  lacksTopic,
+  nameSchema,
+  offsetSchema,
+  partitionSchema,
+  quickAdmin,
+  refused,
+} from "./requests.js"
 import { clusterAllows, metadataOf } from "./topics/brokers.js"
 
 const isOpen = ({ state }: { readonly state: string }): boolean => state === "Ongoing" || state.startsWith("Prepare")
@@ -42,7 +51,17 @@ async function describe(clients: UserClients, id: string): Promise<Transaction> 
     return { topic: each.topic, partition: each.partition, startOffset: offset === undefined ? null : Number(offset) }
   })
   const openMs = openMsOf(clients, found)
-  return { id, state, producerId: Number(producerId), producerEpoch, coordinator, timeoutMs, startedMs, openMs, partitions }
+  return {
+    id,
+    state,
+    producerId: Number(producerId),
+    producerEpoch,
+    coordinator,
+    timeoutMs,
+    startedMs,
+    openMs,
+    partitions,
+  }
 }
 
 /** Errors: Problem 403 if running transactions would appear to hang. */
@@ -107,7 +126,8 @@ export const transactionHandlers: Handlers<TransactionCalls> = {
         throw refused(403, `you lack Read on the topic ${topic}, so its transactions are unknown`)
       })
       const found = hanging.filter((each) => each.startOffset === BigInt(startOffset))
-      if (found.length === 0) throw refused(409, `no transaction hangs at offset ${startOffset} of ${topic}-${partition}`)
+      if (found.length === 0)
+        throw refused(409, `no transaction hangs at offset ${startOffset} of ${topic}-${partition}`)
       accepted(await clients.admin.abortHangingTransactions(found))
       return null
     },

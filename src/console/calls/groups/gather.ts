@@ -48,11 +48,18 @@ export async function gather(clients: UserClients, groups: readonly KnownGroup[]
   const readings = groups.map(({ described }, index): Reading[] => {
     const committedAt = new Map(offsets[index]!.map((each) => [nameOf(each), Number(each.offset)]))
     const readerOf = new Map(
-      described?.members.flatMap(({ memberId, assignment }) => assignment.map((each) => [nameOf(each), memberId] as const)),
+      described?.members.flatMap(({ memberId, assignment }) =>
+        assignment.map((each) => [nameOf(each), memberId] as const),
+      ),
     )
     return topicsOfGroups[index]!.flatMap((topic) => logs.get(topic) ?? []).map((log) => {
       const committed = committedAt.get(nameOf(log)) ?? null
-      return { log, committed, memberId: readerOf.get(nameOf(log)) ?? null, offset: Math.max(committed ?? 0, log.start) }
+      return {
+        log,
+        committed,
+        memberId: readerOf.get(nameOf(log)) ?? null,
+        offset: Math.max(committed ?? 0, log.start),
+      }
     })
   })
   const lagAt = ({ log, offset }: Reading) => log.end - offset
@@ -69,7 +76,8 @@ export async function gather(clients: UserClients, groups: readonly KnownGroup[]
     const { trend, stalledMs } = observationsOf(clients).observe(key, partitions, clock.monotonicMs())
     for (const [at, each] of partitions.entries()) each.stalledMs = stalledMs[at]!
     return {
-      type: type === "share" || type === "streams" || /^(consumer)?$/.test(protocolType) ? type || "classic" : protocolType,
+      type:
+        type === "share" || type === "streams" || /^(consumer)?$/.test(protocolType) ? type || "classic" : protocolType,
       state: described?.state ?? state,
       members: described?.members.map(memberOf) ?? null,
       subscribedTopics: described?.details.subscribedTopics,
@@ -104,7 +112,14 @@ function factsOf({ log, committed, memberId, offset }: Reading, next: NextRecord
   } satisfies PartitionFacts
 }
 
-function memberOf({ memberId, groupInstanceId, clientId, clientHost, assignment, targetAssignment }: GroupMember): Member {
+function memberOf({
+  memberId,
+  groupInstanceId,
+  clientId,
+  clientHost,
+  assignment,
+  targetAssignment,
+}: GroupMember): Member {
   const target = new Set(targetAssignment.map(nameOf))
   const hasToGiveUp = assignment.some((each) => !target.has(nameOf(each)))
   return {

@@ -52,7 +52,7 @@ export async function nextRecords(clients: UserClients, wanted: readonly Unread[
     const key = `${log.topicId} ${log.topic} ${log.partition} ${offset}`
     const old = kept.get(key)
     const fresh = { offset, found: { offset }, hasFailed: false, beganMs: nowMs }
-    const search = Object.assign(old !== undefined && nowMs - old.beganMs < keptMs ? old : fresh, { log })
+    const search: Search = Object.assign(old !== undefined && nowMs - old.beganMs < keptMs ? old : fresh, { log })
     kept.set(key, search)
     return search
   })
@@ -106,7 +106,9 @@ async function read(clients: UserClients, leader: number, searches: readonly Sea
       position.add(batches, abortedTransactions ?? [])
       try {
         const record = position.next()
-        search.found = record ? { offset: Number(record.offset), timestamp: record.timestamp } : { offset: position.offset }
+        search.found = record
+          ? { offset: Number(record.offset), timestamp: record.timestamp }
+          : { offset: position.offset }
       } catch (error) {
         withoutResult(error)
         search.hasFailed = true

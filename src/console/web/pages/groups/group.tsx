@@ -53,7 +53,9 @@ function Reason({ finding: { title, tone, text, records = [], transactionalIds }
             Transaction {id}
           </a>
         ))}
-        {transactionalIds?.length === 0 && <a href={href(["transactions"], { tab: "hanging" })}>Hanging transactions</a>}
+        {transactionalIds?.length === 0 && (
+          <a href={href(["transactions"], { tab: "hanging" })}>Hanging transactions</a>
+        )}
       </div>
     </Note>
   )

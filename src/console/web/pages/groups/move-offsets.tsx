@@ -103,7 +103,9 @@ export function MoveOffsets({ group }: { readonly group: Group }) {
           <TextField label="Partitions" placeholder="All, or such as 0,2-4" value={chosen} onChange={setChosen} />
         )}
       </div>
-      {kind !== "earliest" && kind !== "latest" && <TextField {...valueFields[kind]} value={value} onChange={setValue} />}
+      {kind !== "earliest" && kind !== "latest" && (
+        <TextField {...valueFields[kind]} value={value} onChange={setValue} />
+      )}
       {to === undefined ? (
         <p class="muted">The preview appears when all fields are valid.</p>
       ) : (

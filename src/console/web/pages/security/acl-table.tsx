@@ -54,7 +54,14 @@ export function AclTable({ listing: { rows: all, mayChange }, empty, tools }: Ac
   }, [all])
   return (
     <>
-      <Table label="ACLs" rows={rows} columns={mayChange ? withButton : columns} keyOf={keyOf} empty={empty} tools={tools} />
+      <Table
+        label="ACLs"
+        rows={rows}
+        columns={mayChange ? withButton : columns}
+        keyOf={keyOf}
+        empty={empty}
+        tools={tools}
+      />
       <RowAction id="delete-acl" title="Delete ACL" isAllowed={mayChange} rows={rows} keyOf={keyOf}>
         {(acl) => <DeleteAcl acl={acl} />}
       </RowAction>
@@ -74,7 +81,12 @@ function useDeleteCommand(acl: Acl): string {
     (patternType === "prefixed" || !/.\*$/s.test(resourceName)) &&
     operationsOfKind(kindOf(acl)).includes(operation)
   if (isPlain) {
-    const selection = [resource(kinds[kindOf(acl)].flag, patternText(acl)), "--operation", operation, option("host", host)]
+    const selection = [
+      resource(kinds[kindOf(acl)].flag, patternText(acl)),
+      "--operation",
+      operation,
+      option("host", host),
+    ]
     return ottla(["acl", "delete"], [principal], [selection, "--permission", permission, "--yes"])
   }
   return tool([

@@ -1,4 +1,4 @@
-/** Names the parts of ACLs for people and for commands. A subject of the schema registry is its own kind of resource. */
+/** Names the parts of ACLs for people and for commands. A subject of the schema registry is a kind of resource. */
 import type { OperationName, ResourceTypeName } from "../../../../security/acl.js"
 import { operationsOf, subjectOf, subjectOperations } from "../../../../security/acl-rules.js"
 import type { Acl } from "../../../shared/security.js"

@@ -29,9 +29,17 @@ export function Acls() {
         <>
           <div class="row">
             <AddAcls isAllowed={listing.mayChange} />
-            <Checkbox label="Show as a matrix" value={view === "matrix"} onChange={(isOn) => setView(isOn ? "matrix" : "list")} />
+            <Checkbox
+              label="Show as a matrix"
+              value={view === "matrix"}
+              onChange={(isOn) => setView(isOn ? "matrix" : "list")}
+            />
           </div>
-          {view === "list" ? <AclTable listing={listing} empty={empty} /> : <Matrix acls={listing.rows} empty={empty} />}
+          {view === "list" ? (
+            <AclTable listing={listing} empty={empty} />
+          ) : (
+            <Matrix acls={listing.rows} empty={empty} />
+          )}
         </>
       )}
     </Listed>
@@ -54,7 +62,10 @@ const usual: readonly OperationName[] = ["read", "write", "describe", "create", 
 
 const columns: readonly Column<Rights>[] = [
   { title: "Principal", value: ([{ principal }]) => principal },
-  { title: "Resource", value: ([acl]) => `${kindText(acl)} ${patternText(acl)}${acl.host === "*" ? "" : ` from ${acl.host}`}` },
+  {
+    title: "Resource",
+    value: ([acl]) => `${kindText(acl)} ${patternText(acl)}${acl.host === "*" ? "" : ` from ${acl.host}`}`,
+  },
   ...usual.map(
     (operation): Column<Rights> => ({
       title: operationText(operation),

@@ -34,7 +34,13 @@ function patternOf(kind: Kind, text: string): Pick<Acl, "resourceType" | "resour
   }
 }
 
-export function AddAcls({ isAllowed, topic = "" }: { readonly isAllowed: boolean; readonly topic?: string | undefined }) {
+export function AddAcls({
+  isAllowed,
+  topic = "",
+}: {
+  readonly isAllowed: boolean
+  readonly topic?: string | undefined
+}) {
   return (
     <Action id="add-acls" title="Add ACLs" button="primary" isAllowed={isAllowed}>
       <Form topic={topic} />

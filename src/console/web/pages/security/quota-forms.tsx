@@ -45,10 +45,14 @@ export function SetQuota({ present }: { readonly present?: Quota }) {
   const [chosen, setChosen] = useState<QuotaName>("producer_byte_rate")
   const [text, setText] = useState(String(present?.limit ?? ""))
   const typed = { ...names, user: names.user.replace(/^User:/, "") }
-  const entity: QuotaEntity = present?.entity ?? Object.fromEntries(scopes[scope].map((part) => [part, typed[part].trim() || null]))
-  const possible = (Object.keys(quotaKinds) as QuotaName[]).filter((each) => (quotaKinds[each].of === "ip") === "ip" in entity)
+  const entity: QuotaEntity =
+    present?.entity ?? Object.fromEntries(scopes[scope].map((part) => [part, typed[part].trim() || null]))
+  const possible = (Object.keys(quotaKinds) as QuotaName[]).filter(
+    (each) => (quotaKinds[each].of === "ip") === "ip" in entity,
+  )
   const quota = present?.quota ?? (possible.includes(chosen) ? chosen : possible[0]!)
-  const limit = (isBytes(quota) ? sizeBytes(text.replace(/\/s$/, "")) : Number(/^\s*([\d.]+)\s*%?$/.exec(text)?.[1])) || undefined
+  const limit =
+    (isBytes(quota) ? sizeBytes(text.replace(/\/s$/, "")) : Number(/^\s*([\d.]+)\s*%?$/.exec(text)?.[1])) || undefined
   return (
     <ActionForm
       submit="Set the quota"

@@ -83,7 +83,12 @@ const throttledColumns: readonly Column<ThrottledClient>[] = [
     show: ({ quota, rate }) => (rate === 0 ? "–" : limitText(quota, rate)),
     isNumber: true,
   },
-  { title: "Last wait", value: (row) => row.lastThrottleMs, show: (row) => durationText(row.lastThrottleMs), isNumber: true },
+  {
+    title: "Last wait",
+    value: (row) => row.lastThrottleMs,
+    show: (row) => durationText(row.lastThrottleMs),
+    isNumber: true,
+  },
 ]
 
 function Throttled() {

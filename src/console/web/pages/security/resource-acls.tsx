@@ -13,7 +13,9 @@ export function ResourceAcls({ type, name }: Resource & { readonly type: "topic"
   const empty = (
     <Empty title={`No ACL applies to this ${type}`}>
       <p>Usually only super users can use it then. To let a user consume:</p>
-      <Command line={useOttla()(["acl", "allow"], ["alice"], ["--consumer", option(type, name), "--group", "my-group"])} />
+      <Command
+        line={useOttla()(["acl", "allow"], ["alice"], ["--consumer", option(type, name), "--group", "my-group"])}
+      />
     </Empty>
   )
   return (

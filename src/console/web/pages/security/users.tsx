@@ -92,7 +92,9 @@ function Password({ of }: { readonly of?: string }) {
       isDisabled={name === "" || password === "" || password !== repeated}
       run={async () => {
         await call("security.setPassword", { name, password, isNew })
-        return isNew ? `The user ${name} was created. Give it rights with ACLs.` : `The password of ${name} was changed.`
+        return isNew
+          ? `The user ${name} was created. Give it rights with ACLs.`
+          : `The password of ${name} was changed.`
       }}
     >
       {isNew ? (

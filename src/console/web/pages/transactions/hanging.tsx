@@ -15,11 +15,20 @@ const keyOf = (row: HangingTransaction): string => `${placeKey(row)} at ${row.st
 const columns: readonly Column<HangingTransaction>[] = [
   ...partitionColumns,
   { title: "Producer id", value: ({ producerId }) => producerId, isNumber: true },
-  { title: "Last record", value: ({ lastWriteMs }) => lastWriteMs, show: (row) => <Time ms={row.lastWriteMs} />, width: 14 },
+  {
+    title: "Last record",
+    value: ({ lastWriteMs }) => lastWriteMs,
+    show: (row) => <Time ms={row.lastWriteMs} />,
+    width: 14,
+  },
 ]
 const withButton: typeof columns = [
   ...columns,
-  { title: "Action", show: (row) => <RowButton action="abort" rowKey={keyOf(row)} text="Abort" label={keyOf(row)} />, width: 6 },
+  {
+    title: "Action",
+    show: (row) => <RowButton action="abort" rowKey={keyOf(row)} text="Abort" label={keyOf(row)} />,
+    width: 6,
+  },
 ]
 
 export function Hanging() {
@@ -35,8 +44,8 @@ export function Hanging() {
           <>
             {skippedPartitions > 0 && (
               <Note tone="warn">
-                The search has skipped {plural(skippedPartitions, "partition")} without a leader or without your right to
-                read.
+                The search has skipped {plural(skippedPartitions, "partition")} without a leader or without your right
+                to read.
               </Note>
             )}
             <Table

@@ -62,8 +62,8 @@ function Details({ transaction }: { readonly transaction: Transaction }) {
     <>
       {state === "Ongoing" && openMs !== null && (
         <Note>
-          Readers of committed records wait at the first offset of this transaction. If the producer does not end it, the
-          coordinator aborts it {openMs < timeoutMs ? `in about ${durationText(timeoutMs - openMs)}` : "soon"}.
+          Readers of committed records wait at the first offset of this transaction. If the producer does not end it,
+          the coordinator aborts it {openMs < timeoutMs ? `in about ${durationText(timeoutMs - openMs)}` : "soon"}.
         </Note>
       )}
       <Facts

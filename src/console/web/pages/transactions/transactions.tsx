@@ -1,7 +1,7 @@
 /** The page with all transactional ids, and the search for hanging transactions. */
 import type { ListedTransaction } from "../../../shared/transactions.js"
 import { refreshMs, useCall } from "../../kit/api.js"
-import { Command, useOttla } from "../../kit/command.js"
+import { Command } from "../../kit/command.js"
 import { durationText } from "../../kit/format.js"
 import { Empty, Loaded, Page, Tabs } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
@@ -34,14 +34,21 @@ function TransactionalIds() {
   const result = useCall("transactions.list", {}, refreshMs)
   const empty = (
     <Empty title="There are no transactional ids">
-      <p>An id appears when a producer with the setting transactional.id starts. To try it:</p>
-      <Command line={`echo hello | ${useOttla()(["produce"], ["TOPIC"], ["--transactional-id", "my-id"])}`} />
+      <p>An id appears when a producer with the setting transactional.id starts. With Ottla's client:</p>
+      <Command line='await client.producer({ transactionalId: "my-id" }).transaction((t) => t.send({ topic, value }))' />
     </Empty>
   )
   return (
     <Loaded result={result}>
       {(rows) => (
-        <Table label="Transactions" rows={rows} columns={columns} keyOf={({ id }) => id} sort="-Open for" empty={empty} />
+        <Table
+          label="Transactions"
+          rows={rows}
+          columns={columns}
+          keyOf={({ id }) => id}
+          sort="-Open for"
+          empty={empty}
+        />
       )}
     </Loaded>
   )
