@@ -58,6 +58,8 @@ export interface FetchedRecords {
   readonly isOutOfRange: boolean
 }
 
+export type FetchedPartition = ResponseOf<typeof fetch>["responses"][number]["partitions"][number]
+
 export class Lookup {
   readonly cluster: Cluster
   #isClosed = false
@@ -261,6 +263,40 @@ export class Lookup {
       lastStableOffset: Number(found?.lastStableOffset ?? -1),
       isOutOfRange: found?.errorCode === Errors.OFFSET_OUT_OF_RANGE,
     }
+  }
+
+  /**
+   * Present batches of many partitions, with one request of about `maxBytes` per leader. Only a leader's first
+   * partition with data gets a batch that is larger than `partitionBytesMax`. A partition is missing if its leader did
+   * not respond or has delayed the response because of a quota. Errors: as `find`.
+   */
+  async fetchMany(
+    topic: string,
+    wanted: readonly { readonly partition: number; readonly offset: number }[],
+    options: { readonly maxBytes: number; readonly partitionBytesMax: number; readonly isolation: Isolation },
+  ): Promise<Map<number, FetchedPartition>> {
+    const { topicId, partitions: views } = await this.find(topic)
+    const byLeader = new Map<number, { partition: number; fetchOffset: number; partitionMaxBytes: number }[]>()
+    for (const { partition, offset } of wanted) {
+      const asked = { partition, fetchOffset: offset, partitionMaxBytes: options.partitionBytesMax }
+      entryOf(byLeader, views[partition]?.leaderId ?? -1, () => []).push(asked)
+    }
+    byLeader.delete(-1)
+    const found = new Map<number, FetchedPartition>()
+    await Promise.all(
+      [...byLeader].map(async ([leaderId, partitions]) => {
+        const answer = await this.#askBroker(leaderId, fetch, {
+          maxWaitMs: 0,
+          minBytes: 0,
+          maxBytes: options.maxBytes,
+          isolationLevel: levelOf(options.isolation),
+          topics: [{ topic, topicId, partitions }],
+          forgottenTopicsData: [],
+        })
+        for (const each of answer?.responses[0]?.partitions ?? []) found.set(each.partitionIndex, each)
+      }),
+    )
+    return found
   }
 
   /** The present metadata from a broker. Null: all topics. Errors: ConnectionError. */

@@ -44,6 +44,7 @@ export type RegistryMode = "READWRITE" | "READONLY" | "READONLY_OVERRIDE" | "IMP
 
 export type VersionChoice = number | "latest"
 
+type SubjectVersion = Pick<SchemaVersion, "subject" | "version">
 type Query = Readonly<Record<string, string | boolean | undefined>>
 type Flag<Name extends string> = { readonly [K in Name]?: boolean | undefined }
 type Fields = Readonly<Record<string, unknown>>
@@ -94,6 +95,11 @@ function referenceOf(json: unknown): SchemaReference | undefined {
   const { name, subject, version } = objectOf(json) ?? {}
   const isValid = typeof name === "string" && typeof subject === "string" && typeof version === "number"
   return isValid ? { name, subject, version } : undefined
+}
+
+function subjectVersionOf(json: unknown): SubjectVersion | undefined {
+  const { subject, version } = objectOf(json) ?? {}
+  return typeof subject === "string" && typeof version === "number" ? { subject, version } : undefined
 }
 
 function textOf(json: unknown): SchemaText | undefined {
@@ -150,6 +156,17 @@ export class RegistryClient {
   async byId(id: number, subject = ""): Promise<SchemaText> {
     const query = { subject: contextOf(subject) && subject }
     return this.#cached(withQuery(`/schemas/ids/${segment(String(id))}`, query))
+  }
+
+  /** The versions that have this id. `subject` selects the context, as in `byId`. */
+  async versionsWithId(id: number, subject = ""): Promise<SubjectVersion[]> {
+    const path = withQuery(`/schemas/ids/${segment(String(id))}/versions`, { subject: contextOf(subject) })
+    return this.#call("GET", path, listOf(subjectVersionOf))
+  }
+
+  /** The ids of the schemas that refer to this version. */
+  async referencedBy(subject: string, version: VersionChoice): Promise<number[]> {
+    return this.#call("GET", `${versionPath(subject, version)}/referencedby`, listOf(numberOf))
   }
 
   /** The result is cached. */

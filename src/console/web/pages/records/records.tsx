@@ -1,3 +1,140 @@
+/** The records of a topic: lists, searches and the live view, and the dialogs for one record. */
+import type { ComponentChildren } from "preact"
+import { useState } from "preact/hooks"
+import type { RecordQuery, Start } from "../../../shared/records.js"
+import { Action } from "../../kit/action.js"
+import { useCall } from "../../kit/api.js"
+import { Command, useOttla } from "../../kit/command.js"
+import { bytesText, countText, plural } from "../../kit/format.js"
+import { Badge, Empty } from "../../kit/layout.js"
+import { useLocation } from "../../kit/router.js"
+import { Controls } from "./controls.js"
+import { RecordDialog } from "./detail.js"
+import { ExportButton } from "./export.js"
+import { RecordList } from "./list.js"
+import { ProduceForm } from "./produce.js"
+import { type Found, offsetsIn, useList, useTail } from "./reading.js"
+import "./records.css"
+import { isSearch, viewOf } from "./view.js"
+
 export function TopicRecords({ topic }: { readonly topic: string }) {
-  return <p>{topic}</p>
+  const { query: params } = useLocation()
+  const view = viewOf(topic, params)
+  const { from, query, start } = view
+  const { partitions, mayWrite = false } = useCall("records.describe", { topic }).data ?? {}
+  const [round, setRound] = useState(0)
+  const repeat = () => setRound((count) => count + 1)
+  // A long search does not start again because of one new record.
+  const onProduced = () => from !== "live" && !isSearch(query) && repeat()
+  const key = JSON.stringify([view, round])
+  const produce = (
+    <Action id="produce" title="Produce a record" isAllowed={mayWrite} isWide>
+      <ProduceForm topic={topic} onProduced={onProduced} />
+    </Action>
+  )
+  const record = params.get("record")
+  return (
+    <>
+      <Controls view={view} partitions={partitions} onRepeat={repeat} />
+      {start === undefined && (
+        <Empty title={from === "time" ? "Enter a time" : "Enter an offset"}>
+          {from === "time" && <p>Write it as 2026-01-31 10:00, or as milliseconds since 1970.</p>}
+        </Empty>
+      )}
+      {from === "live" && <LiveRecords key={key} query={query} actions={produce} />}
+      {from !== "live" && start && <StoredRecords key={key} query={query} start={start} actions={produce} />}
+      {record !== null && <RecordDialog id={record} query={query} mayWrite={mayWrite} onProduced={onProduced} />}
+    </>
+  )
+}
+
+interface RecordsProps {
+  readonly query: RecordQuery
+  readonly actions: ComponentChildren
+}
+
+function summaryOf(query: RecordQuery, { count, records, scannedRecords, scannedBytes }: Found): string {
+  const kept = records.length < count ? ` (the page keeps ${countText(records.length)})` : ""
+  if (!isSearch(query)) return plural(count, "record") + kept
+  const matches = `${countText(count)} ${count === 1 ? "match" : "matches"}${kept}`
+  return `${matches} in ${plural(scannedRecords, "record")} (${bytesText(scannedBytes)})`
+}
+
+function StoredRecords({ query, start, actions }: RecordsProps & { readonly start: Start }) {
+  const { found, isRunning, stop, more } = useList(query, start)
+  const isDone = found.cursor?.length === 0
+  const searches = isSearch(query)
+  const share = isDone ? 1 : 1 - offsetsIn(found.cursor) / offsetsIn(found.opened) || 0
+  const state = isDone ? "finished" : isRunning ? "searching" : "stopped"
+  return (
+    <div class="stack tight" aria-busy={isRunning && !found.hasBegun}>
+      <div class="row">
+        <span class="number" role="status" aria-live={isRunning ? "off" : "polite"}>
+          {found.hasBegun ? summaryOf(query, found) : isRunning && "Loading …"}
+          {searches && found.hasBegun && `, ${Math.floor(share * 100)} %, ${state}`}
+        </span>
+        {searches && <progress class="record-progress" aria-label="Part that is searched" value={share} />}
+        {!isDone && (found.hasBegun || !isRunning || searches) && (
+          <button type="button" onClick={isRunning ? stop : more}>
+            {isRunning ? "Stop" : searches || found.error ? "Continue" : "More"}
+          </button>
+        )}
+        <div class="row end">
+          {found.count > 0 && <ExportButton query={query} start={start} cursor={found.opened} count={found.count} />}
+          {actions}
+        </div>
+      </div>
+      <RecordList found={found} />
+      {isDone && found.count === 0 && <NoRecords query={query} start={start} />}
+    </div>
+  )
+}
+
+function LiveRecords({ query, actions }: RecordsProps) {
+  const [isPaused, setPaused] = useState(false)
+  const found = useTail(query, isPaused)
+  const start = { from: "newest" } as const
+  return (
+    <div class="stack tight" aria-busy={!found.hasBegun && !found.error && !isPaused}>
+      <div class="row">
+        <Badge tone={isPaused || found.error ? "warn" : "good"}>{isPaused ? "paused" : "live"}</Badge>
+        <button type="button" onClick={() => setPaused(!isPaused)}>
+          {isPaused ? "Resume" : "Pause"}
+        </button>
+        <span class="number" role="status" aria-live="off">
+          {summaryOf(query, found)}
+          {found.skipped > 0 && `, ${plural(found.skipped, "offset")} skipped to stay at the end`}
+        </span>
+        <div class="row end">
+          {found.count > 0 && <ExportButton query={query} start={start} cursor={null} count={found.records.length} />}
+          {actions}
+        </div>
+      </div>
+      <RecordList found={found} />
+      {found.hasBegun && found.count === 0 && <NoRecords query={query} start={start} />}
+    </div>
+  )
+}
+
+function NoRecords({ query, start }: { readonly query: RecordQuery; readonly start: Start }) {
+  const ottla = useOttla()
+  if (isSearch(query))
+    return (
+      <Empty title="No record matches">
+        <p>Change the search. Upper and lower case are different.</p>
+      </Empty>
+    )
+  if (start.from === "offset" || start.from === "time")
+    return (
+      <Empty title={`There are no records from this ${start.from} on`}>
+        <p>Enter an earlier {start.from}, or show the newest records.</p>
+      </Empty>
+    )
+  const partition = query.partition !== null && ["-p", query.partition]
+  return (
+    <Empty title={query.isCommitted ? "There are no committed records" : "There are no records"}>
+      <p>This command produces one:</p>
+      <Command line={`echo hello | ${ottla(["produce"], [query.topic], [partition])}`} />
+    </Empty>
+  )
 }

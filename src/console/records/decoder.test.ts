@@ -1,0 +1,99 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { loadLanguages } from "../../client/schema/languages.js"
+import { RegistryClient } from "../../client/schema/registry-client.js"
+import type { NewRecord } from "../shared/records.js"
+import { decoding, inRecordsWorld, oldest, type RecordsWorld } from "./fixtures/records-world.js"
+
+await loadLanguages()
+
+const hex = (text: string) => Buffer.from(text, "hex")
+const empty: NewRecord = { topic: "t", partition: null, key: null, value: null, headers: [] }
+
+async function registerOrder(w: RecordsWorld): Promise<void> {
+  const schema = JSON.stringify({ type: "record", name: "Order", fields: [{ name: "total", type: "long" }] })
+  assert.equal((await w.c.g.post("/subjects/orders/versions", { schema })).status, 200)
+}
+
+test("the automatic format is JSON with exact numbers, text or hex, and null differs from empty", () =>
+  inRecordsWorld(1, async (w) => {
+    const values = ['{ "id": 12345678901234567890.10 }', "{oops", "007", "", null, hex("ff00"), hex("00000005")]
+    await w.store(values.map((value) => ({ value })))
+    assert.deepEqual(
+      (await w.all(oldest)).map(({ value }) => value),
+      [
+        { form: "json", text: '{"id":12345678901234567890.10}' },
+        ...["{oops", "007", ""].map((text) => ({ form: "text", text })),
+        null,
+        ...["ff00", "00000005"].map((text) => ({ form: "hex", text })),
+      ],
+    )
+    const asJson = await w.all({ ...oldest, valueFormat: "json" })
+    assert.match(`${asJson[1]!.value!.error}; ${asJson[5]!.value!.error}`, /^it is not JSON: .*; it is not UTF-8$/)
+  }))
+
+test("records with a schema are decoded and searched, and others have the reason", () =>
+  inRecordsWorld(1, async (w) => {
+    await registerOrder(w)
+    const value = { form: "schema", subject: "orders", text: '{"total": 9007199254740993}' } as const
+    await w.c.call("records.produce", { ...empty, key: value, value })
+    await w.store([{ value: hex("0000000001ff") }, { value: hex("000000006302") }])
+    for (const filter of [{ where: "value.total == 9007199254740993 && key.total > 1" }, { contains: "740993" }])
+      assert.deepEqual(await w.values({ ...oldest, ...filter }), ['{"total":9007199254740993}'])
+    const [, broken, unknown] = await w.all(oldest)
+    assert.match(broken!.value!.error!, /does not match schema 1/)
+    assert.deepEqual(unknown!.value, { form: "hex", text: "000000006302", error: "the registry has no schema 99" })
+    const page = await w.c.call("records.read", { ...oldest, where: "value.total > 0" })
+    assert.deepEqual([page.records.length, page.failedRecords], [1, 2])
+    assert.match(page.firstFailure!, /^partition 0, offset 1: it does not match/)
+    const { schemas } = await w.c.call("records.get", { ...decoding, topic: "t", partition: 0, offset: 0 })
+    assert.deepEqual(schemas.value, { subject: "orders", version: 1, isOtherMessage: false })
+  }))
+
+test("binary keys that look like ids cause a limited number of requests to the registry", (context) =>
+  inRecordsWorld(1, async (w) => {
+    await registerOrder(w)
+    await w.store(Array.from({ length: 100 }, (_, index) => ({ key: Buffer.of(0, 0, 0, 1, index, 0, 0, 0) })))
+    const { mock } = context.mock.method(RegistryClient.prototype, "byId")
+    assert.equal((await w.all(oldest)).length, 100)
+    assert.equal(mock.callCount(), 20)
+  }))
+
+test("a produced record has the given bytes, also in repeated and binary headers", () =>
+  inRecordsWorld(2, async (w) => {
+    const values = [{ form: "text", text: "a\r\n" }, { form: "base64", text: "/wA=" }, null] as const
+    const headers = values.map((value) => ({ name: "__proto__", value }))
+    const produced = await w.c.call("records.produce", {
+      ...empty,
+      partition: 1,
+      key: { form: "text", text: "" },
+      headers,
+    })
+    assert.deepEqual(produced, { stored: "yes", partition: 1, offset: 0 })
+    const { stored } = await w.c.call("records.get", { ...decoding, topic: "t", partition: 1, offset: 0 })
+    assert.deepEqual(stored, { key: "", value: null, headers: ["YQ0K", "/wA=", null] })
+    assert.equal((await w.all({ ...oldest, contains: "a\r" })).length, 1)
+  }))
+
+test("a refused record is reported as not stored, and no topic is created", () =>
+  inRecordsWorld(
+    1,
+    async (w) => {
+      await registerOrder(w)
+      const refused: [Partial<NewRecord>, RegExp][] = [
+        [{ topic: "missing" }, /does not exist/],
+        [{ partition: 1 }, /partition/],
+        [{ value: { form: "schema", subject: "orders", text: '{"total": "x"}' } }, /^value: it does not match/],
+        [{ value: { form: "schema", subject: "other", text: "{}" } }, /other/],
+        [{ value: { form: "text", text: "x".repeat(2 << 20) } }, /exceeds the maximum/],
+      ]
+      for (const [changes, reason] of refused) {
+        const produced = await w.c.call("records.produce", { ...empty, ...changes })
+        assert.ok(produced.stored === "no")
+        assert.match(produced.reason, reason)
+      }
+      assert.equal((await w.c.send("records.describe", { topic: "missing" })).status, 404)
+      assert.deepEqual(await w.all(oldest), [])
+    },
+    { settings: { "auto.create.topics.enable": "true" } },
+  ))

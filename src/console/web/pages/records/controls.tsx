@@ -1,0 +1,122 @@
+/** The form that selects records. Choices apply at once, and typed text when the form is sent. */
+import { useState } from "preact/hooks"
+import type { RecordFormat } from "../../../shared/records.js"
+import { Select, TextField } from "../../kit/fields.js"
+import { parseTime, timeText, timeZone } from "../../kit/format.js"
+import { type Params, setParams, useLocation } from "../../kit/router.js"
+import type { View } from "./view.js"
+
+const viewNames = [
+  ["newest", "Newest"],
+  ["oldest", "Oldest"],
+  ["offset", "From an offset"],
+  ["time", "From a time"],
+  ["live", "Live"],
+] as const
+
+const formatNames: readonly (readonly [RecordFormat, string])[] = [
+  ["auto", "Automatic"],
+  ["schema", "Schema"],
+  ["json", "JSON"],
+  ["text", "Text"],
+  ["hex", "Hex"],
+]
+
+const isolationNames = [
+  ["", "All records"],
+  ["read_committed", "Only committed"],
+] as const
+
+const examples = [
+  ['value.status == "failed" && value.total > 100', "fields of JSON, Avro or Protobuf"],
+  ['key.startsWith("eu-") || key in ["a", "b"]', "also endsWith, contains and size"],
+  ['headers["trace-id"] == "4f2a"', "the last header with this name"],
+  ['has(value.coupon) && value.lines.exists(l, l.sku == "tea")', "optional fields and lists; also all"],
+  ['valueAsText.matches("(?i)time.?out")', "a regular expression (RE2); also keyAsText"],
+  ['timestamp < timestamp("2026-01-31T10:00:00Z")', "also partition and offset"],
+  ["value == null", "tombstones"],
+] as const
+
+/** A change of the address replaces the typed text. */
+function useTyped(name: string, shown = (text: string) => text) {
+  const applied = useLocation().query.get(name) ?? ""
+  const [typed, setTyped] = useState<{ readonly applied: string; readonly text: string }>()
+  if (typed !== undefined && typed.applied !== applied) setTyped(undefined)
+  const value = typed?.applied === applied ? typed.text : shown(applied)
+  return { value, onChange: (text: string) => setTyped({ applied, text }) }
+}
+
+interface ControlsProps {
+  readonly view: View
+  readonly partitions: number | undefined
+  onRepeat(): void
+}
+
+export function Controls({ view: { from, query }, partitions, onRepeat }: ControlsProps) {
+  const partition = useTyped("partition")
+  const offset = useTyped("offset")
+  const time = useTyped("time", (text) => (/^\d+$/.test(text) ? timeText(Number(text)) : text))
+  const contains = useTyped("contains")
+  const where = useTyped("where")
+  const appliedTime = useLocation().query.get("time") ?? ""
+  const apply = (changes: Params) => {
+    const { from: next = from } = changes
+    // A link has the time as a number, because its reader may be in another zone.
+    const ms = time.value === timeText(Number(appliedTime)) ? appliedTime : (parseTime(time.value) ?? time.value)
+    const texts = { partition: partition.value.trim(), contains: contains.value, where: where.value }
+    const start = { offset: next === "offset" ? offset.value : undefined, time: next === "time" ? ms : undefined }
+    setParams({ ...texts, ...start, ...changes }, true)
+  }
+  const onSubmit = (event: Event) => {
+    event.preventDefault()
+    apply({})
+    onRepeat()
+  }
+  const formatChoice = (name: "key" | "value") => ({
+    options: formatNames,
+    value: query[`${name}Format`],
+    onChange: (format: RecordFormat) => apply({ [name]: format === "auto" ? undefined : format }),
+  })
+  return (
+    <form class="card stack tight record-controls" onSubmit={onSubmit}>
+      <div class="row fields">
+        <Select label="Show" options={viewNames} value={from} onChange={(next) => apply({ from: next })} />
+        {from === "offset" && <TextField label="Offset" pattern="\s*\d{1,15}\s*" {...offset} />}
+        {from === "time" && <TextField label={`Time (${timeZone})`} placeholder="2026-01-31 10:00" {...time} />}
+        <div class="short">
+          <TextField
+            label="Partition"
+            pattern="\s*\d{0,9}\s*"
+            placeholder={partitions === undefined ? "All" : `All ${partitions}`}
+            {...partition}
+          />
+        </div>
+        <Select label="Key as" {...formatChoice("key")} />
+        <Select label="Value as" {...formatChoice("value")} />
+        <Select
+          label="Transactions"
+          options={isolationNames}
+          value={query.isCommitted ? "read_committed" : ""}
+          onChange={(isolation) => apply({ isolation })}
+        />
+      </div>
+      <div class="row fields filters">
+        <TextField label="Contains" placeholder="Text in the key, value or headers" {...contains} />
+        <TextField label="Expression" placeholder={examples[0][0]} {...where} />
+        <button type="submit" class="primary">
+          {contains.value || where.value ? "Search" : "Load"}
+        </button>
+      </div>
+      <details>
+        <summary>Examples of expressions</summary>
+        <ul>
+          {examples.map(([example, meaning]) => (
+            <li key={example}>
+              <code>{example}</code> <span class="muted">– {meaning}</span>
+            </li>
+          ))}
+        </ul>
+      </details>
+    </form>
+  )
+}

@@ -1,0 +1,83 @@
+/** The table of records, and the notes about records that were left out. */
+import type { Content, ShownRecord } from "../../../shared/records.js"
+import { bytesText, plural } from "../../kit/format.js"
+import { Badge, Failed, Note, Time } from "../../kit/layout.js"
+import { hrefWith } from "../../kit/router.js"
+import { type Column, Rows } from "../../kit/table.js"
+import type { Found } from "./reading.js"
+import { spacedHex, visibleLine } from "./text.js"
+import { recordId } from "./view.js"
+
+/** Null and empty look different from all data. */
+export function ContentLine({ content }: { readonly content: Content | null }) {
+  if (content === null) return <Badge>null</Badge>
+  const { form, text, isCut, error } = content
+  return (
+    <>
+      {error !== undefined && <Badge tone="warn">not decoded</Badge>}
+      {text === "" ? <Badge>empty</Badge> : form === "hex" && <Badge>hex</Badge>}{" "}
+      <bdi class="mono content">{(form === "hex" ? spacedHex(text) : visibleLine(text)) + (isCut ? " …" : "")}</bdi>
+    </>
+  )
+}
+
+const headersLine = ({ headers }: ShownRecord): string =>
+  headers
+    .map(({ name, value }) => (value === null ? name : `${name}=${value.form === "hex" ? "0x" : ""}${value.text}`))
+    .join(", ")
+
+const columns: readonly Column<ShownRecord>[] = [
+  {
+    title: "Offset",
+    isNumber: true,
+    width: 7,
+    show: (record) => (
+      <a
+        href={hrefWith({ record: recordId(record) })}
+        aria-label={`Offset ${record.offset} of partition ${record.partition}`}
+      >
+        {record.offset}
+      </a>
+    ),
+  },
+  { title: "Partition", isNumber: true, width: 6.25, value: ({ partition }) => partition },
+  { title: "Time", width: 13, show: ({ timestamp }) => <Time ms={timestamp} /> },
+  { title: "Key", width: 11, show: ({ key }) => <ContentLine content={key} /> },
+  { title: "Value", show: ({ value }) => <ContentLine content={value} /> },
+  { title: "Headers", width: 10, value: (record) => visibleLine(headersLine(record)) },
+  { title: "Size", isNumber: true, width: 5.5, show: ({ bytes }) => bytesText(bytes) },
+]
+
+/** A click anywhere in a row follows its link, unless it selects text. */
+function openRow({ target }: Event): void {
+  const cell = (target as Element).closest("td, a")
+  if (cell?.tagName === "TD" && getSelection()?.isCollapsed) cell.parentElement!.querySelector("a")?.click()
+}
+
+export function RecordList({ found }: { readonly found: Found }) {
+  const { records, error, problems, failedRecords, firstFailure } = found
+  return (
+    <>
+      {error && <Failed error={error} />}
+      {problems.length > 0 && (
+        <Note tone="warn">
+          {problems.map((problem) => (
+            <p key={problem}>{problem}</p>
+          ))}
+        </Note>
+      )}
+      {firstFailure !== null && (
+        <Note tone="warn">
+          The expression has no result for {plural(failedRecords, "record")}. The first is in{" "}
+          {visibleLine(firstFailure)}.
+        </Note>
+      )}
+      {records.length > 0 && (
+        // biome-ignore lint/a11y: the keyboard uses the link in each row
+        <div class="record-list" onClick={openRow}>
+          <Rows label="records" rows={records} columns={columns} keyOf={recordId} />
+        </div>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,45 @@
+/** Reads from the address which records the page shows. */
+import { type RecordQuery, recordFormats, type Start } from "../../../shared/records.js"
+import { parseTime } from "../../kit/format.js"
+
+export const views = ["newest", "oldest", "offset", "time", "live"] as const
+
+export interface View {
+  readonly from: (typeof views)[number]
+  readonly query: RecordQuery
+  /** Undefined: the offset or the time is missing or invalid. */
+  readonly start: Start | undefined
+}
+
+const oneOf = <T extends string>(values: readonly [T, ...T[]], text: string | null): T =>
+  values.find((each) => each === text) ?? values[0]
+
+export const wholeOf = (text: string | null | undefined): number | undefined =>
+  /^\d{1,15}$/.test(text?.trim() ?? "") ? Number(text) : undefined
+
+function startOf(from: View["from"], params: URLSearchParams): Start | undefined {
+  const [offset, time] = [wholeOf(params.get("offset")), parseTime(params.get("time") ?? "")]
+  if (from === "offset") return offset === undefined ? undefined : { from, offset }
+  if (from === "time") return time === undefined ? undefined : { from, time }
+  return { from: from === "live" ? "newest" : from }
+}
+
+export function viewOf(topic: string, params: URLSearchParams): View {
+  const from = oneOf(views, params.get("from"))
+  const query = {
+    topic,
+    partition: wholeOf(params.get("partition")) ?? null,
+    isCommitted: params.get("isolation") === "read_committed",
+    contains: params.get("contains") ?? "",
+    where: params.get("where") ?? "",
+    keyFormat: oneOf(recordFormats, params.get("key")),
+    valueFormat: oneOf(recordFormats, params.get("value")),
+  }
+  return { from, query, start: startOf(from, params) }
+}
+
+export const isSearch = ({ contains, where }: RecordQuery): boolean => contains !== "" || where.trim() !== ""
+
+/** The value of the parameter `record`. */
+export const recordId = (record: { readonly partition: number; readonly offset: number }): string =>
+  `${record.partition}-${record.offset}`
