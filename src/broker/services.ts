@@ -25,6 +25,7 @@ import type { InternalTopicCreation } from "./internal-topic-creation.js"
 import type { MetadataController } from "../controller/metadata-controller.js"
 import type { ProducerIds } from "./producer-ids.js"
 import type { ClientQuotas } from "./quotas/client-quotas.js"
+import type { RequestCounts } from "./request-counts.js"
 import type { TopicCreation } from "./topic-creation.js"
 import type { TransactionConfirmations } from "./transaction-confirmations.js"
 import type { Audit } from "../security/audit.js"
@@ -82,8 +83,18 @@ export interface Services extends NodeServices {
   readonly doubtfulLeaders: DoubtfulLeaders
   readonly largeBatches: LargeBatches
   readonly schemaChecks: SchemaChecks
+  readonly facts: NodeFacts
   /** Whether other brokers may lead this broker's partitions already. */
   isCutOff(): boolean
+}
+
+/** What DescribeLoad reports about the process. */
+export interface NodeFacts {
+  readonly incarnationId: Uuid
+  readonly counts: RequestCounts
+  connections(): Iterable<RequestConnection>
+  /** The leader of the metadata quorum. -1: unknown. */
+  controllerId(): BrokerId
 }
 
 /** Settings that do not change while the broker runs. */
@@ -118,6 +129,8 @@ export interface RequestContext {
   /** Runs when the kernel has the response, or when it will not be sent. */
   onSent(run: () => void): void
   readonly nowMs: number
+  /** Monotonic time. */
+  readonly beganMs: number
   /** Charges created or deleted partitions to the quota of the sender. False: the change is refused. */
   admitPartitions?: ((count: number) => boolean) | undefined
 }

@@ -5,6 +5,7 @@ import type { Lookup } from "../client/lookup.js"
 import type { Producer } from "../client/producer/producer.js"
 import type { RegistryClient } from "../client/schema/registry-client.js"
 import type { Env } from "../env/env.js"
+import type { Histories } from "./load/histories.js"
 import type { Call } from "./shared/calls.js"
 
 /** Clients with the login of one user, so the brokers decide all rights. The object lives as long as its clients. */
@@ -17,12 +18,17 @@ export interface UserClients {
   readonly registry: RegistryClient
 }
 
+/** What all users of a console share. */
+export interface Shared {
+  readonly histories: Histories
+}
+
 export interface Handler<Input, Output> {
   /** A read-only console refuses `change`. */
   readonly kind: "read" | "change"
   readonly input: v.GenericSchema<unknown, Input>
   /** Errors: Problem, ClientError. */
-  run(clients: UserClients, input: Input): Promise<Output>
+  run(clients: UserClients, input: Input, shared: Shared): Promise<Output>
 }
 
 export type Handlers<Calls> = {

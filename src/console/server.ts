@@ -8,7 +8,7 @@ import { Problem } from "../http/problem.js"
 import { check } from "../http/route.js"
 import { callAnswer } from "./answers.js"
 import { assetAnswer } from "./assets.js"
-import type { Handler } from "./handler.js"
+import type { Handler, Shared } from "./handler.js"
 import { handlers } from "./handlers.js"
 import type { ConsoleOptions } from "./options.js"
 import { workHeader } from "./shared/calls.js"
@@ -25,6 +25,7 @@ export class ConsoleServer {
   constructor(
     private readonly env: Env,
     private readonly options: ConsoleOptions,
+    private readonly shared: Shared,
   ) {
     this.#users = new Users(env, options)
   }
@@ -61,7 +62,7 @@ export class ConsoleServer {
       if (handler.kind === "change" && this.options.isReadOnly) throw refusal(403, "the console is read-only")
       const input = check(handler.input, parseJson(await request.body()), "body")
       const beganMs = this.env.clock.monotonicMs()
-      const output = await handler.run(clients, input)
+      const output = await handler.run(clients, input, this.shared)
       return callAnswer(output, { [workHeader]: (this.env.clock.monotonicMs() - beganMs).toFixed(1) })
     } catch (error) {
       if (!(error instanceof SchemaRegistryError)) throw error

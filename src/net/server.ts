@@ -49,6 +49,10 @@ export class Server {
   ) {}
 
   /** Number of open connections. */
+  get connections(): ReadonlySet<ServerConnection> {
+    return this.#connections
+  }
+
   get connectionCount(): number {
     return this.#connections.size
   }

@@ -5,7 +5,7 @@
  * The parts ignore metadata that is older than this registration (R9). The broker serves clients only when the
  * controller allows it.
  */
-import type { BrokerId, ProducerId, Uuid } from "../base/ids.js"
+import type { BrokerId, ProducerId } from "../base/ids.js"
 import { consumerOffsetsTopic, GroupCoordinator } from "../coordinator/group/group-coordinator.js"
 import { MarkerSender } from "../coordinator/transaction/marker-sender.js"
 import { TransactionCoordinator, transactionStateTopic } from "../coordinator/transaction/transaction-coordinator.js"
@@ -42,9 +42,8 @@ import { collectGroups, collectMetadata, collectPartitions, collectTransactions 
 import { ProducerIds } from "../broker/producer-ids.js"
 import { appliedWaitMs, atMost, PublishedMetadata } from "../broker/published-metadata.js"
 import { quorumGone, type QuorumWatchOptions } from "./quorum-watch.js"
-import type { RequestCounts } from "../broker/request-counts.js"
 import { type RequestDispatch, requestDispatch } from "../broker/request-dispatch.js"
-import type { NodeServices, RequestConnection, Services } from "../broker/services.js"
+import type { NodeFacts, NodeServices, RequestConnection, Services } from "../broker/services.js"
 import { TopicCreation } from "../broker/topic-creation.js"
 import { TransactionConfirmations } from "../broker/transaction-confirmations.js"
 import { accessOf } from "../broker/access/access.js"
@@ -53,11 +52,9 @@ import type { ConnectionSecurity } from "../security/connection-security.js"
 import { LazySchemaChecks } from "./schema-checks.js"
 import type { ListenerCertificates } from "./security/listener-certificates.js"
 
-export interface BrokerRoleOptions {
+export interface BrokerRoleOptions extends NodeFacts {
   readonly config: ServerConfig
   readonly node: NodeServices
-  /** Of this process. */
-  readonly incarnationId: Uuid
   readonly logs: LogManager
   /** To other brokers. */
   readonly connect: ConnectPeer
@@ -72,7 +69,6 @@ export interface BrokerRoleOptions {
   /** Nodes that vote in the quorum. */
   readonly voters: () => readonly BrokerId[]
   readonly listenerName: (connection: RequestConnection) => string
-  readonly counts: RequestCounts
   /** An internal error has occurred, or another process has replaced this one: the node must stop. */
   readonly onFatal: (reason: string) => void
 }
@@ -238,6 +234,7 @@ export class BrokerRole {
       isCutOff: () => this.#lifecycle.isCutOff || majoritySilenceMs() > config.int("broker.session.timeout.ms"),
       largeBatches: new LargeBatches(env.timers),
       schemaChecks: this.#schemaChecks,
+      facts: options,
       doubtfulLeaders: new DoubtfulLeaders({
         env,
         metadata: this.#metadata,

@@ -185,5 +185,6 @@ function ownContext(env: Env, api: Api): RequestContext {
       run()
     },
     nowMs: env.clock.wallMs(),
+    beganMs: env.clock.monotonicMs(),
   }
 }

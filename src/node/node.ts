@@ -227,6 +227,8 @@ export class Node {
           voters: () => metadataLog.voters.ids,
           listenerName,
           counts: this.#counts,
+          connections: () => this.#server.connections,
+          controllerId: () => metadataLog.leader.leaderId,
           onFatal,
         })
     this.#server = new Server(

@@ -84,6 +84,8 @@ const ownFields = [
   "BrokerRegistrationRequest.machineId",
   "BrokerRegistrationResponse.warnings",
   "CreateTopicsRequest.requestId",
+  "DescribeClusterRequest.asksForLoad",
+  "DescribeClusterResponse.describesLoad",
   "DescribeQuorumResponse.clocks",
   "EnvelopeRequest.requestId",
   "EnvelopeResponse.metadataOffset",

@@ -43,6 +43,11 @@ export interface TopicTraffic {
   bytesIn: number
   recordsIn: number
   bytesOut: number
+  /** Acknowledged batches of clients, and the sum of the times from their request to the acknowledgement. */
+  writes: number
+  writeMs: number
+  /** Monotonic time at which all numbers were 0. */
+  readonly sinceMs: number
 }
 
 /** How long a client may wait for the previous leader: the default `request.timeout.ms` of Kafka's clients. */

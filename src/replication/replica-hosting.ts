@@ -131,7 +131,10 @@ export class ReplicaHosting {
       if (awaited !== undefined) log.producers.awaitAll(awaited)
     }
     let traffic = this.#traffic.get(topic.name)
-    if (traffic === undefined) this.#traffic.set(topic.name, (traffic = { bytesIn: 0, recordsIn: 0, bytesOut: 0 }))
+    if (traffic === undefined) {
+      traffic = { bytesIn: 0, recordsIn: 0, bytesOut: 0, writes: 0, writeMs: 0, sinceMs: home.nowMs() }
+      this.#traffic.set(topic.name, traffic)
+    }
     const partition = new Partition(home, topic.name, topic.topicId, index, log, current, traffic)
     hosted[index] = partition
     this.parts.replicaLogs.follow(log, current)

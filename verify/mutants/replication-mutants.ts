@@ -136,8 +136,8 @@ export const replicationMutants: readonly Mutant[] = [
   one(
     "replication: a retry is answered before what it repeats is safe",
     "broker/api/produce.js",
-    "if (acks === 0 || isSafe) return answer;",
-    "if (acks === 0 || isSafe || result.duplicate) return answer;",
+    "if (acks === 0 || isSafe) {",
+    "if (acks === 0 || isSafe || result.duplicate) {",
   ),
   one(
     "replication: a leader that does not know what was committed says where the log ends",

@@ -40,6 +40,7 @@ import { describeCluster } from "../../protocol/messages/describe-cluster.js"
 import { describeConfigs } from "../../protocol/messages/describe-configs.js"
 import { describeDelegationToken } from "../../protocol/messages/describe-delegation-token.js"
 import { describeGroups } from "../../protocol/messages/describe-groups.js"
+import { describeLoad } from "../../protocol/messages/describe-load.js"
 import { describeLogDirs } from "../../protocol/messages/describe-log-dirs.js"
 import { describeProducers } from "../../protocol/messages/describe-producers.js"
 import { describeQuorum } from "../../protocol/messages/describe-quorum.js"
@@ -193,6 +194,7 @@ const checkedByHandler: readonly Api[] = [
   describeConfigs,
   describeDelegationToken,
   describeGroups,
+  describeLoad,
   describeProducers,
   describeTopicPartitions,
   describeTransactions,

@@ -292,6 +292,7 @@ function requests(name: string, topicId: string): Request[] {
     case "SaslAuthenticate":
     case "RelayClient":
     case "ListThrottledClients":
+    case "DescribeLoad":
       return [{}]
     case "ListTransactions":
       return [

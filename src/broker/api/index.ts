@@ -42,6 +42,7 @@ import { describeClientQuotasHandler } from "./describe-client-quotas.js"
 import { describeBrokersHandler, describeControllersHandler } from "./describe-cluster.js"
 import { describeConfigsHandler } from "./describe-configs.js"
 import { describeGroupsHandler } from "./describe-groups.js"
+import { describeLoadHandler } from "./describe-load.js"
 import { describeLogDirsHandler } from "./describe-log-dirs.js"
 import { describeProducersHandler } from "./describe-producers.js"
 import { describeReplicaLogsHandler } from "./describe-replica-logs.js"
@@ -128,6 +129,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     explainGroupHandler,
     readClusterMetadataHandler,
     describeReplicaLogsHandler,
+    describeLoadHandler,
   ]
   return guarded(handlers.map(audited), brokerRules)
 }

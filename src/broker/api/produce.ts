@@ -324,7 +324,10 @@ class ProduceRound {
     }
     const safeOffset = result.lastOffset + 1
     const isSafe = safeOffset <= (acks === -1 ? partition.highWatermark : partition.locallySafeOffset)
-    if (acks === 0 || isSafe) return answer
+    if (acks === 0 || isSafe) {
+      this.#countWrite(partition)
+      return answer
+    }
     const waiters = acks === -1 ? partition.offsets.acknowledged : partition.offsets.safeHere
     this.#open++
     entry.parkedBefore = this.#lastParked
@@ -332,6 +335,11 @@ class ProduceRound {
     this.#deadline ??= this.services.env.timers.after(this.request.timeoutMs, () => this.#timedOut())
     entry.parked = waiters.park(safeOffset, (error) => this.#settle(entry, error, partition))
     return answer
+  }
+
+  #countWrite({ traffic }: Partition): void {
+    traffic.writes++
+    traffic.writeMs += this.services.env.clock.monotonicMs() - this.context.beganMs
   }
 
   /** The records may still become safe, as the error code allows. */
@@ -348,7 +356,7 @@ class ProduceRound {
     if (errorCode !== undefined) {
       const answer = failed(entry.index, { errorCode })
       entry.answers[entry.slot] = partition === undefined ? answer : withLeaderIfMoved(answer, partition, this.context)
-    }
+    } else if (partition !== undefined) this.#countWrite(partition)
     if (--this.#open > 0) return
     this.#deadline?.cancel()
     this.#deadline = undefined

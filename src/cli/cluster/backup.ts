@@ -17,7 +17,7 @@ import { DirectoryError } from "../../storage/directory-identity.js"
 import { CommandError, UsageError } from "../errors.js"
 import { readServerConfig, type SettingsFlags } from "../server-settings.js"
 import { runToExitCode } from "../session.js"
-import { some } from "./health.js"
+import { some } from "../../client/admin/health.js"
 import type { Session, CommandResult } from "./session.js"
 
 export interface BackupFlags extends SettingsFlags {

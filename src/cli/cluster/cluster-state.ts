@@ -3,70 +3,16 @@
  *
  * The parts come from several responses, which can be a moment apart. `health.ts` and `plan.ts` evaluate the state.
  */
-import type { BrokerId, Uuid } from "../../base/ids.js"
-import { type Admin, ClientError, type QuorumDescription, type QuorumMember } from "../../client/index.js"
+import type { BrokerId } from "../../base/ids.js"
+import {
+  type BrokerState,
+  type ClusterState,
+  type PartitionState,
+  type QuorumState,
+  quorumStateOf,
+} from "../../client/admin/cluster-state.js"
+import { type Admin, ClientError, type QuorumDescription } from "../../client/index.js"
 import { expectNoHiddenTopic, expectPermitted } from "./permissions.js"
-
-export interface BrokerState {
-  readonly id: BrokerId
-  readonly host: string
-  readonly port: number
-  readonly rack: string | null
-  /**
-   * Brokers on the same machine fail together. Apache Kafka has no such setting, so each of its brokers has its own
-   * machine.
-   */
-  readonly machine: string
-  readonly fenced: boolean
-}
-
-export interface PartitionState {
-  readonly topic: string
-  readonly partition: number
-  /** -1: none. */
-  readonly leader: BrokerId
-  readonly replicas: readonly BrokerId[]
-  readonly isr: readonly BrokerId[]
-  /** Brokers that have every record: the in-sync replicas and the eligible leaders. */
-  readonly complete: readonly BrokerId[]
-  readonly minIsr: number
-  /** `min.insync.replicas`, also if there are fewer replicas. */
-  readonly wantedMinIsr: number
-  readonly adding: readonly BrokerId[]
-  readonly removing: readonly BrokerId[]
-}
-
-export interface VoterState {
-  readonly id: BrokerId
-  readonly directoryId: Uuid
-  readonly logEndOffset: number
-  /** Difference to the end of the leader's log. */
-  readonly lag: number
-  /** Time since the last fetch. 0 for the leader; undefined if unknown. */
-  readonly silentMs: number | undefined
-  readonly endpoint: { readonly host: string; readonly port: number } | undefined
-  /** Of all its controller listeners. */
-  readonly addresses?: readonly string[]
-}
-
-export interface QuorumState {
-  /** -1: none. */
-  readonly leaderId: BrokerId
-  readonly epoch: number
-  readonly highWatermark: number
-  readonly voters: readonly VoterState[]
-  readonly observers: readonly VoterState[]
-  /** Clocks of the brokers, compared with the one that is furthest behind. Empty: unknown. */
-  readonly clocks: QuorumDescription["clocks"]
-}
-
-export interface ClusterState {
-  readonly clusterId: string | null
-  readonly brokers: readonly BrokerState[]
-  readonly partitions: readonly PartitionState[]
-  /** A text gives the reason why it is unknown. */
-  readonly quorum: QuorumState | string
-}
 
 const machineSetting = "ottla.machine.id"
 /** Topics whose settings are requested at the same time. */
@@ -169,27 +115,7 @@ export async function readQuorum(admin: Admin, check = expectPermitted): Promise
     check(error, "Describe on the cluster")
     return error.message
   }
-  const { leaderId, leaderEpoch, highWatermark, voters, observers, clocks } = quorum
-  const end = voters.find(({ id }) => id === leaderId)?.logEndOffset ?? highWatermark
-  // All times are from the leader's clock, and its own time is the present.
-  const nowMs = Math.max(0, ...[...voters, ...observers].map(({ lastFetchTimestamp }) => lastFetchTimestamp))
-  const voter = ({ id, directoryId, logEndOffset, lastFetchTimestamp, endpoints }: QuorumMember): VoterState => ({
-    id,
-    directoryId,
-    logEndOffset: Number(logEndOffset),
-    lag: Math.max(0, Number(end - logEndOffset)),
-    silentMs: id === leaderId ? 0 : lastFetchTimestamp < 0 ? undefined : nowMs - lastFetchTimestamp,
-    endpoint: endpoints[0],
-    addresses: endpoints.map(({ host, port }) => `${host}:${port}`),
-  })
-  return {
-    leaderId,
-    epoch: leaderEpoch,
-    highWatermark: Number(highWatermark),
-    voters: voters.map(voter),
-    observers: observers.map(voter),
-    clocks,
-  }
+  return quorumStateOf(quorum)
 }
 
 export const nameOf = ({ topic, partition }: { topic: string; partition: number }): string => `${topic}-${partition}`

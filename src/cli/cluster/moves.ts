@@ -9,7 +9,7 @@ import { Errors } from "../../protocol/errors.js"
 import { CommandError } from "../errors.js"
 import { progressText } from "../progress.js"
 import { nameOf } from "./cluster-state.js"
-import { some } from "./health.js"
+import { some } from "../../client/admin/health.js"
 import type { Move } from "./plan.js"
 
 export interface Progress {

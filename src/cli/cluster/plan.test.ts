@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import fc from "fast-check"
-import type { ClusterState } from "./cluster-state.js"
+import type { ClusterState } from "../../client/admin/cluster-state.js"
 import { balancePlan, drainPlan, loadsOf, type Move, type Plan, placeTopic, target } from "./plan.js"
 import { broker, cluster, partition } from "./fixtures/states.js"
 

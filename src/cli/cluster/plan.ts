@@ -7,7 +7,8 @@
  */
 import type { BrokerId } from "../../base/ids.js"
 import type { Reassignment } from "../../client/index.js"
-import { type BrokerState, type ClusterState, nameOf, type PartitionState } from "./cluster-state.js"
+import type { BrokerState, ClusterState, PartitionState } from "../../client/admin/cluster-state.js"
+import { nameOf } from "./cluster-state.js"
 
 export type Plan = { readonly moves: readonly Move[] } | { readonly impossible: string }
 

@@ -1,8 +1,9 @@
 /** `ottla cluster health`, `brokers` and `quorum`: print the state of a cluster and its problems. */
 import type { Admin } from "../../client/index.js"
 import { sizeText, table } from "../text.js"
-import { brokerTimeoutMs, type ClusterState, readQuorum, readState, type VoterState } from "./cluster-state.js"
-import { healthOf, isUnderReplicated, some } from "./health.js"
+import type { ClusterState, VoterState } from "../../client/admin/cluster-state.js"
+import { brokerTimeoutMs, readQuorum, readState } from "./cluster-state.js"
+import { healthOf, isUnderReplicated, some } from "../../client/admin/health.js"
 import { loadsOf } from "./plan.js"
 import { CommandError } from "../errors.js"
 import type { Session, CommandResult } from "./session.js"

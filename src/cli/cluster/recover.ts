@@ -10,8 +10,9 @@
 import type { BrokerId } from "../../base/ids.js"
 import type { ReplicaLog } from "../../client/index.js"
 import { table } from "../text.js"
-import { nameOf, type PartitionState, readState } from "./cluster-state.js"
-import { some } from "./health.js"
+import type { PartitionState } from "../../client/admin/cluster-state.js"
+import { nameOf, readState } from "./cluster-state.js"
+import { some } from "../../client/admin/health.js"
 import { reassignAll } from "./moves.js"
 import type { Session, CommandResult } from "./session.js"
 

@@ -12,7 +12,8 @@ import { topicConfigText } from "../../config/config-layers.js"
 import { configTables } from "../../config/config-tables.js"
 import { overruledSettings, overruledText } from "../../config/overruled.js"
 import { durationText } from "../text.js"
-import { brokerTimeoutMs, type ClusterState } from "./cluster-state.js"
+import type { ClusterState } from "../../client/admin/cluster-state.js"
+import { brokerTimeoutMs } from "./cluster-state.js"
 
 /** Topics that are listed for each warning. */
 const topicsNamedMax = 10

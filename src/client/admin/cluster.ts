@@ -69,7 +69,7 @@ export interface FeatureUpdate {
   readonly type?: keyof typeof upgradeTypes
 }
 
-const metadataTopic = "__cluster_metadata"
+export const metadataTopic = "__cluster_metadata"
 
 export async function describeCluster(
   routing: Routing,

@@ -23,6 +23,7 @@ import { decodeGroupRecordAt, type GroupRecord, writeGroupRecord } from "./group
 import {
   type DescribedConsumerGroup,
   type GroupExplanation,
+  type GroupOffsets,
   type GroupRules,
   GroupShard,
   type ListedGroup,
@@ -236,6 +237,11 @@ export class GroupCoordinator {
   async listGroups(): Promise<{ readonly errorCode: ErrorCode; readonly groups: readonly ListedGroup[] }> {
     const groups = await this.#shards.list((state) => state.list())
     return typeof groups === "number" ? { errorCode: groups, groups: [] } : { errorCode: Errors.NONE, groups }
+  }
+
+  /** The committed offsets of all groups that this broker coordinates. */
+  listOffsets(): Promise<readonly GroupOffsets[] | ErrorCode> {
+    return this.#shards.list((state) => state.listOffsets())
   }
 
   deleteGroup(groupId: string): Promise<ErrorCode> {

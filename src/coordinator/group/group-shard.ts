@@ -101,6 +101,8 @@ export interface GroupExplanation extends ExplainedGroup {
   readonly offsets: TopicOffsets
 }
 
+export type GroupOffsets = Pick<GroupExplanation, "groupId" | "offsets">
+
 export class GroupShard implements ShardState<GroupRecord> {
   readonly offsets: OffsetRequests
   readonly #groups = new Map<string, GroupBase>()
@@ -216,6 +218,10 @@ export class GroupShard implements ShardState<GroupRecord> {
       const { group, rules } = this.find(groupId)!
       return { groupId, ...rules.listed(group) }
     })
+  }
+
+  listOffsets(): GroupOffsets[] {
+    return [...this.#offsets.groupIds()].map((groupId) => ({ groupId, offsets: this.#offsets.of(groupId) }))
   }
 
   #groupIds(): Set<string> {

@@ -2,6 +2,7 @@
  * DescribeCluster: returns the brokers or controllers of the cluster (KIP-700).
  *
  * New in v1: the request selects brokers or controllers (KIP-919); v2: it can also ask for fenced brokers (KIP-1073).
+ * Beyond Kafka: tag 10000 asks whether the broker supports DescribeLoad, which Apache Kafka would log as an error.
  */
 import { array, bool, int16, int32, int8, string } from "../field.js"
 import { api } from "../message.js"
@@ -17,6 +18,7 @@ export const describeCluster = api({
     // 1 brokers, 2 controllers
     endpointType: int8({ versions: "1+", default: 1 }),
     includeFencedBrokers: bool({ versions: "2+" }),
+    asksForLoad: bool({ taggedVersions: "0+", tag: 10_000 }),
   },
   response: {
     throttleTimeMs: int32({ default: 0 }),
@@ -33,5 +35,6 @@ export const describeCluster = api({
       isFenced: bool({ versions: "2+" }),
     }),
     clusterAuthorizedOperations: int32({ default: -(2 ** 31) }),
+    describesLoad: bool({ taggedVersions: "0+", tag: 10_000 }),
   },
 })

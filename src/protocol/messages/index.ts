@@ -27,6 +27,7 @@ import { deleteTopics } from "./delete-topics.js"
 import { describeCluster } from "./describe-cluster.js"
 import { describeConfigs } from "./describe-configs.js"
 import { describeGroups } from "./describe-groups.js"
+import { describeLoad } from "./describe-load.js"
 import { describeLogDirs } from "./describe-log-dirs.js"
 import { describeProducers } from "./describe-producers.js"
 import { describeReplicaLogs } from "./describe-replica-logs.js"
@@ -177,6 +178,7 @@ export const ottlaApis: readonly Api[] = [
   describeReplicaLogs,
   relayClient,
   listThrottledClients,
+  describeLoad,
 ]
 
 const byKey = new Map([...apis, ...ottlaApis].map((api) => [api.key, api]))

@@ -1,3 +1,4 @@
-export function TopicCharts({ topic }: { readonly topic: string }) {
-  return <p>{topic}</p>
-}
+/** The charts of one topic. */
+import { Charts } from "./charts.js"
+
+export const TopicCharts = ({ topic }: { readonly topic: string }) => <Charts of="topic" name={topic} />

@@ -4,7 +4,8 @@
  * Pure functions of a state. The worst problem comes first.
  */
 import type { BrokerId } from "../../base/ids.js"
-import { type ClusterState, nameOf, type PartitionState, type QuorumState } from "./cluster-state.js"
+import type { ClusterState, PartitionState, QuorumState } from "./cluster-state.js"
+import { nameOf } from "./routing.js"
 
 export type ProblemKind =
   | "no-quorum"

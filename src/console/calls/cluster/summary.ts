@@ -1,0 +1,117 @@
+/** Describes the brokers, the quorum and the health of a cluster. The rules are those of `ottla cluster health`. */
+import {
+  type PartitionState,
+  type QuorumState,
+  quorumStateOf,
+  type VoterState,
+} from "../../../client/admin/cluster-state.js"
+import { healthOf, type Problem } from "../../../client/admin/health.js"
+import { ClientError } from "../../../client/errors.js"
+import type { UserClients } from "../../handler.js"
+import type { Broker, ClusterSummary, HealthProblem, Quorum, QuorumNode } from "../../shared/cluster.js"
+import { answerMsMax, clusterAllows, metadataOf } from "../topics/brokers.js"
+import { partitionStates } from "./partition-states.js"
+
+const namedTopicsMax = 10
+
+/** Errors: ClientError. */
+export async function summaryOf(user: UserClients): Promise<ClusterSummary> {
+  const [cluster, { topics }, mayDescribe] = await Promise.all([
+    user.admin.describeCluster({ includeFenced: true, timeoutMs: answerMsMax }),
+    metadataOf(user, null, user.hasSecurity),
+    clusterAllows(user, "describe"),
+  ])
+  const read = mayDescribe ? await readQuorum(user) : { reason: "The quorum needs Describe on the cluster." }
+  const hasQuorum = "voters" in read
+  const partitions = await partitionStates(user, topics, hasQuorum)
+  const brokers = brokersOf(cluster.brokers, partitions)
+  const state = { clusterId: cluster.clusterId, brokers: [], partitions, quorum: hasQuorum ? read : read.reason }
+  const found = healthOf(state).filter(({ kind }) => kind !== "no-quorum" || hasQuorum || "isSilent" in read)
+  const problems = [...brokerProblems(brokers), ...found.map(problemOf)]
+  const own = topics.filter(({ isInternal }) => !isInternal)
+  return {
+    clusterId: cluster.clusterId,
+    brokers,
+    topics: own.length,
+    partitions: own.reduce((sum, topic) => sum + topic.partitions.length, 0),
+    quorum: hasQuorum ? quorumOf(read) : "isSilent" in read ? "The metadata quorum does not respond." : read.reason,
+    problems: problems.sort((a, b) => Number(b.isSevere) - Number(a.isSevere)),
+  }
+}
+
+async function readQuorum({ admin }: UserClients): Promise<QuorumState | { reason: string; isSilent?: true }> {
+  try {
+    return quorumStateOf(await admin.describeQuorum({ timeoutMs: answerMsMax }))
+  } catch (error) {
+    if (!(error instanceof ClientError)) throw error
+    if (error.code === "UNSUPPORTED_VERSION" || error.code === "CLUSTER_AUTHORIZATION_FAILED")
+      return { reason: "These brokers do not describe a metadata quorum. They may use ZooKeeper." }
+    return { reason: "check that more than half of the controllers are running", isSilent: true }
+  }
+}
+
+type Listed = Awaited<ReturnType<UserClients["admin"]["describeCluster"]>>["brokers"]
+
+function brokersOf(listed: Listed, partitions: readonly PartitionState[]): Broker[] {
+  const brokers = new Map<number, { -readonly [K in keyof Broker]: Broker[K] }>()
+  const counts = { leaders: 0, replicas: 0 }
+  for (const { id, host, port, rack, isFenced } of listed)
+    brokers.set(id, { id, state: isFenced ? "fenced" : "running", address: addressOf({ host, port }), rack, ...counts })
+  for (const { leader, replicas } of partitions)
+    for (const id of replicas) {
+      if (!brokers.has(id)) brokers.set(id, { id, state: "missing", address: null, rack: null, ...counts })
+      brokers.get(id)!.replicas++
+      if (id === leader) brokers.get(id)!.leaders++
+    }
+  return [...brokers.values()].sort((a, b) => a.id - b.id)
+}
+
+const addressOf = ({ host, port }: { readonly host: string; readonly port: number }): string =>
+  `${host.includes(":") ? `[${host}]` : host}:${port}`
+
+/** Brokers before Apache Kafka 4.0 do not list fenced brokers, so both states are one problem. */
+function brokerProblems(brokers: readonly Broker[]): HealthProblem[] {
+  const ids = brokers.filter(({ state }) => state !== "running").map(({ id }) => id)
+  if (ids.length === 0) return []
+  const text =
+    ids.length === 1
+      ? `Broker ${ids[0]} does not serve clients. It has stopped, or cannot reach the controller.`
+      : `Brokers ${ids.join(", ")} do not serve clients. They have stopped, or cannot reach the controller.`
+  return [{ isSevere: false, text, brokers: ids, topics: [], topicCount: 0, isOfQuorum: false }]
+}
+
+function problemOf({ kind, text, affected }: Problem): HealthProblem {
+  const isOfQuorum = kind === "no-quorum" || kind === "quorum-lag"
+  const topics = isOfQuorum ? [] : [...new Set(affected.map((name) => name.slice(0, name.lastIndexOf("-"))))]
+  return {
+    isSevere: kind === "no-quorum" || kind === "leaderless" || kind === "under-min-isr",
+    text: `${text[0]!.toUpperCase()}${text.slice(1)}${kind === "quorum-lag" ? `: ${affected.join(", ")}` : ""}.`,
+    brokers: [],
+    topics: topics
+      .sort()
+      .sort((a, b) => Number(a.startsWith("__")) - Number(b.startsWith("__")))
+      .slice(0, namedTopicsMax),
+    topicCount: topics.length,
+    isOfQuorum,
+  }
+}
+
+function quorumOf({ leaderId, epoch, highWatermark, voters, observers }: QuorumState): Quorum {
+  const nodeOf = ({ id, endpoint, logEndOffset, lag, silentMs }: VoterState, role: QuorumNode["role"]): QuorumNode => ({
+    id,
+    role,
+    address: endpoint === undefined ? null : addressOf(endpoint),
+    endOffset: logEndOffset < 0 ? null : logEndOffset,
+    lag: logEndOffset < 0 ? null : lag,
+    silentMs: silentMs ?? null,
+  })
+  return {
+    leader: leaderId < 0 ? null : leaderId,
+    epoch,
+    highWatermark,
+    nodes: [
+      ...voters.map((each) => nodeOf(each, each.id === leaderId ? "leader" : "voter")),
+      ...observers.map((each) => nodeOf(each, "observer")),
+    ],
+  }
+}

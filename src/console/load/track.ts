@@ -1,0 +1,37 @@
+/** Keeps the values of one range of the charts. */
+import { columns, valuesOf, type Values } from "./rates.js"
+import type { Sample } from "./sample.js"
+import { SeriesTable } from "./series-table.js"
+
+/** Limits for the series that are not 0 at the same time. A lag is that of one group in one topic. */
+export const busyTopicsMax = 1000
+export const busyLagsMax = 5000
+export const brokersMax = 60
+
+const noValues: Values = { topics: new Map(), brokers: new Map(), lags: new Map() }
+
+export class Track {
+  /** Monotonic times of the frames of all tables. */
+  readonly times: number[] = []
+  readonly topics = new SeriesTable(columns.meanMs + 1, busyTopicsMax)
+  /** With the row of the cluster. */
+  readonly brokers = new SeriesTable(Object.keys(columns).length, brokersMax + 1)
+  readonly lags = new SeriesTable(1, busyLagsMax)
+  #before: Sample | undefined
+
+  constructor(private readonly keptMs: number) {}
+
+  /** `sample` is undefined if it has failed. Returns the added values. */
+  add(atMs: number, sample: Sample | undefined): Values {
+    const values = sample === undefined ? noValues : valuesOf(this.#before, sample)
+    this.#before = sample
+    this.times.push(atMs)
+    const old = this.times.findIndex((timeMs) => timeMs >= atMs - this.keptMs)
+    this.times.splice(0, old)
+    for (const name of ["topics", "brokers", "lags"] as const) {
+      this[name].add(values[name])
+      this[name].dropOldest(old)
+    }
+    return values
+  }
+}
