@@ -75,7 +75,10 @@ export function reloadAll(): void {
   events.dispatchEvent(new Event("changed"))
 }
 
-/** The pause after a call is this many times its duration in the server, so that large clusters get fewer calls. */
+/**
+ * The pause after a call is this many times its duration in the server, so that large clusters get fewer calls. The
+ * shortest of the last three calls counts, because a single one may have waited for a connection.
+ */
 const pauseFactor = 200
 const pauseMsMax = 60_000
 const retryMs = 3000
@@ -99,6 +102,7 @@ export function useCall<N extends CallName>(name: N, input: InputOf<N> | undefin
     const leaving = new AbortController()
     const { signal } = leaving
     let timer: number | undefined
+    let lastWorkMs = [0, 0, 0]
     const later = (pauseMs: number) => {
       timer = setTimeout(() => {
         if (!document.hidden) return load(true)
@@ -111,7 +115,9 @@ export function useCall<N extends CallName>(name: N, input: InputOf<N> | undefin
         if (signal.aborted) return
         remember(key, data)
         setState({ key, data })
-        if (everyMs !== undefined) later(Math.max(everyMs, Math.min(pauseMsMax, workMs * pauseFactor)))
+        lastWorkMs = [...lastWorkMs.slice(1), workMs]
+        const pauseMs = Math.min(pauseMsMax, Math.min(...lastWorkMs) * pauseFactor)
+        if (everyMs !== undefined) later(Math.max(everyMs, pauseMs))
       } catch (error) {
         if (signal.aborted) return
         const { status } = error as CallError
