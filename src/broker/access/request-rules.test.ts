@@ -25,7 +25,8 @@ test("every handler has a rule", () => {
 })
 
 /** Without a name in the request, they respond with what the sender may see. */
-const listing = /^(ApiVersions|Metadata|ListGroups|ListTransactions|DescribeTopicPartitions|DescribeCluster)$/
+const listing =
+  /^(ApiVersions|Metadata|ListGroups|ListTransactions|DescribeTopicPartitions|DescribeCluster|DescribeLoad)$/
 const refusal = /AUTHORIZATION_FAILED|ILLEGAL_SASL_STATE|DELEGATION_TOKEN_REQUEST_NOT_ALLOWED/
 
 test("no API in any version serves a principal without ACLs or tells it a name", () =>

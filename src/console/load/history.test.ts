@@ -52,7 +52,7 @@ async function commit(t: BrokerWorld, group: string, topic: string, offset: bigi
 
 const eventsOf = async (c: ConsoleCaller) =>
   (await c.call("load.activity", {})).events
-    .reverse()
+    .toReversed()
     .map((each) => `${each.kind} ${"topic" in each ? each.topic : each.broker}`)
 
 test("a known load gives its rates, latency and lag for the topic, the broker, the cluster and the group", () =>

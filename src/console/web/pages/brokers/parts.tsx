@@ -21,7 +21,7 @@ export const usedPercent = ({ totalBytes, freeBytes }: Directory): number | null
 
 export const percentText = (percent: number | null): string => (percent === null ? "–" : `${percent} %`)
 
-/** The size of all replicas, and the use of the fullest disk. Directories can share a disk, so there is no sum of it. */
+/** The size of all replicas, and the use of the fullest disk. Disks are not added: directories can share one. */
 export function diskUse(disks: readonly BrokerDisks[] | null | undefined) {
   const all = disks?.flatMap(({ directories }) => directories ?? []) ?? []
   const percents = all.map(usedPercent).filter((percent) => percent !== null)
