@@ -16,6 +16,8 @@ export interface UserClients {
   readonly admin: Admin
   readonly producer: Producer
   readonly registry: RegistryClient
+  /** The registry is that of this server, so the ACLs of subjects apply to the user. */
+  readonly isRegistryOwn: boolean
 }
 
 /** What all users of a console share. */

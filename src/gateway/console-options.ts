@@ -24,6 +24,7 @@ export function consoleOptions(
         admin,
         producer,
         registry: settings.registry ?? clientOf(registry),
+        isRegistryOwn: settings.registry === undefined,
       })
     return known.get(caller)!
   }

@@ -1,13 +1,14 @@
 /** `ottla schema diff`: compares the canonical texts of two schemas, so layout and comments do not count. */
+import { diffLines } from "../../base/line-diff.js"
 import { sourceOf } from "../../client/schema/references.js"
 import type { RegistryClient, SchemaText } from "../../client/schema/registry-client.js"
 import { formats } from "../../schema/formats.js"
+import { schemaLines } from "../../schema/schema-lines.js"
 import { NotFoundError } from "../errors.js"
 import { printLines } from "../output.js"
 import { say } from "../session.js"
-import { diffLines } from "./line-diff.js"
 import { parsing, type RegistryFlags, withRegistry } from "./registry.js"
-import { type FileFlags, schemaFile, schemaLines } from "./schema-text.js"
+import { type FileFlags, schemaFile } from "./schema-text.js"
 
 const isVersion = (side: string): boolean => /^(\d+|latest)$/.test(side)
 

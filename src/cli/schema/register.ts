@@ -1,4 +1,5 @@
 /** `ottla schema register` and `check`. */
+import { breaksOf, comparedIn } from "../../client/schema/breaks.js"
 import { SchemaRegistryError } from "../../client/schema/errors.js"
 import { CommandError, exitCodes } from "../errors.js"
 import { jsonText, printChanges, printLines } from "../output.js"
@@ -8,30 +9,8 @@ import { withRegistry } from "./registry.js"
 import { type FileFlags, schemaFile } from "./schema-text.js"
 import type { PrintingFlags } from "./subjects.js"
 
-interface Break {
-  readonly type: string | null
-  readonly path: string | null
-  readonly description: string
-}
-
-const differenceForm = /^\{errorType:\s*['"](\w+)['"],\s*description:\s*['"](.*?)['"](?:,\s*additionalInfo:.*)?\}$/s
-/** Messages that describe the old version. */
-const contextForm = /^\{(oldSchema|oldSchemaVersion|validateFields|compatibility):/
-
-/** Confluent's registry and Ottla's have a form for messages. Others are kept as they are. */
-const breaksOf = (messages: readonly string[]): Break[] =>
-  messages
-    .filter((message) => !contextForm.test(message))
-    .map((message) => {
-      const [, type = null, description = message] = differenceForm.exec(message) ?? []
-      return { type, path: /'(#|#?\/[^']*)'/.exec(description)?.[1] ?? null, description }
-    })
-
 function refusalLines(subject: string, file: string, messages: readonly string[]): string[] {
-  const version = messages.map((message) => /^\{oldSchemaVersion: (\d+)/.exec(message)?.[1]).find(Boolean)
-  const level = messages
-    .map((message) => /^\{(?:validateFields.*)?compatibility: '(\w+)'/.exec(message)?.[1])
-    .find(Boolean)
+  const { version, level } = comparedIn(messages)
   const old = `${version === undefined ? "" : `version ${version} of `}subject ${subject}`
   return [
     `${file} is not compatible with ${old}${level === undefined ? "" : ` (${level})`}`,

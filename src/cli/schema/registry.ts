@@ -92,13 +92,3 @@ export async function parsing<T>(what: string, work: () => Promise<T>): Promise<
     throw error instanceof InvalidSchemaError ? new CommandError(`${what}: ${error.message}`) : error
   }
 }
-
-const concurrentRequestsMax = 8
-
-/** Like `map`, with a limited number of requests at a time. */
-export async function requestEach<T, R>(items: readonly T[], request: (item: T) => Promise<R>): Promise<R[]> {
-  const results: R[] = []
-  for (let at = 0; at < items.length; at += concurrentRequestsMax)
-    results.push(...(await Promise.all(items.slice(at, at + concurrentRequestsMax).map(request))))
-  return results
-}

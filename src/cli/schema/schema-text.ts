@@ -1,11 +1,11 @@
-/** Reads schemas from files, and lays out their texts for people. */
+/** Reads schemas from files. */
 import { extname } from "node:path"
 import { buffer } from "node:stream/consumers"
 import { ownValue } from "../../base/own-value.js"
 import { decodeText } from "../../base/text-encoding.js"
 import { inContextOf, type ReferenceChoice } from "../../client/schema/references.js"
-import type { NewSchema, RegistryClient, SchemaText } from "../../client/schema/registry-client.js"
-import { type SchemaReference, type SchemaType, schemaDepthMax } from "../../schema/format.js"
+import type { RegistryClient, SchemaText } from "../../client/schema/registry-client.js"
+import type { SchemaReference, SchemaType } from "../../schema/format.js"
 import { CommandError, UsageError } from "../errors.js"
 import { readText } from "../kafka/client-properties.js"
 
@@ -61,23 +61,4 @@ export async function schemaFile(
       version: version ?? (await registry.version(inContextOf(subject, rest.subject))).version,
     })
   return { schemaType, schema, references }
-}
-
-const jsonToken = /"(?:[^"\\]|\\.)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:"]+/g
-
-/** JSON is indented. Numbers keep their digits, and properties their order. */
-export function schemaLines({ schemaType, schema }: NewSchema): string[] {
-  if (schemaType === "PROTOBUF") return schema.trimEnd().split(/\r?\n/)
-  let depth = 0
-  let text = ""
-  const newLine = (change: number): string => {
-    depth += change
-    return `\n${"  ".repeat(Math.max(0, Math.min(depth, schemaDepthMax)))}`
-  }
-  for (const [token] of schema.matchAll(jsonToken)) {
-    if (token === "{" || token === "[") text += token + newLine(1)
-    else if (token === "}" || token === "]") text += newLine(-1) + token
-    else text += token === "," ? token + newLine(0) : token === ":" ? ": " : token
-  }
-  return text.split("\n")
 }

@@ -2,6 +2,8 @@
 import { ClientError, ConfigError } from "../../client/errors.js"
 import { SchemaRegistryError } from "../../client/schema/errors.js"
 import type { RegistryClient } from "../../client/schema/registry-client.js"
+import { requestEach } from "../../client/schema/request-each.js"
+import { schemaLines } from "../../schema/schema-lines.js"
 import { confirm } from "../confirm.js"
 import { UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
@@ -9,8 +11,7 @@ import { jsonKeys } from "../json-schema.js"
 import { type Change, jsonText, printChanges, printLines, printListing } from "../output.js"
 import { say } from "../session.js"
 import { visible } from "../text.js"
-import { type RegistryFlags, requestEach, withRegistry } from "./registry.js"
-import { schemaLines } from "./schema-text.js"
+import { type RegistryFlags, withRegistry } from "./registry.js"
 
 export interface PrintingFlags extends RegistryFlags {
   readonly output: OutputForm

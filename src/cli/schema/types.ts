@@ -1,4 +1,5 @@
 /** `ottla schema types`: writes one TypeScript declaration file for the latest versions of subjects. */
+import { requestEach } from "../../client/schema/request-each.js"
 import { writeFileSync } from "node:fs"
 import { languageOf } from "../../client/schema/languages.js"
 import { sourceOf } from "../../client/schema/references.js"
@@ -7,7 +8,7 @@ import { InvalidSchemaError } from "../../schema/format.js"
 import { CommandError, exitCodes, NotFoundError } from "../errors.js"
 import { printLines } from "../output.js"
 import { say } from "../session.js"
-import { type RegistryFlags, requestEach, withRegistry } from "./registry.js"
+import { type RegistryFlags, withRegistry } from "./registry.js"
 
 /** Global types that declarations use. A type of the same name would hide them. */
 const globalNames = ["Array", "Buffer", "Date", "Map", "Partial", "Readonly", "ReadonlyArray", "Record", "Uint8Array"]

@@ -5,7 +5,7 @@ const pairsMax = 16_000_000
 const contextLines = 3
 
 /** All lines, each after " ", "-" or "+". */
-function marked(from: readonly string[], to: readonly string[]): string[] {
+export function markedLines(from: readonly string[], to: readonly string[]): string[] {
   let start = 0
   while (start < from.length && from[start] === to[start]) start++
   let end = 0
@@ -32,7 +32,7 @@ function marked(from: readonly string[], to: readonly string[]): string[] {
 
 /** Empty if the lists are equal. */
 export function diffLines(from: readonly string[], to: readonly string[]): string[] {
-  const lines = marked(from, to)
+  const lines = markedLines(from, to)
   const isShown = (index: number): boolean =>
     lines.slice(Math.max(0, index - contextLines), index + contextLines + 1).some((line) => line[0] !== " ")
   const hunks: { readonly old: number; readonly next: number; readonly lines: string[] }[] = []
