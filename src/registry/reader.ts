@@ -79,6 +79,10 @@ export class RegistryReader {
 
   async #readToEnd(): Promise<void> {
     const beganMs = this.env.clock.monotonicMs()
+    if (await this.#isStillMissing()) {
+      this.readMs = beganMs
+      return
+    }
     try {
       const { topicId } = await this.lookup.find(this.topic)
       const isCurrent = topicId === this.topicId && beganMs - (this.readMs ?? beganMs) < pauseMsMax
@@ -90,6 +94,13 @@ export class RegistryReader {
       this.#replica = new Replica(undefined)
     }
     this.readMs = beganMs
+  }
+
+  /** `Lookup.find` pauses longer after each request for a missing topic, up to the time limit of a read. */
+  async #isStillMissing(): Promise<boolean> {
+    if (this.readMs === undefined || this.topicId !== undefined) return false
+    const { topics } = await this.lookup.metadata([this.topic])
+    return topics[0]?.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION
   }
 
   async #read(replica: Replica): Promise<Replica> {

@@ -124,6 +124,14 @@ test("without brokers, known schemas are served and unknown ones are an error th
     assert.equal(await r.register("s", '"long"'), 2)
   }))
 
+test("reads do not become slower while the topic does not exist", () =>
+  inRegistryWorld(async (r) => {
+    await r.ok("GET /subjects")
+    const beganMs = r.g.t.world.nowMs
+    for (let count = 0; count < 10; count++) await r.fails(40401, "GET /subjects/s/versions")
+    assert.ok(r.g.t.world.nowMs - beganMs < 100)
+  }))
+
 test("a topic that was deleted and created again is read from its start", () =>
   inRegistryWorld(async (r) => {
     await r.register("old", '"int"')
