@@ -1,11 +1,8 @@
 /** Decides whether a schema may follow earlier versions under a compatibility level. */
 import type { Difference, ParsedSchema, SchemaType } from "./format.js"
+import type { CompatibilityLevel } from "./terms.js"
 
-export const compatibilityLevels = [
-  ...["NONE", "BACKWARD", "FORWARD", "FULL"],
-  ...["BACKWARD_TRANSITIVE", "FORWARD_TRANSITIVE", "FULL_TRANSITIVE"],
-] as const
-export type CompatibilityLevel = (typeof compatibilityLevels)[number]
+export { type CompatibilityLevel, compatibilityLevels } from "./terms.js"
 
 export interface TypedSchema {
   readonly type: SchemaType

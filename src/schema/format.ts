@@ -1,19 +1,12 @@
 /** Defines what Ottla needs from a schema language. `avro/`, `json/` and `protobuf/` implement it. */
+import type { SchemaReference } from "./terms.js"
 
-export const schemaTypes = ["JSON", "PROTOBUF", "AVRO"] as const
-export type SchemaType = (typeof schemaTypes)[number]
+export { type SchemaReference, type SchemaType, schemaTypes } from "./terms.js"
 
 /** Nesting of a schema text. It is far above real schemas, and low enough for recursive code. */
 export const schemaDepthMax = 300
 /** Pairs of types that one comparison may visit. Nested unions can make their number exponential. */
 export const comparisonStepsMax = 1_000_000
-
-export interface SchemaReference {
-  /** The name in the text: a full name in Avro, a `$ref` without fragment in JSON Schema, an import in Protobuf. */
-  readonly name: string
-  readonly subject: string
-  readonly version: number
-}
 
 export interface SchemaSource {
   readonly text: string

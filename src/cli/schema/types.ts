@@ -1,9 +1,9 @@
 /** `ottla schema types`: writes one TypeScript declaration file for the latest versions of subjects. */
-import { requestEach } from "../../client/schema/request-each.js"
 import { writeFileSync } from "node:fs"
 import { languageOf } from "../../client/schema/languages.js"
 import { sourceOf } from "../../client/schema/references.js"
 import type { RegistryClient, SchemaVersion } from "../../client/schema/registry-client.js"
+import { requestEach } from "../../client/schema/request-each.js"
 import { InvalidSchemaError } from "../../schema/format.js"
 import { CommandError, exitCodes, NotFoundError } from "../errors.js"
 import { printLines } from "../output.js"

@@ -1,6 +1,5 @@
 /** Defines the calls for schemas. */
-import type { CompatibilityLevel } from "../../schema/compatibility.js"
-import type { SchemaReference, SchemaType } from "../../schema/format.js"
+import type { CompatibilityLevel, SchemaReference, SchemaType } from "../../schema/terms.js"
 import type { Call, Nothing } from "./calls.js"
 
 /** Subjects in one call of `schemas.summaries`. */

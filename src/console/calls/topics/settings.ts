@@ -47,11 +47,12 @@ async function withLargerUnits(clients: UserClients, settings: readonly Setting[
   })
 }
 
-/** Apache Kafka's descriptions are HTML. */
+/** Apache Kafka's descriptions are HTML, and Ottla's are Markdown. */
 const plainText = (html: string): string =>
   html
     .replace(/<\/?(?:p|br|li|ul|ol)\b[^<>]*>/gi, " ")
     .replace(/<\/?(?:a|b|i|em|strong|code|pre)\b[^<>]*>/gi, "")
+    .replaceAll("`", "")
     .replaceAll("&lt;", "<")
     .replaceAll("&gt;", ">")
     .replace(/\s+/g, " ")

@@ -70,7 +70,7 @@ function useDraft(subject: string, initial: SchemaContent | undefined) {
   const { verdict, error } = checked?.key === key ? checked : { verdict: undefined, error: undefined }
   const fields = (
     <>
-      <Select
+      <Select<typeof type>
         label="Type"
         value={type}
         onChange={setType}

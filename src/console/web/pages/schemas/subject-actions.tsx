@@ -1,6 +1,6 @@
 /** The forms that set the compatibility, and delete a version or a subject. */
 import { useState } from "preact/hooks"
-import { type CompatibilityLevel, compatibilityLevels } from "../../../../schema/compatibility.js"
+import { type CompatibilityLevel, compatibilityLevels } from "../../../../schema/terms.js"
 import { ActionForm } from "../../kit/action.js"
 import { call } from "../../kit/api.js"
 import { Select } from "../../kit/fields.js"
@@ -39,7 +39,7 @@ export function SetCompatibility(props: {
         return "The compatibility was set."
       }}
     >
-      <Select
+      <Select<typeof level>
         label={subject === null ? "Compatibility of subjects without their own" : "Compatibility"}
         value={level}
         onChange={setLevel}

@@ -44,7 +44,7 @@ function Buttons({ setting, isOwn }: { readonly setting: Setting; readonly isOwn
 function columnsOf(type: SettingsOwner["type"], mayChange: boolean): Column<Setting>[] {
   const actions: Column<Setting> = {
     title: "Actions",
-    width: 10,
+    width: 11.5,
     show: (setting) => <Buttons setting={setting} isOwn={setting.source === type} />,
   }
   return [

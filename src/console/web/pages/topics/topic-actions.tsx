@@ -71,7 +71,7 @@ function DeleteRecords({ topic: { name } }: Props) {
         return `Records of ${name} were deleted.`
       }}
     >
-      <Select
+      <Select<typeof scope>
         label="Records"
         value={scope}
         onChange={setScope}

@@ -1,0 +1,111 @@
+import assert from "node:assert/strict"
+import { type ConsoleWorld, consoleTests, unique } from "./fixtures/console-test.js"
+
+const test = consoleTests()
+
+const button = (c: ConsoleWorld, name: string) => c.page.getByRole("button", { name, exact: true })
+const field = (c: ConsoleWorld, name: string) => c.page.getByRole("dialog").getByLabel(name, { exact: true })
+const row = (c: ConsoleWorld, text: string | RegExp) => c.page.getByRole("row").filter({ hasText: text })
+
+async function runShownCommand(c: ConsoleWorld): Promise<void> {
+  const { code, err } = await c.shell(await c.page.locator("dialog .command code").innerText())
+  assert.equal(code, 0, err)
+}
+
+async function stateOf(c: ConsoleWorld, name: string) {
+  const admin = c.client.admin()
+  const [[topic], [settings]] = await Promise.all([
+    admin.describeTopics([name]),
+    admin.describeConfigs([{ type: "topic", name }]),
+  ])
+  assert.ok(topic?.error === undefined && settings?.error === undefined)
+  const own = settings!.configs.filter(({ source }) => source === "topic").map((each) => `${each.name}=${each.value}`)
+  return [topic!.partitions.length, ...own.sort()]
+}
+
+async function openNew(c: ConsoleWorld, tab: string): Promise<string> {
+  const name = unique("orders")
+  await c.client.admin().createTopics([{ name, partitions: 2 }])
+  const producer = c.client.producer()
+  await Promise.all([1, 2, 3, 4, 5].map((value) => producer.send({ topic: name, partition: 1, value: String(value) })))
+  await c.open(`topics/${name}?tab=${tab}`)
+  return name
+}
+
+test("the form and its command create equal topics", async (c) => {
+  const [first, second] = [unique("by-command"), unique("by-form")]
+  await c.open("topics")
+  await button(c, "Create topic").click()
+  await c.page.getByText("Default: 7 d.").waitFor()
+  await field(c, "Name").fill("my orders")
+  await c.page.getByText("A name has 1 to 249").waitFor()
+  await field(c, "Name").fill(first)
+  await field(c, "Partitions").fill("3")
+  await field(c, "Cleanup policy").selectOption("compact,delete")
+  await field(c, "Retention").fill("12 h")
+  await field(c, "Other settings").fill("max.message.bytes=5MB")
+  await c.checkAccessibility()
+  await runShownCommand(c)
+  await field(c, "Name").fill(second)
+  await button(c, "Create").click()
+  await c.page.getByRole("heading", { name: `Topic ${second}` }).waitFor()
+  await c.page.getByText("12 h", { exact: true }).waitFor()
+  const expected = [3, "cleanup.policy=compact,delete", "max.message.bytes=5000000", "retention.ms=43200000"]
+  assert.deepEqual([await stateOf(c, first), await stateOf(c, second)], [expected, expected])
+  await c.open(`topics?q=${first}`)
+  await row(c, /compact,delete.*12 h/).waitFor()
+})
+
+test("a setting is changed after a warning, refused with a reason, and reset", async (c) => {
+  const name = await openNew(c, "settings")
+  await button(c, "Change retention.ms").click()
+  await field(c, "retention.ms").fill("soon")
+  await button(c, "Change").click()
+  await c.page.getByRole("alert").getByText("soon").waitFor()
+  await field(c, "retention.ms").fill("1d")
+  await c.page.getByText("Records older than the new limit are deleted").waitFor()
+  await button(c, "Change").click()
+  await row(c, /^retention\.ms1 d \(86400000\)this topic7 d/).waitFor()
+  await c.checkAccessibility()
+  await button(c, "Reset retention.ms").click()
+  await button(c, "Reset").click()
+  await row(c, /^retention\.ms7 d/).waitFor()
+  assert.deepEqual(await stateOf(c, name), [2])
+})
+
+test("added partitions and deleted records show at once", async (c) => {
+  const name = await openNew(c, "partitions")
+  await button(c, "Add partitions").click()
+  await c.page.getByText("Keys move").waitFor()
+  await field(c, "New number of partitions").fill("4")
+  await button(c, "Add").click()
+  await c.page.getByRole("link", { name: "Records of partition 3" }).waitFor()
+  await button(c, "Delete records").click()
+  await field(c, "Records").selectOption("one")
+  await field(c, "Partition").fill("1")
+  await field(c, "Before offset").fill("3")
+  await c.page.getByText("This deletes about 3 records").waitFor()
+  await field(c, "Type the name to confirm").fill(name)
+  await button(c, "Delete").click()
+  await row(c, /^1\d+352\d/).waitFor()
+  await c.checkAccessibility()
+  await button(c, "Delete records").click()
+  await runShownCommand(c)
+  const [start] = await c.client.admin().listOffsets([{ topic: name, partition: 1, at: "earliest" }])
+  assert.equal(start?.error ?? start?.offset, 5n)
+})
+
+test("a topic is deleted only after its name is typed, and its page then says so", async (c) => {
+  const name = await openNew(c, "partitions")
+  await button(c, "Delete topic").click()
+  await field(c, "Type the name to confirm").fill("orders")
+  assert.equal(await button(c, "Delete").isDisabled(), true)
+  await field(c, "Type the name to confirm").fill(name)
+  await c.page.keyboard.press("Enter")
+  await c.page.getByRole("heading", { name: "Topics", exact: true }).waitFor()
+  await c.settled()
+  assert.equal(await c.page.getByRole("link", { name }).count(), 0)
+  await c.page.goBack()
+  await c.page.getByText("This topic does not exist").waitFor()
+  assert.equal(await c.page.getByRole("alert").count(), 0)
+})
