@@ -11,6 +11,7 @@ import { TopicCharts } from "../charts/topic-charts.js"
 import { TopicGroups } from "../groups/topic-groups.js"
 import { TopicRecords } from "../records/records.js"
 import { TopicSchemas } from "../schemas/topic-schemas.js"
+import { ResourceAcls } from "../security/resource-acls.js"
 import { Settings } from "../settings/settings.js"
 import { CreateTopic } from "./create-topic.js"
 import { Partitions } from "./partitions.js"
@@ -62,6 +63,7 @@ function Topic({ topic }: { readonly topic: DescribedTopic }) {
           Charts: () => <TopicCharts topic={name} />,
           ...(may.describeConfigs && { Settings: () => <Settings type="topic" name={name} /> }),
           Schema: () => <TopicSchemas topic={name} />,
+          ACLs: () => <ResourceAcls type="topic" name={name} />,
         }}
       />
     </>
