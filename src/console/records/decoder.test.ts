@@ -97,3 +97,41 @@ test("a refused record is reported as not stored, and no topic is created", () =
     },
     { settings: { "auto.create.topics.enable": "true" } },
   ))
+
+test("a record without a response is reported as maybe stored", () =>
+  inRecordsWorld(1, async (w) => {
+    const { world } = w.c.g.t
+    await w.c.call("records.produce", empty)
+    world.network.cutLink("broker", "clients", false)
+    assert.equal((await w.c.call("records.produce", empty)).stored, "maybe")
+    world.network.heal()
+  }))
+
+test("the ACLs decide who may read and write", () =>
+  inRecordsWorld(
+    1,
+    async (w) => {
+      await w.store([{ value: "a" }])
+      const acl = {
+        resourceType: "topic",
+        resourceName: "t",
+        principal: "User:ANONYMOUS",
+        permission: "allow",
+      } as const
+      const rightsWith = async (operation: "describe" | "read" | "write") => {
+        await w.client.admin().createAcls([{ ...acl, operation }])
+        const { mayWrite } = await w.c.call("records.describe", { topic: "t" })
+        const { status } = await w.c.send("records.read", oldest)
+        return [status, mayWrite, (await w.c.call("records.produce", empty)).stored]
+      }
+      assert.deepEqual(await rightsWith("describe"), [403, false, "no"])
+      assert.deepEqual(await rightsWith("read"), [200, false, "no"])
+      assert.deepEqual(await rightsWith("write"), [200, true, "yes"])
+    },
+    {
+      settings: {
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found": "true",
+      },
+    },
+  ))
