@@ -1,12 +1,12 @@
 /** Answers the calls that create, extend and delete topics, and delete their records. */
 import * as v from "valibot"
 import { accept } from "../../../client/admin/routing.js"
-import type { ClientError } from "../../../client/errors.js"
 import { badField } from "../../../http/problem.js"
 import { Errors } from "../../../protocol/errors.js"
 import { createTopics } from "../../../protocol/messages/create-topics.js"
 import { metadata } from "../../../protocol/messages/metadata.js"
 import type { Handlers, UserClients } from "../../handler.js"
+import { accepted, quickAdmin } from "../requests.js"
 import type { TopicCalls } from "../../shared/topics.js"
 import {
   answerMsMax,
@@ -28,20 +28,23 @@ const probeName = "ottla-console-defaults"
 
 const whole = (min: number, max: number) => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
 
-function checked(results: readonly { readonly error?: ClientError | undefined }[]): void {
-  for (const { error } of results) if (error !== undefined) throw error
-}
-
 async function untilTopic(clients: UserClients, name: string, shows: (topic: TopicMetadata) => boolean): Promise<void> {
   await untilBrokersShow(clients, metadata, metadataRequest([name]), ({ topics }) => topics.every(shows))
   clients.lookup.cluster.forget(name)
 }
 
-/** A user who may create a topic but not describe it never sees its partitions. */
-const hasPartitions =
-  (count: number) =>
-  ({ errorCode, partitions }: TopicMetadata): boolean =>
-    errorCode === Errors.TOPIC_AUTHORIZATION_FAILED || partitions.length >= count
+/** Also waits until the leader of the last partition has opened it. */
+async function untilPartitions(clients: UserClients, topic: string, count: number): Promise<void> {
+  // A user who may create a topic but not describe it never sees its partitions.
+  await untilTopic(
+    clients,
+    topic,
+    ({ errorCode, partitions }) => errorCode === Errors.TOPIC_AUTHORIZATION_FAILED || partitions.length >= count,
+  )
+  await quickAdmin(clients)
+    .listOffsets([{ topic, partition: count - 1 }])
+    .catch(withoutResult)
+}
 
 type Changes = Pick<TopicCalls, `topics.${"defaults" | "create" | "addPartitions" | "deleteRecords" | "delete"}`>
 
@@ -75,8 +78,8 @@ export const changeHandlers: Handlers<Changes> = {
     }),
     async run(clients, { name, partitions, replicas, settings }) {
       const sizes = { partitions: partitions ?? undefined, replicationFactor: replicas ?? undefined }
-      checked(await clients.admin.createTopics([{ name, ...sizes, configs: Object.fromEntries(settings) }]))
-      await untilTopic(clients, name, hasPartitions(1))
+      accepted(await clients.admin.createTopics([{ name, ...sizes, configs: Object.fromEntries(settings) }]))
+      await untilPartitions(clients, name, partitions ?? 1)
       return null
     },
   },
@@ -84,8 +87,8 @@ export const changeHandlers: Handlers<Changes> = {
     kind: "change",
     input: v.strictObject({ name: protocolText, partitions: whole(1, partitionsMax) }),
     async run(clients, { name, partitions }) {
-      checked(await clients.admin.createPartitions([{ name, count: partitions }]))
-      await untilTopic(clients, name, hasPartitions(partitions))
+      accepted(await clients.admin.createPartitions([{ name, count: partitions }]))
+      await untilPartitions(clients, name, partitions)
       return null
     },
   },
@@ -110,7 +113,7 @@ export const changeHandlers: Handlers<Changes> = {
         throw badField("only.before", "the offset is after the end of the partition", "give a lower offset")
       if (code === "POLICY_VIOLATION")
         throw badField("name", "records of a compacted topic cannot be deleted", "add delete to its cleanup.policy")
-      checked(results)
+      accepted(results)
       return null
     },
   },
@@ -119,7 +122,7 @@ export const changeHandlers: Handlers<Changes> = {
     input: v.strictObject({ name: protocolText }),
     async run(clients, { name }) {
       const [old] = (await metadataOf(clients, [name])).topics
-      checked(await clients.admin.deleteTopics([name]))
+      accepted(await clients.admin.deleteTopics([name]))
       // A client may create the topic again at once.
       await untilTopic(clients, name, ({ errorCode, topicId }) => errorCode !== Errors.NONE || topicId !== old?.topicId)
       return null

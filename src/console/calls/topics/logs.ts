@@ -43,6 +43,8 @@ async function askLeader(clients: UserClients, id: number, logs: Logs): Promise<
     for (const { partitionIndex, partitionSize, isFutureKey } of partitions)
       if (!isFutureKey) logIn(logs, name, partitionIndex).bytes = Number(partitionSize)
   if (!hasStarts || !hasEnds || sizes === undefined) return `Broker ${id} does not respond, so some values are missing.`
+  if ([...logs.values()].some((ofTopic) => [...ofTopic.values()].some(({ end }) => end === null)))
+    return `Some partitions of broker ${id} are not ready, so their values are missing.`
   return sizes.errorCode === Errors.CLUSTER_AUTHORIZATION_FAILED
     ? "Sizes need the right Describe on the cluster."
     : undefined

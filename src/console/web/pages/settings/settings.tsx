@@ -54,14 +54,14 @@ function columnsOf(type: SettingsOwner["type"], mayChange: boolean): Column<Sett
       value: ({ name }) => name,
       show: ({ name }) => <a href={hrefWith({ setting: name })}>{name}</a>,
     },
-    { title: "Value", width: 14, value: ({ value }) => value, show: shownValue },
+    { title: "Value", width: 12, value: ({ value }) => value, show: shownValue },
     {
       title: "Source",
       width: 8,
       value: ({ source }) => sourceTexts[source],
       show: ({ source }) => (source === "default" ? source : <Badge>{sourceTexts[source]}</Badge>),
     },
-    { title: "Default", width: 14, value: ({ inherited }) => inherited, show: shownDefault },
+    { title: "Default", width: 12, value: ({ inherited }) => inherited, show: shownDefault },
     ...(mayChange ? [actions] : []),
     { title: "Description", value: ({ description }) => description },
   ]

@@ -8,7 +8,7 @@ export const recordsNote =
 
 export function healthText({ offline, underReplicated }: ListedTopic): string {
   if (offline > 0) return `${countText(offline)} offline`
-  return underReplicated > 0 ? `${countText(underReplicated)} under-replicated` : "healthy"
+  return underReplicated > 0 ? `${countText(underReplicated)} not in sync` : "healthy"
 }
 
 export function Health({ topic }: { readonly topic: ListedTopic }) {

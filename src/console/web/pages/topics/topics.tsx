@@ -27,17 +27,17 @@ const numbers = (
 
 const columns: readonly Column<Row>[] = [
   { title: "Name", value: ({ name }) => name, show: ({ name }) => <a href={href(["topics", name])}>{name}</a> },
-  numbers("Partitions", 7, ({ partitions }) => partitions),
-  numbers("Replicas", 6.5, ({ replicas }) => replicas),
-  { title: "Health", width: 10.5, value: healthText, show: (row) => <Health topic={row} /> },
-  numbers("Records", 8.5, ({ usage }) => usage?.records),
-  numbers("Size", 6, ({ usage }) => usage?.bytes, bytesText),
-  numbers("Records/s", 7, ({ rates }) => rates?.recordsInPerS, rateText),
-  numbers("In/s", 6, ({ rates }) => rates?.bytesInPerS, bytesText),
-  numbers("Out/s", 6, ({ rates }) => rates?.bytesOutPerS, bytesText),
-  { title: "Cleanup", width: 8.5, value: ({ usage }) => usage?.cleanupPolicy ?? null },
+  numbers("Partitions", 6.25, ({ partitions }) => partitions),
+  numbers("Replicas", 5.5, ({ replicas }) => replicas),
+  { title: "Health", width: 8.5, value: healthText, show: (row) => <Health topic={row} /> },
+  numbers("Records", 7.5, ({ usage }) => usage?.records),
+  numbers("Size", 5.25, ({ usage }) => usage?.bytes, bytesText),
+  numbers("Records/s", 6.25, ({ rates }) => rates?.recordsInPerS, rateText),
+  numbers("In/s", 5.25, ({ rates }) => rates?.bytesInPerS, bytesText),
+  numbers("Out/s", 5.25, ({ rates }) => rates?.bytesOutPerS, bytesText),
+  { title: "Cleanup", width: 6, value: ({ usage }) => usage?.cleanupPolicy ?? null },
   {
-    ...numbers("Retention", 8, ({ usage }) => (isOnlyCompacted(usage) ? -1 : usage?.retentionMs)),
+    ...numbers("Retention", 6.5, ({ usage }) => (isOnlyCompacted(usage) ? -1 : usage?.retentionMs)),
     show: ({ usage }) => retentionText(usage),
   },
 ]
