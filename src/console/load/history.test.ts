@@ -118,6 +118,22 @@ test("the history has one hour without a call, and samples are frequent only whi
     { ...recording, virtualMsMax: 5_000_000 },
   ))
 
+test("the interval grows with the size of a sample", () =>
+  inConsoleWorld(async (c) => {
+    const { t } = c.g
+    await t.createTopic("t", 100)
+    const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` })
+    const offsets = Array.from({ length: 100 }, (_, partition) => ({ topic: "t", partition, offset: 0n }))
+    for (let group = 0; group < 100; group++) await client.admin().alterGroupOffsets(`g${group}`, offsets)
+    await client.close()
+    await chartsOf(c, "topic", "t", "live")
+    await t.passTime(10_000)
+    const { times, intervalMs, notes } = await chartsOf(c, "topic", "t", "live")
+    assertNear(intervalMs, 4000)
+    assertNear(times.at(-1)! - times.at(-2)!, 4000)
+    assert.deepEqual(notes, ["Lag: the chart has the 6 highest of 100 lines."])
+  }))
+
 test("without recordsFromStart, the history starts with a call and ends an hour after the last one", () =>
   inConsoleWorld(
     async (c) => {

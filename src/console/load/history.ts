@@ -13,7 +13,7 @@ import { Track } from "./track.js"
 const shortestIntervalMs = { live: 2000, hour: 10_000 } as const
 const intervalMsMax = 60_000
 /** The interval for each item of a sample. It keeps the samples below 1 % of a core. */
-const intervalMsPerItem = { ottla: 0.25, kafka: 1 } as const
+const intervalMsPerItem = { ottla: 0.4, kafka: 1 } as const
 /** After a call for the live range, samples are frequent for this time. */
 const liveMs = 15_000
 /** Time without a call after which the history ends. */
@@ -112,8 +112,9 @@ export class History {
   #add(atMs: number, sample: Sample | undefined): void {
     const { live, hour } = this.tracks
     this.values = live.add(atMs, sample)
-    // A timer can be a little early by this clock.
-    if (atMs - (hour.times.at(-1) ?? Number.NEGATIVE_INFINITY) > shortestIntervalMs.hour - 100) hour.add(atMs, sample)
+    // Of the frequent samples, the hour gets the one that is closest to its own interval.
+    const sinceMs = atMs - (hour.times.at(-1) ?? Number.NEGATIVE_INFINITY)
+    if (sinceMs + this.intervalMs("live") / 2 > shortestIntervalMs.hour) hour.add(atMs, sample)
     if (sample === undefined) return
     this.sample = sample
     const timeMs = Math.round(this.env.clock.wallMs())

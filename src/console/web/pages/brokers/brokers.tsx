@@ -12,10 +12,10 @@ import { QuorumSection } from "./quorum.js"
 type Row = Broker & Partial<BrokerLoad> & ReturnType<typeof diskUse> & { readonly isController: boolean }
 
 const columns: readonly Column<Row>[] = [
-  { title: "Broker", width: 7, value: ({ id }) => id, show: ({ id }) => <BrokerLink id={id} /> },
+  { title: "Broker", width: 6.5, value: ({ id }) => id, show: ({ id }) => <BrokerLink id={id} /> },
   {
     title: "State",
-    width: 12,
+    width: 11.5,
     value: ({ state, isController }) => (isController ? `${state}, controller` : state),
     show: ({ state, isController }) => (
       <>
@@ -23,11 +23,17 @@ const columns: readonly Column<Row>[] = [
       </>
     ),
   },
-  { title: "Address", value: ({ address }) => address },
-  { title: "Rack", width: 7, value: ({ rack }) => rack },
-  { title: "Leaders", isNumber: true, width: 6, value: (row) => row.leaders, show: (row) => countText(row.leaders) },
-  { title: "Replicas", isNumber: true, width: 6, value: (row) => row.replicas, show: (row) => countText(row.replicas) },
-  { title: "Size", isNumber: true, width: 6, value: (row) => row.bytes, show: (row) => bytesText(row.bytes) },
+  { title: "Address", width: 10.5, value: ({ address }) => address },
+  { title: "Rack", width: 5, value: ({ rack }) => rack },
+  { title: "Leaders", isNumber: true, width: 5.5, value: (row) => row.leaders, show: (row) => countText(row.leaders) },
+  {
+    title: "Replicas",
+    isNumber: true,
+    width: 5.5,
+    value: (row) => row.replicas,
+    show: (row) => countText(row.replicas),
+  },
+  { title: "Size", isNumber: true, width: 5.5, value: (row) => row.bytes, show: (row) => bytesText(row.bytes) },
   {
     title: "Disk used",
     isNumber: true,
