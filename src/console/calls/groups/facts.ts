@@ -18,6 +18,8 @@ export interface Trend {
   readonly overMs: number
   readonly produced: number
   readonly committed: number
+  /** The number of observations that have found new commits. */
+  readonly advances: number
 }
 
 export interface GroupFacts {

@@ -44,6 +44,9 @@ const oldestMs = (partitions: readonly PartitionFacts[]): number =>
 const isBehind = ({ lag }: PartitionFacts): boolean => (lag ?? 0) > 0
 const hasMembers = ({ members }: GroupFacts): boolean => (members?.length ?? 0) > 0
 const isRebalancing = ({ state }: GroupFacts): boolean => /Rebalance|Assigning|Reconciling/.test(state)
+/** A single change can be a user who has moved the offsets. */
+const keepsCommitting = ({ trend }: GroupFacts): boolean => (trend?.advances ?? 0) > 1
+const isAfterEnd = ({ committed, end }: PartitionFacts): boolean => committed !== null && end !== null && committed > end
 const isStalled = (each: PartitionFacts): boolean =>
   isBehind(each) && each.committed !== null && !each.isBlocked && each.stalledMs >= stalledMsMin
 
@@ -56,7 +59,7 @@ function unsubscribed(group: GroupFacts): PartitionFacts[] {
 /** The partitions with a lag that no other rule explains. */
 function unexplained(group: GroupFacts): PartitionFacts[] {
   if (isRebalancing(group)) return []
-  if (group.state === "Empty" && !(group.trend?.committed ?? 0)) return []
+  if (group.state === "Empty" && !keepsCommitting(group)) return []
   const left = new Set(unsubscribed(group))
   return group.partitions.filter(
     (each) => isBehind(each) && each.committed !== null && !each.isBlocked && !isStalled(each) && !left.has(each),
@@ -84,14 +87,15 @@ const lostRecords: Rule = ({ partitions }) => {
 }
 
 const afterEnd: Rule = ({ partitions }) => {
-  const found = partitions.filter(({ committed, end }) => committed !== null && end !== null && committed > end)
+  const found = partitions.filter(isAfterEnd)
   const text = `The committed offset is after the end in ${placesText(found)}. The offset was set wrongly, or the log has lost records. A member continues as its setting auto.offset.reset says.`
   return found.length > 0 && { title: "Offset after the end", tone: "warn", text }
 }
 
-const noMembers: Rule = ({ state, partitions, trend }) => {
+const noMembers: Rule = (group) => {
+  const { state, partitions } = group
   if (state !== "Empty") return false
-  if (trend !== undefined && trend.committed > 0) {
+  if (keepsCommitting(group)) {
     const text = "The group has no members, but its offsets advance. A program commits them without joining the group."
     return { title: "Commits without members", tone: null, text }
   }
@@ -154,8 +158,9 @@ const noSubscription: Rule = (group) => {
   return found.length > 0 && { title: "Topic without subscriber", tone: lagOf(found) > 0 ? "warn" : null, text }
 }
 
-const noCommit: Rule = ({ partitions }) => {
-  const found = partitions.filter((each) => isBehind(each) && each.committed === null && each.memberId !== null)
+const noCommit: Rule = (group) => {
+  const left = new Set(unsubscribed(group))
+  const found = group.partitions.filter((each) => isBehind(each) && each.committed === null && !left.has(each))
   const text = `The group has no committed offset in ${placesText(found)}, so the lag counts from the first record. A member that has started at the end will not read these records.`
   return found.length > 0 && { title: "No commit yet", tone: null, text, records: recordsOf(found) }
 }
@@ -223,7 +228,7 @@ const onlyMarkers: Rule = ({ partitions }) => {
 const upToDate: Rule = (group) => {
   const { partitions, state } = group
   if (state === "Empty" || isRebalancing(group) || partitions.length === 0) return false
-  if (partitions.some(({ lag, lost }) => lag === null || lost > 0)) return false
+  if (partitions.some((each) => each.lag === null || each.lost > 0 || isAfterEnd(each))) return false
   const behind = partitions.filter(isBehind)
   if (behind.length === 0) return { title: "Up to date", tone: "good", text: "The group has committed all records." }
   const text = `The lag is less than ${durationText(normalLagMs)}. This is normal between two commits.`

@@ -15,11 +15,12 @@ interface Seen extends Pick<GroupPartition, "committed" | "end" | "memberId"> {
   readonly sinceMs: number | undefined
 }
 
-/** `produced` and `committed` are sums since the first observation. */
+/** The counts are sums since the first observation. */
 interface Sample {
   readonly atMs: number
   readonly produced: number
   readonly committed: number
+  readonly advances: number
 }
 
 interface History {
@@ -60,7 +61,8 @@ export class Observations {
       }
       return atMs - (sinceMs ?? atMs)
     })
-    const last = { atMs, produced, committed: advanced }
+    const advances = (before?.last.advances ?? 0) + (advanced > (before?.last.committed ?? 0) ? 1 : 0)
+    const last = { atMs, produced, committed: advanced, advances }
     const kept = samples.slice(
       Math.max(
         0,
@@ -76,6 +78,7 @@ export class Observations {
       overMs: atMs - first.atMs,
       produced: produced - first.produced,
       committed: advanced - first.committed,
+      advances: advances - first.advances,
     }
     return { trend, stalledMs }
   }

@@ -1,0 +1,222 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { inThreeNodes } from "../../client/admin/fixtures/admin-world.js"
+import { ClientCore } from "../../client/core.js"
+import { BrokerError } from "../../client/errors.js"
+import { Lookup } from "../../client/lookup.js"
+import { batchOf } from "../../node/fixtures/broker-world.js"
+import { Errors } from "../../protocol/errors.js"
+import { type ConsoleCaller, inConsoleWorld } from "../fixtures/console-world.js"
+import type { UserClients } from "../handler.js"
+import type { OffsetMove } from "../shared/groups.js"
+import { groupHandlers } from "./groups.js"
+import { askOttla } from "./requests.js"
+
+const settings = { "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2" }
+
+/** The topic "t" has two partitions with ten records each, one per second. The group "g" has committed 4 and 10. */
+const inWorld = (story: (c: ConsoleCaller, client: ClientCore) => Promise<void>, more: Record<string, string> = {}) =>
+  inConsoleWorld(
+    async (c) => {
+      const { t } = c.g
+      await t.createTopic("t", 2)
+      const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` })
+      const nowMs = t.clients.env.clock.wallMs()
+      for (let left = 10; left > 0; left--)
+        for (const partition of [0, 1]) await t.produce(batchOf(["v"], { timestamp: nowMs - left * 1000 }), { partition })
+      await commit(client, "g", [4, 10])
+      await story(c, client)
+      await client.close()
+    },
+    { settings: { ...settings, ...more } },
+  )
+
+async function commit(client: Pick<ClientCore, "admin">, group: string, offsets: number[], topic = "t") {
+  const all = offsets.map((offset, partition) => ({ topic, partition, offset: BigInt(offset) }))
+  for (const { error } of await client.admin().alterGroupOffsets(group, all)) assert.equal(error, undefined)
+}
+
+const describe = (c: ConsoleCaller) => c.call("groups.describe", { group: "g" })
+const titles = async (c: ConsoleCaller) => (await describe(c)).findings.map(({ title }) => title)
+const join = async (client: ClientCore, groupProtocol: "classic" | "consumer" = "classic", topics = ["t"]) => {
+  const consumer = client.consumer({ groupId: "g", topics, autoCommit: false, groupProtocol })
+  await consumer.poll({ timeoutMs: 1000 })
+  return consumer
+}
+
+test("the list has the lag and the reason of each group, also for one topic", () =>
+  inWorld(async (c, client) => {
+    await c.g.t.createTopic("other")
+    await commit(client, "__proto__", [0], "other")
+    const g = { id: "g", type: "classic", state: "Empty", members: 0, topics: ["t"], lag: 6 }
+    assert.deepEqual(await c.call("groups.list", { topic: "t" }), [{ ...g, reason: { title: "No members", tone: "warn" } }])
+    assert.deepEqual((await c.call("groups.list", {})).map(({ id, lag }) => `${id} ${lag}`), ["__proto__ 0", "g 6"])
+  }))
+
+test("a partition has its lag in records and the age of its first unread record", () =>
+  inWorld(async (c) => {
+    const [first, second] = (await describe(c)).partitions
+    assert.deepEqual([first!.lag, first!.next, Math.floor(first!.lagMs! / 1000)], [6, 4, 6])
+    assert.deepEqual([second!.lag, second!.next, second!.lagMs], [0, null, 0])
+  }))
+
+test("the age is also found for records in large batches", () =>
+  inWorld(async (c, client) => {
+    await c.g.t.createTopic("large", 8)
+    const batch = batchOf(["x".repeat(100_000)], { timestamp: c.g.t.clients.env.clock.wallMs() })
+    for (let partition = 0; partition < 8; partition++) await c.g.t.produce(batch, { topic: "large", partition })
+    await commit(client, "g", [0], "large")
+    assert.deepEqual((await describe(c)).partitions.filter(({ lagMs }) => lagMs === null), [])
+  }))
+
+test("asking for a group does not create the topic of offsets", () =>
+  inConsoleWorld(async (c) => {
+    assert.deepEqual(await c.call("groups.list", {}), [])
+    assert.equal((await c.send("groups.describe", { group: "g" })).status, 404)
+    await c.g.t.passTime(1000)
+    assert.deepEqual((await c.g.t.metadata(null)).topics, [])
+  }))
+
+for (const protocol of ["classic", "consumer"] as const) {
+  test(`the first view shows a stuck member, but not one that has just joined (${protocol} protocol)`, () =>
+    inWorld(async (c, client) => {
+      await c.g.t.passTime(60_000)
+      await join(client, protocol)
+      await c.g.t.passTime(20_000)
+      const { findings, members, events, type } = await describe(c)
+      assert.match(findings[0]!.text, /has not advanced in partition t 0 for at least 2\d(\.\d)? s/)
+      assert.deepEqual(findings[0]!.records, [{ topic: "t", partition: 0, offset: 4 }])
+      assert.deepEqual([type, members![0]!.partitions.length], [protocol, 2])
+      assert.ok(events!.some(({ text }) => /^a rebalance started: /.test(text)))
+    }))
+
+  test(`the offsets of a topic without subscriber are named and can be deleted (${protocol} protocol)`, () =>
+    inWorld(async (c, client) => {
+      await c.g.t.createTopic("new")
+      await join(client, protocol, ["new"])
+      assert.deepEqual(await titles(c), ["Topic without subscriber"])
+      await c.call("groups.deleteOffsets", { group: "g", topic: "t" })
+      assert.deepEqual(await titles(c), ["Up to date"])
+    }))
+}
+
+test("two observations of the list show a member that does not commit", () =>
+  inWorld(async (c, client) => {
+    await join(client)
+    const reason = async () => (await c.call("groups.list", {}))[0]!.reason.title
+    assert.equal(await reason(), "Behind")
+    await c.g.t.passTime(16_000)
+    assert.equal(await reason(), "A member does not commit")
+  }))
+
+test("a rebalance names the member that has not joined again", () =>
+  inWorld(async (c, client) => {
+    await join(client)
+    const [first] = (await describe(c)).members!
+    void client.consumer({ groupId: "g", topics: ["t"] }).poll({ timeoutMs: 100 })
+    await c.g.t.passTime(200)
+    assert.match((await describe(c)).findings[0]!.text, new RegExp(`It waits for ${first!.id} at [\\d.]+ \\(has not`))
+  }))
+
+test("records that were deleted unread are counted, and are no lag", () =>
+  inWorld(async (c, client) => {
+    await client.admin().deleteRecords([{ topic: "t", partition: 0, before: 7n }])
+    const { lag, findings } = await describe(c)
+    assert.equal(lag, 3)
+    assert.match(findings[0]!.text, /Up to 3 records had no commit/)
+  }))
+
+test("an open transaction is named, and its marker is no lag", () =>
+  inWorld(async (c, client) => {
+    await commit(client, "g", [10, 10])
+    await client.producer({ transactionalId: "pay" }).transaction(async (transaction) => {
+      await transaction.send({ topic: "t", partition: 0, value: "v" })
+      const finding = (await describe(c)).findings.find(({ title }) => title === "Open transaction")
+      assert.deepEqual(finding?.transactionalIds, ["pay"])
+    })
+    await c.g.t.passTime(1000)
+    assert.equal((await describe(c)).lag, 2)
+    await commit(client, "g", [11, 10])
+    assert.equal((await c.call("groups.list", {}))[0]!.lag, 0)
+    assert.deepEqual(await titles(c), ["No members", "Only transaction markers"])
+  }))
+
+test("a plan has the new offset of each partition inside its log, and changes nothing", () =>
+  inWorld(async (c) => {
+    const plan = async (move: Omit<OffsetMove, "group">) =>
+      (await c.call("groups.planOffsets", { group: "g", ...move })).map(({ after, skipped }) => `${after} ${skipped}`)
+    const recentMs = c.g.t.clients.env.clock.wallMs() - 2900
+    assert.deepEqual(await plan({ to: { kind: "earliest" } }), ["0 -4", "0 -10"])
+    assert.deepEqual(await plan({ to: { kind: "latest" } }), ["10 6", "10 0"])
+    assert.deepEqual(await plan({ to: { kind: "time", value: recentMs } }), ["8 4", "8 -2"])
+    assert.deepEqual(await plan({ to: { kind: "shift", value: -5 } }), ["0 -4", "5 -5"])
+    assert.deepEqual(await plan({ topic: "t", partitions: [0], to: { kind: "offset", value: 99 } }), ["10 6"])
+    const missing = await c.send("groups.planOffsets", { group: "g", topic: "t", partitions: [2], to: { kind: "latest" } })
+    assert.match(missing.text, /no partition 2/)
+    assert.equal((await describe(c)).lag, 6)
+  }))
+
+test("offsets are set and the group is deleted only without members", () =>
+  inWorld(async (c, client) => {
+    const consumer = await join(client)
+    const move = { group: "g", offsets: [{ topic: "t", partition: 0, offset: 9 }] }
+    assert.match((await c.send("groups.setOffsets", move)).text, /Stop them first/)
+    assert.notEqual((await c.send("groups.delete", { group: "g" })).status, 200)
+    await consumer.close()
+    await c.call("groups.setOffsets", move)
+    assert.equal((await describe(c)).lag, 1)
+    await c.call("groups.delete", { group: "g" })
+    assert.equal((await c.send("groups.describe", { group: "g" })).status, 404)
+  }))
+
+test("a user who may only describe sees the lag, and is offered no change", () =>
+  inWorld(
+    async (c, client) => {
+      assert.deepEqual([(await describe(c)).mayMoveOffsets, (await describe(c)).mayDelete], [true, true])
+      const acl = { principal: "User:ANONYMOUS", operation: "describe", resourceName: "*" } as const
+      await client.admin().createAcls([{ ...acl, resourceType: "group" }, { ...acl, resourceType: "topic" }])
+      await c.g.t.passTime(700_000)
+      const { mayMoveOffsets, mayDelete, lag } = await describe(c)
+      assert.deepEqual([mayMoveOffsets, mayDelete, lag], [false, false, 6])
+    },
+    {
+      "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+      "allow.everyone.if.no.acl.found": "true",
+    },
+  ))
+
+test("in a cluster, the requests do not grow with the groups, and a lost broker hides only its partitions", () =>
+  inThreeNodes(async (t, admin) => {
+    const lookup = new Lookup(t.clients.env, [{ host: t.addressOf(1), port: 9092 }], 30_000)
+    const clients = { env: t.clients.env, lookup, admin } as UserClients
+    await admin.createTopics([{ name: "t", partitions: 3, replicationFactor: 1 }])
+    const client = new ClientCore(t.clients.env, { bootstrap: `${t.addressOf(1)}:9092` })
+    await client.producer().sendAll([0, 1, 2].map((partition) => ({ topic: "t", partition, value: "v" })))
+    for (let index = 0; index < 60; index++) await commit({ admin: () => admin }, `g${index}`, [0, 0, 0])
+    let requests = 0
+    const ask = lookup.cluster.ask.bind(lookup.cluster)
+    lookup.cluster.ask = (...given) => {
+      requests++
+      return ask(...given)
+    }
+    assert.equal((await groupHandlers["groups.list"].run(clients, {})).filter(({ lag }) => lag === 3).length, 60)
+    assert.ok(requests <= 3 * 10, `${requests} requests`)
+    const describeOne = () => groupHandlers["groups.describe"].run(clients, { group: "g0" })
+    assert.deepEqual((await describeOne()).partitions.map(({ lagMs }) => lagMs !== null), [true, true, true])
+    t.crash(3)
+    await t.passTime(30_000)
+    const beganMs = t.world.nowMs
+    const { lag, findings } = await describeOne()
+    assert.deepEqual([lag, findings[0]!.title], [2, "Partition without leader"])
+    assert.ok(t.world.nowMs - beganMs < 1000)
+    lookup.close()
+    await client.close()
+  }))
+
+test("a request that only Ottla has is not repeated after another broker has refused it", () =>
+  inConsoleWorld(async ({ g }) => {
+    const clients = { env: g.t.clients.env } as UserClients
+    let requests = 0
+    const ask = () => Promise.reject(new BrokerError(Errors.UNSUPPORTED_VERSION, `request ${++requests}`))
+    assert.deepEqual([await askOttla(clients, ask), await askOttla(clients, ask), requests], [undefined, undefined, 1])
+  }))

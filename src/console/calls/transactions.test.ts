@@ -1,0 +1,62 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { ClientCore } from "../../client/core.js"
+import { batchOf, produceRequest } from "../../node/fixtures/broker-world.js"
+import { produce } from "../../protocol/messages/produce.js"
+import { type ConsoleCaller, inConsoleWorld } from "../fixtures/console-world.js"
+
+const settings = { "transaction.partition.verification.enable": "false", "transaction.state.log.num.partitions": "1" }
+
+const inWorld = (story: (c: ConsoleCaller, client: ClientCore) => Promise<void>) =>
+  inConsoleWorld(
+    async (c) => {
+      const { t } = c.g
+      await t.createTopic("t")
+      const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` })
+      await story(c, client)
+      await client.close()
+    },
+    { settings },
+  )
+
+test("an open transaction has its age and partitions, and can be aborted", () =>
+  inWorld(async (c, client) => {
+    await c.g.t.produce("before")
+    const running = client.producer({ transactionalId: "pay" }).transaction(async (transaction) => {
+      await transaction.send({ topic: "t", value: "v" })
+      await c.g.t.passTime(5000)
+      const [listed] = await c.call("transactions.list", {})
+      assert.deepEqual([listed!.id, listed!.state, Math.round(listed!.openMs! / 1000)], ["pay", "Ongoing", 5])
+      const { partitions, timeoutMs } = await c.call("transactions.describe", { id: "pay" })
+      assert.deepEqual([partitions, timeoutMs], [[{ topic: "t", partition: 0, startOffset: 1 }], 60_000])
+      await c.call("transactions.abort", { id: "pay" })
+    })
+    await assert.rejects(running, { code: /FENCED|EPOCH/ })
+    assert.equal((await c.call("transactions.list", {}))[0]!.openMs, null)
+  }))
+
+test("an abort neither creates an id nor stops a producer without an open transaction", () =>
+  inWorld(async (c, client) => {
+    assert.equal((await c.send("transactions.abort", { id: "pay" })).status, 404)
+    assert.equal((await c.g.t.metadata(null)).topics.length, 1)
+    const producer = client.producer({ transactionalId: "pay" })
+    const send = () => producer.transaction((transaction) => transaction.send({ topic: "t", value: "v" }))
+    await send()
+    assert.equal((await c.send("transactions.abort", { id: "pay" })).status, 409)
+    assert.equal((await c.send("transactions.abort", { id: "other" })).status, 404)
+    await send()
+  }))
+
+test("only a transaction without a coordinator hangs and can be aborted in its partition", () =>
+  inWorld(async (c, client) => {
+    const batch = batchOf(["v"], { producerId: 777, producerEpoch: 0, baseSequence: 0, isTransactional: true })
+    await c.g.t.client.send(produce, 9, { ...produceRequest(batch), transactionalId: "unknown" })
+    const hanging = async () => (await c.call("transactions.findHanging", {})).hanging.map(({ producerId }) => producerId)
+    await client.producer({ transactionalId: "running" }).transaction(async (transaction) => {
+      await transaction.send({ topic: "t", value: "v" })
+      assert.deepEqual(await hanging(), [777])
+      assert.equal((await c.send("transactions.abortHanging", { topic: "t", partition: 0, startOffset: 1 })).status, 409)
+      await c.call("transactions.abortHanging", { topic: "t", partition: 0, startOffset: 0 })
+      assert.deepEqual(await hanging(), [])
+    })
+  }))
