@@ -41,7 +41,11 @@ test("a stuck member is named with a link to its record, and its offsets cannot 
   await dialog.getByRole("table", { name: "Preview" }).waitFor()
   assert.equal(await dialog.getByRole("button", { name: "Move the offsets" }).isDisabled(), true)
   await c.page.keyboard.press("Escape")
-  await reasons(c).getByText(`has not advanced in partition ${topic} 0`).waitFor()
+  const stuck = reasons(c).getByText(`has not advanced in partition ${topic} 0`)
+  // On a busy machine, the page refreshes only once a minute.
+  for (let left = 15; left > 0 && !(await stuck.isVisible()); left--)
+    await stuck.waitFor({ timeout: 3000 }).catch(() => c.page.reload())
+  await stuck.waitFor()
   const link = reasons(c).getByRole("link", { name: `Record 4 of ${topic}-0` })
   assert.equal(await link.getAttribute("href"), `#/topics/${topic}?from=offset&partition=0&offset=4`)
 })

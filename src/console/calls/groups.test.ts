@@ -10,7 +10,7 @@ import { type ConsoleCaller, inConsoleWorld } from "../fixtures/console-world.js
 import type { UserClients } from "../handler.js"
 import type { OffsetMove } from "../shared/groups.js"
 import { groupHandlers } from "./groups.js"
-import { askOttla } from "./requests.js"
+import { askOttla, quickAdmin } from "./requests.js"
 
 const settings = { "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2" }
 
@@ -211,6 +211,19 @@ test("in a cluster, the requests do not grow with the groups, and a lost broker 
     assert.ok(t.world.nowMs - beganMs < 1000)
     lookup.close()
     await client.close()
+  }))
+
+test("groups of types that have no description are listed and have a page", () =>
+  inWorld(async ({ g: { t } }, client) => {
+    const lookup = new Lookup(t.clients.env, [{ host: t.node.address, port: 9092 }], 30_000)
+    const clients = { env: t.clients.env, lookup, admin: client.admin() } as UserClients
+    const others = ["share", "streams"].map((type) => ({ groupId: type, type, protocolType: type, state: "Stable", coordinator: 1 }))
+    Object.assign(quickAdmin(clients), { listGroups: async () => [...(await clients.admin.listGroups()), ...others] })
+    const listed = await groupHandlers["groups.list"].run(clients, {})
+    assert.deepEqual(listed.map(({ type, members, lag }) => `${type} ${members} ${lag}`), ["classic 0 6", "share null null", "streams null null"])
+    const { state, mayMoveOffsets } = await groupHandlers["groups.describe"].run(clients, { group: "share" })
+    assert.deepEqual([state, mayMoveOffsets], ["Stable", false])
+    lookup.close()
   }))
 
 test("a request that only Ottla has is not repeated after another broker has refused it", () =>

@@ -1,11 +1,13 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { ClientCore } from "../../client/core.js"
-import { batchOf, produceRequest } from "../../node/fixtures/broker-world.js"
-import { produce } from "../../protocol/messages/produce.js"
+import { Lookup } from "../../client/lookup.js"
 import { type ConsoleCaller, inConsoleWorld } from "../fixtures/console-world.js"
+import type { UserClients } from "../handler.js"
+import { quickAdmin } from "./requests.js"
+import { transactionHandlers } from "./transactions.js"
 
-const settings = { "transaction.partition.verification.enable": "false", "transaction.state.log.num.partitions": "1" }
+const settings = { "transaction.state.log.num.partitions": "1" }
 
 const inWorld = (story: (c: ConsoleCaller, client: ClientCore) => Promise<void>) =>
   inConsoleWorld(
@@ -47,16 +49,27 @@ test("an abort neither creates an id nor stops a producer without an open transa
     await send()
   }))
 
-test("only a transaction without a coordinator hangs and can be aborted in its partition", () =>
-  inWorld(async (c, client) => {
-    const batch = batchOf(["v"], { producerId: 777, producerEpoch: 0, baseSequence: 0, isTransactional: true })
-    await c.g.t.client.send(produce, 9, { ...produceRequest(batch), transactionalId: "unknown" })
-    const hanging = async () => (await c.call("transactions.findHanging", {})).hanging.map(({ producerId }) => producerId)
-    await client.producer({ transactionalId: "running" }).transaction(async (transaction) => {
-      await transaction.send({ topic: "t", value: "v" })
-      assert.deepEqual(await hanging(), [777])
-      assert.equal((await c.send("transactions.abortHanging", { topic: "t", partition: 0, startOffset: 1 })).status, 409)
-      await c.call("transactions.abortHanging", { topic: "t", partition: 0, startOffset: 0 })
-      assert.deepEqual(await hanging(), [])
+test("only a transaction that its coordinator does not list hangs and can be aborted in its partition", () =>
+  inWorld(async ({ g: { t } }, client) => {
+    const lookup = new Lookup(t.clients.env, [{ host: t.node.address, port: 9092 }], 30_000)
+    const clients = { env: t.clients.env, lookup, admin: client.admin() } as UserClients
+    // Ottla's brokers do not lose a transaction.
+    const listTransactions = async () =>
+      (await clients.admin.listTransactions()).filter(({ transactionalId }) => transactionalId !== "lost")
+    Object.assign(quickAdmin(clients), { listTransactions })
+    const hanging = async () =>
+      (await transactionHandlers["transactions.findHanging"].run(clients, {})).hanging.map((each) => each.startOffset)
+    const abort = (startOffset: number) =>
+      transactionHandlers["transactions.abortHanging"].run(clients, { topic: "t", partition: 0, startOffset })
+    await client.producer({ transactionalId: "lost" }).transaction(async (lost) => {
+      await lost.send({ topic: "t", value: "v" })
+      await client.producer({ transactionalId: "running" }).transaction(async (running) => {
+        await running.send({ topic: "t", value: "v" })
+        assert.deepEqual(await hanging(), [0])
+        await assert.rejects(abort(1), { status: 409 })
+        await abort(0)
+        assert.deepEqual(await hanging(), [])
+      })
     })
+    lookup.close()
   }))
