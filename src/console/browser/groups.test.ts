@@ -8,8 +8,13 @@ async function groupBehind({ client }: ConsoleWorld) {
   const [topic, group] = [unique("orders"), unique("billing")]
   const admin = client.admin()
   await admin.createTopics([{ name: topic, partitions: 2 }])
-  await client.producer().sendAll(Array.from({ length: 20 }, (_, index) => ({ topic, partition: index % 2, value: "v" })))
-  await admin.alterGroupOffsets(group, [4n, 10n].map((offset, partition) => ({ topic, partition, offset })))
+  await client
+    .producer()
+    .sendAll(Array.from({ length: 20 }, (_, index) => ({ topic, partition: index % 2, value: "v" })))
+  await admin.alterGroupOffsets(
+    group,
+    [4n, 10n].map((offset, partition) => ({ topic, partition, offset })),
+  )
   const offsets = async () => (await admin.listGroupOffsets(group)).map(({ offset }) => Number(offset))
   return { topic, group, offsets }
 }
@@ -24,8 +29,13 @@ async function openDialog({ page }: ConsoleWorld, name: string) {
 test("the list leads to a group without members, whose page says how much waits", async (c) => {
   const { group } = await groupBehind(c)
   await c.open(`groups?q=${group}`)
-  await c.page.getByRole("row", { name: `${group} 6 No members` }).getByRole("link", { name: group }).click()
-  await reasons(c).getByText(/No consumer is connected to this group. 6 records wait, the oldest known for/).waitFor()
+  await c.page
+    .getByRole("row", { name: `${group} 6 No members` })
+    .getByRole("link", { name: group })
+    .click()
+  await reasons(c)
+    .getByText(/No consumer is connected to this group. 6 records wait, the oldest known for/)
+    .waitFor()
   await c.checkAccessibility()
   await c.page.getByRole("link", { name: "Rebalances" }).click()
   await c.page.getByText(isKafka ? "has not reported the rebalances" : /the group was created|no events/).waitFor()

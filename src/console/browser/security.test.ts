@@ -94,7 +94,10 @@ securedTest("a new user can produce with the ACLs of a producer, which the shown
   await c.page.getByRole("row", { name: "User:bob Topic orders* allow allow allow" }).waitFor()
   const sasl = { mechanism: "scram-sha-512", username: "bob", password: "bobs-secret" } as const
   const bob = new Client({ bootstrap: saslAddress, sasl, logger: {} })
-  await bob.producer().send({ topic: "orders-eu", value: "v" }).finally(() => bob.close())
+  await bob
+    .producer()
+    .send({ topic: "orders-eu", value: "v" })
+    .finally(() => bob.close())
   const [added] = await admin.deleteAcls([{}])
   await run(c, line)
   assert.deepEqual(new Set(await admin.describeAcls()), new Set(added!.error ? [] : added!.deleted))
@@ -105,7 +108,8 @@ securedTest("the form and the shown command each delete one ACL, also if its nam
   await logIn(c)
   const acl = { principal: "User:eve", resourceType: "group", operation: "read", resourceName: "g" } as const
   await admin.createAcls([acl, { ...acl, patternType: "prefixed" }, { ...acl, resourceName: "g*" }])
-  const left = async () => (await admin.describeAcls({ principal: acl.principal })).map((each) => each.patternType).sort()
+  const left = async () =>
+    (await admin.describeAcls({ principal: acl.principal })).map((each) => each.patternType).sort()
   const open = async (row: string) => {
     await c.open("security?tab=acls&q=eve")
     await c.page.getByRole("row", { name: row }).getByRole("button").click()

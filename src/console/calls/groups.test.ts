@@ -23,7 +23,8 @@ const inWorld = (story: (c: ConsoleCaller, client: ClientCore) => Promise<void>,
       const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` })
       const nowMs = t.clients.env.clock.wallMs()
       for (let left = 10; left > 0; left--)
-        for (const partition of [0, 1]) await t.produce(batchOf(["v"], { timestamp: nowMs - left * 1000 }), { partition })
+        for (const partition of [0, 1])
+          await t.produce(batchOf(["v"], { timestamp: nowMs - left * 1000 }), { partition })
       await commit(client, "g", [4, 10])
       await story(c, client)
       await client.close()
@@ -49,8 +50,13 @@ test("the list has the lag and the reason of each group, also for one topic", ()
     await c.g.t.createTopic("other")
     await commit(client, "__proto__", [0], "other")
     const g = { id: "g", type: "classic", state: "Empty", members: 0, topics: ["t"], lag: 6 }
-    assert.deepEqual(await c.call("groups.list", { topic: "t" }), [{ ...g, reason: { title: "No members", tone: "warn" } }])
-    assert.deepEqual((await c.call("groups.list", {})).map(({ id, lag }) => `${id} ${lag}`), ["__proto__ 0", "g 6"])
+    assert.deepEqual(await c.call("groups.list", { topic: "t" }), [
+      { ...g, reason: { title: "No members", tone: "warn" } },
+    ])
+    assert.deepEqual(
+      (await c.call("groups.list", {})).map(({ id, lag }) => `${id} ${lag}`),
+      ["__proto__ 0", "g 6"],
+    )
   }))
 
 test("a partition has its lag in records and the age of its first unread record", () =>
@@ -66,7 +72,10 @@ test("the age is also found for records in large batches", () =>
     const batch = batchOf(["x".repeat(100_000)], { timestamp: c.g.t.clients.env.clock.wallMs() })
     for (let partition = 0; partition < 8; partition++) await c.g.t.produce(batch, { topic: "large", partition })
     await commit(client, "g", [0], "large")
-    assert.deepEqual((await describe(c)).partitions.filter(({ lagMs }) => lagMs === null), [])
+    assert.deepEqual(
+      (await describe(c)).partitions.filter(({ lagMs }) => lagMs === null),
+      [],
+    )
   }))
 
 test("asking for a group does not create the topic of offsets", () =>
@@ -151,7 +160,12 @@ test("a plan has the new offset of each partition inside its log, and changes no
     assert.deepEqual(await plan({ to: { kind: "time", value: recentMs } }), ["8 4", "8 -2"])
     assert.deepEqual(await plan({ to: { kind: "shift", value: -5 } }), ["0 -4", "5 -5"])
     assert.deepEqual(await plan({ topic: "t", partitions: [0], to: { kind: "offset", value: 99 } }), ["10 6"])
-    const missing = await c.send("groups.planOffsets", { group: "g", topic: "t", partitions: [2], to: { kind: "latest" } })
+    const missing = await c.send("groups.planOffsets", {
+      group: "g",
+      topic: "t",
+      partitions: [2],
+      to: { kind: "latest" },
+    })
     assert.match(missing.text, /no partition 2/)
     assert.equal((await describe(c)).lag, 6)
   }))
@@ -174,7 +188,10 @@ test("a user who may only describe sees the lag, and is offered no change", () =
     async (c, client) => {
       assert.deepEqual([(await describe(c)).mayMoveOffsets, (await describe(c)).mayDelete], [true, true])
       const acl = { principal: "User:ANONYMOUS", operation: "describe", resourceName: "*" } as const
-      await client.admin().createAcls([{ ...acl, resourceType: "group" }, { ...acl, resourceType: "topic" }])
+      await client.admin().createAcls([
+        { ...acl, resourceType: "group" },
+        { ...acl, resourceType: "topic" },
+      ])
       await c.g.t.passTime(700_000)
       const { mayMoveOffsets, mayDelete, lag } = await describe(c)
       assert.deepEqual([mayMoveOffsets, mayDelete, lag], [false, false, 6])
@@ -202,7 +219,10 @@ test("in a cluster, the requests do not grow with the groups, and a lost broker 
     assert.equal((await groupHandlers["groups.list"].run(clients, {})).filter(({ lag }) => lag === 3).length, 60)
     assert.ok(requests <= 3 * 10, `${requests} requests`)
     const describeOne = () => groupHandlers["groups.describe"].run(clients, { group: "g0" })
-    assert.deepEqual((await describeOne()).partitions.map(({ lagMs }) => lagMs !== null), [true, true, true])
+    assert.deepEqual(
+      (await describeOne()).partitions.map(({ lagMs }) => lagMs !== null),
+      [true, true, true],
+    )
     t.crash(3)
     await t.passTime(30_000)
     const beganMs = t.world.nowMs
@@ -217,10 +237,19 @@ test("groups of types that have no description are listed and have a page", () =
   inWorld(async ({ g: { t } }, client) => {
     const lookup = new Lookup(t.clients.env, [{ host: t.node.address, port: 9092 }], 30_000)
     const clients = { env: t.clients.env, lookup, admin: client.admin() } as UserClients
-    const others = ["share", "streams"].map((type) => ({ groupId: type, type, protocolType: type, state: "Stable", coordinator: 1 }))
+    const others = ["share", "streams"].map((type) => ({
+      groupId: type,
+      type,
+      protocolType: type,
+      state: "Stable",
+      coordinator: 1,
+    }))
     Object.assign(quickAdmin(clients), { listGroups: async () => [...(await clients.admin.listGroups()), ...others] })
     const listed = await groupHandlers["groups.list"].run(clients, {})
-    assert.deepEqual(listed.map(({ type, members, lag }) => `${type} ${members} ${lag}`), ["classic 0 6", "share null null", "streams null null"])
+    assert.deepEqual(
+      listed.map(({ type, members, lag }) => `${type} ${members} ${lag}`),
+      ["classic 0 6", "share null null", "streams null null"],
+    )
     const { state, mayMoveOffsets } = await groupHandlers["groups.describe"].run(clients, { group: "share" })
     assert.deepEqual([state, mayMoveOffsets], ["Stable", false])
     lookup.close()

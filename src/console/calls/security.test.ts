@@ -30,7 +30,8 @@ test("a new user does not replace one, and a new password adds no mechanism", ()
     assert.equal((await c.send("security.setPassword", { name: "new", password: "p", isNew: false })).status, 404)
     await c.call("security.setPassword", { name: "old", password: "p", isNew: false })
     await c.call("security.setPassword", { name: "new", password: "p", isNew: true })
-    const users = async () => (await c.call("security.users", {})).rows.map(({ name, mechanisms }) => `${name} ${mechanisms}`)
+    const users = async () =>
+      (await c.call("security.users", {})).rows.map(({ name, mechanisms }) => `${name} ${mechanisms}`)
     assert.deepEqual(await users(), ["new SCRAM-SHA-256,SCRAM-SHA-512", "old SCRAM-SHA-256"])
     await c.call("security.deleteUser", { name: "new" })
     assert.deepEqual(await users(), ["old SCRAM-SHA-256"])
@@ -38,16 +39,24 @@ test("a new user does not replace one, and a new password adds no mechanism", ()
 
 test("the error for a password that is too long does not contain it", () =>
   inWorld(async (c) => {
-    const { status, text } = await c.send("security.setPassword", { name: "a", password: "secret".repeat(700), isNew: true })
+    const { status, text } = await c.send("security.setPassword", {
+      name: "a",
+      password: "secret".repeat(700),
+      isNew: true,
+    })
     assert.deepEqual([status, text.includes("secret")], [400, false])
   }))
 
 test("the ACLs of a resource are those with its name, a prefix and *, and a deletion removes exactly one", () =>
   inWorld(async (c) => {
     const [prefix, all] = [acl({ resourceName: "ord", patternType: "prefixed" }), acl({ resourceName: "*" })]
-    await c.call("security.createAcls", { acls: [acl({}), prefix, all, acl({ resourceName: "ord" }), acl({ resourceType: "group" })] })
+    await c.call("security.createAcls", {
+      acls: [acl({}), prefix, all, acl({ resourceName: "ord" }), acl({ resourceType: "group" })],
+    })
     const names = async () =>
-      (await c.call("security.acls", { resource: { type: "topic", name: "orders" } })).rows.map((each) => each.resourceName).sort()
+      (await c.call("security.acls", { resource: { type: "topic", name: "orders" } })).rows
+        .map((each) => each.resourceName)
+        .sort()
     assert.deepEqual(await names(), ["*", "ord", "orders"])
     await c.call("security.deleteAcl", all)
     assert.deepEqual(await names(), ["ord", "orders"])
@@ -79,7 +88,10 @@ test("a quota is set and deleted, and the client that it throttles is listed", (
     await c.call("security.setQuota", quota)
     assert.deepEqual(await c.call("security.quotas", {}), { rows: [quota], refusal: null, mayChange: true })
     await c.g.t.produce("x".repeat(20_000))
-    assert.deepEqual((await c.call("security.throttled", {})).rows.map(({ limit }) => limit), [1000])
+    assert.deepEqual(
+      (await c.call("security.throttled", {})).rows.map(({ limit }) => limit),
+      [1000],
+    )
     await c.call("security.setQuota", { ...quota, limit: null })
     assert.deepEqual((await c.call("security.quotas", {})).rows, [])
   }))

@@ -43,7 +43,15 @@ const rebalance = (agoMs: number, reason = "a member has joined"): GroupEvent =>
 })
 
 const findings = (partitions: PartitionFacts[], rest: Partial<GroupFacts> = {}) =>
-  findingsOf({ type: "classic", state: "Stable", members: [member("a")], subscribedTopics: ["t"], partitions, nowMs, ...rest })
+  findingsOf({
+    type: "classic",
+    state: "Stable",
+    members: [member("a")],
+    subscribedTopics: ["t"],
+    partitions,
+    nowMs,
+    ...rest,
+  })
 const titles = (...facts: Parameters<typeof findings>) => findings(...facts).map(({ title }) => title)
 const textOf = (...facts: Parameters<typeof findings>) => findings(...facts)[0]!.text
 const perSecond = (produced: number, committed: number, overMs = 60_000) => ({
@@ -77,7 +85,10 @@ test("a rebalance names its reason and the members that it waits for, and no mem
 
 test("rebalances are repeated if they are recent and not those of one start", () => {
   const withEvents = (...agoMs: number[]) => ({ events: agoMs.map((each) => rebalance(each, "b missed its deadline")) })
-  assert.match(textOf([partition(0, 0)], withEvents(1000, 60_000, 120_000)), /^3 rebalances .*: b missed its deadline\.$/)
+  assert.match(
+    textOf([partition(0, 0)], withEvents(1000, 60_000, 120_000)),
+    /^3 rebalances .*: b missed its deadline\.$/,
+  )
   assert.deepEqual(titles([partition(0, 0)], withEvents(1000, 2000, 3000, 4000)), ["Up to date"])
   assert.deepEqual(titles([partition(0, 0)], withEvents(1000, 60_000, 700_000)), ["Up to date"])
 })
@@ -98,7 +109,10 @@ test("a trend needs enough time and more than the change of one commit", () => {
   assert.match(textOf(behind, perSecond(100, 10, 9000)), /needs 10 s to see/)
   assert.deepEqual(titles(behind, perSecond(100, 50)), ["Slower than the producers"])
   assert.deepEqual(titles(behind, perSecond(100, 50, 10_000)), ["Behind"])
-  assert.match(textOf(behind, perSecond(100, 600)), /wrote 100 records per second, .* committed 600\. .* about 2 min\.$/)
+  assert.match(
+    textOf(behind, perSecond(100, 600)),
+    /wrote 100 records per second, .* committed 600\. .* about 2 min\.$/,
+  )
 })
 
 test("lag is in one partition only if its topic has others", () => {
@@ -109,7 +123,10 @@ test("lag is in one partition only if its topic has others", () => {
 
 test("members without a partition are named if there are too few partitions", () => {
   const members = [member("a"), member("b", { partitions: [] })]
-  assert.match(findings([partition(0, 0)], { members })[1]!.text, /2 members for 1 partition\. Without a partition: b\./)
+  assert.match(
+    findings([partition(0, 0)], { members })[1]!.text,
+    /2 members for 1 partition\. Without a partition: b\./,
+  )
 })
 
 test("a group is not up to date if records were deleted unread, or if a lag is unknown", () => {

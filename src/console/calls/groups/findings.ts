@@ -46,7 +46,8 @@ const hasMembers = ({ members }: GroupFacts): boolean => (members?.length ?? 0) 
 const isRebalancing = ({ state }: GroupFacts): boolean => /Rebalance|Assigning|Reconciling/.test(state)
 /** A single change can be a user who has moved the offsets. */
 const keepsCommitting = ({ trend }: GroupFacts): boolean => (trend?.advances ?? 0) > 1
-const isAfterEnd = ({ committed, end }: PartitionFacts): boolean => committed !== null && end !== null && committed > end
+const isAfterEnd = ({ committed, end }: PartitionFacts): boolean =>
+  committed !== null && end !== null && committed > end
 const isStalled = (each: PartitionFacts): boolean =>
   isBehind(each) && each.committed !== null && !each.isBlocked && each.stalledMs >= stalledMsMin
 

@@ -9,7 +9,17 @@ const at = (committed: number, end: number, memberId: string | null = "a"): Grou
 
 test("a member stalls from the first time that it has a lag, until it commits or is replaced", () => {
   const seen = new Observations()
-  const steps = [at(5, 5), at(5, 6), at(5, 9), at(5, 9), at(6, 9), at(6, 9), at(6, 9, "b"), at(6, 9, null), at(6, 9, null)]
+  const steps = [
+    at(5, 5),
+    at(5, 6),
+    at(5, 9),
+    at(5, 9),
+    at(6, 9),
+    at(6, 9),
+    at(6, 9, "b"),
+    at(6, 9, null),
+    at(6, 9, null),
+  ]
   assert.deepEqual(
     steps.map((partitions, index) => seen.observe("g", partitions, index * 10).stalledMs[0]),
     [0, 0, 10, 20, 0, 10, 0, 0, 0],
