@@ -7,11 +7,12 @@ import { Lookup } from "../../client/lookup.js"
 import { batchOf } from "../../node/fixtures/broker-world.js"
 import { Errors } from "../../protocol/errors.js"
 import { type ConsoleCaller, inConsoleWorld } from "../fixtures/console-world.js"
-import type { UserClients } from "../handler.js"
+import type { Shared, UserClients } from "../handler.js"
 import type { OffsetMove } from "../shared/groups.js"
 import { groupHandlers } from "./groups.js"
 import { askOttla, quickAdmin } from "./requests.js"
 
+const shared = {} as Shared
 const settings = { "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2" }
 
 /** The topic "t" has two partitions with ten records each, one per second. The group "g" has committed 4 and 10. */
@@ -216,9 +217,12 @@ test("in a cluster, the requests do not grow with the groups, and a lost broker 
       requests++
       return ask(...given)
     }
-    assert.equal((await groupHandlers["groups.list"].run(clients, {})).filter(({ lag }) => lag === 3).length, 60)
+    assert.equal(
+      (await groupHandlers["groups.list"].run(clients, {}, shared)).filter(({ lag }) => lag === 3).length,
+      60,
+    )
     assert.ok(requests <= 3 * 10, `${requests} requests`)
-    const describeOne = () => groupHandlers["groups.describe"].run(clients, { group: "g0" })
+    const describeOne = () => groupHandlers["groups.describe"].run(clients, { group: "g0" }, shared)
     assert.deepEqual(
       (await describeOne()).partitions.map(({ lagMs }) => lagMs !== null),
       [true, true, true],
@@ -245,12 +249,12 @@ test("groups of types that have no description are listed and have a page", () =
       coordinator: 1,
     }))
     Object.assign(quickAdmin(clients), { listGroups: async () => [...(await clients.admin.listGroups()), ...others] })
-    const listed = await groupHandlers["groups.list"].run(clients, {})
+    const listed = await groupHandlers["groups.list"].run(clients, {}, shared)
     assert.deepEqual(
       listed.map(({ type, members, lag }) => `${type} ${members} ${lag}`),
       ["classic 0 6", "share null null", "streams null null"],
     )
-    const { state, mayMoveOffsets } = await groupHandlers["groups.describe"].run(clients, { group: "share" })
+    const { state, mayMoveOffsets } = await groupHandlers["groups.describe"].run(clients, { group: "share" }, shared)
     assert.deepEqual([state, mayMoveOffsets], ["Stable", false])
     lookup.close()
   }))

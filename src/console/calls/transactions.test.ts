@@ -3,10 +3,11 @@ import { test } from "node:test"
 import { ClientCore } from "../../client/core.js"
 import { Lookup } from "../../client/lookup.js"
 import { type ConsoleCaller, inConsoleWorld } from "../fixtures/console-world.js"
-import type { UserClients } from "../handler.js"
+import type { Shared, UserClients } from "../handler.js"
 import { quickAdmin } from "./requests.js"
 import { transactionHandlers } from "./transactions.js"
 
+const shared = {} as Shared
 const settings = { "transaction.state.log.num.partitions": "1" }
 
 const inWorld = (story: (c: ConsoleCaller, client: ClientCore) => Promise<void>) =>
@@ -58,9 +59,11 @@ test("only a transaction that its coordinator does not list hangs and can be abo
       (await clients.admin.listTransactions()).filter(({ transactionalId }) => transactionalId !== "lost")
     Object.assign(quickAdmin(clients), { listTransactions })
     const hanging = async () =>
-      (await transactionHandlers["transactions.findHanging"].run(clients, {})).hanging.map((each) => each.startOffset)
+      (await transactionHandlers["transactions.findHanging"].run(clients, {}, shared)).hanging.map(
+        (each) => each.startOffset,
+      )
     const abort = (startOffset: number) =>
-      transactionHandlers["transactions.abortHanging"].run(clients, { topic: "t", partition: 0, startOffset })
+      transactionHandlers["transactions.abortHanging"].run(clients, { topic: "t", partition: 0, startOffset }, shared)
     await client.producer({ transactionalId: "lost" }).transaction(async (lost) => {
       await lost.send({ topic: "t", value: "v" })
       await client.producer({ transactionalId: "running" }).transaction(async (running) => {
