@@ -14,7 +14,7 @@ import { host, type Server, watchStart } from "../systems.js"
 export const runs = 5
 const schemas = 10_000
 const versions = 100
-const starts = 31
+export const starts = 31
 const connections = 64
 const lookupSeconds = 2
 const lastCommitWithoutRegistry = "274c69436f064a583b7a90a56f83f0fbe270500f"
@@ -94,9 +94,9 @@ async function limitRate(processes: Processes, body: string): Promise<number> {
   return lookupRate(processes, (server.address() as AddressInfo).port).finally(() => server.close())
 }
 
-/** The difference of the medians, in ms. */
-async function addedStartMs(processes: Processes, root: string, work: string): Promise<number> {
-  const roots = [root, await buildCommit(processes, root, work, lastCommitWithoutRegistry)]
+/** The median of this build minus that of the commit, in ms. */
+export async function addedStartMs(processes: Processes, root: string, work: string, commit: string): Promise<number> {
+  const roots = [root, await buildCommit(processes, root, work, commit)]
   const found = roots.map((): number[] => [])
   for (let run = 0; run < starts; run++)
     for (const index of run % 2 === 0 ? [0, 1] : [1, 0]) {
@@ -151,7 +151,7 @@ export async function serverTable(processes: Processes, root: string, work: stri
     ]),
     row(
       `start of a broker, minus that of the last commit without a registry (${starts} runs)`,
-      await addedStartMs(processes, root, work),
+      await addedStartMs(processes, root, work, lastCommitWithoutRegistry),
       "ms",
       5,
     ),

@@ -1,0 +1,111 @@
+/**
+ * `npm run bench:console`: measures the web console in Chromium, and writes the section in docs/performance.md.
+ * `--no-write` keeps the page.
+ */
+import { mkdirSync } from "node:fs"
+import { join } from "node:path"
+import { setTimeout as pause } from "node:timers/promises"
+import { Client } from "../../src/client/index.js"
+import { launchChromium } from "../../src/console/browser/fixtures/chromium.js"
+import { cpuSeconds, machineLine } from "../machine.js"
+import { writeSection } from "../page.js"
+import { Processes } from "../processes.js"
+import { addedStartMs, startBroker, starts } from "../registry/server.js"
+import { median } from "../statistics.js"
+import { firstPage, framesPerSecond, openPage, otherPageMs } from "./browsing.js"
+import { runShop } from "./shop.js"
+
+const runs = 5
+const cpuMs = 30_000
+const partitions = 10_000
+const lastCommitWithoutConsole = "22c145c3ee491619ea4fd784517fa1c161831697"
+const places = [
+  ...["topics", "topics/orders", "topics/orders?tab=partitions", "topics/orders?tab=charts", "groups"],
+  ...["groups/shipping", "brokers", "schemas", "schemas/orders-value", "transactions", "security"],
+]
+
+const root = process.cwd()
+const work = join(root, "bench", ".work", "console")
+mkdirSync(work, { recursive: true })
+const processes = new Processes()
+const lines = ["| work | measured | target |", "|---|---:|---|"]
+
+function row(title: string, value: number, unit: string, limit?: number, isMinimum = false): void {
+  const verdict = (isMinimum ? value >= limit! : value <= limit!) ? "met" : "missed"
+  const target = limit === undefined ? "" : `${isMinimum ? ">=" : "<="} ${limit} (${verdict})`
+  lines.push(`| ${title} | ${value.toFixed(unit === "%" ? 1 : 0)} ${unit} | ${target} |`)
+  process.stderr.write(`${lines.at(-1)}\n`)
+}
+
+async function medianOf(measure: () => Promise<number>): Promise<number> {
+  const found: number[] = []
+  while (found.length < runs) found.push(await measure())
+  return median(found)!
+}
+
+async function measurePages(): Promise<void> {
+  const [broker, browser] = [await startBroker(processes, root, work, true), await launchChromium()]
+  const { url } = broker
+  const bootstrap = `127.0.0.1:${broker.port}`
+  const percentOfCore = async (place?: string): Promise<number> => {
+    const page = place === undefined ? undefined : await openPage(browser, `${url}/#/${place}`)
+    const before = cpuSeconds(broker.pid)!
+    await pause(cpuMs)
+    const seconds = cpuSeconds(broker.pid)! - before
+    await page?.close()
+    return (seconds * 1000 * 100) / cpuMs
+  }
+  const pageCosts = async (cluster: string, open: readonly string[]): Promise<void> => {
+    const idle = await percentOfCore()
+    row(`${cluster}: share of a core without an open page`, idle, "%")
+    for (const place of open) row(`the same: added by \`#/${place}\``, (await percentOfCore(place)) - idle, "%", 1)
+  }
+  try {
+    const stop = await runShop(bootstrap, url)
+    await pause(10_000)
+    await stop()
+    const { ms, bytes } = await firstPage(browser, url)
+    row("first page, in a new browser and a broker that has served none", ms, "ms", 1000)
+    row("its size on the network", bytes / 1000, "kB", 150)
+    const page = await openPage(browser, url)
+    const times: [number, string][] = []
+    for (const place of places) times.push([await medianOf(() => otherPageMs(page, url, place)), place])
+    const [slowestMs, slowest] = times.sort(([a], [b]) => b - a)[0]!
+    row(
+      `${places.length} other pages, from the click until they have their data`,
+      median(times.map(([t]) => t))!,
+      "ms",
+      100,
+    )
+    row(`the slowest of them, \`#/${slowest}\``, slowestMs, "ms", 100)
+    await page.goto("about:blank")
+    await pageCosts("21 partitions", ["", "topics/orders", "groups/shipping"])
+
+    await using client = new Client({ bootstrap })
+    const [created] = await client.admin().createTopics([{ name: "wide", partitions }], { timeoutMs: 120_000 })
+    if (created!.error !== undefined) throw created!.error
+    await client
+      .producer()
+      .sendAll(Array.from({ length: partitions }, (_, partition) => ({ topic: "wide", partition, value: "v" })))
+    for (const place of ["topics", "topics/wide", "topics/wide?tab=partitions"])
+      row(`10,000 partitions: \`#/${place}\``, await medianOf(() => otherPageMs(page, url, place)), "ms")
+    row("scrolling its 10,000 rows", await medianOf(() => framesPerSecond(page)), "frames/s", 50, true)
+    await page.close()
+    await pageCosts("10,000 partitions", ["", "topics/wide?tab=partitions"])
+  } finally {
+    await Promise.all([browser.close(), broker.kill()])
+  }
+}
+
+await measurePages()
+const addedMs = await addedStartMs(processes, root, work, lastCommitWithoutConsole)
+row(`start of a broker, minus that of the last commit without a console (${starts} runs)`, addedMs, "ms", 5)
+
+const text = `\`npm run bench:console\` measures one broker and a headless Chromium without a GPU on the same machine. Times of other pages are medians of ${runs} runs. The broker's CPU is measured for ${cpuMs / 1000} s without clients.
+
+${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.
+
+${lines.join("\n")}
+`
+process.stdout.write(text)
+if (!process.argv.includes("--no-write")) writeSection(root, "Console", text)

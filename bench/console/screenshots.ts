@@ -1,0 +1,32 @@
+/** `npm run screenshots [-- SECONDS]`: writes the pictures of the console in docs/images, after a load of this duration. */
+import { join } from "node:path"
+import { setTimeout as pause } from "node:timers/promises"
+import { launchChromium, settled } from "../../src/console/browser/fixtures/chromium.js"
+import { startBroker } from "../../src/console/browser/fixtures/servers.js"
+import { runShop } from "./shop.js"
+
+const pictures = [
+  { name: "overview", place: "", colorScheme: "light" },
+  { name: "records", place: "topics/orders", colorScheme: "light" },
+  { name: "group", place: "groups/shipping", colorScheme: "dark" },
+  { name: "schema", place: "schemas/orders-value", colorScheme: "light" },
+] as const
+/** Time for the calls that follow the first one of a page. */
+const completeMs = 3000
+
+const [broker, browser] = await Promise.all([startBroker(), launchChromium()])
+try {
+  const stop = await runShop(broker.bootstrap, broker.url)
+  await pause(Number(process.argv[2] ?? 300) * 1000)
+  for (const { name, place, colorScheme } of pictures) {
+    const page = await browser.newPage({ viewport: { width: 1200, height: 760 }, colorScheme, timezoneId: "UTC" })
+    await page.goto(`${broker.url}/#/${place}`)
+    await settled(page)
+    await pause(completeMs)
+    await page.screenshot({ path: join("docs", "images", `console-${name}.png`) })
+    await page.close()
+  }
+  await stop()
+} finally {
+  await Promise.all([browser.close(), broker.stop()])
+}
