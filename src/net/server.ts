@@ -48,7 +48,6 @@ export class Server {
     private readonly hooks: ServerHooks = {},
   ) {}
 
-  /** Number of open connections. */
   get connections(): ReadonlySet<ServerConnection> {
     return this.#connections
   }

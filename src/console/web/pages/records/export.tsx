@@ -27,7 +27,7 @@ export function ExportButton(props: ExportProps) {
   const [isOpen, setOpen] = useState(false)
   return (
     <>
-      <button type="button" onClick={() => setOpen(true)}>
+      <button type="button" aria-haspopup="dialog" onClick={() => setOpen(true)}>
         Export
       </button>
       {isOpen && (
