@@ -8,9 +8,10 @@
  *   limits buffered BYTES FILE...   one process for each file appends and syncs
  *   limits direct BYTES FILE...     the same with O_DIRECT, if the file system has it
  *   limits relay ROUNDS FILE        a record goes to another process, which appends it, syncs and sends it back
+ *   limits serve READERS FILE       stores the records of many connections, and sends them to the first READERS ones
  *
  * Prints seconds, and the CPU seconds of the sender or of the writers. `relay` prints a line for each round: the ms of
- * the whole round and of the sync.
+ * the whole round and of the sync. `serve` prints its port, and ends with the first closed connection.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -21,6 +22,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/sendfile.h>
@@ -97,7 +99,7 @@ static int listen_at(const char *host, struct sockaddr_in *address) {
   *address = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = inet_addr(host)};
   socklen_t length = sizeof *address;
   int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (bind(listener, (struct sockaddr *)address, length) < 0 || listen(listener, 1) < 0) fail("listen");
+  if (bind(listener, (struct sockaddr *)address, length) < 0 || listen(listener, SOMAXCONN) < 0) fail("listen");
   getsockname(listener, (struct sockaddr *)address, &length);
   /* `accept` fails after this time if the reader does not start. */
   setsockopt(listener, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){.tv_sec = 30}, sizeof(struct timeval));
@@ -201,6 +203,50 @@ static void relay(long long rounds, const char *path) {
   wait_for_children();
 }
 
+enum { connections_max = 256, request_bytes = 232, answer_bytes = 60, requests_max = 256 };
+
+static void write_all(int out, const char *bytes, size_t count) {
+  if (write(out, bytes, count) != (ssize_t)count) fail("write");
+}
+
+/* Each round reads what has arrived, appends and syncs it, and then answers. Frames begin with their size. */
+static void serve(int readers, const char *path) {
+  static char answers[requests_max * answer_bytes], round[4 + connections_max * requests_max * request_bytes];
+  for (int index = 0; index < requests_max; index++) answers[index * answer_bytes + 3] = answer_bytes - 4;
+  struct sockaddr_in address;
+  int listener = listen_at("127.0.0.1", &address), file = open(path, O_CREAT | O_TRUNC | O_WRONLY | O_DSYNC, 0600);
+  int poll = epoll_create1(0), all[connections_max], count = 0, requests[connections_max];
+  epoll_ctl(poll, EPOLL_CTL_ADD, listener, &(struct epoll_event){EPOLLIN, {.fd = listener}});
+  printf("%d\n", ntohs(address.sin_port));
+  fflush(stdout);
+  for (struct epoll_event events[connections_max];;) {
+    int ready = epoll_wait(poll, events, connections_max, -1);
+    uint32_t have = 0;
+    for (int index = 0; index < ready; index++) {
+      int from = events[index].data.fd;
+      requests[index] = 0;
+      if (from == listener) {
+        if (count == connections_max || (all[count] = accept(listener, 0, 0)) < 0) fail("accept");
+        setsockopt(all[count], IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+        epoll_ctl(poll, EPOLL_CTL_ADD, all[count], &(struct epoll_event){EPOLLIN, {.fd = all[count]}});
+        count++;
+        continue;
+      }
+      ssize_t got = read(from, round + 4 + have, requests_max * request_bytes), rest = -got % request_bytes;
+      if (got <= 0) return;
+      if (rest != 0) got += recv(from, round + 4 + have + got, request_bytes + rest, MSG_WAITALL);
+      requests[index] = got / request_bytes;
+      have += got;
+    }
+    if (have == 0) continue;
+    write_all(file, round + 4, have);
+    memcpy(round, &(uint32_t){htonl(have)}, 4);
+    for (int index = 0; index < readers; index++) write_all(all[index], round, 4 + have);
+    for (int index = 0; index < ready; index++)
+      if (requests[index] > 0) write_all(events[index].data.fd, answers, requests[index] * answer_bytes);
+  }
+}
+
 int main(int argc, char **argv) {
   if (argc < 3) return 2;
   const char *mode = argv[1];
@@ -211,6 +257,7 @@ int main(int argc, char **argv) {
   else if (strcmp(mode, "buffered") == 0 && argc >= 4) append(amount, argv + 3, argc - 3, 0);
   else if (strcmp(mode, "direct") == 0 && argc >= 4) append(amount, argv + 3, argc - 3, O_DIRECT);
   else if (strcmp(mode, "relay") == 0 && argc == 4) relay(amount, argv[3]);
+  else if (strcmp(mode, "serve") == 0 && argc == 4) serve(amount, argv[3]);
   else if (strcmp(mode, "read") == 0 && argc == 4) {
     struct sockaddr_in sender = {AF_INET, htons(atoi(argv[3])), {inet_addr(argv[2])}, {0}};
     char *buffer = filled(chunk_bytes);

@@ -266,10 +266,16 @@ const declaredRows: readonly Row[] = [
       time(
         "many-producers/p50",
         "100 producers send 20,000 single records/s, acks=all, until five groups have them: p50",
-        { limit: limits.oneRecord("p50") },
+        { limit: limits.manyRecords("p50") },
       ),
-      time("many-producers/p99", "the same: p99", { ratio: 1, absolute: 10, limit: limits.oneRecord("p99") }),
-      { id: "many-producers/cores", work: "the same: broker", unit: "cores", better: "less" },
+      time("many-producers/p99", "the same: p99", { ratio: 1, absolute: 10, limit: limits.manyRecords("p99") }),
+      {
+        id: "many-producers/cores",
+        work: "the same: broker",
+        unit: "cores",
+        better: "less",
+        limit: limits.manyRecords("cores"),
+      },
       { id: "many-producers/generator-cores", work: "the same: load generator", unit: "cores", better: "less" },
     ],
   },
@@ -559,6 +565,12 @@ const declaredRows: readonly Row[] = [
     time("limits/relay/p50", "one record over loopback, append + fdatasync, and back, in C: p50"),
     time("limits/relay/p99", "the same: p99"),
     time("limits/relay/sync-p99", "the same: the sync, p99"),
+  ]),
+  limitRow("many", [
+    time("limits/many/p50", "100 connections send 20,000 records/s, synced and sent to five readers, in C: p50"),
+    time("limits/many/p99", "the same: p99"),
+    { id: "limits/many/cores", work: "the same: server", unit: "cores", better: "less" },
+    { id: "limits/many/generator-cores", work: "the same: load generator", unit: "cores", better: "less" },
   ]),
   limitRow("syncs", [
     time("limits/sync-16k/p50", "append 16 KiB + fdatasync: the sync, p50"),

@@ -16,7 +16,7 @@ import { host } from "../systems.js"
 import { pause } from "./coordinator.js"
 import { PipelinedConnection } from "./pipelined-connection.js"
 import { ReadingGroup } from "./reading-group.js"
-import type { GroupEvent, SingleRecordsTask } from "./tasks.js"
+import type { BareRecordsTask, GroupEvent, SingleRecordsTask } from "./tasks.js"
 
 const acksAll = -1
 const produceTimeoutMs = 120_000
@@ -29,6 +29,49 @@ export async function singleRecords(task: SingleRecordsTask, report: (event: Gro
   const groups = await ReadingGroup.joinAll(task)
   const producers: Producer[] = []
   while (producers.length < task.producers) producers.push(await openProducer(task, producers.length % task.partitions))
+  await measure(task, producers, groups, report)
+  await Promise.all(groups.map((group) => group.leave()))
+}
+
+/** As in `limits.c`: the size of a Produce request with one record of 100 bytes. */
+const bareRequestBytes = 232
+
+export async function bareRecords(task: BareRecordsTask, report: (event: GroupEvent) => void): Promise<void> {
+  const open = (onAnswer: (frame: Buffer) => void) =>
+    PipelinedConnection.open(host, task.port, { onAnswer, onDrained: () => {}, onGone: () => process.exit(1) })
+  const readers: Reader[] = []
+  while (readers.length < task.groups) {
+    let onFrame = (_: Buffer): void => {}
+    await open((frame) => onFrame(frame))
+    const read: Reader["read"] = (records, visit) =>
+      new Promise((resolve) => {
+        onFrame = (frame) => {
+          for (let at = 0; at < frame.length; at += bareRequestBytes, records--) visit(frame, at, at + bareRequestBytes)
+          if (records === 0) resolve()
+        }
+      })
+    readers.push({ read })
+  }
+  const producers: Producer[] = []
+  while (producers.length < task.producers) {
+    const connection = await open(() => {})
+    producers.push((plannedMs) => {
+      const bytes = Buffer.allocUnsafe(bareRequestBytes)
+      bytes.writeDoubleLE(plannedMs, bareRequestBytes - plannedTimeFromEnd)
+      connection.send(bytes)
+    })
+  }
+  await measure(task, producers, readers, report)
+}
+
+type Reader = Pick<ReadingGroup, "read">
+
+async function measure(
+  task: SingleRecordsTask | BareRecordsTask,
+  producers: readonly Producer[],
+  groups: readonly Reader[],
+  report: (event: GroupEvent) => void,
+): Promise<void> {
   const leadInRecords = task.leadInSeconds * task.recordsPerSecond
   const steadyRecords = task.steadySeconds * task.recordsPerSecond
   const records = leadInRecords + steadyRecords
@@ -61,7 +104,6 @@ export async function singleRecords(task: SingleRecordsTask, report: (event: Gro
   if (measured !== latenciesMs.length) throw new Error(`${measured} of ${latenciesMs.length} latencies were measured`)
   const [p50Ms, p99Ms] = [quantile(latenciesMs, 0.5)!, quantile(latenciesMs, 0.99)!]
   report({ event: "latencies", p50Ms, p99Ms, cores: (user + system) / 1e6 / seconds })
-  await Promise.all(groups.map((group) => group.leave()))
 }
 
 /** Sends one record with this planned time. */

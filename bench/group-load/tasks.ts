@@ -81,7 +81,19 @@ export interface SingleRecordsTask extends ReadingTask {
   readonly steadySeconds: number
 }
 
-export type GroupTask = HeartbeatTask | SettleTask | CommitTask | StoreTask | ReadAllTask | SingleRecordsTask
+/** The same without Kafka's protocol, for `limits serve`. */
+export interface BareRecordsTask extends Omit<SingleRecordsTask, "task" | "topic" | "partitions" | "recordBytes"> {
+  readonly task: "bare-records"
+}
+
+export type GroupTask =
+  | HeartbeatTask
+  | SettleTask
+  | CommitTask
+  | StoreTask
+  | ReadAllTask
+  | SingleRecordsTask
+  | BareRecordsTask
 
 export type GroupEvent =
   | { readonly event: "steady" }

@@ -7,7 +7,7 @@ import { commits, store } from "./commits.js"
 import { keepAlive } from "./heartbeats.js"
 import { readAll } from "./read-all.js"
 import { settle } from "./settle.js"
-import { singleRecords } from "./single-records.js"
+import { bareRecords, singleRecords } from "./single-records.js"
 import type { GroupEvent, GroupTask } from "./tasks.js"
 
 const report = (event: GroupEvent): void => {
@@ -30,6 +30,9 @@ switch (task.task) {
     break
   case "single-records":
     await singleRecords(task, report)
+    break
+  case "bare-records":
+    await bareRecords(task, report)
     break
   case "store":
     await store(task)

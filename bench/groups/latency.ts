@@ -23,10 +23,8 @@ import { partitions } from "./stream.js"
 
 const recordBytes = 100
 const acksAll = -1
-const producers = 100
-const recordsPerSecond = 20_000
-/** The process of the load is new in each run, and its own code must be compiled first. */
-const leadInSeconds = 2
+/** The process of the load is new in each run, and its own code must be compiled during the lead-in. */
+export const manyLoad = { producers: 100, recordsPerSecond: 20_000, groups: readingGroups, leadInSeconds: 2 } as const
 const leadInRounds = 200
 
 export function latency(context: Context): Promise<void> {
@@ -58,8 +56,7 @@ async function manyTask(
 ): Promise<SingleRecordsTask> {
   const topic = `many.${name}`
   await client.createTopic(topic, partitions)
-  const load = { producers, recordsPerSecond, recordBytes, groups: readingGroups }
-  return { task: "single-records", port: server.port, topic, partitions, ...load, leadInSeconds, steadySeconds }
+  return { task: "single-records", port: server.port, topic, partitions, recordBytes, ...manyLoad, steadySeconds }
 }
 
 async function manyProducers(context: Context, system: System, server: Server, task: SingleRecordsTask): Promise<void> {

@@ -9,9 +9,12 @@ import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { type Context, warm } from "../context.js"
-import { dropCaches, settleDisk, warmMemory, writeFile } from "../machine.js"
+import { runGroupLoad } from "../group-load/start-worker.js"
+import { cpuSeconds, dropCaches, settleDisk, warmMemory, writeFile } from "../machine.js"
+import { stop } from "../processes.js"
 import { quantile } from "../statistics.js"
 import { host } from "../systems.js"
+import { manyLoad } from "./latency.js"
 
 const workerPath = fileURLToPath(new URL("../limit-worker.js", import.meta.url))
 const fileBytes = 1_000_000_000
@@ -31,6 +34,7 @@ const programs: readonly { readonly row: string; readonly readsFile?: true; read
   { row: "limit-socket", run: socket },
   { row: "limit-disk", run: disk },
   { row: "limit-relay", run: relay },
+  { row: "limit-many", run: many },
   { row: "limit-syncs", run: syncs },
   { row: "limit-sync-beside", run: syncBeside },
   { row: "limit-copy", readsFile: true, run: copy },
@@ -133,6 +137,29 @@ async function relay(context: Context): Promise<void> {
   context.samples.add("limits/relay/p50", "limit", quantile(wholeMs!, 0.5))
   context.samples.add("limits/relay/p99", "limit", quantile(wholeMs!, 0.99))
   context.samples.add("limits/relay/sync-p99", "limit", quantile(syncMs!, 0.99))
+}
+
+async function many({ processes, limits: program, directory, samples, quick }: Context): Promise<void> {
+  if ("missing" in program) throw new Missing(program.missing)
+  const path = join(directory, "many")
+  const server = processes.start(program.path, ["serve", String(manyLoad.groups), path])
+  const add = (figure: string, value: number) => samples.add(`limits/many/${figure}`, "limit", value)
+  try {
+    const [port] = (await once(server.stdout!, "data")) as [Buffer]
+    const task = { task: "bare-records", port: Number(port), ...manyLoad, steadySeconds: quick ? 3 : 6 } as const
+    let before = 0
+    await runGroupLoad(processes, task, (event) => {
+      if (event.event === "steady") before = cpuSeconds(server.pid!) ?? 0
+      if (event.event === "done") add("cores", ((cpuSeconds(server.pid!) ?? 0) - before) / event.seconds)
+      if (event.event !== "latencies") return
+      add("p50", event.p50Ms)
+      add("p99", event.p99Ms)
+      add("generator-cores", event.cores)
+    })
+  } finally {
+    await stop(server, "SIGKILL")
+    rmSync(path, { force: true })
+  }
 }
 
 interface Syncs {
