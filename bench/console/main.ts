@@ -56,6 +56,8 @@ async function measurePages(): Promise<void> {
     return (seconds * 1000 * 100) / cpuMs
   }
   const pageCosts = async (cluster: string, open: readonly string[]): Promise<void> => {
+    // The broker first finishes the work that new topics and records cause.
+    await pause(cpuMs)
     const idle = await percentOfCore()
     row(`${cluster}: share of a core without an open page`, idle, "%")
     for (const place of open) row(`the same: added by \`#/${place}\``, (await percentOfCore(place)) - idle, "%", 1)

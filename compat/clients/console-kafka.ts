@@ -22,11 +22,15 @@ export const consoleKafka: Check = {
       "offsets.topic.num.partitions": "3",
       "transaction.state.log.num.partitions": "3",
     })
+    let log = ""
+    for (const stream of [kafka.child.stdout!, kafka.child.stderr!])
+      stream.on("data", (bytes: Buffer) => (log += bytes))
     try {
       const words = ["console/browser", process.env.OTTLA_CONSOLE_TESTS ?? ""]
       const options = { cwd: repository, env: { OTTLA_TEST_KAFKA: kafka.bootstrap }, timeoutMs: testsMsMax }
       const { code, stdout } = await run(process.execPath, ["scripts/test.mjs", ...words], options)
       expect(code === 0, stdout)
+      expect(!/Unexpected api key/.test(log), "Apache Kafka has got a request that only Ottla has")
       const [passed, skipped] = ["pass", "skipped"].map((name) => new RegExp(`${name} (\\d+)`).exec(stdout)?.[1])
       return `${passed} tests passed; ${skipped} apply only to Ottla`
     } finally {

@@ -29,13 +29,14 @@ export function parseSeededTopic(text: string): SeededTopic {
 }
 
 export async function dev({ port, data, topic = [], set = [] }: DevFlags): Promise<void> {
-  await startServer({
+  const options = {
     brokers: 1,
     insecure: false,
     log: "text",
     logLevel: "warn",
     set: [`listeners=PLAINTEXT://127.0.0.1:${port}`, `log.dirs=${data}`, ...set],
-  })
+  } as const
+  await startServer(options, (url) => say(`the console is at ${url}`))
   // `server start` has printed the reason.
   if (process.exitCode !== undefined) return
   const bootstrap = `127.0.0.1:${port}`

@@ -31,7 +31,8 @@ export interface StartOptions extends SettingsFlags {
 
 const exitUsage = 2
 
-export async function startServer(options: StartOptions): Promise<void> {
+/** `onConsole` gets the address of the console, if there is one. */
+export async function startServer(options: StartOptions, onConsole?: (url: string) => void): Promise<void> {
   outliveReaders()
   const say = (line: string) => process.stderr.write(`${line}\n`)
   let input: SettingsInput
@@ -60,6 +61,7 @@ export async function startServer(options: StartOptions): Promise<void> {
     const http = await HttpGateway.listen(env, httpSettings(config, options.insecure))
     if (count === 1) await startNode(env, config, options, http)
     else await startMachine(env, config, input, options, count, http)
+    if (http.urls.length > 0 && config.bool("ottla.console.enable")) onConsole?.(http.urls[0]!)
   } catch (thrown) {
     const error = startError(thrown)
     const isForUser = error instanceof StartError || error instanceof HttpStartError || count > 1

@@ -6,7 +6,7 @@ import type { Handlers, UserClients } from "../handler.js"
 import { listBrokers } from "../load/brokers.js"
 import type { ClusterCalls, Replica } from "../shared/cluster.js"
 import { summaryOf } from "./cluster/summary.js"
-import { askBroker, metadataOf } from "./topics/brokers.js"
+import { askBroker, metadataOf } from "./brokers.js"
 
 const broker = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(2 ** 31 - 1))
 

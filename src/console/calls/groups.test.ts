@@ -10,7 +10,7 @@ import { type ConsoleCaller, inConsoleWorld } from "../fixtures/console-world.js
 import type { Shared, UserClients } from "../handler.js"
 import type { OffsetMove } from "../shared/groups.js"
 import { groupHandlers } from "./groups.js"
-import { askOttla, quickAdmin } from "./requests.js"
+import { quickAdmin } from "./requests.js"
 
 const shared = {} as Shared
 const settings = { "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2" }
@@ -257,12 +257,4 @@ test("groups of types that have no description are listed and have a page", () =
     const { state, mayMoveOffsets } = await groupHandlers["groups.describe"].run(clients, { group: "share" }, shared)
     assert.deepEqual([state, mayMoveOffsets], ["Stable", false])
     lookup.close()
-  }))
-
-test("a request that only Ottla has is not repeated after another broker has refused it", () =>
-  inConsoleWorld(async ({ g }) => {
-    const clients = { env: g.t.clients.env } as UserClients
-    let requests = 0
-    const ask = () => Promise.reject(new BrokerError(Errors.UNSUPPORTED_VERSION, `request ${++requests}`))
-    assert.deepEqual([await askOttla(clients, ask), await askOttla(clients, ask), requests], [undefined, undefined, 1])
   }))

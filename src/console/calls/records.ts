@@ -8,7 +8,7 @@ import { recordDetail } from "../records/detail.js"
 import { readPage, readTail } from "../records/pages.js"
 import { produce } from "../records/produce.js"
 import { filterLengthMax, pageRecordsMax, type RecordCalls, recordFormats } from "../shared/records.js"
-import { allows } from "./topics/brokers.js"
+import { allows } from "./brokers.js"
 
 const int32Max = 0x7fffffff
 const headersMax = 10_000

@@ -5,7 +5,8 @@ import { ClientError } from "../../client/errors.js"
 import { Problem } from "../../http/problem.js"
 import { Errors } from "../../protocol/errors.js"
 import { perUser, type UserClients } from "../handler.js"
-import { answerMsMax, metadataOf } from "./topics/brokers.js"
+import { listBrokers } from "../load/brokers.js"
+import { answerMsMax, metadataOf } from "./brokers.js"
 
 /** Kafka's limit for the length of a text. */
 export const nameSchema = v.pipe(v.string(), v.maxLength(32_767))
@@ -31,20 +32,6 @@ export async function lacksTopic(clients: UserClients, topic: string): Promise<b
   return (await metadataOf(clients, [topic])).topics[0]?.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION
 }
 
-/** A broker of Ottla that stops also closes the connection, so the request is tried again after this time. */
-const otherBrokerMs = 3_600_000
-const otherBroker = perUser(() => ({ untilMs: Number.NEGATIVE_INFINITY }))
-
-/** Sends a request that only Ottla has. Undefined: the brokers lack it. Apache Kafka logs an error for each attempt. */
-export async function askOttla<T>(clients: UserClients, ask: () => Promise<T>): Promise<T | undefined> {
-  const known = otherBroker(clients)
-  const nowMs = clients.env.clock.monotonicMs()
-  if (nowMs < known.untilMs) return undefined
-  try {
-    return await ask()
-  } catch (error) {
-    if (!hasCode(error, "UNSUPPORTED_VERSION")) throw error
-    known.untilMs = nowMs + otherBrokerMs
-    return undefined
-  }
-}
+/** Sends a request that only Ottla has. Undefined: the brokers lack it. Apache Kafka would log an error for it. */
+export const askOttla = async <T>({ lookup }: UserClients, ask: () => Promise<T>): Promise<T | undefined> =>
+  (await listBrokers(lookup.cluster)).describesLoad ? ask() : undefined

@@ -8,7 +8,7 @@ import { operationsOf, subjectOf } from "../../security/acl-rules.js"
 import type { Handlers, UserClients } from "../handler.js"
 import type { Acl, Listing, SecurityCalls, ThrottledClient } from "../shared/security.js"
 import { accepted, askOttla, hasCode, nameSchema, quickAdmin, refused } from "./requests.js"
-import { clusterAllows } from "./topics/brokers.js"
+import { clusterAllows } from "./brokers.js"
 
 const refusals = new Map<string, Listing<never>["refusal"]>([
   ["SECURITY_DISABLED", "disabled"],

@@ -15,7 +15,7 @@ import {
   quickAdmin,
   refused,
 } from "./requests.js"
-import { clusterAllows, metadataOf } from "./topics/brokers.js"
+import { clusterAllows, metadataOf } from "./brokers.js"
 
 const isOpen = ({ state }: { readonly state: string }): boolean => state === "Ongoing" || state.startsWith("Prepare")
 

@@ -5,7 +5,7 @@ import { BrokerError } from "../../client/errors.js"
 import { Errors } from "../../protocol/errors.js"
 import { describeCluster } from "../../protocol/messages/describe-cluster.js"
 import { metadata } from "../../protocol/messages/metadata.js"
-import { allows } from "../calls/topics/brokers.js"
+import { allows } from "../calls/brokers.js"
 import { askAny } from "./ask.js"
 
 export interface BrokerList {

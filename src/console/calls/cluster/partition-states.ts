@@ -2,7 +2,7 @@
 import type { PartitionState } from "../../../client/admin/cluster-state.js"
 import { nameOf } from "../../../client/admin/routing.js"
 import type { UserClients } from "../../handler.js"
-import { allows, answerMsMax, type TopicMetadata, withoutResult } from "../topics/brokers.js"
+import { allows, answerMsMax, type TopicMetadata, withoutResult } from "../brokers.js"
 
 const setting = "min.insync.replicas"
 const options = { timeoutMs: answerMsMax }

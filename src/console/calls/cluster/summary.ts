@@ -9,7 +9,7 @@ import { healthOf, type Problem } from "../../../client/admin/health.js"
 import { ClientError } from "../../../client/errors.js"
 import type { UserClients } from "../../handler.js"
 import type { Broker, ClusterSummary, HealthProblem, Quorum, QuorumNode } from "../../shared/cluster.js"
-import { answerMsMax, clusterAllows, metadataOf } from "../topics/brokers.js"
+import { answerMsMax, clusterAllows, metadataOf } from "../brokers.js"
 import { partitionStates } from "./partition-states.js"
 
 const namedTopicsMax = 10

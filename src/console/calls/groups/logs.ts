@@ -3,7 +3,7 @@ import { Errors } from "../../../protocol/errors.js"
 import type { UserClients } from "../../handler.js"
 import type { Place } from "../../shared/groups.js"
 import { quickAdmin } from "../requests.js"
-import { metadataOf } from "../topics/brokers.js"
+import { metadataOf } from "../brokers.js"
 
 /** An unknown offset and a missing leader are -1. */
 export interface Log extends Place {

@@ -10,7 +10,7 @@ import { Errors } from "../../../protocol/errors.js"
 import { fetch } from "../../../protocol/messages/fetch.js"
 import { batchEnd } from "../../../protocol/record-batch.js"
 import { perUser, type UserClients } from "../../handler.js"
-import { askBroker, withoutResult } from "../topics/brokers.js"
+import { askBroker, withoutResult } from "../brokers.js"
 import type { Log } from "./logs.js"
 
 const rounds = [

@@ -4,7 +4,7 @@ import { SchemaRegistryError } from "../../../client/schema/errors.js"
 import { compatibilityLevels } from "../../../schema/compatibility.js"
 import type { Handlers } from "../../handler.js"
 import type { SchemaCalls } from "../../shared/schemas.js"
-import { withoutResult } from "../topics/brokers.js"
+import { withoutResult } from "../brokers.js"
 import { newSchema, schemaNumber, subject } from "./inputs.js"
 
 export const changeHandlers: Handlers<Pick<SchemaCalls, `schemas.${"register" | "setCompatibility" | "delete"}`>> = {

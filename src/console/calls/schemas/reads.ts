@@ -9,7 +9,7 @@ import { schemaLines } from "../../../schema/schema-lines.js"
 import { type OperationName, subjectResource } from "../../../security/acl.js"
 import type { Handlers, UserClients } from "../../handler.js"
 import { type SchemaCalls, type SchemaContent, summariesMax } from "../../shared/schemas.js"
-import { allows, clusterAllows, topicOperations } from "../topics/brokers.js"
+import { allows, clusterAllows, topicOperations } from "../brokers.js"
 import { name, newSchema, schemaNumber, subject } from "./inputs.js"
 
 /** Each referring schema needs a request. */

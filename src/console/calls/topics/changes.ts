@@ -16,7 +16,7 @@ import {
   type TopicMetadata,
   untilBrokersShow,
   withoutResult,
-} from "./brokers.js"
+} from "../brokers.js"
 import { protocolText } from "./settings.js"
 
 /** The limits of `ottla topic create`. */

@@ -4,7 +4,7 @@ import { Errors } from "../../../protocol/errors.js"
 import { describeLogDirs } from "../../../protocol/messages/describe-log-dirs.js"
 import { listOffsets } from "../../../protocol/messages/list-offsets.js"
 import type { UserClients } from "../../handler.js"
-import { answerMsMax, askBroker, type TopicMetadata } from "./brokers.js"
+import { answerMsMax, askBroker, type TopicMetadata } from "../brokers.js"
 
 export interface Log {
   start: number | null

@@ -6,7 +6,7 @@ import { Errors } from "../../../protocol/errors.js"
 import { describeConfigs } from "../../../protocol/messages/describe-configs.js"
 import type { Handlers, UserClients } from "../../handler.js"
 import type { ListedTopic, TopicCalls } from "../../shared/topics.js"
-import { allows, askAny, clusterAllows, metadataOf, type TopicMetadata, withoutResult } from "./brokers.js"
+import { allows, askAny, clusterAllows, metadataOf, type TopicMetadata, withoutResult } from "../brokers.js"
 import { logsOf } from "./logs.js"
 import { protocolText } from "./settings.js"
 

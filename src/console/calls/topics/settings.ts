@@ -4,7 +4,7 @@ import type { ConfigEntry, ConfigSource } from "../../../client/admin/configs.js
 import { describeConfigs } from "../../../protocol/messages/describe-configs.js"
 import type { Handlers, UserClients } from "../../handler.js"
 import type { Setting, SettingCalls, SettingSource, SettingsOwner } from "../../shared/settings.js"
-import { allows, answerMsMax, clusterAllows, metadataOf, topicOperations, untilBrokersShow } from "./brokers.js"
+import { allows, answerMsMax, clusterAllows, metadataOf, topicOperations, untilBrokersShow } from "../brokers.js"
 
 /** A text in Kafka's protocol has at most 32,767 bytes, and a character has up to three. */
 export const protocolText = v.pipe(v.string(), v.maxLength(10_000))

@@ -31,11 +31,13 @@ export interface RowsProps<Row> {
 
 /** As in `style.css`. */
 const rowRem = 2.25
+const heightShare = 0.72
+
 const flexibleRemMin = 12
 /** Rows above and below the visible ones. The Tab key moves into them, which scrolls the table. */
 const extraRows = 10
 /** Up to this number, all rows are in the document, so the search of the browser finds them. */
-const plainRowsMax = 100
+const plainRowsMax = 60
 
 const widthOf = <Row,>({ width, isNumber }: Column<Row>): number | undefined => width ?? (isNumber ? 8 : undefined)
 
@@ -48,7 +50,8 @@ interface Order {
 export function Rows<Row>({ label, rows, columns, keyOf, order }: RowsProps<Row> & { readonly order?: Order }) {
   const rowPx = useMemo(() => rowRem * Number.parseFloat(getComputedStyle(document.documentElement).fontSize), [])
   const [block, setBlock] = useState(0)
-  const count = rows.length <= plainRowsMax ? rows.length : Math.ceil(innerHeight / rowPx) + 2 * extraRows
+  const count =
+    rows.length <= plainRowsMax ? rows.length : Math.ceil((innerHeight * heightShare) / rowPx) + 2 * extraRows
   const first = Math.max(0, Math.min((block - 1) * extraRows, rows.length - count))
   const shown = rows.slice(first, first + count)
   const widthRem = columns.reduce((sum, column) => sum + (widthOf(column) ?? flexibleRemMin), 0)

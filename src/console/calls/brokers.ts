@@ -1,10 +1,10 @@
 /** Sends requests to brokers with a short time limit, and waits until all brokers know a change. */
-import { ClientError } from "../../../client/errors.js"
-import type { Api, RequestInputOf, ResponseOf } from "../../../protocol/message.js"
-import { describeCluster } from "../../../protocol/messages/describe-cluster.js"
-import { metadata } from "../../../protocol/messages/metadata.js"
-import { Operation, type OperationName } from "../../../security/acl.js"
-import type { UserClients } from "../../handler.js"
+import { ClientError } from "../../client/errors.js"
+import type { Api, RequestInputOf, ResponseOf } from "../../protocol/message.js"
+import { describeCluster } from "../../protocol/messages/describe-cluster.js"
+import { metadata } from "../../protocol/messages/metadata.js"
+import { Operation, type OperationName } from "../../security/acl.js"
+import type { UserClients } from "../handler.js"
 
 export type TopicMetadata = ResponseOf<typeof metadata>["topics"][number]
 
