@@ -43,6 +43,13 @@ export async function otherPageMs(page: Page, url: string, place: string): Promi
   })`)
 }
 
+export async function searchMs(page: Page, url: string, place: string): Promise<number> {
+  const firstMs = await otherPageMs(page, url, place)
+  const beganMs = performance.now()
+  await page.getByText("100 %, finished").waitFor({ timeout: 300_000 })
+  return firstMs + performance.now() - beganMs
+}
+
 /** Scrolls the first table by 100 pixels in each frame for 3 s. The screen has 60 frames per second. */
 export const framesPerSecond = (page: Page): Promise<number> =>
   page.evaluate<number>(`new Promise((resolve) => {

@@ -12,12 +12,13 @@ import { writeSection } from "../page.js"
 import { Processes } from "../processes.js"
 import { addedStartMs, startBroker, starts } from "../registry/server.js"
 import { median } from "../statistics.js"
-import { firstPage, framesPerSecond, openPage, otherPageMs } from "./browsing.js"
+import { firstPage, framesPerSecond, openPage, otherPageMs, searchMs } from "./browsing.js"
 import { runShop } from "./shop.js"
 
 const runs = 5
 const cpuMs = 30_000
 const partitions = 10_000
+const manyRecords = 2_000_000
 const lastCommitWithoutConsole = "22c145c3ee491619ea4fd784517fa1c161831697"
 const places = [
   ...["topics", "topics/orders", "topics/orders?tab=partitions", "topics/orders?tab=charts", "groups"],
@@ -84,11 +85,28 @@ async function measurePages(): Promise<void> {
     await pageCosts("21 partitions", ["", "topics/orders", "groups/shipping"])
 
     await using client = new Client({ bootstrap })
+    const producer = client.producer()
+    for (let first = 0; first < manyRecords; first += 10_000)
+      await producer.sendAll(
+        Array.from({ length: 10_000 }, (_, at) => ({
+          topic: "page-views",
+          value: JSON.stringify({ id: first + at, page: "/tea", referrer: "x".repeat(60) }),
+        })),
+      )
+    row(
+      "2 million records of 100 B: the newest",
+      await medianOf(() => otherPageMs(page, url, "topics/page-views")),
+      "ms",
+      100,
+    )
+    for (const [what, filter] of Object.entries({ text: "contains=missing", expression: "where=value.id==-1" }))
+      row(`searching all of them, ${what}`, await searchMs(page, url, `topics/page-views?${filter}`), "ms")
+
     const [created] = await client.admin().createTopics([{ name: "wide", partitions }], { timeoutMs: 120_000 })
     if (created!.error !== undefined) throw created!.error
-    await client
-      .producer()
-      .sendAll(Array.from({ length: partitions }, (_, partition) => ({ topic: "wide", partition, value: "v" })))
+    await producer.sendAll(
+      Array.from({ length: partitions }, (_, partition) => ({ topic: "wide", partition, value: "v" })),
+    )
     for (const place of ["topics", "topics/wide", "topics/wide?tab=partitions"])
       row(`10,000 partitions: \`#/${place}\``, await medianOf(() => otherPageMs(page, url, place)), "ms")
     row("scrolling its 10,000 rows", await medianOf(() => framesPerSecond(page)), "frames/s", 50, true)

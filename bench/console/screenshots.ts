@@ -1,4 +1,4 @@
-/** `npm run screenshots [-- SECONDS]`: writes the pictures of the console in docs/images, after a load of this duration. */
+/** `npm run screenshots [-- SECONDS]`: writes the pictures in docs/images, after a load of this duration. */
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 import { launchChromium, settled } from "../../src/console/browser/fixtures/chromium.js"
@@ -9,7 +9,7 @@ const pictures = [
   { name: "overview", place: "", colorScheme: "light" },
   { name: "records", place: "topics/orders", colorScheme: "light" },
   { name: "group", place: "groups/shipping", colorScheme: "dark" },
-  { name: "schema", place: "schemas/orders-value", colorScheme: "light" },
+  { name: "schema", place: "schemas/orders-value?tab=difference", colorScheme: "light" },
 ] as const
 /** Time for the calls that follow the first one of a page. */
 const completeMs = 3000

@@ -11,7 +11,7 @@ const fields = [
   { name: "cents", type: "int" },
 ] as const
 
-/** The group `billing` keeps up. `shipping` has stopped after its first records. Resolves with a function that stops. */
+/** The group `billing` keeps up. `shipping` reads only its first records. Resolves with a function that stops. */
 export async function runShop(bootstrap: string, registry: string): Promise<() => Promise<void>> {
   const client = new Client({ bootstrap, logger: {} })
   await client.admin().createTopics([

@@ -20,7 +20,7 @@ import { gatewayAccess } from "./gateway-access.js"
 import { HttpGateway, HttpStartError } from "./http-gateway.js"
 import { ProcessMetrics } from "./process-metrics.js"
 import { runUntilStopped } from "./run-until-stopped.js"
-import { chosenRegistry, registryFor } from "./schema/registry.js"
+import { chosenRegistry, transportFor } from "./schema/registry.js"
 import { exitCodeOf, reasonOf, say } from "./session.js"
 import { readText } from "./kafka/client-properties.js"
 
@@ -46,6 +46,9 @@ export type Service =
   | { readonly kind: "gateway" }
   | { readonly kind: "registry"; readonly topic: string }
   | ({ readonly kind: "console" } & ConsoleFlags)
+
+/** A page waits for these requests. */
+const registryLimits = { timeoutMs: 5000, retries: 1 }
 
 const serviceNames = { gateway: "HTTP API", registry: "schema registry", console: "console" } as const
 
@@ -117,7 +120,7 @@ async function consoleSettings(
     isAlone: true,
     isReadOnly: readOnly,
     password: process.env.OTTLA_CONSOLE_PASSWORD || undefined,
-    registry: chosenRegistry(flags).url === undefined ? undefined : await registryFor(env, flags),
+    registry: chosenRegistry(flags).url === undefined ? undefined : await transportFor(env, flags, registryLimits),
   }
 }
 

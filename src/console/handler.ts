@@ -15,6 +15,7 @@ export interface UserClients {
   readonly lookup: Lookup
   readonly admin: Admin
   readonly producer: Producer
+  /** It is replaced from time to time, which empties its cache. */
   readonly registry: RegistryClient
   /** The registry is that of this server, so the ACLs of subjects apply to the user. */
   readonly isRegistryOwn: boolean

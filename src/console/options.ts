@@ -1,5 +1,5 @@
 /** Defines the settings of the console, and what it needs from the server in which it runs. */
-import type { RegistryClient } from "../client/schema/registry-client.js"
+import type { RegistryTransport } from "../client/schema/transport.js"
 import type { Sender } from "../http/gate.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
 import type { UserClients } from "./handler.js"
@@ -12,7 +12,7 @@ export interface ConsoleSettings {
   /** There is no other API on the port. */
   readonly isAlone?: boolean | undefined
   /** Default: the registry of the same server. */
-  readonly registry?: RegistryClient | undefined
+  readonly registry?: RegistryTransport | undefined
   /** The values of the charts are recorded before a page asks for them. */
   readonly recordsFromStart?: boolean | undefined
 }

@@ -1,4 +1,6 @@
 /** Gives the console the callers of the gateway, so that its users log in to the brokers like those of the HTTP API. */
+import { RegistryClient } from "../client/schema/registry-client.js"
+import { renewed, serdeMsMax } from "../client/schema/renewed.js"
 import type { UserClients } from "../console/handler.js"
 import type { ConsoleOptions, ConsoleSettings } from "../console/options.js"
 import { clientOf } from "../registry/in-process.js"
@@ -15,17 +17,7 @@ export function consoleOptions(
   const bootstrap = [options.bootstrap].flat()
   const known = new WeakMap<Caller, UserClients>()
   const clientsOf = (caller: Caller): UserClients => {
-    const { env, hasSecurity, lookup, admin, producer, registry } = caller.services
-    if (!known.has(caller))
-      known.set(caller, {
-        env,
-        hasSecurity,
-        lookup,
-        admin,
-        producer,
-        registry: settings.registry ?? clientOf(registry),
-        isRegistryOwn: settings.registry === undefined,
-      })
+    if (!known.has(caller)) known.set(caller, userClients(caller, settings))
     return known.get(caller)!
   }
   const methods = access?.methods.map(({ mechanism }) => (mechanism === "OAUTHBEARER" ? "token" : "user"))
@@ -39,6 +31,19 @@ export function consoleOptions(
       if (callers instanceof Caller) return { clients: clientsOf(callers), name: undefined, release: callers.hold() }
       const { caller, user, release } = await callers.hold(sender, true)
       return { clients: clientsOf(caller), name: user, release }
+    },
+  }
+}
+
+function userClients({ services }: Caller, { registry: transport }: ConsoleSettings): UserClients {
+  const { env, hasSecurity, lookup, admin, producer } = services
+  const registry = renewed(env.clock, serdeMsMax, () =>
+    transport === undefined ? clientOf(services.registry) : new RegistryClient(transport),
+  )
+  return {
+    ...{ env, hasSecurity, lookup, admin, producer, isRegistryOwn: transport === undefined },
+    get registry() {
+      return registry()
     },
   }
 }

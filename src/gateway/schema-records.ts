@@ -5,6 +5,7 @@ import type { ProducerRecord } from "../client/producer/producer.js"
 import { SchemaMismatchError, SchemaRegistryError } from "../client/schema/errors.js"
 import { LoadingCache } from "../client/schema/loading-cache.js"
 import { cachedSchemasMax } from "../client/schema/registry-client.js"
+import { renewed, serdeMsMax } from "../client/schema/renewed.js"
 import { Serde } from "../client/schema/serde.js"
 import type { SchemaWriter } from "../client/schema/writer.js"
 import type { Clock } from "../env/env.js"
@@ -16,25 +17,12 @@ import { type Decoded, type OutputForms, outputText, type RecordInput, toProduce
 
 /** A new latest version, and a changed ACL of its subject, apply to stored records after this time. */
 export const writerMsMax = 1000
-/** Compiled schemas are dropped after this time, so that a changed ACL also applies to reading. */
-export const serdeMsMax = 60_000
 
 const parts = [
   { part: "key", choice: "keySchema", json: "keyJson" },
   { part: "value", choice: "schema", json: "valueJson" },
 ] as const
 type Part = (typeof parts)[number]
-
-/** Returns a function that creates the value again when it is older than `msMax`. */
-function renewed<T>(clock: Clock, msMax: number, create: () => T): () => T {
-  let value: T
-  let sinceMs = Number.NEGATIVE_INFINITY
-  return () => {
-    if (clock.monotonicMs() - sinceMs <= msMax) return value
-    sinceMs = clock.monotonicMs()
-    return (value = create())
-  }
-}
 
 export const hasSchema = ({ schema, keySchema }: RecordInput): boolean => Boolean(schema || keySchema)
 

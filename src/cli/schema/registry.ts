@@ -1,7 +1,12 @@
 /** Decides from flags, environment variables and profiles which schema registry a command uses, and its login. */
 import { SchemaRegistryError } from "../../client/schema/errors.js"
 import { RegistryClient } from "../../client/schema/registry-client.js"
-import { type RegistryOptions, registryAddresses, webTransport } from "../../client/schema/transport.js"
+import {
+  type RegistryOptions,
+  type RegistryTransport,
+  registryAddresses,
+  webTransport,
+} from "../../client/schema/transport.js"
 import type { Env } from "../../env/env.js"
 import { InvalidSchemaError } from "../../schema/format.js"
 import { type ConnectionFlags, chosenProperties } from "../connection/connection.js"
@@ -58,24 +63,26 @@ async function securityOf(env: Env, properties: ClientProperties): Promise<Omit<
 
 const loginAdvice = `Credentials are sent only to the ${registryProperty} of a profile or of --command-config, or to --registry together with --profile or --command-config`
 
+type Limits = Pick<RegistryOptions, "timeoutMs" | "retries">
+
 /** Errors: CommandError, ConfigError. */
-export async function registryFor(
-  env: Env,
-  flags: RegistryFlags,
-  limits: Pick<RegistryOptions, "timeoutMs" | "retries"> = {},
-): Promise<RegistryClient> {
+export const registryFor = async (env: Env, flags: RegistryFlags, limits?: Limits): Promise<RegistryClient> =>
+  new RegistryClient(await transportFor(env, flags, limits))
+
+/** Errors: as `registryFor`. */
+export async function transportFor(env: Env, flags: RegistryFlags, limits: Limits = {}): Promise<RegistryTransport> {
   const { url = defaultRegistry, properties, isTrusted } = chosenRegistry(flags)
   const security = isTrusted ? await securityOf(env, properties) : {}
   const hasOwnLogin = registryAddresses(url).some(({ authorization }) => authorization !== undefined)
   const transport = webTransport(env, { url, ...limits, ...(hasOwnLogin ? { tls: security.tls } : security) })
-  return new RegistryClient(async (method, path, body) => {
+  return async (method, path, body) => {
     const response = await transport(method, path, body)
     if (response.status !== 401 || isTrusted || hasOwnLogin) return response
     throw new SchemaRegistryError(
       `the schema registry at ${basesOf(url).join(", ")} needs a login. ${loginAdvice}`,
       401,
     )
-  })
+  }
 }
 
 /** Like `runSession`, for a command that needs only the registry. */

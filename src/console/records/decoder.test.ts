@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { loadLanguages } from "../../client/schema/languages.js"
 import { RegistryClient } from "../../client/schema/registry-client.js"
+import { serdeMsMax } from "../../client/schema/renewed.js"
 import type { NewRecord } from "../shared/records.js"
 import { decoding, inRecordsWorld, oldest, type RecordsWorld } from "./fixtures/records-world.js"
 
@@ -48,6 +49,16 @@ test("records with a schema are decoded and searched, and others have the reason
     assert.match(page.firstFailure!, /^partition 0, offset 1: it does not match/)
     const { schemas } = await w.c.call("records.get", { ...decoding, topic: "t", partition: 0, offset: 0 })
     assert.deepEqual(schemas.value, { subject: "orders", version: 1, isOtherMessage: false })
+  }))
+
+test("a schema that the registry no longer has is not used for long", () =>
+  inRecordsWorld(1, async (w) => {
+    await registerOrder(w)
+    await w.store([{ value: hex("000000000102") }])
+    assert.deepEqual(await w.values(oldest), ['{"total":1}'])
+    for (const query of ["", "?permanent=true"]) await w.c.g.ask("DELETE", `/subjects/orders${query}`)
+    await w.c.g.t.passTime(serdeMsMax + 1)
+    assert.equal((await w.all(oldest))[0]!.value!.error, "the registry has no schema 1")
   }))
 
 test("binary keys that look like ids cause a limited number of requests to the registry", (context) =>

@@ -6,7 +6,7 @@ import type { SchemaReader } from "../../client/schema/reader.js"
 import { Serde } from "../../client/schema/serde.js"
 import { lastHeader, schemaHeaderNames, unframe } from "../../client/schema/wire-format.js"
 import { SchemaValueError } from "../../schema/format.js"
-import { perUser, type UserClients } from "../handler.js"
+import type { UserClients } from "../handler.js"
 
 export type Part = "key" | "value"
 
@@ -27,7 +27,12 @@ interface UserSchemas {
   outage?: { readonly failure: Failure; readonly untilMs: number }
 }
 
-export const schemasOf = perUser(({ registry }): UserSchemas => ({ serde: new Serde(registry), loaded: new Set() }))
+const known = new WeakMap<object, UserSchemas>()
+
+export function schemasOf({ registry }: UserClients): UserSchemas {
+  if (!known.has(registry)) known.set(registry, { serde: new Serde(registry), loaded: new Set() })
+  return known.get(registry)!
+}
 
 /** The id or guid that the record names. */
 export function schemaIn(record: ConsumerRecord, part: Part): number | string | undefined {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { RegistryClient } from "../../../client/schema/registry-client.js"
+import type { RegistryTransport } from "../../../client/schema/transport.js"
 import { avro } from "../../../registry/fixtures/registry-world.js"
 import { inConsoleWorld } from "../../fixtures/console-world.js"
 
@@ -75,9 +75,8 @@ test("a subject has its own level until it is removed, and a read-only registry 
   }))
 
 test("a registry without modes still shows its subjects", () => {
-  const registry = new RegistryClient(async (_, path) =>
-    path === "/subjects" ? { status: 200, body: '["s"]' } : { status: 404, body: "Not Found" },
-  )
+  const registry: RegistryTransport = async (_, path) =>
+    path === "/subjects" ? { status: 200, body: '["s"]' } : { status: 404, body: "Not Found" }
   return inConsoleWorld(
     async (c) => {
       const { subjects, mode } = await c.call("schemas.list", {})
@@ -94,5 +93,5 @@ test("a registry that cannot be reached is an error, not a missing subject", () 
       assert.equal(status, 502)
       assert.match(text, /the schema registry cannot be reached/)
     },
-    { console: { registry: new RegistryClient(() => Promise.reject(new Error("refused"))) } },
+    { console: { registry: () => Promise.reject(new Error("refused")) } },
   ))

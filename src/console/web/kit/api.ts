@@ -1,5 +1,5 @@
 /** Sends calls to the server, and keeps their results up to date while a page shows them. */
-import { useCallback, useEffect, useState } from "preact/hooks"
+import { useCallback, useEffect, useLayoutEffect, useState } from "preact/hooks"
 import { type Calls, type Failure, pollHeader, workHeader } from "../../shared/calls.js"
 
 export type CallName = keyof Calls
@@ -97,7 +97,8 @@ export function useCall<N extends CallName>(name: N, input: InputOf<N> | undefin
   const [round, setRound] = useState(0)
   const reload = useCallback(() => setRound((count) => count + 1), [])
   useEffect(() => on("changed", reload), [reload])
-  useEffect(() => {
+  // An ordinary effect would start the call only after the browser has drawn the page.
+  useLayoutEffect(() => {
     if (body === undefined) return
     const leaving = new AbortController()
     const { signal } = leaving

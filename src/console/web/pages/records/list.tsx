@@ -48,6 +48,8 @@ const columns: readonly Column<ShownRecord>[] = [
   { title: "Size", isNumber: true, width: 5.5, show: ({ bytes }) => bytesText(bytes) },
 ]
 
+const withoutHeaders = columns.filter(({ title }) => title !== "Headers")
+
 /** A click anywhere in a row follows its link, unless it selects text. */
 function openRow({ target }: Event): void {
   const cell = (target as Element).closest("td, a")
@@ -56,6 +58,7 @@ function openRow({ target }: Event): void {
 
 export function RecordList({ found }: { readonly found: Found }) {
   const { records, error, problems, failedRecords, firstFailure } = found
+  const hasHeaders = records.some(({ headers }) => headers.length > 0)
   return (
     <>
       {error && <Failed error={error} />}
@@ -75,7 +78,7 @@ export function RecordList({ found }: { readonly found: Found }) {
       {records.length > 0 && (
         // biome-ignore lint/a11y: the keyboard uses the link in each row
         <div class="record-list" onClick={openRow}>
-          <Rows label="records" rows={records} columns={columns} keyOf={recordId} />
+          <Rows label="records" rows={records} columns={hasHeaders ? columns : withoutHeaders} keyOf={recordId} />
         </div>
       )}
     </>

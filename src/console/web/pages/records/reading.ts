@@ -1,5 +1,5 @@
 /** Repeats the calls for a list, a search or a live view, and adds up their results. */
-import { useEffect, useRef, useState } from "preact/hooks"
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks"
 import type { Failure } from "../../../shared/calls.js"
 import type { Findings, RecordQuery, Remaining, ShownRecord, Start, TailCursor } from "../../../shared/records.js"
 import { type CallError, call, failureOf } from "../../kit/api.js"
@@ -58,7 +58,7 @@ export function useList(query: RecordQuery, start: Start) {
   const [wanted, setWanted] = useState(step)
   const isRunning = found.count < wanted && found.cursor?.length !== 0
   const latest = useRef(found)
-  useEffect(() => {
+  useLayoutEffect(() => {
     const leaving = new AbortController()
     const { signal } = leaving
     const read = async () => {
