@@ -4,7 +4,7 @@
  * `Table` adds a filter, sorting and export to `Rows`, and keeps the filter and the order in the address.
  */
 import type { ComponentChildren } from "preact"
-import { useMemo, useState } from "preact/hooks"
+import { useEffect, useMemo, useState } from "preact/hooks"
 import { type Cell, csvOf } from "../../shared/csv.js"
 import { download } from "./download.js"
 import { countText } from "./format.js"
@@ -19,6 +19,8 @@ export interface Column<Row> {
   /** In rem. Default: 8 for numbers; other columns share the rest. */
   readonly width?: number
   readonly isNumber?: boolean
+  /** It is not shown on a narrow screen. */
+  readonly isMinor?: boolean
 }
 
 export interface RowsProps<Row> {
@@ -33,13 +35,14 @@ export interface RowsProps<Row> {
 const rowRem = 2.25
 const heightShare = 0.72
 
-const flexibleRemMin = 12
+const flexibleRemMin = { wide: 12, narrow: 7 } as const
 /** Rows above and below the visible ones. The Tab key moves into them, which scrolls the table. */
 const extraRows = 10
 /** Up to this number, all rows are in the document, so the search of the browser finds them. */
 const plainRowsMax = 60
 
-const widthOf = <Row,>({ width, isNumber }: Column<Row>): number | undefined => width ?? (isNumber ? 8 : undefined)
+const widthOf = <Row,>({ width, isNumber }: Column<Row>): number | undefined =>
+  width ?? (isNumber ? (narrowScreen.matches ? 6 : 8) : undefined)
 
 interface Order {
   readonly title: string
@@ -47,14 +50,32 @@ interface Order {
   sortBy(title: string): void
 }
 
-export function Rows<Row>({ label, rows, columns, keyOf, order }: RowsProps<Row> & { readonly order?: Order }) {
+/** As in `style.css`. */
+const narrowScreen = matchMedia("(max-width: 50rem)")
+
+export function useIsNarrow(): boolean {
+  const [isNarrow, setNarrow] = useState(narrowScreen.matches)
+  useEffect(() => {
+    const changed = () => setNarrow(narrowScreen.matches)
+    narrowScreen.addEventListener("change", changed)
+    return () => narrowScreen.removeEventListener("change", changed)
+  }, [])
+  return isNarrow
+}
+
+export function Rows<Row>({ label, rows, columns: all, keyOf, order }: RowsProps<Row> & { readonly order?: Order }) {
+  const isNarrow = useIsNarrow()
+  const columns = isNarrow ? all.filter(({ isMinor }) => !isMinor) : all
   const rowPx = useMemo(() => rowRem * Number.parseFloat(getComputedStyle(document.documentElement).fontSize), [])
   const [block, setBlock] = useState(0)
   const count =
     rows.length <= plainRowsMax ? rows.length : Math.ceil((innerHeight * heightShare) / rowPx) + 2 * extraRows
   const first = Math.max(0, Math.min((block - 1) * extraRows, rows.length - count))
   const shown = rows.slice(first, first + count)
-  const widthRem = columns.reduce((sum, column) => sum + (widthOf(column) ?? flexibleRemMin), 0)
+  const widthRem = columns.reduce(
+    (sum, column) => sum + (widthOf(column) ?? flexibleRemMin[isNarrow ? "narrow" : "wide"]),
+    0,
+  )
   const onScroll = ({ currentTarget }: { readonly currentTarget: HTMLElement }) =>
     setBlock(Math.floor(currentTarget.scrollTop / rowPx / extraRows))
   return (
