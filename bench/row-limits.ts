@@ -82,7 +82,7 @@ export const fromDiskToOtherHost = sending(
 
 export const oneRecord = (quantile: "p50" | "p99"): Limit =>
   limit("one append with fdatasync between two trips over loopback, in C", [`relay/${quantile}`])
-export const manyRecords = (figure: "p50" | "p99" | "cores"): Limit =>
+export const manyRecords = (figure: "p50" | "p99"): Limit =>
   limit("the same load without Kafka's protocol, and a server in C with one file", [`many/${figure}`])
 export const syncP99 = limit("the sync's p99", ["relay/sync-p99"])
 

@@ -21,7 +21,8 @@ export function buildConsole(buildSync, root) {
     write: false,
     bundle: true,
     minify: true,
-    format: "esm",
+    // A browser sends its origin with the request for a module, and a refusal would leave the page empty.
+    format: "iife",
     target: ["chrome112", "firefox117", "safari16.5"],
     logLevel: "warning",
   })

@@ -5,6 +5,7 @@
  * Exit codes: 0 stopped, 1 failed, 2 an invalid argument.
  */
 import { isValidTopicName } from "../base/ids.js"
+import { Lookup } from "../client/lookup.js"
 import { parseBootstrap } from "../client/options.js"
 import { type HttpAllowed, resolveHttpAllowed } from "../config/http-allowed.js"
 import { type HttpListener, isLoopbackHost, resolveHttpListeners } from "../config/http-listeners.js"
@@ -101,12 +102,22 @@ export async function startGateway(options: GatewayStartOptions, service: Servic
     runUntilStopped(env, () => http.close().then(() => true))
     const what = serviceNames[service.kind]
     process.stdout.write(`ottla is ready: ${what} at ${http.urls.join(", ")}, in front of ${bootstrap.join(", ")}\n`)
+    if (console !== undefined && access === undefined) void warnWithoutBroker(env, bootstrap)
   } catch (error) {
     const exitCode = error instanceof HttpStartError ? exitCodes.failed : exitCodeOf(error)
     if (exitCode === undefined) throw error
     say(!(error instanceof HttpStartError) ? reasonOf(error) : withFlagNames(reasonOf(error)))
     process.exit(exitCode)
   }
+}
+
+const firstAnswerMsMax = 5000
+
+/** The cluster may start later, so the console keeps running. */
+async function warnWithoutBroker(env: Env, bootstrap: readonly string[]): Promise<void> {
+  const lookup = new Lookup(env, parseBootstrap(bootstrap), firstAnswerMsMax, undefined, "ottla-console")
+  await lookup.brokers().catch((error: unknown) => say(`${reasonOf(error)}; check --bootstrap-server`))
+  lookup.close()
 }
 
 /** Errors: CommandError, ConfigError. */

@@ -55,13 +55,20 @@ test("only the console's own page can send a call, not even a page that may use 
       const others = [
         { origin: "https://evil.example" },
         { origin: "null" },
-        { origin: "http://localhost:3000" },
+        { origin: "http://localhost:3000", "content-type": "text/plain" },
         { origin: "http://localhost:3000", "sec-fetch-site": "same-site" },
       ]
       for (const name of [...names, "session.login", "session.logout"]) {
         for (const headers of others) assert.equal((await new ConsoleCaller(c.g, headers).send(name)).status, 403, name)
         assert.equal((await c.g.post(`/console/api/${name}`, {})).status, 403, name)
       }
+      const headers = { origin: "http://localhost:3000", "access-control-request-method": "POST" }
+      const allowedBy = async (path: string) =>
+        (await c.g.ask("OPTIONS", path, undefined, { headers })).headers.get("access-control-allow-origin")
+      assert.deepEqual(
+        [await allowedBy("/topics"), await allowedBy("/console/api/topics.list")],
+        [headers.origin, null],
+      )
     },
     { gateway: { allowed: { hosts: [], origins: ["http://localhost:3000"] } } },
   ))

@@ -35,18 +35,19 @@ const hostOfOrigin = ({ header }: MountedRequest): string => (header("origin") ?
 
 /**
  * Refuses calls that are not from the console's own page. The origins that may use the HTTP API are refused too.
- * Browsers send Sec-Fetch-Site only by HTTPS and to this machine. Errors: Problem 403.
+ *
+ * Browsers send Sec-Fetch-Site only by HTTPS and to this machine. Elsewhere the content type decides: a page of another
+ * origin needs a preflight for it, which the console refuses. Errors: Problem 403.
  */
-export function checkSameOrigin(request: MountedRequest): void {
-  const site = request.header("sec-fetch-site")
-  const host = hostOfOrigin(request)
-  if (host !== "" && (site === undefined ? host === request.header("host") : site === "same-origin")) return
+export function checkSameOrigin({ header }: MountedRequest): void {
+  const isOwn = (header("sec-fetch-site") ?? "same-origin") === "same-origin"
+  if (isOwn && header("origin") !== undefined && header("content-type") === "application/json") return
   throw new Problem({
     status: 403,
     slug: "refused-origin",
     title: "The request is refused",
     detail: "only the console's own page may send this request",
-    remedy: "behind a proxy, use HTTPS or forward the header Host; programs use the HTTP API",
+    remedy: "programs use the HTTP API",
   })
 }
 
@@ -78,7 +79,7 @@ export class Users {
       throw unauthenticated("a login is needed")
     const user = await this.#admit(request, session?.authorization)
     if (session === undefined) return user
-    return { ...user, name: user.name ?? (session.authorization === undefined ? "console" : "token") }
+    return { ...user, name: user.name ?? "" }
   }
 
   #admit({ address, header }: MountedRequest, authorization: string | undefined): Promise<AdmittedUser> {

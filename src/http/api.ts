@@ -7,6 +7,7 @@
 import type { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import { type Context, Hono } from "hono"
+import { nothingAllowed } from "../config/http-allowed.js"
 import type { Env } from "../env/env.js"
 import type { Samples } from "../observe/exposition.js"
 import { docsPage, docsPolicy, docsStyle } from "./docs-page.js"
@@ -30,7 +31,7 @@ export interface HttpApiOptions extends OriginRules {
   readonly occupancy: Occupancy
   /** It gets the requests that it owns. With a gate, that of the sender answers them. */
   readonly mount: Mount | undefined
-  /** It gets the requests that it owns, before `mount`, and identifies their senders itself. */
+  /** It gets the requests that it owns, before `mount`, and identifies their senders itself. It has no CORS. */
   readonly openMount?: AnyMount | undefined
   /** Undefined: there is no authentication. */
   readonly gate?: Gate | undefined
@@ -53,11 +54,11 @@ export class HttpApi {
 
   /** Answers one request. Never rejects. */
   async fetch(request: Request, socket?: SimpleRequest["socket"]): Promise<Response> {
-    const cors = corsOf(this.options.allowed, request.method, (name) => request.headers.get(name) ?? undefined)
-    const { bodyBytesMax } = this.options
+    const { bodyBytesMax, openMount, allowed } = this.options
     const { path, query } = targetOf(request.url)
     const header = (name: string) => request.headers.get(name) ?? undefined
     const mount = this.#ownerOf(path, header)
+    const cors = corsOf(mount !== undefined && mount === openMount ? nothingAllowed : allowed, request.method, header)
     let response: Response
     try {
       if (mount === undefined) checkPath(path)

@@ -1,4 +1,7 @@
 import assert from "node:assert/strict"
+import { once } from "node:events"
+import { createServer, request } from "node:http"
+import type { AddressInfo } from "node:net"
 import { Client } from "../../client/index.js"
 import { type ConsoleWorld, consoleTests } from "./fixtures/console-test.js"
 import { startBroker, startService } from "./fixtures/servers.js"
@@ -60,6 +63,42 @@ test("under another host name, a read-only console asks for its password and off
     assert.equal(await c.page.getByRole("button", { name: /Create/ }).count(), 0)
   } finally {
     await own.stop()
+  }
+})
+
+test("behind a proxy that replaces the host and adds a prefix, the page names the origin to allow", async (c) => {
+  let target = ""
+  const proxy = createServer((incoming, outgoing) => {
+    const { host: _, ...headers } = incoming.headers
+    const sent = request(
+      target + incoming.url!.replace(/^\/kafka/, ""),
+      { method: incoming.method, headers },
+      (answer) => answer.pipe(outgoing.writeHead(answer.statusCode!, answer.headers)),
+    )
+    incoming.pipe(sent.on("error", () => outgoing.destroy()))
+  }).listen(0, "127.0.0.1")
+  await once(proxy, "listening")
+  const origin = `http://proxy.test:${(proxy.address() as AddressInfo).port}`
+  const start = (...flags: string[]) =>
+    startService("console", ["-b", c.server.bootstrap, ...flags], { OTTLA_CONSOLE_PASSWORD: "open" })
+  const [refusing, allowing] = await Promise.all([start(), start("--allowed-origins", origin)])
+  try {
+    target = refusing.url
+    await c.page.goto(`${origin}/kafka/#/topics`)
+    await c.page.getByText(`add ${origin} to ottla.http.allowed.origins (ottla console: --allowed-origins)`).waitFor()
+    target = allowing.url
+    await c.page.reload()
+    await logIn(c, undefined, "open")
+    await c.page.getByRole("button", { name: "Create topic" }).first().click()
+    await c.page.getByLabel("Name", { exact: true }).fill(` pasted-${process.pid} `)
+    await c.page.getByRole("dialog").locator("textarea").fill("segment.ms=60000")
+    await c.page.keyboard.press("Escape")
+    await c.page.getByText("Press Escape again").waitFor()
+    await c.page.getByRole("dialog").locator("[type=submit]").click()
+    await c.page.getByRole("heading", { name: `Topic pasted-${process.pid}` }).waitFor()
+  } finally {
+    proxy.close().closeAllConnections()
+    await Promise.all([refusing.stop(), allowing.stop()])
   }
 })
 

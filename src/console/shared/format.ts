@@ -24,5 +24,16 @@ const inUnits = (units: Readonly<Record<string, number>>) =>
   })
 
 export const bytesText = inUnits({ B: 1, kB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12, PB: 1e15 })
-/** The value is in milliseconds. */
-export const durationText = inUnits({ ms: 1, s: 1000, min: 60_000, h: 3_600_000, d: 86_400_000 })
+
+const shortDuration = inUnits({ ms: 1, s: 1000 })
+const secondsIn = Object.entries({ d: 86_400, h: 3600, min: 60, s: 1 })
+
+/** The value is in milliseconds. From a minute on it has up to two whole units, such as `1 min 8 s`. */
+export const durationText = orDash((ms) => {
+  const seconds = Math.round(Math.abs(ms) / 1000)
+  if (seconds < 60) return shortDuration(ms)
+  const at = secondsIn.findIndex(([, size]) => seconds >= size)
+  const [[large, largeSize], [small, smallSize]] = [secondsIn[at]!, secondsIn[at + 1]!]
+  const rest = Math.floor((seconds % largeSize) / smallSize)
+  return `${ms < 0 ? "-" : ""}${countText(Math.floor(seconds / largeSize))} ${large}${rest > 0 ? ` ${rest} ${small}` : ""}`
+})

@@ -13,7 +13,7 @@ export interface Access {
   readonly version: string
   /** The address of a broker, for commands. */
   readonly bootstrap: string
-  /** Null: the request needed no login. */
+  /** Null: the request needed no login. Empty: the login has no name. */
   readonly user: string | null
   readonly isReadOnly: boolean
   /** The HTTP API and the schema registry are on the port of the console. */

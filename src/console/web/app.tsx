@@ -58,7 +58,7 @@ function Console({ access }: { readonly access: Access }) {
           <ThemeChoice />
           {access.user !== null && (
             <button type="button" onClick={() => call("session.logout", {}).finally(() => location.reload())}>
-              Log out {access.user}
+              Log out{access.user && ` ${access.user}`}
             </button>
           )}
         </div>

@@ -46,7 +46,9 @@ export function Login({ methods }: { readonly methods: readonly LoginMethod[] })
             options={methods.map((m) => [m, methodNames[m]])}
           />
         )}
-        {method === "user" && <TextField label="User" value={user} onChange={setUser} complete="username" isRequired />}
+        {method === "user" && (
+          <TextField isName label="User" value={user} onChange={setUser} complete="username" isRequired />
+        )}
         <TextField
           label={method === "token" ? "Token" : "Password"}
           type="password"

@@ -20,6 +20,13 @@ export interface DialogProps {
 export function Dialog({ title, isWide, onClose, children }: DialogProps) {
   const own = useRef<HTMLDialogElement>(null)
   const id = useId()
+  const [text, setText] = useState<"none" | "typed" | "warned">("none")
+  const onInput = ({ target }: Event) => target instanceof HTMLTextAreaElement && setText("typed")
+  const onKeyDown = (event: KeyboardEvent) => {
+    if (event.key !== "Escape" || text !== "typed") return
+    event.preventDefault()
+    setText("warned")
+  }
   useLayoutEffect(() => {
     const dialog = own.current!
     dialog.showModal()
@@ -28,7 +35,13 @@ export function Dialog({ title, isWide, onClose, children }: DialogProps) {
     return () => dialog.close()
   }, [])
   return (
-    <dialog ref={own} class={isWide ? "wide" : undefined} aria-labelledby={id} onCancel={onClose}>
+    <dialog
+      ref={own}
+      class={isWide ? "wide" : undefined}
+      aria-labelledby={id}
+      onCancel={onClose}
+      {...{ onInput, onKeyDown }}
+    >
       <div class="stack">
         <div class="row spread">
           <h2 id={id}>{title}</h2>
@@ -36,6 +49,11 @@ export function Dialog({ title, isWide, onClose, children }: DialogProps) {
             Close
           </button>
         </div>
+        {text === "warned" && (
+          <p class="note warn" role="alert">
+            Press Escape again to discard your text.
+          </p>
+        )}
         {children}
       </div>
     </dialog>

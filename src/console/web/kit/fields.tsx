@@ -1,6 +1,6 @@
 /** Fields of forms, each with its label and an optional hint. */
 import type { ComponentChildren } from "preact"
-import { useId } from "preact/hooks"
+import { useId, useState } from "preact/hooks"
 
 interface Field<T> {
   readonly label: string
@@ -25,6 +25,8 @@ function Labelled(props: Pick<Field<never>, "label" | "hint"> & { children(own: 
 export interface TextFieldProps extends Field<string> {
   readonly type?: "text" | "password"
   readonly isRequired?: boolean
+  /** Spaces at its start and end are not part of the value. Pasted names often have them. */
+  readonly isName?: boolean
   /** A regular expression for the whole value. A form with another value is not sent. */
   readonly pattern?: string
   readonly placeholder?: string
@@ -35,6 +37,11 @@ export interface TextFieldProps extends Field<string> {
 }
 
 export function TextField({ label, hint, value, onChange, suggestions, ...rest }: TextFieldProps) {
+  const [typed, setTyped] = useState("")
+  const onInput = (text: string) => {
+    setTyped(text)
+    onChange(rest.isName ? text.trim() : text)
+  }
   return (
     <Labelled label={label} hint={hint}>
       {(own) => (
@@ -42,7 +49,7 @@ export function TextField({ label, hint, value, onChange, suggestions, ...rest }
           <input
             {...own}
             type={(rest.type ?? "text") as "text"}
-            value={value}
+            value={rest.isName && typed.trim() === value ? typed : value}
             required={rest.isRequired}
             pattern={rest.pattern}
             placeholder={rest.placeholder}
@@ -50,7 +57,7 @@ export function TextField({ label, hint, value, onChange, suggestions, ...rest }
             autocomplete={rest.complete ?? "off"}
             autocapitalize="off"
             spellcheck={false}
-            onInput={(event) => onChange(event.currentTarget.value)}
+            onInput={(event) => onInput(event.currentTarget.value)}
           />
           {suggestions && (
             <datalist id={`${own.id}-list`}>

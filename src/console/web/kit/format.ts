@@ -1,5 +1,6 @@
 /** Formats numbers, sizes, durations and times for the reader. An unknown value is a dash. */
 import { orDash } from "../../shared/format.js"
+import { typedTime } from "../../shared/typed-time.js"
 
 export { bytesText, countText, durationText, plural, rateText } from "../../shared/format.js"
 
@@ -11,14 +12,7 @@ export const timeText = orDash((ms) => {
   return Number.isNaN(local.getTime()) ? String(ms) : local.toISOString().replace("T", " ").slice(0, -1)
 })
 
-/** Reads milliseconds since 1970, or a date with an optional time and zone. Default zone: the reader's. */
-export function parseTime(text: string): number | undefined {
-  const trimmed = text.trim()
-  if (/^\d{1,16}$/.test(trimmed)) return Number(trimmed)
-  const [, day, time = "00:00", zone = ""] =
-    /^(\d{4}-\d\d-\d\d)(?:[T ]+(\d\d:\d\d(?::\d\d(?:\.\d+)?)?))? *(Z|[+-]\d\d:\d\d)?$/.exec(trimmed) ?? []
-  const ms = Date.parse(`${day}T${time}${zone}`)
-  return day === undefined || Number.isNaN(ms) || ms < 0 ? undefined : ms
-}
+/** See `typedTime`. The result for a text such as `1h` changes with each call. */
+export const parseTime = (text: string): number | undefined => typedTime(text, Date.now())
 
 export const timeZone: string = new Intl.DateTimeFormat().resolvedOptions().timeZone

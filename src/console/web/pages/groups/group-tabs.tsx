@@ -27,8 +27,8 @@ const partitionColumns: readonly Column<GroupPartition>[] = [
   ...placeColumns,
   { title: "Lag", value: ({ lag }) => lag, show: ({ lag }) => countText(lag), isNumber: true },
   { title: "Lag in time", value: ({ lagMs }) => lagMs, show: ({ lagMs }) => durationText(lagMs), isNumber: true },
-  { title: "Committed", value: ({ committed }) => committed, isNumber: true },
-  { title: "End", value: ({ end }) => end, isNumber: true },
+  { title: "Committed", value: ({ committed }) => committed, isNumber: true, isMinor: true },
+  { title: "End", value: ({ end }) => end, isNumber: true, isMinor: true },
   {
     title: "First unread",
     value: ({ next }) => next,
@@ -54,8 +54,8 @@ export function Partitions({ group }: Props) {
 
 const memberColumns: readonly Column<Member & { readonly lag: number }>[] = [
   { title: "Member", value: ({ name }) => name },
-  { title: "Client id", value: ({ clientId }) => clientId, width: 11 },
-  { title: "Host", value: ({ host }) => host, width: 9 },
+  { title: "Client id", value: ({ clientId }) => clientId, width: 11, isMinor: true },
+  { title: "Host", value: ({ host }) => host, width: 9, isMinor: true },
   { title: "Partitions", value: ({ partitions }) => partitionsText(partitions) },
   { title: "Lag", value: ({ lag }) => lag, show: ({ lag }) => countText(lag), isNumber: true },
   { title: "State", value: ({ state }) => state },

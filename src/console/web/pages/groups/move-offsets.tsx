@@ -1,5 +1,5 @@
 /** The form that moves the offsets of a group. It commits exactly the offsets of its preview. */
-import { useState } from "preact/hooks"
+import { useMemo, useState } from "preact/hooks"
 import { rangesText } from "../../../../base/partitions-text.js"
 import type { Group, OffsetMove, OffsetTarget, PlannedOffset } from "../../../shared/groups.js"
 import { ActionForm } from "../../kit/action.js"
@@ -7,7 +7,7 @@ import { call, useCall } from "../../kit/api.js"
 import { useOttla } from "../../kit/command.js"
 import { Select, TextField } from "../../kit/fields.js"
 import { countText, parseTime, plural, timeZone } from "../../kit/format.js"
-import { Loaded, Note } from "../../kit/layout.js"
+import { Loaded, Note, Time } from "../../kit/layout.js"
 import { type Column, Rows } from "../../kit/table.js"
 import { placeColumns, placeKey } from "./group-tabs.js"
 import { option, useKafkaTool } from "./kafka-tool.js"
@@ -23,7 +23,10 @@ const kinds: readonly (readonly [Kind, string])[] = [
 ]
 
 const valueFields = {
-  time: { label: "Time", hint: `Such as 2026-01-31 10:00 (${timeZone}), or milliseconds since 1970.` },
+  time: {
+    label: "Time",
+    hint: `Such as 2026-01-31 10:00 (${timeZone}), 1h for an hour ago, or milliseconds since 1970.`,
+  },
   offset: { label: "Offset", hint: "The next record to read. It is limited to the start and the end of a partition." },
   shift: { label: "Records", hint: "1 skips one record in each partition. -10 reads ten records again." },
 }
@@ -81,7 +84,9 @@ export function MoveOffsets({ group }: { readonly group: Group }) {
   const [chosen, setChosen] = useState("")
   const hasChoice = topic !== "" && chosen.trim() !== ""
   const scope = { group: group.id, topic: topic || undefined, partitions: hasChoice ? partitionsOf(chosen) : undefined }
-  const to = hasChoice && scope.partitions === undefined ? undefined : targetOf(kind, value)
+  const target = useMemo(() => targetOf(kind, value), [kind, value])
+  const hasWrongChoice = hasChoice && scope.partitions === undefined
+  const to = hasWrongChoice ? undefined : target
   const plan = useCall("groups.planOffsets", to && { ...scope, to })
   const planned = plan.error === undefined ? (plan.data ?? []) : []
   return (
@@ -100,14 +105,24 @@ export function MoveOffsets({ group }: { readonly group: Group }) {
         <Select<Kind> label="Move to" value={kind} onChange={setKind} options={kinds} />
         <Select label="Topic" value={topic} onChange={setTopic} options={[["", "All topics"], ...group.topics]} />
         {topic !== "" && (
-          <TextField label="Partitions" placeholder="All, or such as 0,2-4" value={chosen} onChange={setChosen} />
+          <TextField label="Partitions" placeholder="All (example: 0,2-4)" value={chosen} onChange={setChosen} />
         )}
       </div>
       {kind !== "earliest" && kind !== "latest" && (
         <TextField {...valueFields[kind]} value={value} onChange={setValue} />
       )}
+      {to?.kind === "time" && (
+        <p>
+          This is <Time ms={to.value} withNumber />.
+        </p>
+      )}
       {to === undefined ? (
-        <p class="muted">The preview appears when all fields are valid.</p>
+        <p class="muted">
+          {hasWrongChoice
+            ? "Write the partitions as 0,2-4"
+            : `Enter ${kind === "time" ? "a time" : "a whole number without separators"}`}{" "}
+          to see the preview.
+        </p>
       ) : (
         <Loaded result={plan}>{(rows) => <Preview rows={rows} />}</Loaded>
       )}
@@ -123,8 +138,8 @@ function effectText({ skipped }: PlannedOffset): string {
 
 const columns: readonly Column<PlannedOffset>[] = [
   ...placeColumns,
-  { title: "Before", value: ({ before }) => before, isNumber: true },
-  { title: "After", value: ({ after }) => after, isNumber: true },
+  { title: "Before", value: ({ before }) => before, isNumber: true, isMinor: true },
+  { title: "After", value: ({ after }) => after, isNumber: true, isMinor: true },
   { title: "Records", value: effectText },
   { title: "New lag", show: ({ lag }) => countText(lag), isNumber: true },
 ]

@@ -41,7 +41,7 @@ export function OverviewPage() {
           )
         }}
       </Loaded>
-      {(cluster.data || cluster.error) && (
+      {cluster.data && !cluster.error && (
         <>
           <Charts of="cluster" name="" />
           <Loaded result={activity}>{(data) => <ActivityLists {...data} />}</Loaded>

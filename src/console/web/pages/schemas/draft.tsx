@@ -130,6 +130,7 @@ export function RegisterSchema(props: { readonly subject?: string; readonly late
     >
       {props.subject === undefined && (
         <TextField
+          isName
           label="Subject"
           value={subject}
           onChange={setSubject}

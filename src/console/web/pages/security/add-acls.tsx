@@ -85,7 +85,13 @@ function Form({ topic }: { readonly topic: string }) {
         return `${plural(acls.length, "ACL")} ${acls.length === 1 ? "was" : "were"} added.`
       }}
     >
-      <TextField label="User" hint="Such as alice or User:CN=app. * is everybody." value={user} onChange={setUser} />
+      <TextField
+        isName
+        label="User"
+        hint="Such as alice or User:CN=app. * is everybody."
+        value={user}
+        onChange={setUser}
+      />
       <div class="row fields">
         <Select<Choice> label="Rights" value={choice} onChange={setChoice} options={choices} />
         {role === undefined && <Select<Kind> label="Resource" value={kind} onChange={setKind} options={kindOptions} />}
@@ -94,6 +100,7 @@ function Form({ topic }: { readonly topic: string }) {
         ([each]) =>
           each !== "cluster" && (
             <TextField
+              isName
               key={each}
               label={kinds[each].text}
               hint={hints[each] ?? patternHint}

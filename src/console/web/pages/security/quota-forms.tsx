@@ -68,6 +68,7 @@ export function SetQuota({ present }: { readonly present?: Quota }) {
           <Select<Scope> label="Set for" value={scope} onChange={setScope} options={Object.keys(scopes) as Scope[]} />
           {scopes[scope].map((part) => (
             <TextField
+              isName
               key={part}
               label={partLabels[part]}
               hint="Empty: the default for each one without its own quota."

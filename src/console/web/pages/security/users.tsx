@@ -98,7 +98,7 @@ function Password({ of }: { readonly of?: string }) {
       }}
     >
       {isNew ? (
-        <TextField label="Name" value={typed} onChange={setTyped} isRequired />
+        <TextField isName label="Name" value={typed} onChange={setTyped} isRequired />
       ) : (
         <p>The clients of {name} will need the new password.</p>
       )}

@@ -69,7 +69,7 @@ export function CreateTopic({ initialName = "" }: { readonly initialName?: strin
         return `The topic ${name} was created.`
       }}
     >
-      <TextField label="Name" value={name} onChange={setName} isRequired />
+      <TextField isName label="Name" value={name} onChange={setName} isRequired />
       <div class="topic-fields">
         <TextField
           label="Partitions"
