@@ -86,6 +86,7 @@ test("a search can be stopped and continued, and an error in it is explained", a
   await field(c, "Expression").fill("value.id = 1")
   await button(c, "Search").click()
   await sees(c, "at character 10: write == instead of =")
+  assert.equal(await button(c, "Continue").count(), 0)
   await field(c, "Expression").fill("value.id % 2 == 0")
   await button(c, "Search").click()
   await sees(c, /1,000 matches in 2,00\d records .*, 66 %, stopped/)
@@ -132,6 +133,10 @@ for (const [schemaType, schema] of Object.entries(schemas))
       id: number
     }
     await c.open(`topics/${topic}?action=produce`)
+    await field(c, "Value subject").waitFor()
+    assert.equal(await field(c, "Key subject").count(), 0)
+    await c.page.getByLabel("Value format").selectOption("Text or JSON")
+    await sees(c, `The subject ${topic}-value has a schema`)
     await c.page.getByLabel("Value format").selectOption("JSON with a schema")
     await field(c, "Value").fill('{"item": []}')
     await button(c, "Produce").click()
@@ -188,7 +193,7 @@ test("a changed copy goes to another topic, and keeps its line ends", async (c) 
 })
 
 test("an export has complete values, also of records that the page has not loaded", async (c) => {
-  const long = `{"id":12345678901234567890,"text":"${"x".repeat(5000)}"}`
+  const long = `{ "id": 12345678901234567890, "text":"\\u00e9${"x".repeat(5000)}"}`
   const rest = Array.from({ length: 1200 }, () => ({ value: null }))
   await c.open(`topics/${await topicWith(c, [{ key: "=1+1", value: long }, ...rest])}?from=oldest`)
   await button(c, "Export").click()
@@ -200,12 +205,12 @@ test("an export has complete values, also of records that the page has not loade
   }
   const lines = await saved()
   assert.equal(lines.length, 100)
-  assert.ok(lines[0]!.endsWith(`"key":"=1+1","valueJson":${long},"headers":[]}`))
+  assert.ok(lines[0]!.endsWith(`"key":"=1+1","valueText":${JSON.stringify(long)},"headers":[]}`))
   await c.page.getByRole("combobox", { name: "Records" }).selectOption("all")
   await c.page.getByRole("combobox", { name: "Format" }).selectOption("CSV")
   const rows = await saved()
   assert.equal(rows.length, 1202)
-  assert.ok(rows[1]!.includes(`"'=1+1","text","${long.replaceAll('"', '""')}","json"`))
+  assert.ok(rows[1]!.includes(`"'=1+1","text","${long.replaceAll('"', '""')}","text"`))
 })
 
 test("producing is not offered without the right Write", async (c) => {
@@ -216,3 +221,43 @@ test("producing is not offered without the right Write", async (c) => {
   await button(c, "Copy link").waitFor()
   assert.equal(await c.page.getByRole("button", { name: /Produce/, includeHidden: true }).count(), 0)
 })
+
+test("a copy leaves its partition when the key changes, unless the user has entered one", async (c) => {
+  const topic = await topicWith(c, [{ key: "k", value: "a", partition: 0 }], 2)
+  await c.open(`topics/${topic}?record=0-0&action=copy`)
+  const partition = c.page.getByRole("dialog").getByLabel("Partition")
+  await field(c, "Value").fill("b")
+  assert.equal(await partition.inputValue(), "0")
+  await field(c, "Key").fill("other")
+  assert.equal(await partition.inputValue(), "")
+  await partition.fill("1")
+  await field(c, "Key").fill("third")
+  assert.equal(await partition.inputValue(), "1")
+})
+
+test("the page says what is wrong with a time, a partition or the connection", async (c) => {
+  const topic = await topicWith(c, [{ value: "a" }])
+  await c.open(`topics/${topic}?from=time&time=soon`)
+  await sees(c, '"soon" is not a valid time')
+  await field(c, "Time (Europe/Prague)").fill("2026-01-31T10:00Z")
+  await sees(c, "Understood as 2026-01-31 11:00:00")
+  await c.open(`topics/${topic}?partition=7`)
+  await c.page.getByRole("alert").waitFor()
+  assert.equal(await button(c, "Continue").count(), 0)
+  await c.open(`topics/${topic}?from=live`)
+  await c.page.route("**/records.tail", (route) => route.abort())
+  await c.page.getByText("not connected", { exact: true }).waitFor()
+})
+
+test(
+  "a phone shows the first value without scrolling",
+  async (c) => {
+    await c.open(`topics/${await topicWith(c, [{ key: "k", value: "first" }])}`)
+    const { x, y, width, height } = (await c.page.getByRole("cell", { name: "first" }).boundingBox())!
+    assert.ok(x + width <= 375 && y + height <= 667, `${x}, ${y}`)
+    await c.page.getByText("More options").click()
+    await field(c, "Expression").waitFor()
+    await c.checkAccessibility()
+  },
+  { browser: { viewport: { width: 375, height: 667 } } },
+)

@@ -4,14 +4,15 @@ import { isValidTopicName } from "../../base/ids.js"
 import { BrokerError } from "../../client/errors.js"
 import { Errors } from "../../protocol/errors.js"
 import type { Handlers, UserClients } from "../handler.js"
+import { headersMax } from "../records/bounds.js"
 import { recordDetail } from "../records/detail.js"
 import { readPage, readTail } from "../records/pages.js"
 import { produce } from "../records/produce.js"
+import { hasSubject } from "../records/schemas.js"
 import { filterLengthMax, pageRecordsMax, type RecordCalls, recordFormats } from "../shared/records.js"
 import { allows } from "./brokers.js"
 
 const int32Max = 0x7fffffff
-const headersMax = 10_000
 const nameLengthMax = 1000
 
 const whole = (min: number, max: number) => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
@@ -66,6 +67,14 @@ async function describe({ lookup }: UserClients, { topic: name }: { readonly top
 /** The size of a request limits the lengths of cursors and payloads. */
 export const recordHandlers: Handlers<RecordCalls> = {
   "records.describe": { kind: "read", input: v.strictObject({ topic }), run: describe },
+  "records.subjects": {
+    kind: "read",
+    input: v.strictObject({ topic }),
+    run: async (clients, { topic: name }) => ({
+      key: await hasSubject(clients, `${name}-key`),
+      value: await hasSubject(clients, `${name}-value`),
+    }),
+  },
   "records.read": {
     kind: "read",
     input: v.strictObject({

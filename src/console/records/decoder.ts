@@ -1,14 +1,21 @@
 /** Converts keys, values and headers to text for the reader: with a schema, or as JSON, text or hex. */
 import { isUtf8 } from "node:buffer"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { compactJson } from "../../http/json-text.js"
+import { compactJson, endOfString } from "../../http/json-text.js"
 import type { UserClients } from "../handler.js"
 import type { Content, Decoding, RecordFormat, ShownRecord } from "../shared/records.js"
+import { decodedBytesMax, tooLargeReason } from "./bounds.js"
 import { bytesOf } from "./chunk.js"
 import { Failure, type Part, SchemaDecoder, schemaIn } from "./schemas.js"
 
 /** In lists: characters of a key or a value, and the number and the characters of headers. */
 const listed = { lengthMax: 400, headersMax: 10, headerLengthMax: 100 } as const
+
+/** Only a list cuts texts. An export keeps the exact text of JSON without a schema. */
+export type Purpose = "list" | "detail" | "export"
+
+/** Of one character in JSON (`\u00e9`) or in UTF-8. */
+const characterBytesMax = 6
 
 /** Text has no such bytes, but small binary numbers are valid UTF-8. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it looks for them
@@ -29,16 +36,30 @@ function jsonError(text: string): string | undefined {
 /** A quick check. False: it is not JSON. */
 export const mayBeJson = (text: string): boolean => jsonStart.test(text)
 
-function plainContent(bytes: Buffer, format: Exclude<RecordFormat, "schema">, lengthMax: number): Content {
+/** It is complete, or longer than `lengthMax`. */
+function compactStart(json: string, lengthMax: number): string {
+  if (json.length <= lengthMax) return compactJson(json)
+  let at = 0
+  for (let kept = 0; at < json.length && kept <= lengthMax * characterBytesMax; at++) {
+    const start = at
+    if (json[at] === '"') at = endOfString(json, at)
+    if (json.charCodeAt(at) > 0x20) kept += at - start + 1
+  }
+  return compactJson(json.slice(0, at))
+}
+
+function plainContent(bytes: Buffer, format: RecordFormat, lengthMax: number, isExact: boolean): Content {
   const hex = (): Content => ({ form: "hex", text: bytes.toString("hex", 0, Math.min(bytes.length, lengthMax)) })
+  const isAuto = format === "auto" || format === "schema"
   if (format === "hex") return hex()
-  if (!isUtf8(bytes)) return format === "auto" ? hex() : { ...hex(), error: "it is not UTF-8" }
-  const text = bytes.toString()
-  if (format === "auto" && binary.test(text)) return hex()
-  if (format === "text" || (format === "auto" && !mayBeJson(text))) return { form: "text", text }
-  const error = jsonError(text)
-  if (error === undefined) return { form: "json", text: compactJson(text) }
-  return { form: "text", text, ...(format === "json" && { error }) }
+  if (!isUtf8(bytes)) return isAuto ? hex() : { ...hex(), error: "it is not UTF-8" }
+  const isLarge = bytes.length > decodedBytesMax
+  const text = bytes.toString("utf8", 0, Math.min(bytes.length, isLarge ? lengthMax * characterBytesMax : Infinity))
+  if (isAuto && binary.test(text)) return hex()
+  if (isExact || format === "text" || (isAuto && !mayBeJson(text))) return { form: "text", text }
+  const error = isLarge ? tooLargeReason : jsonError(text)
+  if (error === undefined) return { form: "json", text: compactStart(text, lengthMax) }
+  return { form: "text", text, ...((isLarge || format === "json") && { error }) }
 }
 
 /** It does not divide a surrogate pair. */
@@ -47,10 +68,6 @@ const cut = (content: Content, lengthMax: number): Content =>
     ? content
     : { ...content, text: content.text.slice(0, lengthMax).replace(/[\ud800-\udbff]$/, ""), isCut: true }
 
-function headerContent(bytes: Buffer, lengthMax: number): Content {
-  const isText = isUtf8(bytes) && !binary.test(bytes.toString())
-  return cut(plainContent(bytes, isText ? "text" : "hex", lengthMax), lengthMax)
-}
 
 export class Decoder {
   readonly #schemas: Readonly<Record<Part, SchemaDecoder>>
@@ -70,9 +87,10 @@ export class Decoder {
     return format === "schema" ? new Failure("it does not begin with the id of a schema") : undefined
   }
 
-  async shown(record: ConsumerRecord, isComplete: boolean): Promise<ShownRecord> {
+  /** Except for a list, ask `whyNotComplete` first. */
+  async shown(record: ConsumerRecord, purpose: Purpose): Promise<ShownRecord> {
     const all = Number.POSITIVE_INFINITY
-    const { lengthMax, headersMax, headerLengthMax } = isComplete
+    const { lengthMax, headersMax, headerLengthMax } = purpose !== "list"
       ? { lengthMax: all, headersMax: all, headerLengthMax: all }
       : listed
     return {
@@ -80,23 +98,22 @@ export class Decoder {
       offset: Number(record.offset),
       timestamp: record.timestamp < 0 ? null : record.timestamp,
       bytes: bytesOf(record),
-      key: await this.#content(record, "key", lengthMax),
-      value: await this.#content(record, "value", lengthMax),
+      key: await this.#content(record, "key", lengthMax, purpose),
+      value: await this.#content(record, "value", lengthMax, purpose),
       headers: record.headers.slice(0, headersMax).map(({ key, value }) => ({
         name: key.slice(0, headerLengthMax),
-        value: value && headerContent(value, headerLengthMax),
+        value: value && cut(plainContent(value, "auto", headerLengthMax, true), headerLengthMax),
       })),
     }
   }
 
-  async #content(record: ConsumerRecord, part: Part, lengthMax: number): Promise<Content | null> {
+  async #content(record: ConsumerRecord, part: Part, lengthMax: number, purpose: Purpose): Promise<Content | null> {
     const bytes = record[part]
     if (bytes === null) return null
     const json = await this.withSchema(record, part)
     if (typeof json === "string")
-      return cut({ form: "json", text: compactJson(json), schema: schemaIn(record, part)! }, lengthMax)
-    const format = this.formats[part]
-    const content = plainContent(bytes, format === "schema" ? "auto" : format, lengthMax)
+      return cut({ form: "json", text: compactStart(json, lengthMax), schema: schemaIn(record, part)! }, lengthMax)
+    const content = plainContent(bytes, this.formats[part], lengthMax, purpose === "export")
     return cut({ ...content, ...(json && { error: json.reason }) }, lengthMax)
   }
 }

@@ -5,12 +5,13 @@ import { lastHeader, schemaHeaderNames, unframe } from "../../client/schema/wire
 import { Problem } from "../../http/problem.js"
 import type { UserClients } from "../handler.js"
 import type { RecordCalls, RecordDetail, SchemaPlace } from "../shared/records.js"
+import { whyNotComplete } from "./bounds.js"
 import { Decoder } from "./decoder.js"
 import type { Part } from "./schemas.js"
 
 const base64 = (bytes: Buffer | null): string | null => bytes?.toString("base64") ?? null
 
-/** Errors: Problem 404, ClientError. */
+/** Errors: Problem 404 or 422, ClientError. */
 export async function recordDetail(
   clients: UserClients,
   input: RecordCalls["records.get"]["input"],
@@ -23,7 +24,12 @@ export async function recordDetail(
     const detail = `partition ${partition} has no record at offset ${offset}: ${why} or it marks the end of a transaction`
     throw new Problem({ status: 404, slug: "no-record", title: "The record does not exist", detail })
   }
-  const shown = await new Decoder(clients, input).shown(record, true)
+  const excess = whyNotComplete(record)
+  if (excess !== undefined) {
+    const detail = `the console cannot open this record, because ${excess}`
+    throw new Problem({ status: 422, slug: "large-record", title: "The record is too large", detail })
+  }
+  const shown = await new Decoder(clients, input).shown(record, "detail")
   const placeOf = (part: Part) => (shown[part]?.schema === undefined ? null : schemaPlace(clients, record, part))
   return {
     ...shown,

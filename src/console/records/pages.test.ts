@@ -162,3 +162,30 @@ test("partitions whose leader does not respond are named, and a live view keeps 
     await w.c.g.t.passTime(5000)
     assert.deepEqual(valuesOf((await w.c.call("records.tail", { ...query, cursor: without.cursor })).records), ["a"])
   }))
+
+test("a live view reads only added partitions from their start", (context) =>
+  inRecordsWorld(2, async (w) => {
+    await w.store(numbers(300).map((index) => ({ value: "old", partition: index % 2 })))
+    const tail = async (cursor: readonly (number | null)[] | null) => {
+      const page = await w.c.call("records.tail", { ...query, cursor })
+      return [page.records.length, page.skipped, page.cursor]
+    }
+    assert.deepEqual(await tail([150, null]), [0, 0, [150, 150]])
+    assert.deepEqual(await tail([150, 151]), [0, 0, [150, 150]])
+    assert.deepEqual(await tail([150]), [100, 50, [150, 150]])
+    context.mock.method(Lookup.prototype, "fetchMany", async () => new Map())
+    assert.deepEqual(await tail(null), [0, 0, [150, 150]])
+    context.mock.method(Lookup.prototype, "offsetsAt", async () => [])
+    assert.deepEqual(await tail([150]), [0, 0, [150, 0]])
+  }))
+
+test("an export has the exact text of keys and values without a schema", () =>
+  inRecordsWorld(1, async (w) => {
+    const texts = ['{ "a" : 1,\r\n "b": "\\u00e9" }', " 1 ", '"\\/"\n', "\ufeff{}"]
+    await w.store(texts.map((text) => ({ key: text, value: text })))
+    for (const valueFormat of ["auto", "json"] as const)
+      assert.deepEqual(
+        (await w.all({ ...oldest, valueFormat, isComplete: true })).map(({ key, value }) => [key, value]),
+        texts.map((text) => Array(2).fill({ form: "text", text })),
+      )
+  }))

@@ -11,6 +11,7 @@ import type {
   TailCursor,
   TailPage,
 } from "../shared/records.js"
+import { whyNotComplete } from "./bounds.js"
 import { Decoder } from "./decoder.js"
 import { filterOf } from "./filter/filter.js"
 import { Problems } from "./problems.js"
@@ -46,7 +47,10 @@ class Reading {
   async findings(scan: Scan, isComplete = false): Promise<Findings> {
     const records: ShownRecord[] = []
     for (const record of scan.records) {
-      records.push(await this.#decoder.shown(record, isComplete))
+      const reason = isComplete ? whyNotComplete(record) : undefined
+      const start = Number(record.offset)
+      if (reason !== undefined) this.problems.unreadable(record.partition, { start, end: start + 1, reason })
+      else records.push(await this.#decoder.shown(record, isComplete ? "export" : "list"))
       await this.time.step()
     }
     return { ...scan.counters, records, problems: this.problems.sentences }
@@ -83,22 +87,23 @@ export async function readTail(
   const { problems, time } = reading
   const partitions = await partitionsOf(clients.lookup, input)
   const ends = await offsetsOf(clients.lookup, input, partitions, latestTimestamp)
-  const cursor = Array.from({ length: partitions.at(-1)! + 1 }, (_, partition) => input.cursor?.[partition] ?? null)
-  // A partition is read from its start if it is new, or if its topic was created again.
-  const fresh = partitions.filter(
-    (partition, at) => ends[at] !== undefined && (cursor[partition] ?? Infinity) > ends[at],
-  )
+  const known = input.cursor ?? []
+  const cursor = Array.from({ length: partitions.at(-1)! + 1 }, (_, partition) => known[partition] ?? null)
+  const fresh = partitions.filter((partition, at) => partition >= known.length && ends[at] !== undefined)
   const starts = await offsetsOf(clients.lookup, input, fresh, earliestTimestamp)
-  for (const [index, partition] of fresh.entries()) cursor[partition] = starts[index] ?? null
+  // All records of a partition that was added later are new, also if its leader does not respond yet.
+  if (input.cursor !== null) cursor.fill(0, known.length)
+  for (const [index, partition] of fresh.entries()) cursor[partition] = starts[index] ?? cursor[partition] ?? null
   const added: Remaining[] = []
   for (const [index, partition] of partitions.entries()) {
     const [start = null, end] = [cursor[partition], ends[index]]
-    if (start === null || end === undefined) problems.unavailable(partition)
-    else if (start < end) added.push([partition, start, end, null, 0])
+    if (end === undefined) problems.unavailable(partition)
+    else if (start !== null && start < end) added.push([partition, start, end, null, 0])
+    else cursor[partition] = end
   }
   const scan = await reading.scan(added, true, tailRecordsMax)
   scan.flush()
-  for (const [partition, , end] of added) if (!problems.unavailablePartitions.has(partition)) cursor[partition] = end
+  for (const [partition, , end] of added) if (input.cursor === null || !problems.unavailablePartitions.has(partition)) cursor[partition] = end
   const skipped = input.cursor === null ? 0 : scan.cursor.reduce((sum, [, start, end]) => sum + end - start, 0)
   const findings = await reading.findings(scan)
   await time.step()

@@ -7,6 +7,7 @@ import { Serde } from "../../client/schema/serde.js"
 import { lastHeader, schemaHeaderNames, unframe } from "../../client/schema/wire-format.js"
 import { SchemaValueError } from "../../schema/format.js"
 import type { UserClients } from "../handler.js"
+import { decodedBytesMax, decodedLengthMax, tooLargeReason } from "./bounds.js"
 
 export type Part = "key" | "value"
 
@@ -14,6 +15,12 @@ export type Part = "key" | "value"
 export class Failure {
   constructor(readonly reason: string) {}
 }
+
+export class TooLarge extends Failure {}
+
+export const tooLarge = new TooLarge(tooLargeReason)
+const tooLong = new TooLarge(`as JSON it has more than ${decodedLengthMax} characters, the limit for decoding`)
+const bounded = (json: string): string | Failure => (json.length > decodedLengthMax ? tooLong : json)
 
 /** Binary data, such as a number of 8 bytes, can look like another id in each record. */
 const unusableSchemasMax = 20
@@ -40,6 +47,16 @@ export function schemaIn(record: ConsumerRecord, part: Part): number | string | 
   return typeof schema === "number" && schema <= 0 ? undefined : schema
 }
 
+/** False also if the registry cannot be asked. */
+export async function hasSubject({ registry }: UserClients, subject: string): Promise<boolean> {
+  try {
+    return (await registry.versions(subject)).length > 0
+  } catch (error) {
+    if (error instanceof ClientError) return false
+    throw error
+  }
+}
+
 export class SchemaDecoder {
   readonly #user: UserSchemas
   readonly #reader: SchemaReader
@@ -58,14 +75,15 @@ export class SchemaDecoder {
 
   /** Returns JSON text. It is a promise only if the registry is asked. */
   decode(record: ConsumerRecord, schema: number | string): string | Failure | Promise<string | Failure> {
+    if (record[this.part]!.length > decodedBytesMax) return tooLarge
     const refusal = this.#unusable.get(schema) ?? (this.#user.loaded.has(schema) ? undefined : this.#whyNotAsk())
     if (refusal !== undefined) return refusal
     try {
       const json = this.#reader.decodeJson(record[this.part]!, record.headers)
-      if (typeof json === "string") return json
+      if (typeof json === "string") return bounded(json)
       const loaded = (text: string) => {
         this.#user.loaded.add(schema)
-        return text
+        return bounded(text)
       }
       return json.then(loaded, (error) => this.#failure(error, schema))
     } catch (error) {

@@ -75,7 +75,7 @@ export interface ReadInput extends RecordQuery {
   /** Null: the first call. */
   readonly cursor: readonly Remaining[] | null
   readonly limit: number
-  /** Keys, values and headers are not cut. */
+  /** Keys, values and headers are not cut, and JSON without a schema is the stored text. */
   readonly isComplete?: boolean | undefined
 }
 
@@ -87,7 +87,7 @@ export interface RecordPage extends Findings {
   readonly opened: readonly Remaining[] | null
 }
 
-/** The next offset of each partition, by its index. Null: not known. */
+/** The next offset of each partition, by its index. Null: not known; it continues at its end. */
 export type TailCursor = readonly (number | null)[]
 
 /** The records are the newest ones, the newest first. */
@@ -142,6 +142,8 @@ export type Produced =
 
 export interface RecordCalls {
   "records.describe": Call<{ readonly topic: string }, { readonly partitions: number; readonly mayWrite: boolean }>
+  /** Whether the registry has the subjects TOPIC-key and TOPIC-value. */
+  "records.subjects": Call<{ readonly topic: string }, { readonly key: boolean; readonly value: boolean }>
   "records.read": Call<ReadInput, RecordPage>
   /** Without a cursor it returns the newest present records. */
   "records.tail": Call<RecordQuery & { readonly cursor: TailCursor | null }, TailPage>

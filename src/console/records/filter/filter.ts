@@ -4,11 +4,14 @@ import type { ConsumerRecord } from "../../../client/consumer/record.js"
 import { endOfString } from "../../../http/json-text.js"
 import { badField } from "../../../http/problem.js"
 import type { RecordQuery } from "../../shared/records.js"
+import { decodedBytesMax, headersMax } from "../bounds.js"
+import { bytesOf } from "../chunk.js"
 import { type Decoder, mayBeJson } from "../decoder.js"
-import { Failure, type Part } from "../schemas.js"
+import { Failure, type Part, TooLarge, tooLarge } from "../schemas.js"
 import { digitsMax } from "./functions.js"
 import { compile } from "./program.js"
 import { ExpressionError, numberOf } from "./syntax.js"
+import { bytesSearch, textSearch } from "./text-search.js"
 
 /** It returns a promise only if the registry is asked. Wait for it before the next record. */
 export type RecordFilter = (record: ConsumerRecord) => boolean | Failure | Promise<boolean | Failure>
@@ -49,6 +52,7 @@ class Candidate {
   text(part: Part): string | null | Failure {
     const bytes = this.record[part]
     if (bytes === null) return null
+    if (bytes.length > decodedBytesMax) return tooLarge
     if (this.decoder.formats[part] === "hex") return bytes.toString("hex")
     return this.schemaText(part) ?? (isUtf8(bytes) ? bytes.toString() : new Failure(`the ${part} is not UTF-8`))
   }
@@ -63,6 +67,8 @@ class Candidate {
 }
 
 const waiting = new Failure("the schema is not loaded yet")
+const largeHeaders = new Failure(`it has more than ${headersMax} headers, or more than ${decodedBytesMax} bytes in them`)
+const parts = ["value", "key"] as const
 
 /** UTF-8 cannot contain it. */
 const bigMark = "\ud800"
@@ -95,22 +101,29 @@ function withMarkedIntegers(json: string): string {
   return marked + json.slice(copied)
 }
 
-function textTest(text: string, candidate: Candidate, { formats }: Decoder): () => boolean {
-  const bytes = Buffer.from(text)
-  const isIn = (part: Part): boolean => {
-    if (candidate.record[part]?.includes(bytes)) return true
-    const decoded = formats[part] === "hex" ? candidate.text(part) : candidate.schemaText(part)
-    return typeof decoded === "string" && decoded.includes(text)
+/** The stored bytes are searched at any size. It fails if a part was too large to search its decoded text too. */
+function textTest(text: string, candidate: Candidate, { formats }: Decoder): () => boolean | Failure {
+  const [isInText, isInBytes] = [textSearch(text), bytesSearch(Buffer.from(text))]
+  return () => {
+    const { record } = candidate
+    let otherwise: false | Failure = false
+    for (const part of parts) {
+      if (isInBytes(record[part])) return true
+      const decoded = formats[part] === "hex" ? candidate.text(part) : candidate.schemaText(part)
+      if (typeof decoded === "string" && isInText(decoded)) return true
+      if (decoded instanceof TooLarge) otherwise = decoded
+    }
+    if (record.headers.length > headersMax) return largeHeaders
+    return record.headers.some(({ key, value }) => isInText(key) || isInBytes(value)) || otherwise
   }
-  return () =>
-    isIn("value") ||
-    isIn("key") ||
-    candidate.record.headers.some(({ key, value }) => key.includes(text) || value?.includes(bytes))
 }
 
 /** Of a repeated header, the last value counts. */
-const headersOf = ({ headers }: ConsumerRecord): object =>
-  Object.fromEntries(headers.map(({ key, value }) => [key, value?.toString() ?? null]))
+function headersOf(record: ConsumerRecord): object {
+  const { headers } = record
+  if (headers.length > headersMax || bytesOf({ ...record, key: null, value: null }) > decodedBytesMax) return largeHeaders
+  return Object.fromEntries(headers.map(({ key, value }) => [key, value?.toString() ?? null]))
+}
 
 function expressionTest(source: string, candidate: Candidate): () => boolean | Failure {
   const names = new Map<string, () => unknown>([
@@ -138,7 +151,8 @@ export function filterOf({ contains, where }: RecordQuery, decoder: Decoder): Re
   const holds = where.trim() === "" ? undefined : expressionTest(where, candidate)
   if (hasText === undefined && holds === undefined) return undefined
   const test = (): ReturnType<RecordFilter> => {
-    const result = (hasText?.() ?? true) && (holds?.() ?? true)
+    const found = hasText?.() ?? true
+    const result = found === true ? (holds?.() ?? true) : found
     if (candidate.loading === undefined) return result
     return candidate.loading.then(() => {
       candidate.forget()

@@ -6,6 +6,7 @@
  */
 import { Failure } from "../schemas.js"
 import { numberOf } from "./syntax.js"
+import { textSearch } from "./text-search.js"
 
 /** Undefined: it is not defined for such arguments. */
 export type Operation = (a: unknown, b: unknown) => unknown
@@ -74,7 +75,7 @@ function isIn(item: unknown, all: unknown): boolean | undefined {
   return isMap(all) ? then(textual(item), (name) => Object.hasOwn(all, name)) : undefined
 }
 
-const containsText = onTexts((a, b) => a.includes(b))
+const containsText = onTexts((a, b) => textSearch(b)(a))
 
 export const binaryOperations = new Map<string, Operation>(
   Object.entries<Operation>({
