@@ -24,7 +24,10 @@ function longestParsed(context: TestContext): () => number {
 test("a key or a value above the bound is never parsed, and has the reason", (context) =>
   inRecordsWorld(1, async (w) => {
     const [large, usual] = [objects(1_500_000), objects(1_050_000)]
-    await store(w, [{ key: large, value: large }, { key: "[]", value: usual }])
+    await store(w, [
+      { key: large, value: large },
+      { key: "[]", value: usual },
+    ])
     const longest = longestParsed(context)
     for (const valueFormat of ["auto", "json"] as const) {
       const [first, second] = await w.all({ ...oldest, valueFormat })
@@ -64,10 +67,16 @@ test("a schema decodes 1 MB, but no larger value, and no value whose JSON is too
 test("a record with too many headers or bytes is listed, but not opened or exported", () =>
   inRecordsWorld(1, async (w) => {
     const headers = Array.from({ length: 10_001 }, () => ({ key: "h", value: null }))
-    await store(w, [{ value: "a", headers }, { value: "b", headers: [{ key: "h", value: "x".repeat(17 << 20) }] }])
+    await store(w, [
+      { value: "a", headers },
+      { value: "b", headers: [{ key: "h", value: "x".repeat(17 << 20) }] },
+    ])
     assert.deepEqual(await w.values(oldest), ["a", "b"])
     const searched = await w.pages({ ...oldest, where: '"h" in headers' })
-    assert.equal(searched.reduce((sum, page) => sum + page.failedRecords, 0), 2)
+    assert.equal(
+      searched.reduce((sum, page) => sum + page.failedRecords, 0),
+      2,
+    )
     const exported = await w.pages({ ...oldest, isComplete: true })
     assert.equal(exported.flatMap(({ records }) => records).length, 0)
     assert.match(exported.flatMap(({ problems }) => problems).join(), /offset 0 .*10000 headers.*offset 1 .*bytes/)
@@ -87,7 +96,10 @@ test("no long text is given to the search of the engine, whose time is the produ
       ["includes", "indexOf"].map((name) => context.mock.method(type, name).mock),
     )
     for (const filter of [{ contains: y }, { where: "value.x.contains(value.y.lowerAscii())" }])
-      assert.deepEqual((await w.all({ ...oldest, ...filter })).map(({ offset }) => offset), [1])
-    const sought = mocks.flatMap(({ calls }) => calls.map((call) => String(call.arguments[0])))
+      assert.deepEqual(
+        (await w.all({ ...oldest, ...filter })).map(({ offset }) => offset),
+        [1],
+      )
+    const sought = mocks.flatMap(({ calls }) => calls.map((call: { arguments: unknown[] }) => String(call.arguments[0])))
     assert.equal(sought.filter((text) => text === y).length, 0)
   }))

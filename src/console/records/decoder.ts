@@ -68,7 +68,6 @@ const cut = (content: Content, lengthMax: number): Content =>
     ? content
     : { ...content, text: content.text.slice(0, lengthMax).replace(/[\ud800-\udbff]$/, ""), isCut: true }
 
-
 export class Decoder {
   readonly #schemas: Readonly<Record<Part, SchemaDecoder>>
   readonly formats: Readonly<Record<Part, RecordFormat>>
@@ -90,9 +89,8 @@ export class Decoder {
   /** Except for a list, ask `whyNotComplete` first. */
   async shown(record: ConsumerRecord, purpose: Purpose): Promise<ShownRecord> {
     const all = Number.POSITIVE_INFINITY
-    const { lengthMax, headersMax, headerLengthMax } = purpose !== "list"
-      ? { lengthMax: all, headersMax: all, headerLengthMax: all }
-      : listed
+    const { lengthMax, headersMax, headerLengthMax } =
+      purpose !== "list" ? { lengthMax: all, headersMax: all, headerLengthMax: all } : listed
     return {
       partition: record.partition,
       offset: Number(record.offset),

@@ -103,7 +103,8 @@ export async function readTail(
   }
   const scan = await reading.scan(added, true, tailRecordsMax)
   scan.flush()
-  for (const [partition, , end] of added) if (input.cursor === null || !problems.unavailablePartitions.has(partition)) cursor[partition] = end
+  for (const [partition, , end] of added)
+    if (input.cursor === null || !problems.unavailablePartitions.has(partition)) cursor[partition] = end
   const skipped = input.cursor === null ? 0 : scan.cursor.reduce((sum, [, start, end]) => sum + end - start, 0)
   const findings = await reading.findings(scan)
   await time.step()

@@ -67,7 +67,9 @@ class Candidate {
 }
 
 const waiting = new Failure("the schema is not loaded yet")
-const largeHeaders = new Failure(`it has more than ${headersMax} headers, or more than ${decodedBytesMax} bytes in them`)
+const largeHeaders = new Failure(
+  `it has more than ${headersMax} headers, or more than ${decodedBytesMax} bytes in them`,
+)
 const parts = ["value", "key"] as const
 
 /** UTF-8 cannot contain it. */
@@ -121,7 +123,8 @@ function textTest(text: string, candidate: Candidate, { formats }: Decoder): () 
 /** Of a repeated header, the last value counts. */
 function headersOf(record: ConsumerRecord): object {
   const { headers } = record
-  if (headers.length > headersMax || bytesOf({ ...record, key: null, value: null }) > decodedBytesMax) return largeHeaders
+  if (headers.length > headersMax || bytesOf({ ...record, key: null, value: null }) > decodedBytesMax)
+    return largeHeaders
   return Object.fromEntries(headers.map(({ key, value }) => [key, value?.toString() ?? null]))
 }
 

@@ -4,6 +4,7 @@ import type { RecordFormat } from "../../../shared/records.js"
 import { Select, TextField } from "../../kit/fields.js"
 import { parseTime, timeText, timeZone } from "../../kit/format.js"
 import { type Params, setParams, useLocation } from "../../kit/router.js"
+import { useIsNarrow } from "../../kit/table.js"
 import type { View } from "./view.js"
 
 const viewNames = [
@@ -55,7 +56,9 @@ interface ControlsProps {
 export function Controls({ view: { from, query }, partitions, onRepeat }: ControlsProps) {
   const partition = useTyped("partition")
   const offset = useTyped("offset")
-  const time = useTyped("time", (text) => (/^\d+$/.test(text) ? timeText(Number(text)) : text))
+  const time = useTyped("time", (text) =>
+    /^\d+$/.test(text) && parseTime(text) !== undefined ? timeText(Number(text)) : text,
+  )
   const contains = useTyped("contains")
   const where = useTyped("where")
   const appliedTime = useLocation().query.get("time") ?? ""
@@ -77,46 +80,74 @@ export function Controls({ view: { from, query }, partitions, onRepeat }: Contro
     value: query[`${name}Format`],
     onChange: (format: RecordFormat) => apply({ [name]: format === "auto" ? undefined : format }),
   })
+  const isNarrow = useIsNarrow()
+  const understood = from === "time" ? parseTime(time.value) : undefined
+  const choices = (
+    <>
+      <div class="short">
+        <TextField
+          label="Partition"
+          pattern="\s*\d{0,9}\s*"
+          placeholder={partitions === undefined ? "All" : `All ${partitions}`}
+          {...partition}
+        />
+      </div>
+      <Select label="Key as" {...formatChoice("key")} />
+      <Select label="Value as" {...formatChoice("value")} />
+      <Select
+        label="Transactions"
+        options={isolationNames}
+        value={query.isCommitted ? "read_committed" : ""}
+        onChange={(isolation) => apply({ isolation })}
+      />
+    </>
+  )
+  const expression = <TextField label="Expression" placeholder={examples[0][0]} {...where} />
+  const isAutomatic = query.keyFormat === "auto" && query.valueFormat === "auto"
+  const hasOptions = query.partition !== null || query.where !== "" || query.isCommitted || !isAutomatic
   return (
     <form class="card stack tight record-controls" onSubmit={onSubmit}>
       <div class="row fields">
         <Select label="Show" options={viewNames} value={from} onChange={(next) => apply({ from: next })} />
         {from === "offset" && <TextField label="Offset" pattern="\s*\d{1,15}\s*" {...offset} />}
         {from === "time" && <TextField label={`Time (${timeZone})`} placeholder="2026-01-31 10:00" {...time} />}
-        <div class="short">
-          <TextField
-            label="Partition"
-            pattern="\s*\d{0,9}\s*"
-            placeholder={partitions === undefined ? "All" : `All ${partitions}`}
-            {...partition}
-          />
-        </div>
-        <Select label="Key as" {...formatChoice("key")} />
-        <Select label="Value as" {...formatChoice("value")} />
-        <Select
-          label="Transactions"
-          options={isolationNames}
-          value={query.isCommitted ? "read_committed" : ""}
-          onChange={(isolation) => apply({ isolation })}
-        />
+        {!isNarrow && choices}
       </div>
+      {understood !== undefined && <p class="muted">{`Understood as ${timeText(understood)} ${timeZone}`}</p>}
       <div class="row fields filters">
         <TextField label="Contains" placeholder="Text in the key, value or headers" {...contains} />
-        <TextField label="Expression" placeholder={examples[0][0]} {...where} />
+        {!isNarrow && expression}
         <button type="submit" class="primary">
           {contains.value || where.value ? "Search" : "Load"}
         </button>
       </div>
-      <details>
-        <summary>Examples of expressions</summary>
-        <ul>
-          {examples.map(([example, meaning]) => (
-            <li key={example}>
-              <code>{example}</code> <span class="muted">– {meaning}</span>
-            </li>
-          ))}
-        </ul>
-      </details>
+      {isNarrow ? (
+        <details open={hasOptions}>
+          <summary>More options</summary>
+          <div class="stack tight">
+            <div class="row fields">{choices}</div>
+            {expression}
+            <Examples />
+          </div>
+        </details>
+      ) : (
+        <Examples />
+      )}
     </form>
+  )
+}
+
+function Examples() {
+  return (
+    <details>
+      <summary>Examples of expressions</summary>
+      <ul>
+        {examples.map(([example, meaning]) => (
+          <li key={example}>
+            <code>{example}</code> <span class="muted">– {meaning}</span>
+          </li>
+        ))}
+      </ul>
+    </details>
   )
 }

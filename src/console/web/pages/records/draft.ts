@@ -29,6 +29,8 @@ export interface PartDraft extends Fields {
 export interface Draft {
   readonly topic: string
   readonly partition: string
+  /** The partition is that of the original, and the user has not entered it. */
+  readonly isPartitionCopied?: boolean
   readonly key: PartDraft
   readonly value: PartDraft
   readonly headers: readonly { readonly id: number; readonly name: string; readonly value: PartDraft }[]
@@ -68,6 +70,7 @@ function partOf(stored: string | null, content: Content | null, place: SchemaPla
 export const draftOf = (topic: string, { partition, key, value, headers, stored, schemas }: RecordDetail): Draft => ({
   topic,
   partition: String(partition),
+  isPartitionCopied: true,
   key: partOf(stored.key, key, schemas.key),
   value: partOf(stored.value, value, schemas.value),
   headers: headers.map(({ name, value }, id) => ({ id, name, value: partOf(stored.headers[id]!, value, null) })),

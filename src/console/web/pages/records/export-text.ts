@@ -10,7 +10,7 @@ const names = {
 
 const base64Of = (hex: string): string => btoa(binaryOfHex(hex))
 
-/** JSON is inserted as text, so that its numbers stay exact. */
+/** Only contents with a schema are JSON here. It is inserted as text, so that its numbers stay exact. */
 function membersOf(part: "key" | "value", content: Content | null): string {
   if (content === null) return `"${part}":null`
   const { form, text, error } = content

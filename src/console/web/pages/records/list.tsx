@@ -40,12 +40,12 @@ const columns: readonly Column<ShownRecord>[] = [
       </a>
     ),
   },
-  { title: "Partition", isNumber: true, width: 6.25, value: ({ partition }) => partition },
-  { title: "Time", width: 13, show: ({ timestamp }) => <Time ms={timestamp} /> },
-  { title: "Key", width: 11, show: ({ key }) => <ContentLine content={key} /> },
+  { title: "Partition", isNumber: true, width: 6.25, isMinor: true, value: ({ partition }) => partition },
+  { title: "Time", width: 13, isMinor: true, show: ({ timestamp }) => <Time ms={timestamp} /> },
+  { title: "Key", width: 11, isMinor: true, show: ({ key }) => <ContentLine content={key} /> },
   { title: "Value", show: ({ value }) => <ContentLine content={value} /> },
-  { title: "Headers", width: 10, value: (record) => visibleLine(headersLine(record)) },
-  { title: "Size", isNumber: true, width: 5.5, show: ({ bytes }) => bytesText(bytes) },
+  { title: "Headers", width: 10, isMinor: true, value: (record) => visibleLine(headersLine(record)) },
+  { title: "Size", isNumber: true, width: 5.5, isMinor: true, show: ({ bytes }) => bytesText(bytes) },
 ]
 
 const withoutHeaders = columns.filter(({ title }) => title !== "Headers")
@@ -71,8 +71,7 @@ export function RecordList({ found }: { readonly found: Found }) {
       )}
       {firstFailure !== null && (
         <Note tone="warn">
-          The expression has no result for {plural(failedRecords, "record")}. The first is in{" "}
-          {visibleLine(firstFailure)}.
+          The search has no result for {plural(failedRecords, "record")}. The first is in {visibleLine(firstFailure)}.
         </Note>
       )}
       {records.length > 0 && (

@@ -1,5 +1,5 @@
 /** The form that produces a new record, or a changed copy of a stored one. */
-import { useMemo, useState } from "preact/hooks"
+import { useLayoutEffect, useMemo, useState } from "preact/hooks"
 import type { NewRecord, Produced, RecordDetail } from "../../../shared/records.js"
 import { ActionForm } from "../../kit/action.js"
 import { type CallError, call, failureOf, useCall } from "../../kit/api.js"
@@ -49,8 +49,16 @@ export interface ProduceFormProps {
 }
 
 export function ProduceForm({ topic, original, onProduced }: ProduceFormProps) {
-  const [draft, setDraft] = useState(() => (original ? draftOf(topic, original) : emptyDraft(topic)))
+  const [initial] = useState(() => (original ? draftOf(topic, original) : emptyDraft(topic)))
+  const [draft, setDraft] = useState(initial)
   const change = (changes: Partial<Draft>) => setDraft((before) => ({ ...before, ...changes }))
+  const changeKey = (key: PartDraft) => change({ key, ...(draft.isPartitionCopied && { partition: "" }) })
+  const subjects = useCall("records.subjects", draft.topic === "" ? undefined : { topic: draft.topic }).data
+  useLayoutEffect(() => {
+    for (const part of ["key", "value"] as const)
+      if (!original && subjects?.[part] && draft[part] === initial[part])
+        change({ [part]: { ...emptyPart, form: "schema" } })
+  }, [subjects])
   const { record, mistake } = useMemo(() => checked(draft), [draft])
   const { producing } = useRecordCommands()
   const commands = useMemo(() => record && producing(record), [record])
@@ -78,14 +86,22 @@ export function ProduceForm({ topic, original, onProduced }: ProduceFormProps) {
           pattern="\d{0,9}"
           placeholder="Chosen by the key"
           value={draft.partition}
-          onChange={(partition) => change({ partition })}
+          onChange={(partition) => change({ partition, isPartitionCopied: false })}
         />
       </div>
-      <PartFields name="Key" topic={draft.topic} rows={1} part={draft.key} onChange={(key) => change({ key })} />
+      <PartFields
+        name="Key"
+        topic={draft.topic}
+        rows={1}
+        hasSubject={subjects?.key}
+        part={draft.key}
+        onChange={changeKey}
+      />
       <PartFields
         name="Value"
         topic={draft.topic}
         rows={8}
+        hasSubject={subjects?.value}
         part={draft.value}
         onChange={(value) => change({ value })}
       />
@@ -114,15 +130,18 @@ interface PartProps {
   readonly name: "Key" | "Value"
   readonly topic: string
   readonly rows: number
+  /** The registry has the usual subject for this part of the topic. */
+  readonly hasSubject: boolean | undefined
   readonly part: PartDraft
   onChange(part: PartDraft): void
 }
 
-function PartFields({ name, topic, rows, part, onChange }: PartProps) {
+function PartFields({ name, topic, rows, hasSubject, part, onChange }: PartProps) {
   const field = <K extends "form" | "subject" | "version" | "messageName">(key: K) => ({
     value: part[key],
     onChange: (value: PartDraft[K]) => onChange({ ...part, [key]: value }),
   })
+  const usualSubject = `${topic}-${name.toLowerCase()}`
   const hint = isUnchanged(part) ? "Unchanged: the copy gets the same bytes." : undefined
   return (
     <div class="stack tight">
@@ -136,9 +155,15 @@ function PartFields({ name, topic, rows, part, onChange }: PartProps) {
         />
         <Select<PartDraft["form"]> label={`${name} format`} options={allForms} {...field("form")} />
       </div>
+      {hasSubject && part.form === "text" && (
+        <Note tone="warn">
+          The subject {usualSubject} has a schema. Consumers that use it may fail on plain text. Choose the format "JSON
+          with a schema".
+        </Note>
+      )}
       {part.form === "schema" && (
         <div class="row fields">
-          <TextField label={`${name} subject`} placeholder={`${topic}-${name.toLowerCase()}`} {...field("subject")} />
+          <TextField label={`${name} subject`} placeholder={usualSubject} {...field("subject")} />
           <TextField label={`${name} version`} placeholder="Latest" pattern="[1-9]\d{0,8}" {...field("version")} />
           <TextField label={`${name} message (Protobuf)`} placeholder="First" {...field("messageName")} />
         </div>

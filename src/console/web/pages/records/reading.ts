@@ -9,6 +9,8 @@ export interface Found extends Findings {
   /** Including the records that the page has dropped. */
   readonly count: number
   readonly error?: Failure | undefined
+  /** The same call would fail again. */
+  readonly isRefused?: boolean
   /** The first call has returned. */
   readonly hasBegun: boolean
 }
@@ -42,6 +44,8 @@ const added = (before: Found, page: Findings, records: readonly ShownRecord[]): 
   hasBegun: true,
 })
 
+const failure = (error: CallError) => ({ error: failureOf(error), isRefused: error.status > 0 && error.status < 429 })
+
 export const offsetsIn = (cursor: readonly Remaining[] | null): number =>
   (cursor ?? []).reduce((sum, [, start, end]) => sum + end - start, 0)
 
@@ -73,7 +77,7 @@ export function useList(query: RecordQuery, start: Start) {
     }
     read().catch((error) => {
       if (signal.aborted) return
-      setFound({ ...latest.current, error: failureOf(error) })
+      setFound({ ...latest.current, ...failure(error) })
       setWanted(0)
     })
     return () => leaving.abort()
@@ -86,7 +90,7 @@ const pause = { msMin: 1000, msMax: 10_000, factor: 100, searchFactor: 4 }
 
 /** The component needs a new key for another query. It makes no calls while the tab is hidden. */
 export function useTail(query: RecordQuery, isPaused: boolean) {
-  const [found, setFound] = useState({ ...nothing, skipped: 0 })
+  const [found, setFound] = useState({ ...nothing, skipped: 0, isPartial: false })
   const cursor = useRef<TailCursor | null>(null)
   useEffect(() => {
     if (isPaused) return
@@ -102,6 +106,7 @@ export function useTail(query: RecordQuery, isPaused: boolean) {
       setFound((before) => ({
         ...added(before, page, [...page.records, ...before.records].slice(0, liveRecordsMax)),
         skipped: before.skipped + page.skipped,
+        isPartial: page.problems.length > 0,
       }))
       // One slow call does not lengthen the pause.
       later(Math.min(lastWorkMs, page.workMs) * (isSearch(query) ? pause.searchFactor : pause.factor))
@@ -109,8 +114,8 @@ export function useTail(query: RecordQuery, isPaused: boolean) {
     }
     const failed = (error: CallError) => {
       if (signal.aborted) return
-      setFound((before) => ({ ...before, error: failureOf(error) }))
-      if (error.status === 0 || error.status >= 429) later(pause.msMin * 3)
+      setFound((before) => ({ ...before, ...failure(error) }))
+      if (!failure(error).isRefused) later(pause.msMin * 3)
     }
     const later = (ms: number) => {
       const next = () => (document.hidden ? later(0) : read().catch(failed))

@@ -1,11 +1,11 @@
 /** The records of a topic: lists, searches and the live view, and the dialogs for one record. */
 import type { ComponentChildren } from "preact"
-import { useState } from "preact/hooks"
+import { useMemo, useState } from "preact/hooks"
 import type { RecordQuery, Start } from "../../../shared/records.js"
 import { Action } from "../../kit/action.js"
 import { useCall } from "../../kit/api.js"
 import { Command, useOttla } from "../../kit/command.js"
-import { bytesText, countText, plural } from "../../kit/format.js"
+import { bytesText, countText, parseTime, plural } from "../../kit/format.js"
 import { Badge, Empty } from "../../kit/layout.js"
 import { useLocation } from "../../kit/router.js"
 import { Controls } from "./controls.js"
@@ -19,7 +19,10 @@ import { isSearch, viewOf } from "./view.js"
 
 export function TopicRecords({ topic }: { readonly topic: string }) {
   const { query: params } = useLocation()
-  const view = viewOf(topic, params)
+  const timeTyped = params.get("time")?.trim() ?? ""
+  // A time such as 1h must not move while the page is open.
+  const time = useMemo(() => parseTime(timeTyped), [timeTyped])
+  const view = viewOf(topic, params, time)
   const { from, query, start } = view
   const { partitions, mayWrite = false } = useCall("records.describe", { topic }).data ?? {}
   const [round, setRound] = useState(0)
@@ -36,15 +39,31 @@ export function TopicRecords({ topic }: { readonly topic: string }) {
   return (
     <>
       <Controls view={view} partitions={partitions} onRepeat={repeat} />
-      {start === undefined && (
-        <Empty title={from === "time" ? "Enter a time" : "Enter an offset"}>
-          {from === "time" && <p>Write it as 2026-01-31 10:00, or as milliseconds since 1970.</p>}
-        </Empty>
-      )}
+      {start === undefined && from === "offset" && <NoOffset typed={params.get("offset")?.trim() ?? ""} />}
+      {start === undefined && from === "time" && <NoTime typed={timeTyped} />}
       {from === "live" && <LiveRecords key={key} query={query} actions={produce} />}
       {from !== "live" && start && <StoredRecords key={key} query={query} start={start} actions={produce} />}
       {record !== null && <RecordDialog id={record} query={query} mayWrite={mayWrite} onProduced={onProduced} />}
     </>
+  )
+}
+
+function NoOffset({ typed }: { readonly typed: string }) {
+  return (
+    <Empty title={typed === "" ? "Enter an offset" : `"${typed}" is not a valid offset`}>
+      <p>Write it as a whole number, such as 120.</p>
+    </Empty>
+  )
+}
+
+function NoTime({ typed }: { readonly typed: string }) {
+  return (
+    <Empty title={typed === "" ? "Enter a time" : `"${typed}" is not a valid time`}>
+      <p>
+        Write a date that exists, such as 2026-01-31 10:00, a time such as 08:18, an age such as 1h, or milliseconds
+        since 1970.
+      </p>
+    </Empty>
   )
 }
 
@@ -73,8 +92,10 @@ function StoredRecords({ query, start, actions }: RecordsProps & { readonly star
           {found.hasBegun ? summaryOf(query, found) : isRunning && "Loading …"}
           {searches && found.hasBegun && `, ${Math.floor(share * 100)} %, ${state}`}
         </span>
-        {searches && <progress class="record-progress" aria-label="Part that is searched" value={share} />}
-        {!isDone && (found.hasBegun || !isRunning || searches) && (
+        {searches && !found.isRefused && (
+          <progress class="record-progress" aria-label="Part that is searched" value={share} />
+        )}
+        {!isDone && !found.isRefused && (found.hasBegun || !isRunning || searches) && (
           <button type="button" onClick={isRunning ? stop : more}>
             {isRunning ? "Stop" : searches || found.error ? "Continue" : "More"}
           </button>
@@ -90,14 +111,20 @@ function StoredRecords({ query, start, actions }: RecordsProps & { readonly star
   )
 }
 
+function liveState({ error, isRefused, hasBegun, isPartial }: ReturnType<typeof useTail>): string {
+  if (error !== undefined) return isRefused ? "stopped" : "not connected"
+  return !hasBegun ? "connecting" : isPartial ? "incomplete" : "live"
+}
+
 function LiveRecords({ query, actions }: RecordsProps) {
   const [isPaused, setPaused] = useState(false)
   const found = useTail(query, isPaused)
   const start = { from: "newest" } as const
+  const state = isPaused ? "paused" : liveState(found)
   return (
     <div class="stack tight" aria-busy={!found.hasBegun && !found.error && !isPaused}>
       <div class="row">
-        <Badge tone={isPaused || found.error ? "warn" : "good"}>{isPaused ? "paused" : "live"}</Badge>
+        <Badge tone={state === "live" ? "good" : "warn"}>{state}</Badge>
         <button type="button" onClick={() => setPaused(!isPaused)}>
           {isPaused ? "Resume" : "Pause"}
         </button>

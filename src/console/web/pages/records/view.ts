@@ -1,6 +1,5 @@
 /** Reads from the address which records the page shows. */
 import { type RecordQuery, recordFormats, type Start } from "../../../shared/records.js"
-import { parseTime } from "../../kit/format.js"
 
 export const views = ["newest", "oldest", "offset", "time", "live"] as const
 
@@ -17,14 +16,14 @@ const oneOf = <T extends string>(values: readonly [T, ...T[]], text: string | nu
 export const wholeOf = (text: string | null | undefined): number | undefined =>
   /^\d{1,15}$/.test(text?.trim() ?? "") ? Number(text) : undefined
 
-function startOf(from: View["from"], params: URLSearchParams): Start | undefined {
-  const [offset, time] = [wholeOf(params.get("offset")), parseTime(params.get("time") ?? "")]
+function startOf(from: View["from"], params: URLSearchParams, time: number | undefined): Start | undefined {
+  const offset = wholeOf(params.get("offset"))
   if (from === "offset") return offset === undefined ? undefined : { from, offset }
   if (from === "time") return time === undefined ? undefined : { from, time }
   return { from: from === "live" ? "newest" : from }
 }
 
-export function viewOf(topic: string, params: URLSearchParams): View {
+export function viewOf(topic: string, params: URLSearchParams, time: number | undefined): View {
   const from = oneOf(views, params.get("from"))
   const query = {
     topic,
@@ -35,7 +34,7 @@ export function viewOf(topic: string, params: URLSearchParams): View {
     keyFormat: oneOf(recordFormats, params.get("key")),
     valueFormat: oneOf(recordFormats, params.get("value")),
   }
-  return { from, query, start: startOf(from, params) }
+  return { from, query, start: startOf(from, params, time) }
 }
 
 export const isSearch = ({ contains, where }: RecordQuery): boolean => contains !== "" || where.trim() !== ""
