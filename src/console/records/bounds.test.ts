@@ -100,6 +100,8 @@ test("no long text is given to the search of the engine, whose time is the produ
         (await w.all({ ...oldest, ...filter })).map(({ offset }) => offset),
         [1],
       )
-    const sought = mocks.flatMap(({ calls }) => calls.map((call: { arguments: unknown[] }) => String(call.arguments[0])))
+    const sought = mocks.flatMap(({ calls }) =>
+      calls.map((call: { arguments: unknown[] }) => String(call.arguments[0])),
+    )
     assert.equal(sought.filter((text) => text === y).length, 0)
   }))

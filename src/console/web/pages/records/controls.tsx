@@ -56,9 +56,7 @@ interface ControlsProps {
 export function Controls({ view: { from, query }, partitions, onRepeat }: ControlsProps) {
   const partition = useTyped("partition")
   const offset = useTyped("offset")
-  const time = useTyped("time", (text) =>
-    /^\d+$/.test(text) && parseTime(text) !== undefined ? timeText(Number(text)) : text,
-  )
+  const time = useTyped("time", (text) => (/^\d{1,16}$/.test(text) ? timeText(parseTime(text)) : text))
   const contains = useTyped("contains")
   const where = useTyped("where")
   const appliedTime = useLocation().query.get("time") ?? ""
