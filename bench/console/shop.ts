@@ -21,7 +21,7 @@ export async function runShop(bootstrap: string, registry: string): Promise<() =
   ])
   const avro = { type: "record", name: "Order", namespace: "shop", fields } as const
   const older = JSON.stringify({ ...avro, fields: [...fields, { name: "coupon", type: "string" }] })
-  await new SchemaRegistry(registry).register("orders-value", { schema: older })
+  await new SchemaRegistry(registry).register("orders-value", { schemaType: "AVRO", schema: older })
   const orders = topic("orders", { key: string, value: schema({ registry, avro }) })
   const producer = client.producer()
   let id = 0

@@ -74,7 +74,7 @@ test("each name opens its own page, and HTML in an address is text too", async (
     await c.page.getByRole("link", { name: data.topic }).first().waitFor()
   }
   const names = "q sort tab action from offset partition time filter record version id range key value".split(" ")
-  const query = new URLSearchParams(names.map((name) => [name, short(name)]))
+  const query = new URLSearchParams(names.map((name): [string, string] => [name, short(name)]))
   for (const section of ["topics", "groups", "brokers", "schemas", "transactions", "security", "%"])
     for (const name of ["", `/${encodeURIComponent(short("name"))}`, `/${data.topic}`]) {
       await c.open(`${section}${name}?${query}`)
