@@ -1,5 +1,6 @@
 /** Answers the requests of the console: the files of the web app, and its calls. */
 import { ownValue } from "../base/own-value.js"
+import { ClientError } from "../client/errors.js"
 import { SchemaRegistryError } from "../client/schema/errors.js"
 import type { Env } from "../env/env.js"
 import { parseJson } from "../http/json.js"
@@ -8,6 +9,7 @@ import { Problem } from "../http/problem.js"
 import { check } from "../http/route.js"
 import { callAnswer } from "./answers.js"
 import { assetAnswer } from "./assets.js"
+import { isPassing } from "./calls/requests.js"
 import type { Handler, Shared } from "./handler.js"
 import { handlers } from "./handlers.js"
 import type { ConsoleOptions } from "./options.js"
@@ -65,6 +67,8 @@ export class ConsoleServer {
       const output = await handler.run(clients, input, this.shared)
       return callAnswer(output, { [workHeader]: (this.env.clock.monotonicMs() - beganMs).toFixed(1) })
     } catch (error) {
+      // A page repeats a call with this status.
+      if (handler.kind === "read" && error instanceof ClientError && isPassing(error)) throw refusal(503, error.message)
       if (!(error instanceof SchemaRegistryError)) throw error
       // Status 401 would end the session, but it is the login of the console that the registry has refused.
       const { status = 0 } = error

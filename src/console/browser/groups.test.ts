@@ -34,7 +34,7 @@ test("the list leads to a group without members, whose page says how much waits"
     .getByRole("link", { name: group })
     .click()
   await reasons(c)
-    .getByText(/No consumer is connected to this group. 6 records wait, the oldest known for/)
+    .getByText(/No consumer is connected to this group. 6 records are waiting. The oldest is/)
     .waitFor()
   await c.checkAccessibility()
   await c.page.getByRole("link", { name: "Rebalances" }).click()

@@ -1,5 +1,6 @@
 /** Sends requests to brokers with a short time limit, and waits until all brokers know a change. */
 import { ClientError } from "../../client/errors.js"
+import { Errors } from "../../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../../protocol/message.js"
 import { describeCluster } from "../../protocol/messages/describe-cluster.js"
 import { metadata } from "../../protocol/messages/metadata.js"
@@ -33,6 +34,30 @@ export async function metadataOf(clients: UserClients, names: readonly string[] 
   clients.lookup.cluster.learn(answer.brokers)
   return answer
 }
+
+/**
+ * Those of `names` that exist and that the user may describe, with their authorized operations. A request with another
+ * name would be a refusal in the audit log, so all topics are listed if there are logins. Errors: ClientError.
+ */
+export async function describableTopics(clients: UserClients, names: readonly string[]): Promise<TopicMetadata[]> {
+  const wanted = new Set<string | null>(names)
+  if (wanted.size === 0) return []
+  const { topics } = await metadataOf(clients, clients.hasSecurity ? null : [...new Set(names)], true)
+  return topics.filter(({ name, errorCode }) => wanted.has(name) && errorCode === Errors.NONE)
+}
+
+/** The places in topics that the user may read. Errors: ClientError. */
+export async function readable<T extends { readonly topic: string }>(clients: UserClients, places: readonly T[]) {
+  const topics = await describableTopics(
+    clients,
+    places.map(({ topic }) => topic),
+  )
+  const names = new Set(topics.filter((each) => allows(each.topicAuthorizedOperations, "read")).map(({ name }) => name))
+  return places.filter(({ topic }) => names.has(topic))
+}
+
+/** Brokers do not call the default topic of schema registries internal. */
+export const isInternal = (topic: TopicMetadata): boolean => topic.isInternal || topic.name === "_schemas"
 
 /** For `catch`, where the result is only a part of a page. */
 export function withoutResult(error: unknown): undefined {

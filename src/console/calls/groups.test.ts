@@ -8,7 +8,7 @@ import { type ConsoleCaller, inConsoleWorld } from "../fixtures/console-world.js
 import type { Shared, UserClients } from "../handler.js"
 import type { OffsetMove } from "../shared/groups.js"
 import { groupHandlers } from "./groups.js"
-import { quickAdmin } from "./requests.js"
+import { gather } from "./groups/gather.js"
 
 const shared = {} as Shared
 const settings = { "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2" }
@@ -49,11 +49,11 @@ test("the list has the lag and the reason of each group, also for one topic", ()
     await c.g.t.createTopic("other")
     await commit(client, "__proto__", [0], "other")
     const g = { id: "g", type: "classic", state: "Empty", members: 0, topics: ["t"], lag: 6 }
-    assert.deepEqual(await c.call("groups.list", { topic: "t" }), [
+    assert.deepEqual((await c.call("groups.list", { topic: "t" })).rows, [
       { ...g, reason: { title: "No members", tone: "warn" } },
     ])
     assert.deepEqual(
-      (await c.call("groups.list", {})).map(({ id, lag }) => `${id} ${lag}`),
+      (await c.call("groups.list", {})).rows.map(({ id, lag }) => `${id} ${lag}`),
       ["__proto__ 0", "g 6"],
     )
   }))
@@ -79,7 +79,7 @@ test("the age is also found for records in large batches", () =>
 
 test("asking for a group does not create the topic of offsets", () =>
   inConsoleWorld(async (c) => {
-    assert.deepEqual(await c.call("groups.list", {}), [])
+    assert.deepEqual(await c.call("groups.list", {}), { rows: [], gaps: [] })
     assert.equal((await c.send("groups.describe", { group: "g" })).status, 404)
     await c.g.t.passTime(1000)
     assert.deepEqual((await c.g.t.metadata(null)).topics, [])
@@ -111,7 +111,7 @@ for (const protocol of ["classic", "consumer"] as const) {
 test("two observations of the list show a member that does not commit", () =>
   inWorld(async (c, client) => {
     await join(client)
-    const reason = async () => (await c.call("groups.list", {}))[0]!.reason.title
+    const reason = async () => (await c.call("groups.list", {})).rows[0]!.reason.title
     assert.equal(await reason(), "Behind")
     await c.g.t.passTime(16_000)
     assert.equal(await reason(), "A member does not commit")
@@ -145,7 +145,7 @@ test("an open transaction is named, and its marker is no lag", () =>
     await c.g.t.passTime(1000)
     assert.equal((await describe(c)).lag, 2)
     await commit(client, "g", [11, 10])
-    assert.equal((await c.call("groups.list", {}))[0]!.lag, 0)
+    assert.equal((await c.call("groups.list", {})).rows[0]!.lag, 0)
     assert.deepEqual(await titles(c), ["No members", "Only transaction markers"])
   }))
 
@@ -216,7 +216,7 @@ test("in a cluster, the requests do not grow with the groups, and a lost broker 
       return ask(...given)
     }
     assert.equal(
-      (await groupHandlers["groups.list"].run(clients, {}, shared)).filter(({ lag }) => lag === 3).length,
+      (await groupHandlers["groups.list"].run(clients, {}, shared)).rows.filter(({ lag }) => lag === 3).length,
       60,
     )
     assert.ok(requests <= 3 * 10, `${requests} requests`)
@@ -241,18 +241,54 @@ test("groups of types that have no description are listed and have a page", () =
     const clients = { env: t.clients.env, lookup, admin: client.admin() } as UserClients
     const others = ["share", "streams"].map((type) => ({
       groupId: type,
-      type,
+      groupType: type,
       protocolType: type,
-      state: "Stable",
-      coordinator: 1,
+      groupState: "Stable",
     }))
-    Object.assign(quickAdmin(clients), { listGroups: async () => [...(await clients.admin.listGroups()), ...others] })
+    const ask = lookup.cluster.ask.bind(lookup.cluster)
+    lookup.cluster.ask = async (...given) => {
+      const answer = await ask(...given)
+      if (given[1].name === "ListGroups") (answer as unknown as { groups: unknown[] }).groups.push(...others)
+      return answer
+    }
     const listed = await groupHandlers["groups.list"].run(clients, {}, shared)
     assert.deepEqual(
-      listed.map(({ type, members, lag }) => `${type} ${members} ${lag}`),
+      listed.rows.map(({ type, members, lag }) => `${type} ${members} ${lag}`),
       ["classic 0 6", "share null null", "streams null null"],
     )
     const { state, mayMoveOffsets } = await groupHandlers["groups.describe"].run(clients, { group: "share" }, shared)
     assert.deepEqual([state, mayMoveOffsets], ["Stable", false])
+    lookup.close()
+  }))
+
+test("the facts of a list grow with the commits, give the results of the pages, and are collected with pauses", () =>
+  inWorld(async (c, client) => {
+    const { t } = c.g
+    await t.createTopic("wide", 50)
+    for (const partition of [0, 1, 30, 49]) await t.produce(batchOf(["a", "b", "c"]), { topic: "wide", partition })
+    const ids = Array.from({ length: 20 }, (_, index) => `w${index}`)
+    for (const [index, id] of ids.entries()) await commit(client, id, index % 2 ? [index % 4] : [3, 3], "wide")
+    for (const { id, lag, topics, reason } of (await c.call("groups.list", {})).rows) {
+      const page = await c.call("groups.describe", { group: id })
+      assert.deepEqual([lag, topics, reason.title], [page.lag, page.topics, page.findings[0]!.title])
+    }
+    const real = t.clients.env
+    let [workMs, pauses] = [0, 0]
+    const changed = <T extends object>(base: T, own: Partial<T>): T => ({ ...base, ...own })
+    const env = changed(real, {
+      clock: changed(real.clock, { monotonicMs: () => real.clock.monotonicMs() + workMs++, wallMs: () => 0 }),
+      timers: changed(real.timers, {
+        soon(run) {
+          pauses++
+          return real.timers.soon(run)
+        },
+      }),
+    })
+    const lookup = new Lookup(real, [{ host: t.node.address, port: 9092 }], 30_000)
+    const known = { type: "classic", state: "Empty", protocolType: "", coordinator: 1, described: undefined }
+    const groups = ids.map((groupId) => ({ groupId, ...known }))
+    const facts = await gather({ env, lookup } as UserClients, groups, { fetchedLagMax: 2, isSummary: true })
+    assert.equal(Math.max(...facts.map(({ partitions }) => partitions.length)), 4)
+    assert.ok(pauses >= ids.length / 3, `${pauses} pauses`)
     lookup.close()
   }))

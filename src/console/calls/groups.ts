@@ -1,27 +1,30 @@
 /** Answers the calls for consumer groups. */
 import * as v from "valibot"
 import type { Handlers, UserClients } from "../handler.js"
+import { WorkTime } from "../records/work-time.js"
 import type { GroupCalls, ListedGroup } from "../shared/groups.js"
+import type { WithGaps } from "../shared/topics.js"
 import { describeGroup } from "./groups/describe.js"
 import { totalLag } from "./groups/facts.js"
 import { findingsOf } from "./groups/findings.js"
 import { gather, observationsOf } from "./groups/gather.js"
 import { expectAllChanged, planOffsets } from "./groups/offsets.js"
+import { groupListing } from "./listings.js"
 import { accepted, nameSchema, offsetSchema, partitionSchema, quickAdmin } from "./requests.js"
 
 /** A list fetches records only where the lag can be the marker of a transaction. */
 const markerLagMax = 2
 const partitionsMax = 100_000
 
-async function listGroups(clients: UserClients, topic: string | undefined): Promise<ListedGroup[]> {
-  const admin = quickAdmin(clients)
-  const listed = await admin.listGroups()
-  const details = await admin.describeGroupDetails(listed.map(({ groupId }) => groupId))
+async function listGroups(clients: UserClients, topic: string | undefined): Promise<WithGaps<ListedGroup>> {
+  const { rows: listed, gaps, silent } = await groupListing(clients)
+  const details = await quickAdmin(clients).describeGroupDetails(listed.map(({ groupId }) => groupId))
   const groups = listed.map((group, index) => {
     const found = details[index]!
     return { ...group, described: found.error === undefined ? found : undefined }
   })
-  return (await gather(clients, groups, { topic, fetchedLagMax: markerLagMax })).flatMap((facts, index) => {
+  const gathered = await gather(clients, groups, { topic, fetchedLagMax: markerLagMax, isSummary: true, silent })
+  const rows = await new WorkTime(clients.env).map(gathered, (facts, index) => {
     const { type, state, members, partitions } = facts
     if (topic !== undefined && partitions.length === 0) return []
     const { title, tone } = findingsOf(facts)[0]!
@@ -35,6 +38,7 @@ async function listGroups(clients: UserClients, topic: string | undefined): Prom
       reason: { title, tone },
     }
   })
+  return { rows: rows.flat(), gaps }
 }
 
 const group = nameSchema

@@ -56,7 +56,7 @@ export const loadHandlers: Handlers<LoadCalls> = {
   "load.brokers": fromHistory((history, visible) =>
     [...((visible.cluster && history.sample?.brokers) || [])].map(([id, sample]) => ({
       id,
-      ...ratesOf(history, history.values?.brokers, String(id)),
+      ...ratesOf(history, visible.allTopics() ? history.values?.brokers : undefined, String(id)),
       connections: known(sample?.connections),
       software: sample?.software ?? null,
     })),

@@ -3,10 +3,9 @@ import * as v from "valibot"
 import { Admin } from "../../client/admin/admin.js"
 import { ClientError } from "../../client/errors.js"
 import { Problem } from "../../http/problem.js"
-import { Errors } from "../../protocol/errors.js"
 import { perUser, type UserClients } from "../handler.js"
 import { listBrokers } from "../load/brokers.js"
-import { answerMsMax, metadataOf } from "./brokers.js"
+import { answerMsMax } from "./brokers.js"
 
 /** Kafka's limit for the length of a text. */
 export const nameSchema = v.pipe(v.string(), v.maxLength(32_767))
@@ -27,10 +26,9 @@ export function accepted<T extends { readonly error?: ClientError | undefined }>
 export const refused = (status: number, detail: string, remedy?: string): Problem =>
   new Problem({ status, slug: "refused", title: "The request is refused", detail, ...(remedy && { remedy }) })
 
-/** A request for a coordinator would create this internal topic. */
-export async function lacksTopic(clients: UserClients, topic: string): Promise<boolean> {
-  return (await metadataOf(clients, [topic])).topics[0]?.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION
-}
+/** Whether a later call can succeed without a change by a user. */
+export const isPassing = ({ code, retriable }: ClientError): boolean =>
+  code === "BROKER_NOT_AVAILABLE" || (retriable && !code.startsWith("UNKNOWN_TOPIC_"))
 
 /** Sends a request that only Ottla has. Undefined: the brokers lack it. Apache Kafka would log an error for it. */
 export const askOttla = async <T>({ lookup }: UserClients, ask: () => Promise<T>): Promise<T | undefined> =>

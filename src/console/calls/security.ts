@@ -16,14 +16,16 @@ const refusals = new Map<string, Listing<never>["refusal"]>([
   ["UNSUPPORTED_VERSION", "unsupported"],
 ])
 
-/** `rows` undefined: the brokers lack the request. `change`: the operation on the cluster that a change needs. */
+/** `rows` returns undefined if the brokers lack the request. `read` and `change` are operations on the cluster. */
 async function listing<Row>(
   clients: UserClients,
-  rows: Promise<readonly Row[] | undefined>,
+  rows: () => Promise<readonly Row[] | undefined>,
+  read: OperationName,
   change?: OperationName,
 ): Promise<Listing<Row>> {
+  if (!(await clusterAllows(clients, read))) return { rows: [], refusal: "forbidden", mayChange: false }
   try {
-    const [found, mayChange] = await Promise.all([rows, change !== undefined && clusterAllows(clients, change)])
+    const [found, mayChange] = await Promise.all([rows(), change !== undefined && clusterAllows(clients, change)])
     return { rows: found ?? [], refusal: found === undefined ? "unsupported" : null, mayChange }
   } catch (error) {
     const refusal = error instanceof ClientError ? refusals.get(error.code) : undefined
@@ -86,7 +88,11 @@ const acl = v.strictObject({
 const part = v.exactOptional(v.nullable(nameSchema))
 
 export const securityHandlers: Handlers<SecurityCalls> = {
-  "security.users": { kind: "read", input: nothing, run: (clients) => listing(clients, users(clients), "alter") },
+  "security.users": {
+    kind: "read",
+    input: nothing,
+    run: (clients) => listing(clients, () => users(clients), "describe", "alter"),
+  },
   "security.setPassword": {
     kind: "change",
     input: v.strictObject({
@@ -114,7 +120,7 @@ export const securityHandlers: Handlers<SecurityCalls> = {
     run(clients, { resource }) {
       const filter =
         resource && ({ resourceType: resource.type, resourceName: resource.name, patternType: "match" } as const)
-      return listing(clients, quickAdmin(clients).describeAcls(filter), "alter")
+      return listing(clients, () => quickAdmin(clients).describeAcls(filter), "describe", "alter")
     },
   },
   "security.createAcls": {
@@ -137,7 +143,7 @@ export const securityHandlers: Handlers<SecurityCalls> = {
   "security.quotas": {
     kind: "read",
     input: nothing,
-    run: (clients) => listing(clients, quotas(clients), "alterConfigs"),
+    run: (clients) => listing(clients, () => quotas(clients), "describeConfigs", "alterConfigs"),
   },
   "security.setQuota": {
     kind: "change",
@@ -155,10 +161,6 @@ export const securityHandlers: Handlers<SecurityCalls> = {
   "security.throttled": {
     kind: "read",
     input: nothing,
-    run: (clients) =>
-      listing(
-        clients,
-        askOttla(clients, () => throttled(clients)),
-      ),
+    run: (clients) => listing(clients, () => askOttla(clients, () => throttled(clients)), "describeConfigs"),
   },
 }

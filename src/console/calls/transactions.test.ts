@@ -28,14 +28,14 @@ test("an open transaction has its age and partitions, and can be aborted", () =>
     const running = client.producer({ transactionalId: "pay" }).transaction(async (transaction) => {
       await transaction.send({ topic: "t", value: "v" })
       await c.g.t.passTime(5000)
-      const [listed] = await c.call("transactions.list", {})
+      const [listed] = (await c.call("transactions.list", {})).rows
       assert.deepEqual([listed!.id, listed!.state, Math.round(listed!.openMs! / 1000)], ["pay", "Ongoing", 5])
       const { partitions, timeoutMs } = await c.call("transactions.describe", { id: "pay" })
       assert.deepEqual([partitions, timeoutMs], [[{ topic: "t", partition: 0, startOffset: 1 }], 60_000])
       await c.call("transactions.abort", { id: "pay" })
     })
     await assert.rejects(running, { code: /FENCED|EPOCH/ })
-    assert.equal((await c.call("transactions.list", {}))[0]!.openMs, null)
+    assert.equal((await c.call("transactions.list", {})).rows[0]!.openMs, null)
   }))
 
 test("an abort neither creates an id nor stops a producer without an open transaction", () =>

@@ -1,42 +1,35 @@
 /** Answers the calls for transactions. */
 import * as v from "valibot"
 import { findHangingTransactions, seesAllTransactionalIds } from "../../client/admin/hanging-transactions.js"
+import { nameOf } from "../../client/admin/routing.js"
 import type { TransactionDescription } from "../../client/admin/transactions.js"
 import type { Handlers, UserClients } from "../handler.js"
 import type { Place } from "../shared/groups.js"
+import type { WithGaps } from "../shared/topics.js"
 import type { HangingSearch, ListedTransaction, Transaction, TransactionCalls } from "../shared/transactions.js"
-import {
-  accepted,
-  hasCode,
-  lacksTopic,
-  nameSchema,
-  offsetSchema,
-  partitionSchema,
-  quickAdmin,
-  refused,
-} from "./requests.js"
-import { clusterAllows, metadataOf } from "./brokers.js"
+import { accepted, hasCode, nameSchema, offsetSchema, partitionSchema, quickAdmin, refused } from "./requests.js"
+import { allows, clusterAllows, metadataOf, readable } from "./brokers.js"
+import { hasNone, transactionListing } from "./listings.js"
 
 const isOpen = ({ state }: { readonly state: string }): boolean => state === "Ongoing" || state.startsWith("Prepare")
 
 const openMsOf = ({ env }: UserClients, found: TransactionDescription): number | null =>
   isOpen(found) && found.startedMs !== undefined ? Math.max(0, env.clock.wallMs() - found.startedMs) : null
 
-async function list(clients: UserClients): Promise<ListedTransaction[]> {
-  const admin = quickAdmin(clients)
-  const listed = await admin.listTransactions()
-  const open = await admin.describeTransactions(listed.filter(isOpen).map(({ transactionalId }) => transactionalId))
+async function list(clients: UserClients): Promise<WithGaps<ListedTransaction>> {
+  const { rows: listed, gaps } = await transactionListing(clients)
+  const open = await quickAdmin(clients).describeTransactions(listed.filter(isOpen).map(({ id }) => id))
   const described = new Map(open.flatMap((each) => (each.error === undefined ? [[each.transactionalId, each]] : [])))
-  return listed.map(({ transactionalId: id, state, producerId, coordinator }) => {
-    const found = described.get(id)
-    const openMs = found === undefined ? null : openMsOf(clients, found)
-    return { id, state: found?.state ?? state, producerId: Number(producerId), coordinator, openMs }
+  const rows = listed.map((each) => {
+    const found = described.get(each.id)
+    return { ...each, state: found?.state ?? each.state, openMs: found === undefined ? null : openMsOf(clients, found) }
   })
+  return { rows, gaps }
 }
 
 async function find(clients: UserClients, id: string): Promise<TransactionDescription> {
   const absent = refused(404, `there is no transactional id ${id}`)
-  if (await lacksTopic(clients, "__transaction_state")) throw absent
+  if (await hasNone(clients, transactionListing)) throw absent
   const results = await quickAdmin(clients).describeTransactions([id])
   if (hasCode(results[0]!.error, "TRANSACTIONAL_ID_NOT_FOUND")) throw absent
   return accepted(results)[0]!
@@ -45,8 +38,10 @@ async function find(clients: UserClients, id: string): Promise<TransactionDescri
 async function describe(clients: UserClients, id: string): Promise<Transaction> {
   const found = await find(clients, id)
   const { state, producerId, producerEpoch, coordinator, timeoutMs, startedMs = null } = found
-  const partitions = (await quickAdmin(clients).describeProducers(found.partitions)).map((each) => {
-    const own = each.error === undefined ? each.producers.find((one) => one.producerId === producerId) : undefined
+  const described = await quickAdmin(clients).describeProducers(await readable(clients, found.partitions))
+  const producers = new Map(described.map((each) => [nameOf(each), each.error === undefined ? each.producers : []]))
+  const partitions = found.partitions.map((each) => {
+    const own = producers.get(nameOf(each))?.find((one) => one.producerId === producerId)
     const offset = own?.transactionStartOffset
     return { topic: each.topic, partition: each.partition, startOffset: offset === undefined ? null : Number(offset) }
   })
@@ -77,10 +72,17 @@ async function hangingIn(clients: UserClients, places: readonly Place[], onUnrea
 }
 
 async function findHanging(clients: UserClients): Promise<HangingSearch> {
-  const all = (await metadataOf(clients, null)).topics.flatMap(({ name, partitions }) =>
-    partitions.map(({ partitionIndex, leaderId }) => ({ topic: name ?? "", partition: partitionIndex, leaderId })),
-  )
-  const led = all.filter(({ leaderId }) => leaderId >= 0)
+  const { topics } = await metadataOf(clients, null, true)
+  const all = topics.flatMap(({ name, partitions, topicAuthorizedOperations }) => {
+    const mayRead = allows(topicAuthorizedOperations, "read")
+    return partitions.map((each) => ({
+      topic: name ?? "",
+      partition: each.partitionIndex,
+      leaderId: each.leaderId,
+      mayRead,
+    }))
+  })
+  const led = all.filter(({ leaderId, mayRead }) => leaderId >= 0 && mayRead)
   let unreadable = 0
   const [hanging, mayAlter, mayAct] = await Promise.all([
     hangingIn(clients, led, () => unreadable++),

@@ -49,7 +49,10 @@ export function chartsOf(history: History, visible: Visible, { of, name }: Subje
     unit: "records",
     lines: [line(of === "cluster" ? "All groups" : "All groups, in the partitions that it leads", "lag")],
   }
-  return { charts: [...trafficCharts(line, isOttla), latency, lag], notes }
+  const [hasTraffic, hasLag] = [visible.allTopics(), visible.allLags()]
+  if (!hasTraffic) notes.push("The totals of records and bytes need Describe on all topics.")
+  if (!hasLag) notes.push("The total lag needs Describe on all groups and their topics.")
+  return { charts: [...(hasTraffic ? trafficCharts(line, isOttla) : []), latency, ...(hasLag ? [lag] : [])], notes }
 }
 
 type LineOf = (name: string, column: ColumnName) => Line

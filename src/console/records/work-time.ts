@@ -26,6 +26,17 @@ export class WorkTime {
     return this.usedMs >= this.msMax
   }
 
+  /** Each item is one step. */
+  async map<T, R>(items: readonly T[], convert: (item: T, index: number) => R): Promise<R[]> {
+    const results: R[] = []
+    for (const item of items) {
+      results.push(convert(item, results.length))
+      const pause = this.step()
+      if (pause !== undefined) await pause
+    }
+    return results
+  }
+
   /** Call it after each step. Wait for the returned promise; undefined: continue at once. */
   step(): Promise<void> | undefined {
     this.#nowMs = this.env.clock.monotonicMs()

@@ -1,5 +1,6 @@
 /** Defines the calls for consumer groups. */
 import type { Call } from "./calls.js"
+import type { WithGaps } from "./topics.js"
 
 export interface Place {
   readonly topic: string
@@ -101,7 +102,7 @@ export interface PlannedOffset extends Place {
 
 export interface GroupCalls {
   /** With `topic`: only the groups that read it, with their lag in this topic. */
-  "groups.list": Call<{ readonly topic?: string | undefined }, readonly ListedGroup[]>
+  "groups.list": Call<{ readonly topic?: string | undefined }, WithGaps<ListedGroup>>
   "groups.describe": Call<{ readonly group: string }, Group>
   "groups.planOffsets": Call<OffsetMove, readonly PlannedOffset[]>
   "groups.setOffsets": Call<

@@ -49,7 +49,7 @@ export interface PartitionRow {
   readonly problems: readonly string[]
 }
 
-/** `gaps` are sentences that say why values are null. */
+/** `gaps` are sentences that say why values are null or rows are missing. */
 export interface WithGaps<Row> {
   readonly rows: readonly Row[]
   readonly gaps: readonly string[]

@@ -1,6 +1,7 @@
 /** Defines the calls for transactions. */
 import type { Call, Nothing } from "./calls.js"
 import type { Place } from "./groups.js"
+import type { WithGaps } from "./topics.js"
 
 export interface ListedTransaction {
   readonly id: string
@@ -38,7 +39,7 @@ export interface HangingSearch {
 }
 
 export interface TransactionCalls {
-  "transactions.list": Call<Nothing, readonly ListedTransaction[]>
+  "transactions.list": Call<Nothing, WithGaps<ListedTransaction>>
   "transactions.describe": Call<{ readonly id: string }, Transaction>
   "transactions.abort": Call<{ readonly id: string }, null>
   "transactions.findHanging": Call<Nothing, HangingSearch>

@@ -19,6 +19,11 @@ test("the summary names what a stopped broker causes, and a lost quorum does not
       healthy.brokers.map(({ replicas }) => replicas),
       [2, 2, 2],
     )
+    await admin.createTopics([{ name: "_schemas", partitions: 1, replicationFactor: 3 }])
+    await t.passTime(1000)
+    const counted = await c.call("cluster.describe", {})
+    assert.deepEqual([counted.topics, counted.partitions], [2, 4])
+    await admin.deleteTopics(["_schemas"])
     await t.stop(3)
     await t.passTime(15_000)
     const { problems, brokers } = await c.call("cluster.describe", {})

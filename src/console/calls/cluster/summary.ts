@@ -9,7 +9,7 @@ import { healthOf, type Problem } from "../../../client/admin/health.js"
 import { ClientError } from "../../../client/errors.js"
 import type { UserClients } from "../../handler.js"
 import type { Broker, ClusterSummary, HealthProblem, Quorum, QuorumNode } from "../../shared/cluster.js"
-import { answerMsMax, clusterAllows, metadataOf } from "../brokers.js"
+import { answerMsMax, clusterAllows, isInternal, metadataOf } from "../brokers.js"
 import { partitionStates } from "./partition-states.js"
 
 const namedTopicsMax = 10
@@ -28,7 +28,7 @@ export async function summaryOf(user: UserClients): Promise<ClusterSummary> {
   const state = { clusterId: cluster.clusterId, brokers: [], partitions, quorum: hasQuorum ? read : read.reason }
   const found = healthOf(state).filter(({ kind }) => kind !== "no-quorum" || hasQuorum || "isSilent" in read)
   const problems = [...brokerProblems(brokers), ...found.map(problemOf)]
-  const own = topics.filter(({ isInternal }) => !isInternal)
+  const own = topics.filter((topic) => !isInternal(topic))
   return {
     clusterId: cluster.clusterId,
     brokers,

@@ -7,8 +7,9 @@ import type { OperationName } from "../../../security/acl.js"
 import type { UserClients } from "../../handler.js"
 import { durationText } from "../../shared/format.js"
 import type { Group, Place } from "../../shared/groups.js"
-import { askOttla, hasCode, lacksTopic, quickAdmin, refused } from "../requests.js"
-import { allows, withoutResult } from "../brokers.js"
+import { groupListing, hasNone, transactionListing } from "../listings.js"
+import { askOttla, hasCode, quickAdmin, refused } from "../requests.js"
+import { allows, readable, withoutResult } from "../brokers.js"
 import { type GroupFacts, totalLag } from "./facts.js"
 import { findingsOf } from "./findings.js"
 import { gather, type KnownGroup } from "./gather.js"
@@ -16,12 +17,12 @@ import { gather, type KnownGroup } from "./gather.js"
 /** Errors: Problem 404; ClientError. */
 export async function findGroup(clients: UserClients, groupId: string): Promise<KnownGroup> {
   const absent = refused(404, `there is no group ${groupId}`)
-  if (await lacksTopic(clients, "__consumer_offsets")) throw absent
+  if (await hasNone(clients, groupListing)) throw absent
   const admin = quickAdmin(clients)
   const described = (await admin.describeGroupDetails([groupId], { withOperations: true }))[0]!
   if (described.error === undefined) return { ...described, protocolType: described.details.protocolType, described }
   if (!hasCode(described.error, "GROUP_ID_NOT_FOUND")) throw described.error
-  const listed = (await admin.listGroups()).find((each) => each.groupId === groupId)
+  const listed = (await groupListing(clients)).rows.find((each) => each.groupId === groupId)
   if (listed === undefined) throw absent
   return { ...listed, described: undefined }
 }
@@ -94,10 +95,9 @@ function explained(facts: GroupFacts, { groupType, members, events, topics }: Gr
 /** The ids of the oldest open transaction of each partition. */
 async function transactionsIn(clients: UserClients, places: readonly Place[]): Promise<string[]> {
   if (places.length === 0) return []
-  const admin = quickAdmin(clients)
   const [described, open] = await Promise.all([
-    admin.describeProducers(places),
-    admin.listTransactions({ states: ["Ongoing"] }),
+    quickAdmin(clients).describeProducers(await readable(clients, places)),
+    transactionListing(clients, ["Ongoing"]),
   ])
   const oldest = new Set(
     described.map(
@@ -107,5 +107,5 @@ async function transactionsIn(clients: UserClients, places: readonly Place[]): P
           .sort((a, b) => Number(a.transactionStartOffset! - b.transactionStartOffset!))[0]?.producerId,
     ),
   )
-  return open.filter(({ producerId }) => oldest.has(producerId)).map(({ transactionalId }) => transactionalId)
+  return open.rows.filter(({ producerId }) => oldest.has(BigInt(producerId))).map(({ id }) => id)
 }

@@ -70,7 +70,10 @@ test("a group without members is a problem only if records wait and nobody commi
   const empty = { state: "Empty", members: [] }
   const behind = [partition(0, 1200, { memberId: null })]
   assert.deepEqual(titles(behind, empty), ["No members"])
-  assert.match(textOf(behind, empty), /1,200 records wait, the oldest known for 1 min/)
+  assert.match(
+    textOf(behind, empty),
+    /1,200 records are waiting\. The oldest is 1 min.* old\. .* read its log to find out why/,
+  )
   assert.equal(findings([partition(0, 0)], empty)[0]!.tone, null)
   assert.deepEqual(titles(behind, { ...empty, ...perSecond(0, 10) }), ["Commits without members", "Catching up"])
 })

@@ -102,8 +102,8 @@ const noMembers: Rule = (group) => {
   }
   const lag = lagOf(partitions)
   if (lag === 0) return { title: "No members", tone: null, text: "No consumer is connected to this group." }
-  const age = oldestMs(partitions) > 0 ? `, the oldest known for ${durationText(oldestMs(partitions))}` : ""
-  const text = `No consumer is connected to this group. ${plural(lag, "record")} ${lag === 1 ? "waits" : "wait"}${age}. Start the application, or look in its log why it has stopped.`
+  const age = oldestMs(partitions) > 0 ? ` The oldest is ${durationText(oldestMs(partitions))} old.` : ""
+  const text = `No consumer is connected to this group. ${plural(lag, "record")} ${lag === 1 ? "is" : "are"} waiting.${age} Start the application, or read its log to find out why it has stopped.`
   return { title: "No members", tone: "warn", text }
 }
 

@@ -3,12 +3,14 @@ import type { DetailedGroup } from "../../../client/admin/group-details.js"
 import type { GroupMember, ListedGroup } from "../../../client/admin/groups.js"
 import { nameOf } from "../../../client/admin/routing.js"
 import { perUser, type UserClients } from "../../handler.js"
-import type { Member } from "../../shared/groups.js"
+import { WorkTime } from "../../records/work-time.js"
+import type { Member, Place } from "../../shared/groups.js"
 import { quickAdmin } from "../requests.js"
 import type { GroupFacts, PartitionFacts } from "./facts.js"
 import { type Log, readLogs } from "./logs.js"
 import { type NextRecord, nextRecords } from "./next-records.js"
 import { Observations } from "./observations.js"
+import { Untouched } from "./untouched.js"
 
 export const observationsOf = perUser(() => new Observations())
 
@@ -22,6 +24,10 @@ export interface Scope {
   readonly topic?: string | undefined
   /** The first unread record is fetched for partitions with at most this lag. */
   readonly fetchedLagMax: number
+  /** Partitions without a commit and a member are summarised by topic, so the work does not grow with them. */
+  readonly isSummary?: boolean
+  /** Brokers that are not asked. */
+  readonly silent?: ReadonlySet<number>
 }
 
 interface Reading {
@@ -32,49 +38,77 @@ interface Reading {
   readonly offset: number
 }
 
+/** By topic and partition. */
+type Readings = Map<string, Map<number, Reading>>
+
+const readingOf = (log: Log, committed: number | null = null, memberId: string | null = null): Reading => ({
+  log,
+  committed,
+  memberId,
+  offset: Math.max(committed ?? 0, log.start),
+})
+
 export async function gather(clients: UserClients, groups: readonly KnownGroup[], scope: Scope): Promise<GroupFacts[]> {
   const commits = await quickAdmin(clients).listOffsetsOfGroups(groups.map(({ groupId }) => groupId))
+  const work = new WorkTime(clients.env)
   const offsets = commits.map((each) => (each.error === undefined ? each.offsets : []))
   // Apache Kafka does not have such offsets for a share group.
   const failures = commits.map(({ error }) => (error?.code === "GROUP_ID_NOT_FOUND" ? undefined : error?.message))
-  const topicsOfGroups = groups.map(({ described }, index) => {
+  const topicsOfGroups = await work.map(groups, ({ described }, index) => {
     if (failures[index] !== undefined) return []
     const places = [...offsets[index]!, ...(described?.members ?? []).flatMap(({ assignment }) => assignment)]
     const topics = new Set([...places.map(({ topic }) => topic), ...(described?.details.subscribedTopics ?? [])])
     return [...topics].filter((topic) => topic === (scope.topic ?? topic)).sort()
   })
   // The ends are read after the commits, so a correct commit is not after its end.
-  const logs = await readLogs(clients, [...new Set(topicsOfGroups.flat())])
-  const readings = groups.map(({ described }, index): Reading[] => {
-    const committedAt = new Map(offsets[index]!.map((each) => [nameOf(each), Number(each.offset)]))
-    const readerOf = new Map(
-      described?.members.flatMap(({ memberId, assignment }) =>
-        assignment.map((each) => [nameOf(each), memberId] as const),
-      ),
-    )
-    return topicsOfGroups[index]!.flatMap((topic) => logs.get(topic) ?? []).map((log) => {
-      const committed = committedAt.get(nameOf(log)) ?? null
-      return {
-        log,
-        committed,
-        memberId: readerOf.get(nameOf(log)) ?? null,
-        offset: Math.max(committed ?? 0, log.start),
-      }
-    })
+  const logs = await readLogs(clients, [...new Set(topicsOfGroups.flat())], scope.silent)
+  const readings = await work.map(groups, ({ described }, index) => {
+    const own: Readings = new Map(topicsOfGroups[index]!.map((topic) => [topic, new Map()]))
+    const set = ({ topic, partition }: Place, committed: number | null, memberId: string | null) => {
+      const [log, ofTopic] = [logs.get(topic)?.[partition], own.get(topic)]
+      if (log) ofTopic?.set(partition, readingOf(log, committed ?? ofTopic.get(partition)?.committed, memberId))
+    }
+    if (!scope.isSummary) for (const topic of own.keys()) for (const log of logs.get(topic) ?? []) set(log, null, null)
+    for (const each of offsets[index]!) set(each, Number(each.offset), null)
+    for (const { memberId, assignment } of described?.members ?? [])
+      for (const each of assignment) set(each, null, memberId)
+    return own
   })
+  const partial = new Map<string, Reading[]>()
+  const wanted: Reading[] = []
   const lagAt = ({ log, offset }: Reading) => log.end - offset
-  const wanted = readings
-    .flat()
-    .filter((each) => lagAt(each) > 0 && lagAt(each) <= scope.fetchedLagMax)
-    .sort((a, b) => lagAt(b) - lagAt(a))
-  const nextOf = new Map((await nextRecords(clients, wanted)).map((next, index) => [wanted[index]!, next]))
+  const want = (some: Iterable<Reading>) => {
+    for (const each of some) if (lagAt(each) > 0 && lagAt(each) <= scope.fetchedLagMax) wanted.push(each)
+  }
+  await work.map(readings, (own) => {
+    for (const [topic, touched] of own) {
+      want(touched.values())
+      const all = logs.get(topic) ?? []
+      if (touched.size === all.length || partial.has(topic)) continue
+      partial.set(
+        topic,
+        all.map((log) => readingOf(log)),
+      )
+      want(partial.get(topic)!)
+    }
+  })
+  wanted.sort((a, b) => lagAt(b) - lagAt(a))
+  const nextOf = new Map<Reading, NextRecord>()
+  await work.map(await nextRecords(clients, wanted), (next, index) => nextOf.set(wanted[index]!, next))
   const { clock } = clients.env
   const nowMs = clock.wallMs()
-  return groups.map(({ groupId, type, protocolType, state, described }, index) => {
-    const partitions = readings[index]!.map((each) => factsOf(each, nextOf.get(each), nowMs))
+  const facts = (some: Iterable<Reading>) => Array.from(some, (each) => factsOf(each, nextOf.get(each), nowMs))
+  const untouched = new Map(await work.map([...partial], ([topic, all]) => [topic, new Untouched(facts(all))] as const))
+  return work.map(groups, ({ groupId, type, protocolType, state, described }, index) => {
+    const own = [...readings[index]!]
+    const partitions = own.flatMap(([topic, touched]) => [
+      ...facts(touched.values()),
+      ...(untouched.get(topic)?.without(touched.keys()) ?? []),
+    ])
+    const single = partitions.filter(({ partition }) => partition >= 0)
     const key = `${scope.topic ?? ""}/${groupId}`
-    const { trend, stalledMs } = observationsOf(clients).observe(key, partitions, clock.monotonicMs())
-    for (const [at, each] of partitions.entries()) each.stalledMs = stalledMs[at]!
+    const { trend, stalledMs } = observationsOf(clients).observe(key, single, clock.monotonicMs())
+    for (const [at, each] of single.entries()) Object.assign(each, { stalledMs: stalledMs[at]! })
     return {
       type:
         type === "share" || type === "streams" || /^(consumer)?$/.test(protocolType) ? type || "classic" : protocolType,

@@ -10,6 +10,7 @@ import { Errors } from "../../../protocol/errors.js"
 import { fetch } from "../../../protocol/messages/fetch.js"
 import { batchEnd } from "../../../protocol/record-batch.js"
 import { perUser, type UserClients } from "../../handler.js"
+import { WorkTime } from "../../records/work-time.js"
 import { askBroker, withoutResult } from "../brokers.js"
 import type { Log } from "./logs.js"
 
@@ -48,7 +49,7 @@ export async function nextRecords(clients: UserClients, wanted: readonly Unread[
   const kept = keptOf(clients)
   const nowMs = clients.env.clock.monotonicMs()
   if (kept.size > keptMax) kept.clear()
-  const searches = wanted.map(({ log, offset }) => {
+  const searches = await new WorkTime(clients.env).map(wanted, ({ log, offset }) => {
     const key = `${log.topicId} ${log.topic} ${log.partition} ${offset}`
     const old = kept.get(key)
     const fresh = { offset, found: { offset }, hasFailed: false, beganMs: nowMs }
@@ -62,7 +63,7 @@ export async function nextRecords(clients: UserClients, wanted: readonly Unread[
     const chosen = new Map<Log, Search>()
     for (const search of searches) {
       const { log, found, hasFailed } = search
-      const isOpen = found.timestamp === undefined && found.offset < log.stable && !hasFailed
+      const isOpen = found.timestamp === undefined && found.offset < log.stable && log.mayRead && !hasFailed
       if (isOpen && chosen.size < partitionsMax && !chosen.has(log) && !silent.has(log.leader)) chosen.set(log, search)
     }
     const all = [...chosen.values()]

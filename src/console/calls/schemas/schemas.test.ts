@@ -90,7 +90,7 @@ test("a registry that cannot be reached is an error, not a missing subject", () 
   inConsoleWorld(
     async (c) => {
       const { status, text } = await c.send("schemas.subject", { subject: "s" })
-      assert.equal(status, 502)
+      assert.equal(status, 503)
       assert.match(text, /the schema registry cannot be reached/)
     },
     { console: { registry: () => Promise.reject(new Error("refused")) } },

@@ -4,7 +4,7 @@ import { Errors } from "../../../protocol/errors.js"
 import { describeLogDirs } from "../../../protocol/messages/describe-log-dirs.js"
 import { listOffsets } from "../../../protocol/messages/list-offsets.js"
 import type { UserClients } from "../../handler.js"
-import { answerMsMax, askBroker, type TopicMetadata } from "../brokers.js"
+import { answerMsMax, askBroker, clusterAllows, type TopicMetadata } from "../brokers.js"
 
 export interface Log {
   start: number | null
@@ -19,7 +19,12 @@ const logIn = (logs: Logs, topic: string, partition: number): Log =>
   logs.get(topic)?.get(partition) ?? { start: null, end: null, bytes: null }
 
 /** Fills `logs`. Returns why values are missing. */
-async function askLeader(clients: UserClients, id: number, logs: Logs): Promise<string | undefined> {
+async function askLeader(
+  clients: UserClients,
+  id: number,
+  logs: Logs,
+  maySeeSizes: boolean,
+): Promise<string | undefined> {
   const led = [...logs].map(([topic, partitions]) => ({ topic, partitions: [...partitions.keys()] }))
   const offsets = async (field: "start" | "end", timestamp: number): Promise<boolean> => {
     const topics = led.map(({ topic, partitions }) => ({
@@ -37,7 +42,7 @@ async function askLeader(clients: UserClients, id: number, logs: Logs): Promise<
   const [hasStarts, hasEnds, sizes] = await Promise.all([
     offsets("start", earliestTimestamp),
     offsets("end", latestTimestamp),
-    askBroker(clients, id, describeLogDirs, { topics: led }),
+    maySeeSizes ? askBroker(clients, id, describeLogDirs, { topics: led }) : null,
   ])
   for (const { name, partitions } of sizes?.results.flatMap(({ topics }) => topics) ?? [])
     for (const { partitionIndex, partitionSize, isFutureKey } of partitions)
@@ -45,7 +50,7 @@ async function askLeader(clients: UserClients, id: number, logs: Logs): Promise<
   if (!hasStarts || !hasEnds || sizes === undefined) return `Broker ${id} does not respond, so some values are missing.`
   if ([...logs.values()].some((ofTopic) => [...ofTopic.values()].some(({ end }) => end === null)))
     return `Some partitions of broker ${id} are not ready, so their values are missing.`
-  return sizes.errorCode === Errors.CLUSTER_AUTHORIZATION_FAILED
+  return sizes === null || sizes.errorCode === Errors.CLUSTER_AUTHORIZATION_FAILED
     ? "Sizes need the right Describe on the cluster."
     : undefined
 }
@@ -59,7 +64,8 @@ export async function logsOf(clients: UserClients, topics: readonly TopicMetadat
       const ofTopic = logs.get(name!) ?? new Map<number, Log>()
       byLeader.set(leaderId, logs.set(name!, ofTopic.set(partitionIndex, { start: null, end: null, bytes: null })))
     }
-  const gaps = await Promise.all([...byLeader].map(([id, logs]) => askLeader(clients, id, logs)))
+  const maySeeSizes = await clusterAllows(clients, "describe")
+  const gaps = await Promise.all([...byLeader].map(([id, logs]) => askLeader(clients, id, logs, maySeeSizes)))
   const none: Logs = new Map()
   return {
     gaps: [...new Set(gaps.flatMap((gap) => gap ?? []))],

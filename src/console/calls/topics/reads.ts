@@ -6,26 +6,24 @@ import { Errors } from "../../../protocol/errors.js"
 import { describeConfigs } from "../../../protocol/messages/describe-configs.js"
 import type { Handlers, UserClients } from "../../handler.js"
 import type { ListedTopic, TopicCalls } from "../../shared/topics.js"
-import { allows, askAny, clusterAllows, metadataOf, type TopicMetadata, withoutResult } from "../brokers.js"
+import { allows, askAny, clusterAllows, isInternal, metadataOf, type TopicMetadata, withoutResult } from "../brokers.js"
 import { logsOf } from "./logs.js"
 import { protocolText } from "./settings.js"
 
 type Partition = TopicMetadata["partitions"][number]
 
-/** The default topic of schema registries. Brokers do not call it internal. */
-const schemasTopic = "_schemas"
 const topicResource = 2
 
 const isUnderReplicated = ({ leaderId, isrNodes, replicaNodes }: Partition): boolean =>
   leaderId >= 0 && isrNodes.length < replicaNodes.length
 
-const listed = ({ name, isInternal, partitions }: TopicMetadata): ListedTopic => ({
-  name: name!,
-  isInternal: isInternal || name === schemasTopic,
-  partitions: partitions.length,
-  replicas: partitions.reduce((most, { replicaNodes }) => Math.max(most, replicaNodes.length), 0),
-  offline: partitions.filter(({ leaderId }) => leaderId < 0).length,
-  underReplicated: partitions.filter(isUnderReplicated).length,
+const listed = (topic: TopicMetadata): ListedTopic => ({
+  name: topic.name!,
+  isInternal: isInternal(topic),
+  partitions: topic.partitions.length,
+  replicas: topic.partitions.reduce((most, { replicaNodes }) => Math.max(most, replicaNodes.length), 0),
+  offline: topic.partitions.filter(({ leaderId }) => leaderId < 0).length,
+  underReplicated: topic.partitions.filter(isUnderReplicated).length,
 })
 
 /** One topic, or none if it does not exist. Null: all. Errors: ClientError. */
@@ -39,7 +37,9 @@ async function topicsOf(clients: UserClients, name: string | null, withOperation
 
 /** Returns a function that finds a value. It is null if the user may not read it. */
 async function settingsOf(clients: UserClients, topics: readonly TopicMetadata[], configurationKeys: string[]) {
-  const resources = topics.map(({ name }) => ({ resourceType: topicResource, resourceName: name!, configurationKeys }))
+  const resources = topics
+    .filter((each) => allows(each.topicAuthorizedOperations, "describeConfigs"))
+    .map(({ name }) => ({ resourceType: topicResource, resourceName: name!, configurationKeys }))
   const answer = await askAny(clients, describeConfigs, { resources }).catch(withoutResult)
   const found = new Map(answer?.results.map(({ resourceName, configs }) => [resourceName, configs]))
   return (topic: string, key: string): string | null =>
@@ -81,7 +81,7 @@ export const readHandlers: Handlers<Pick<TopicCalls, `topics.${"list" | "usage" 
     kind: "read",
     input: v.strictObject({ name: v.nullable(protocolText) }),
     async run(clients, input) {
-      const topics = await topicsOf(clients, input.name)
+      const topics = await topicsOf(clients, input.name, true)
       const [{ logOf, gaps }, setting] = await Promise.all([
         logsOf(clients, topics),
         settingsOf(clients, topics, ["cleanup.policy", "retention.ms", "retention.bytes"]),
@@ -122,7 +122,7 @@ export const readHandlers: Handlers<Pick<TopicCalls, `topics.${"list" | "usage" 
     kind: "read",
     input: v.strictObject({ name: protocolText }),
     async run(clients, { name }) {
-      const topics = await topicsOf(clients, name)
+      const topics = await topicsOf(clients, name, true)
       const [{ logOf, gaps }, setting] = await Promise.all([
         logsOf(clients, topics),
         settingsOf(clients, topics, ["min.insync.replicas"]),

@@ -5,6 +5,7 @@ import { describeConfigs } from "../../../protocol/messages/describe-configs.js"
 import type { Handlers, UserClients } from "../../handler.js"
 import type { Setting, SettingCalls, SettingSource, SettingsOwner } from "../../shared/settings.js"
 import { allows, answerMsMax, clusterAllows, metadataOf, topicOperations, untilBrokersShow } from "../brokers.js"
+import { refused } from "../requests.js"
 
 /** A text in Kafka's protocol has at most 32,767 bytes, and a character has up to three. */
 export const protocolText = v.pipe(v.string(), v.maxLength(10_000))
@@ -34,7 +35,7 @@ async function withLargerUnits(clients: UserClients, settings: readonly Setting[
   const missing = inLargerUnits.filter(({ name }) =>
     settings.some((each) => each.name === name && each.inherited === null),
   )
-  if (missing.length === 0) return settings
+  if (missing.length === 0 || !(await clusterAllows(clients, "describeConfigs"))) return settings
   const name = String((await metadataOf(clients, [])).brokers[0]?.nodeId)
   const keys = missing.map(({ from }) => from)
   const [broker] = await clients.admin.describeConfigs([{ type: "broker", name, keys }], { timeoutMs: answerMsMax })
@@ -92,6 +93,8 @@ export const settingHandlers: Handlers<SettingCalls> = {
     kind: "read",
     input: v.strictObject(owner),
     async run(clients, resource) {
+      if (resource.type === "broker" && !(await clusterAllows(clients, "describeConfigs")))
+        throw refused(403, "the settings of a broker need Describe and DescribeConfigs on the cluster")
       const [entries, may] = await Promise.all([entriesOf(clients, resource), mayChange(clients, resource)])
       const settings = entries.map((entry) => settingOf(entry, resource)).sort((a, b) => (a.name < b.name ? -1 : 1))
       return { settings: await withLargerUnits(clients, settings), mayChange: may }

@@ -44,7 +44,7 @@ function Details({ broker, controller }: { readonly broker: Broker; readonly con
       />
       {state !== "running" && (
         <Note tone="bad">
-          This broker does not serve clients. Start it, or look in its log why it cannot reach the controller.
+          This broker does not serve clients. Start it, or read its log to find out why it cannot reach the controller.
         </Note>
       )}
       <Tabs

@@ -6,6 +6,7 @@ import { countText } from "../../kit/format.js"
 import { Badge, Empty, Loaded } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { type Column, Table } from "../../kit/table.js"
+import { Gaps } from "../topics/parts.js"
 
 const linkedTopicsMax = 5
 
@@ -50,14 +51,17 @@ export function GroupTable({ topic }: { readonly topic?: string }) {
   )
   return (
     <Loaded result={groups}>
-      {(rows) => (
-        <Table
-          label="Groups"
-          rows={rows}
-          columns={topic === undefined ? columns : columnsOfTopic}
-          keyOf={({ id }) => id}
-          empty={empty}
-        />
+      {({ rows, gaps }) => (
+        <>
+          <Gaps gaps={gaps} />
+          <Table
+            label="Groups"
+            rows={rows}
+            columns={topic === undefined ? columns : columnsOfTopic}
+            keyOf={({ id }) => id}
+            empty={gaps.length > 0 ? null : empty}
+          />
+        </>
       )}
     </Loaded>
   )

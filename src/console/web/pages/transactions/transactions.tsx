@@ -6,6 +6,7 @@ import { durationText } from "../../kit/format.js"
 import { Empty, Loaded, Page, Tabs } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { type Column, Table } from "../../kit/table.js"
+import { Gaps } from "../topics/parts.js"
 import { Hanging } from "./hanging.js"
 import { State } from "./transaction.js"
 
@@ -40,15 +41,18 @@ function TransactionalIds() {
   )
   return (
     <Loaded result={result}>
-      {(rows) => (
-        <Table
-          label="Transactions"
-          rows={rows}
-          columns={columns}
-          keyOf={({ id }) => id}
-          sort="-Open for"
-          empty={empty}
-        />
+      {({ rows, gaps }) => (
+        <>
+          <Gaps gaps={gaps} />
+          <Table
+            label="Transactions"
+            rows={rows}
+            columns={columns}
+            keyOf={({ id }) => id}
+            sort="-Open for"
+            empty={gaps.length > 0 ? null : empty}
+          />
+        </>
       )}
     </Loaded>
   )
