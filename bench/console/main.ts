@@ -16,7 +16,7 @@ import { firstPage, framesPerSecond, openPage, otherPageMs, searchMs } from "./b
 import { runShop } from "./shop.js"
 
 const runs = 5
-const cpuMs = 30_000
+const cpuMs = 20_000
 const partitions = 10_000
 const manyRecords = 2_000_000
 const lastCommitWithoutConsole = "22c145c3ee491619ea4fd784517fa1c161831697"

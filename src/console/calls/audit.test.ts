@@ -59,8 +59,7 @@ const inputs: { readonly [N in keyof Calls]?: readonly Calls[N]["input"][] } = {
   "records.describe": [{ topic: "open" }],
   "records.get": [{ ...decoding, partition: 0, offset: 0 }],
   "records.read": [{ ...query, start: { from: "newest" }, limit: 10 }],
-  // It asks for subjects by name, which the brokers refuse for this user.
-  "records.subjects": [],
+  "records.subjects": [{ topic: "open" }],
   "records.tail": [query],
   "schemas.byId": [],
   "schemas.check": [],

@@ -47,12 +47,12 @@ export function schemaIn(record: ConsumerRecord, part: Part): number | string | 
   return typeof schema === "number" && schema <= 0 ? undefined : schema
 }
 
-/** False also if the registry cannot be asked. */
-export async function hasSubject({ registry }: UserClients, subject: string): Promise<boolean> {
+/** Empty also if the registry cannot be asked. */
+export async function subjectsOf({ registry }: UserClients): Promise<readonly string[]> {
   try {
-    return (await registry.versions(subject)).length > 0
+    return await registry.subjects()
   } catch (error) {
-    if (error instanceof ClientError) return false
+    if (error instanceof ClientError) return []
     throw error
   }
 }

@@ -66,7 +66,7 @@ test("the lag between two commits is normal, known by the age of its records or 
   assert.deepEqual(titles([partition(0, 500)], perSecond(100, 100)), ["Behind"])
 })
 
-test("a group without members is a problem only if records wait and nobody commits", () => {
+test("a group without members is a problem only if records wait and there are no commits", () => {
   const empty = { state: "Empty", members: [] }
   const behind = [partition(0, 1200, { memberId: null })]
   assert.deepEqual(titles(behind, empty), ["No members"])
