@@ -6,7 +6,7 @@
 import { byTurns, type Context, keepWarm, onFreshCluster } from "../context.js"
 import type { Cluster, ClusterSystem } from "../clusters.js"
 import type { ClusterClient } from "../cluster-client.js"
-import { settleDisk } from "../machine.js"
+import { dropCaches, settleDisk } from "../machine.js"
 import { makeBatch } from "../make-batch.js"
 import { inPhase } from "../measure.js"
 import { quantile } from "../statistics.js"
@@ -43,6 +43,8 @@ async function measure(
 ): Promise<void> {
   // Earlier writes that are still in flight to the disk would increase the measured latency.
   settleDisk()
+  // The page cache does not hold the replicas of 10 GB on most machines. This makes all machines and sizes equal.
+  dropCaches()
   const light = new LightLoad(client)
   await light.run(() => new Promise((resolve) => setTimeout(resolve, 2000)))
   const alone = await light.run(() => new Promise((resolve) => setTimeout(resolve, 5000)))

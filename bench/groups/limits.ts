@@ -37,7 +37,7 @@ const programs: readonly { readonly row: string; readonly readsFile?: true; read
   { row: "limit-many", run: many },
   { row: "limit-syncs", run: syncs },
   { row: "limit-sync-beside", run: syncBeside },
-  { row: "limit-copy", readsFile: true, run: copy },
+  { row: "limit-copy", run: copy },
   { row: "limit-sendfile", readsFile: true, run: sendfile("sendfile", {}) },
   { row: "limit-sendfile-remote", readsFile: true, run: sendfile("sendfile-remote", { isRemote: true }) },
   { row: "limit-sendfile-cold", readsFile: true, run: sendfile("sendfile-cold", { isCold: true }) },
@@ -105,13 +105,19 @@ function sendfile(name: string, { isRemote, isCold }: { readonly isRemote?: true
   }
 }
 
-async function copy(context: Context, file: string): Promise<void> {
-  const target = join(context.directory, "copy")
-  warm(context, copiedBytes)
+async function copy(context: Context): Promise<void> {
+  const paths = ["source", "copy"].map((name) => join(context.directory, name))
   try {
-    addTransfer(context, "copy", copiedBytes, await inC(context, "copy", copiedBytes, file, target))
+    writeFile(paths[0]!, copiedBytes)
+    settleDisk()
+    const reason = dropCaches()
+    if (reason !== undefined) throw new Missing(reason)
+    // The pages of both files.
+    warm(context, 2 * copiedBytes)
+    addTransfer(context, "copy", copiedBytes, await inC(context, "copy", copiedBytes, ...paths))
   } finally {
-    rmSync(target, { force: true })
+    for (const path of paths) rmSync(path, { force: true })
+    settleDisk()
   }
 }
 
