@@ -550,7 +550,9 @@ const declaredRows: readonly Row[] = [
   sendfileRow("sendfile-cold", "sendfile loop, page cache dropped"),
   sendfileRow("sendfile-remote", "sendfile loop to another host"),
   sendfileRow("sendfile-remote-cold", "sendfile loop to another host, page cache dropped"),
-  limitRow("copy", [rate("limits/copy", "sendfile loop from the disk to a writer that is synced, in C: rate", { unit: "MB/s" })]),
+  limitRow("copy", [
+    rate("limits/copy", "sendfile loop from the disk to a writer that is synced, in C: rate", { unit: "MB/s" }),
+  ]),
   limitRow("disk", [
     ...transfer("disk-buffered", "append 8 MiB + fdatasync, four files at once, in C", "writers"),
     ...transfer("disk-direct", "the same with O_DIRECT", "writers"),
