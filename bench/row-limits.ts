@@ -87,7 +87,7 @@ export const manyRecords = (figure: "p50" | "p99"): Limit =>
 export const syncP99 = limit("the sync's p99", ["relay/sync-p99"])
 
 export const catchingUp = limit(
-  "the slowest of the disk, of a socket read by Node, and of both at once in C (sendfile from the same disk to a process that writes, while a third syncs)",
+  "the slowest of the disk, of a socket read by Node, and of both at once in C (for each partition, sendfile from the same disk to a process that writes, while a third syncs)",
   ["sink-node/rate", "copy/rate", ...diskRates],
   (socket, both, ...rates) => Math.min(socket, both, Math.max(...rates)),
 )

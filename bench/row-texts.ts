@@ -20,9 +20,9 @@ export const rowTexts: Readonly<Record<string, string>> = {
   latency:
     "Each record waits for a sync, and that of Apache Kafka does not. The sync's p99 alone is above half of Kafka's p99. The rest is handling two requests and waking a thread.",
   "many-producers":
-    "The two cores decide: broker and load generator need most of them, so threads wait for a core. About half of the broker's CPU is JavaScript and Node for 20,000 requests and the fetches of each sync, on one thread. No function has more than 3 % of it. This part is not physical; with more cores, `--brokers auto` divides it.",
+    "The two cores decide: broker and load generator need most of them, so threads wait for a core. About half of the broker's CPU is JavaScript and Node for 20,000 requests and the fetches of each sync, on one thread. No function has more than 3 % of it. The limit is below the target, so this part is not physical; with more cores, `--brokers auto` divides it.",
   replicated:
     "One disk stores all three replicas and decides the rate; twice the rate of Apache Kafka is above its limit. Each replica has the costs of produce-1k, with smaller writes and more syncs. O_DIRECT on the followers gave no measurable gain.",
   "catch-up":
-    "All brokers share one disk, where a small sync waits for the large writes; this limit alone is above the target for the p99. The follower fetches 4 MiB ahead of its disk; more makes that wait longer and does not increase the rate. The figures above are for 1 MiB. With 4 MiB and a slower disk (limits: 501 MB/s, 54 ms; 3 runs) it reached 328 MB/s, 0.65 of the limit, with a p99 of 59 ms. The rest of the distance is not shown to be physical.",
+    "All brokers share one disk, where a small sync waits for the large writes; this limit alone is above the target for the p99. The follower fetches 4 MiB ahead of its disk; more makes that wait longer and does not increase the rate. The leaders read every byte from that disk too, and the two cores are idle for less than 10 % of the time. The rate is 0.79 of limit-copy, which was measured in a separate run 12 minutes later.",
 }

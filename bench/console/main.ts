@@ -16,7 +16,8 @@ import { firstPage, framesPerSecond, openPage, otherPageMs, searchMs } from "./b
 import { runShop } from "./shop.js"
 
 const runs = 5
-const cpuMs = 20_000
+/** A page of a large cluster refreshes only once a minute. */
+const cpuMs = { small: 20_000, large: 65_000 }
 const partitions = 10_000
 const manyRecords = 2_000_000
 const lastCommitWithoutConsole = "22c145c3ee491619ea4fd784517fa1c161831697"
@@ -48,20 +49,20 @@ async function measurePages(): Promise<void> {
   const [broker, browser] = [await startBroker(processes, root, work, true), await launchChromium()]
   const { url } = broker
   const bootstrap = `127.0.0.1:${broker.port}`
-  const percentOfCore = async (place?: string): Promise<number> => {
+  const percentOfCore = async (ms: number, place?: string): Promise<number> => {
     const page = place === undefined ? undefined : await openPage(browser, `${url}/#/${place}`)
     const before = cpuSeconds(broker.pid)!
-    await pause(cpuMs)
+    await pause(ms)
     const seconds = cpuSeconds(broker.pid)! - before
     await page?.close()
-    return (seconds * 1000 * 100) / cpuMs
+    return (seconds * 1000 * 100) / ms
   }
-  const pageCosts = async (cluster: string, open: readonly string[]): Promise<void> => {
+  const pageCosts = async (cluster: string, ms: number, open: readonly string[]): Promise<void> => {
     // The broker first finishes the work that new topics and records cause.
-    await pause(cpuMs)
-    const idle = await percentOfCore()
+    await pause(cpuMs.small)
+    const idle = await percentOfCore(cpuMs.small)
     row(`${cluster}: share of a core without an open page`, idle, "%")
-    for (const place of open) row(`the same: added by \`#/${place}\``, (await percentOfCore(place)) - idle, "%", 1)
+    for (const place of open) row(`the same: added by \`#/${place}\``, (await percentOfCore(ms, place)) - idle, "%", 1)
   }
   try {
     const stop = await runShop(bootstrap, url)
@@ -82,7 +83,7 @@ async function measurePages(): Promise<void> {
     )
     row(`the slowest of them, \`#/${slowest}\``, slowestMs, "ms", 100)
     await page.goto("about:blank")
-    await pageCosts("21 partitions", ["", "topics/orders", "groups/shipping"])
+    await pageCosts("21 partitions", cpuMs.small, ["", "topics/orders", "groups/shipping"])
 
     await using client = new Client({ bootstrap })
     const producer = client.producer()
@@ -111,7 +112,7 @@ async function measurePages(): Promise<void> {
       row(`10,000 partitions: \`#/${place}\``, await medianOf(() => otherPageMs(page, url, place)), "ms")
     row("scrolling its 10,000 rows", await medianOf(() => framesPerSecond(page)), "frames/s", 50, true)
     await page.close()
-    await pageCosts("10,000 partitions", ["", "topics/wide?tab=partitions"])
+    await pageCosts("10,000 partitions", cpuMs.large, ["", "topics/wide?tab=partitions"])
   } finally {
     await Promise.all([browser.close(), broker.kill()])
   }
@@ -121,7 +122,7 @@ await measurePages()
 const addedMs = await addedStartMs(processes, root, work, lastCommitWithoutConsole)
 row(`start of a broker, minus that of the last commit without a console (${starts} runs)`, addedMs, "ms", 5)
 
-const text = `\`npm run bench:console\` measures one broker and a headless Chromium without a GPU on the same machine. Times of other pages are medians of ${runs} runs. The broker's CPU is measured for ${cpuMs / 1000} s without clients.
+const text = `\`npm run bench:console\` measures one broker and a headless Chromium without a GPU on the same machine. Times of other pages are medians of ${runs} runs. The broker's CPU is measured without clients for ${cpuMs.small / 1000} s, and with a page of 10,000 partitions for ${cpuMs.large / 1000} s.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.
 

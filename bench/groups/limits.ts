@@ -15,6 +15,7 @@ import { stop } from "../processes.js"
 import { quantile } from "../statistics.js"
 import { host } from "../systems.js"
 import { manyLoad } from "./latency.js"
+import { replicatedPartitions } from "./replicated.js"
 
 const workerPath = fileURLToPath(new URL("../limit-worker.js", import.meta.url))
 const fileBytes = 1_000_000_000
@@ -105,18 +106,23 @@ function sendfile(name: string, { isRemote, isCold }: { readonly isRemote?: true
   }
 }
 
+/** One loop does not keep the disk busy, so there is one for each partition of the catch-up. */
 async function copy(context: Context): Promise<void> {
-  const paths = ["source", "copy"].map((name) => join(context.directory, name))
+  const bytes = Math.round(copiedBytes / replicatedPartitions)
+  const pairs = Array.from({ length: replicatedPartitions }, (_, index) =>
+    ["source", "copy"].map((name) => join(context.directory, `${name}-${index}`)),
+  )
   try {
-    writeFile(paths[0]!, copiedBytes)
-    settleDisk()
+    for (const [source] of pairs) writeFile(source!, bytes)
     const reason = dropCaches()
     if (reason !== undefined) throw new Missing(reason)
     // The pages of both files.
     warm(context, 2 * copiedBytes)
-    addTransfer(context, "copy", copiedBytes, await inC(context, "copy", copiedBytes, ...paths))
+    const all = await Promise.all(pairs.map((paths) => inC(context, "copy", bytes, ...paths)))
+    const seconds = Math.max(...all.map(([each]) => each!))
+    addTransfer(context, "copy", copiedBytes, [seconds, all.reduce((sum, [, cpu]) => sum + cpu!, 0)])
   } finally {
-    for (const path of paths) rmSync(path, { force: true })
+    for (const path of pairs.flat()) rmSync(path, { force: true })
     settleDisk()
   }
 }

@@ -79,7 +79,7 @@ export function reloadAll(): void {
  * The pause after a call is this many times its duration in the server, so that large clusters get fewer calls. The
  * shortest of the last three calls counts, because a single one may have waited for a connection.
  */
-const pauseFactor = 200
+const pauseFactor = 400
 const pauseMsMax = 60_000
 const retryMs = 3000
 
