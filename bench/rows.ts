@@ -551,11 +551,7 @@ const declaredRows: readonly Row[] = [
   sendfileRow("sendfile-remote", "sendfile loop to another host"),
   sendfileRow("sendfile-remote-cold", "sendfile loop to another host, page cache dropped"),
   limitRow("copy", [
-<<<<<<< HEAD
-    rate("limits/copy", "sendfile loop from the disk to a writer that is synced, in C: rate", { unit: "MB/s" }),
-=======
     rate("limits/copy", "six sendfile loops from the disk to writers that are synced, in C: rate", { unit: "MB/s" }),
->>>>>>> 6f502e3 (bench: the limit of the catch-up has one copy for each partition)
   ]),
   limitRow("disk", [
     ...transfer("disk-buffered", "append 8 MiB + fdatasync, four files at once, in C", "writers"),
