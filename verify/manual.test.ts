@@ -84,7 +84,9 @@ test("every program of the manual compiles, runs, and prints the lines in its co
 })
 
 test("every page that contains a program is tested", () => {
-  const names = readdirSync("docs").map((name) => name.replace(/\.md$/, ""))
+  const names = readdirSync("docs")
+    .filter((name) => name.endsWith(".md"))
+    .map((name) => name.replace(/\.md$/, ""))
   const withPrograms = names.filter((name) => blocksOf("ts", page(name)).length > 0)
   assert.deepEqual(withPrograms.sort(), [...pagesWithPrograms].sort())
 })

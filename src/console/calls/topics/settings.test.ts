@@ -65,7 +65,7 @@ test("only changes that can delete records have a warning", () => {
 
 test("sizes and durations can be typed as the pages show them", () => {
   assert.deepEqual(
-    ["7 d", "5 min", "-1", "7 weeks"].map((text) => typedValue("retention.ms", text)),
+    ["7 d", "5 min", "-1", "7 dys"].map((text) => typedValue("retention.ms", text)),
     ["604800000", "300000", "-1", undefined],
   )
   assert.equal(typedValue("retention.bytes", "1 GB"), "1000000000")
