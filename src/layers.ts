@@ -8,7 +8,7 @@
 export const layers: readonly (readonly string[])[] = [
   ["cli", "testing"],
   ["gateway", "node"],
-  ["console", "registry"],
+  ["console", "registry", "streams"],
   ["http", "broker", "kafkajs"],
   ["coordinator", "client", "controller"],
   ["replication"],

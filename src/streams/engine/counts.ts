@@ -1,0 +1,25 @@
+/** Counts the records of one operator. */
+
+export type DropReason =
+  | "null key"
+  | "null value"
+  | "late"
+  | "negative timestamp"
+  | "older version"
+  | "outdated answer"
+  | "skipped after an error"
+  | "dead letter"
+
+export class OperatorCounts {
+  received = 0
+  sent = 0
+  readonly dropped = new Map<DropReason, number>()
+  /** Time of the last received record. -1: none. */
+  lastTimestamp = -1
+  /** For windows: the largest distance by which a record was older than an earlier one. */
+  latenessMsMax = 0
+
+  drop(reason: DropReason): void {
+    this.dropped.set(reason, (this.dropped.get(reason) ?? 0) + 1)
+  }
+}

@@ -1,0 +1,64 @@
+/** Declares the errors of stream applications, and the policy that decides about a record that has failed. */
+import type { ConsumerRecord } from "../client/consumer/record.js"
+import { ClientError } from "../client/errors.js"
+import { thrownText } from "../client/thrown-text.js"
+
+/** A topology that cannot run. It is thrown while the topology is built, or when the application starts. */
+export class TopologyError extends ClientError {
+  override name = "TopologyError"
+  constructor(message: string) {
+    super("INVALID_TOPOLOGY", message, false)
+  }
+}
+
+export interface Failure {
+  /**
+   * "decode": key or value cannot be read. "timestamp": the time of the record is negative or too far in the future.
+   * "process": a function has thrown or has not returned in time. "produce": a result cannot be encoded or stored.
+   */
+  readonly kind: "decode" | "timestamp" | "process" | "produce"
+  readonly operator: string
+  /** The record of the source topic. Undefined for work that a timer has started. */
+  readonly record: ConsumerRecord | undefined
+  readonly error: unknown
+}
+
+export type ErrorDecision = "stop" | "skip" | "deadLetter"
+export type ErrorPolicy = ErrorDecision | ((failure: Failure) => ErrorDecision)
+
+/** An error that stops the application. `onError` is not asked about it again. */
+export class StreamsError extends ClientError {
+  override name = "StreamsError"
+  constructor(
+    code: string,
+    message: string,
+    cause?: unknown,
+    /** Set if a record has caused the error. */
+    readonly failure?: Failure,
+  ) {
+    super(code, message, false, cause)
+  }
+}
+
+const verbs = {
+  decode: "cannot decode",
+  timestamp: "refuses the time of",
+  process: "has failed for",
+  produce: "cannot write the result of",
+} as const
+
+export const recordText = (record: ConsumerRecord | undefined): string =>
+  record === undefined
+    ? "the work of a timer"
+    : `the record at offset ${record.offset} of ${record.topic}-${record.partition}`
+
+export const failureText = ({ kind, operator, record, error }: Failure): string =>
+  `the operator ${operator} ${verbs[kind]} ${recordText(record)}: ${thrownText(error)}`
+
+export const stoppedBy = (failure: Failure): StreamsError =>
+  new StreamsError(
+    "RECORD_FAILED",
+    `${failureText(failure)}. To continue after such records, set onError to "skip" or "deadLetter"`,
+    failure.error,
+    failure,
+  )
