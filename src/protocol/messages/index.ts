@@ -73,6 +73,8 @@ import { saslAuthenticate } from "./sasl-authenticate.js"
 import { saslHandshake } from "./sasl-handshake.js"
 import { shareAcknowledge } from "./share-acknowledge.js"
 import { shareFetch } from "./share-fetch.js"
+import { streamsGroupDescribe } from "./streams-group-describe.js"
+import { streamsGroupHeartbeat } from "./streams-group-heartbeat.js"
 import { txnOffsetCommit } from "./txn-offset-commit.js"
 import { writeTxnMarkers } from "./write-txn-markers.js"
 import { describeAcls } from "./describe-acls.js"
@@ -168,7 +170,7 @@ const declared: readonly Api[] = [
 export const apis: readonly Api[] = [...declared].sort((a, b) => a.key - b.key)
 
 /** APIs of Kafka that Ottla's brokers do not support. For programs that read the traffic of other brokers. */
-export const foreignApis: readonly Api[] = [shareFetch, shareAcknowledge]
+export const foreignApis: readonly Api[] = [shareFetch, shareAcknowledge, streamsGroupHeartbeat, streamsGroupDescribe]
 
 /** APIs that only Ottla has. ApiVersions does not return them to Kafka's clients. */
 export const ottlaApis: readonly Api[] = [
