@@ -1,0 +1,167 @@
+/**
+ * Holds sorted entries in one block of memory.
+ *
+ * Keys and values follow each other from the start of the block. Their end positions are stored backwards from its end.
+ */
+import type { Binary } from "../binary.js"
+
+export const pageBytes = 4096
+/** The two end positions. */
+export const entryOverheadBytes = 8
+/** The objects of a page and its place in the index, as measured. */
+const pageOverheadBytes = 400
+/** Shorter strings are copied faster by a loop than by a call of native code. */
+const nativeCopyBytesMin = 48
+
+export function copyBinary(binary: Binary, target: Buffer, at: number): void {
+  const { length } = binary
+  if (length >= nativeCopyBytesMin) target.write(binary, at, "latin1")
+  else for (let index = 0; index < length; index++) target[at + index] = binary.charCodeAt(index)
+}
+
+export class Page {
+  readonly bytes: Buffer
+  count = 0
+  /** Number of frozen views that still need `bytes` unchanged. */
+  readers = 0
+  readonly #words: Uint32Array
+  /** Index of the last word, which is 0: the start of the first key. */
+  readonly #top: number
+
+  constructor(neededBytes = 0) {
+    const capacity = neededBytes + 4 <= pageBytes ? pageBytes : (neededBytes + (neededBytes >>> 4) + 7) & ~3
+    this.bytes = Buffer.allocUnsafeSlow(capacity)
+    this.#words = new Uint32Array(this.bytes.buffer, 0, capacity >>> 2)
+    this.#top = this.#words.length - 1
+    this.#words[this.#top] = 0
+  }
+
+  get memoryBytes(): number {
+    return this.bytes.length + pageOverheadBytes
+  }
+
+  get usedBytes(): number {
+    return this.start(this.count) + this.count * entryOverheadBytes
+  }
+
+  get freeBytes(): number {
+    return this.bytes.length - 4 - this.usedBytes
+  }
+
+  /** Position of the key, which is the end of the previous value. */
+  start(index: number): number {
+    return this.#words[this.#top - 2 * index]!
+  }
+
+  keyEnd(index: number): number {
+    return this.#words[this.#top - 2 * index - 1]!
+  }
+
+  key(index: number): Binary {
+    return this.bytes.toString("latin1", this.start(index), this.keyEnd(index))
+  }
+
+  value(index: number): Binary {
+    return this.bytes.toString("latin1", this.keyEnd(index), this.start(index + 1))
+  }
+
+  valueBytes(index: number): number {
+    return this.start(index + 1) - this.keyEnd(index)
+  }
+
+  /** Returns the index of the key. If it is missing: `~index` of the first larger key. */
+  search(key: Buffer, length: number): number {
+    const { bytes } = this
+    let low = 0
+    let high = this.count
+    // All keys between two keys have the prefix that those have in common with `key`.
+    let lowShared = 0
+    let highShared = 0
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      const start = this.start(middle) | 0
+      const otherLength = (this.keyEnd(middle) | 0) - start
+      const end = Math.min(length, otherLength)
+      let at = Math.min(lowShared, highShared)
+      while (at < end && key[at] === bytes[start + at]) at++
+      const order = at < end ? key[at]! - bytes[start + at]! : length - otherLength
+      if (order === 0) return middle
+      if (order > 0) {
+        low = middle + 1
+        lowShared = at
+      } else {
+        high = middle
+        highShared = at
+      }
+    }
+    return ~low
+  }
+
+  /** The entry must fit. */
+  insert(index: number, key: Buffer, keyLength: number, value: Binary): void {
+    const { bytes, count } = this
+    const words = this.#words
+    const start = this.start(index)
+    const size = keyLength + value.length
+    const first = this.#top - 2 * index
+    if (index < count) bytes.copyWithin(start + size, start, this.start(count))
+    for (let at = this.#top - 2 * count; at < first; at++) words[at - 2] = words[at]! + size
+    words[first - 1] = start + keyLength
+    words[first - 2] = start + size
+    for (let at = 0; at < keyLength; at++) bytes[start + at] = key[at]!
+    copyBinary(value, bytes, start + keyLength)
+    this.count++
+  }
+
+  /** The value must fit. */
+  replace(index: number, value: Binary): void {
+    const growth = value.length - this.valueBytes(index)
+    if (growth !== 0) {
+      const words = this.#words
+      const end = this.start(index + 1)
+      this.bytes.copyWithin(end + growth, end, this.start(this.count))
+      for (let at = this.#top - 2 * this.count; at <= this.#top - 2 * index - 2; at++) words[at] = words[at]! + growth
+    }
+    copyBinary(value, this.bytes, this.keyEnd(index))
+  }
+
+  remove(index: number): void {
+    const words = this.#words
+    const start = this.start(index)
+    const size = this.start(index + 1) - start
+    this.bytes.copyWithin(start, start + size, this.start(this.count))
+    this.count--
+    for (let at = this.#top - 2 * index - 1; at >= this.#top - 2 * this.count; at--) words[at] = words[at - 2]! - size
+  }
+
+  /** Appends the entries of `source` from the index `from` on. They must fit. */
+  append(source: Page, from: number): this {
+    const end = this.start(this.count)
+    const shift = end - source.start(from)
+    source.bytes.copy(this.bytes, end, source.start(from), source.start(source.count))
+    for (let index = from; index < source.count; index++) {
+      this.#words[this.#top - 2 * this.count - 1] = source.keyEnd(index) + shift
+      this.#words[this.#top - 2 * ++this.count] = source.start(index + 1) + shift
+    }
+    return this
+  }
+
+  /** Writes `4 + usedBytes` bytes: the number of entries, their end positions (little-endian) and their bytes. */
+  encode(target: Buffer, at: number): number {
+    let position = target.writeUInt32LE(this.count, at)
+    for (let word = 1; word <= 2 * this.count; word++)
+      position = target.writeUInt32LE(this.#words[this.#top - word]!, position)
+    return position + this.bytes.copy(target, position, 0, this.start(this.count))
+  }
+
+  static decode(source: Buffer, at: number): Page {
+    const count = source.readUInt32LE(at)
+    const start = at + 4 + count * entryOverheadBytes
+    const length = source.readUInt32LE(start - 4)
+    const page = new Page(length + count * entryOverheadBytes)
+    for (let word = 1; word <= 2 * count; word++) page.#words[page.#top - word] = source.readUInt32LE(at + 4 * word)
+    source.copy(page.bytes, 0, start, start + length)
+    page.count = count
+    return page
+  }
+}
