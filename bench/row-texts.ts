@@ -24,5 +24,5 @@ export const rowTexts: Readonly<Record<string, string>> = {
   replicated:
     "One disk stores all three replicas and decides the rate; twice the rate of Apache Kafka is above its limit. Each replica has the costs of produce-1k, with smaller writes and more syncs. O_DIRECT on the followers gave no measurable gain.",
   "catch-up":
-    "All brokers share one disk, where a small sync waits for the large writes; this limit alone is above the target for the p99. The follower fetches 4 MiB ahead of its disk; more makes that wait longer and does not increase the rate. The leaders read every byte from that disk too, and the two cores are idle for less than 10 % of the time. The rate is 0.79 of limit-copy, which was measured in a separate run 12 minutes later.",
+    "All brokers share one disk, where a small sync waits for the large writes; this limit alone is above the target for the p99. The follower fetches 4 MiB ahead of its disk; more makes that wait longer and does not increase the rate. The leaders read every byte from that disk too, and the two cores are idle for less than 10 % of the time.",
 }
