@@ -19,12 +19,14 @@ import { differences } from "./differences.js"
 import { otherTopic, topic } from "./offsets.js"
 import { recordScenarios } from "./record-scenarios.js"
 import { type Scenario, Session, type Step } from "./session.js"
+import { streamsScenarios } from "./streams-scenarios.js"
 import { transactionErrorScenarios } from "./transaction-error-scenarios.js"
 import { transactionScenarios } from "./transaction-scenarios.js"
 
 const scenarios: readonly Scenario[] = [
   ...consumerScenarios.map(({ name, run }) => ({ name: `consumer group, ${name}`, run })),
   ...classicScenarios.map(({ name, run }) => ({ name: `classic group, ${name}`, run })),
+  ...streamsScenarios.map(({ name, run }) => ({ name: `streams group, ${name}`, run })),
   ...recordScenarios,
   ...transactionScenarios,
   ...transactionErrorScenarios,
@@ -37,6 +39,8 @@ const settings = {
   "transaction.state.log.replication.factor": "1",
   "transaction.state.log.min.isr": "1",
   "group.initial.rebalance.delay.ms": "0",
+  "group.streams.initial.rebalance.delay.ms": "0",
+  "group.streams.assignment.interval.ms": "0",
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": "100",
 }
 

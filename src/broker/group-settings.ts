@@ -19,6 +19,8 @@ export function groupSettings(config: ServerConfig, configs: ConfigView, image: 
     const value = own === undefined ? brokerNumber(`group.${name}`) : Number(own)
     return limitedGroupValue(name, value, brokerNumber)
   }
+  const isEnabled = (protocol: string, feature: string): boolean =>
+    config.list("group.coordinator.rebalance.protocols").includes(protocol) && (image().features.get(feature) ?? 0) >= 1
   return {
     classicMaxSize: config.int("group.max.size"),
     minSessionTimeoutMs: config.int("group.min.session.timeout.ms"),
@@ -32,14 +34,20 @@ export function groupSettings(config: ServerConfig, configs: ConfigView, image: 
     consumerMigrationPolicy: migrationPolicy(config.string("group.consumer.migration.policy") ?? ""),
     consumerRegexRefreshIntervalMs: config.int("group.consumer.regex.refresh.interval.ms"),
     get isConsumerProtocolEnabled() {
-      return (
-        config.list("group.coordinator.rebalance.protocols").includes("consumer") &&
-        (image().features.get("group.version") ?? 0) >= 1
-      )
+      return isEnabled("consumer", "group.version")
     },
     consumerSessionTimeoutMs: (groupId) => forGroup(groupId, "consumer.session.timeout.ms"),
     consumerHeartbeatIntervalMs: (groupId) => forGroup(groupId, "consumer.heartbeat.interval.ms"),
     consumerAssignmentIntervalMs: (groupId) => forGroup(groupId, "consumer.assignment.interval.ms"),
+    streamsMaxSize: config.int("group.streams.max.size"),
+    get isStreamsProtocolEnabled() {
+      return isEnabled("streams", "streams.version")
+    },
+    streamsSessionTimeoutMs: (groupId) => forGroup(groupId, "streams.session.timeout.ms"),
+    streamsHeartbeatIntervalMs: (groupId) => forGroup(groupId, "streams.heartbeat.interval.ms"),
+    streamsAssignmentIntervalMs: (groupId) => forGroup(groupId, "streams.assignment.interval.ms"),
+    streamsInitialDelayMs: (groupId) => forGroup(groupId, "streams.initial.rebalance.delay.ms"),
+    streamsStandbyReplicas: (groupId) => forGroup(groupId, "streams.num.standby.replicas"),
   }
 }
 

@@ -26,6 +26,7 @@ import type { MetadataController } from "../controller/metadata-controller.js"
 import type { ProducerIds } from "./producer-ids.js"
 import type { ClientQuotas } from "./quotas/client-quotas.js"
 import type { RequestCounts } from "./request-counts.js"
+import type { StreamsTopicCreation } from "./streams-topic-creation.js"
 import type { TopicCreation } from "./topic-creation.js"
 import type { TransactionConfirmations } from "./transaction-confirmations.js"
 import type { Audit } from "../security/audit.js"
@@ -78,6 +79,7 @@ export interface Services extends NodeServices {
   readonly transactions: TransactionCoordinator
   readonly transactionConfirmations: TransactionConfirmations
   readonly internalTopics: InternalTopicCreation
+  readonly streamsTopics: StreamsTopicCreation
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds
   readonly doubtfulLeaders: DoubtfulLeaders

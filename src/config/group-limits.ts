@@ -12,11 +12,18 @@ export interface GroupLimitValues {
   list(name: string): readonly string[]
 }
 
-/**
- * Settings of groups with limits on the broker: `group.consumer.<name>` between `group.consumer.min.<name>` and
- * `group.consumer.max.<name>`.
- */
-const limited = ["heartbeat.interval.ms", "session.timeout.ms", "assignment.interval.ms"]
+const protocols = ["consumer", "streams"]
+
+/** Settings of groups, with the names of their limits on the broker. Their default is `group.<name>`. */
+const limits = new Map<string, { readonly min?: string; readonly max: string }>([
+  ...protocols.flatMap((protocol) =>
+    ["heartbeat.interval.ms", "session.timeout.ms", "assignment.interval.ms"].map((name) => {
+      const names = { min: `group.${protocol}.min.${name}`, max: `group.${protocol}.max.${name}` }
+      return [`${protocol}.${name}`, names] as const
+    }),
+  ),
+  ["streams.num.standby.replicas", { max: "group.streams.max.standby.replicas" }],
+])
 
 /** Names of the broker's assignors, and of the corresponding classes in Kafka. */
 const assignors: ReadonlyMap<string, string> = new Map([
@@ -38,15 +45,19 @@ export function groupLimitErrors(config: GroupLimitValues): string[] {
     if (config.int(small) > config.int(large))
       errors.push(`${small} is ${config.int(small)}, which is more than ${large} (${config.int(large)})`)
   }
-  for (const name of limited) {
-    const [min, max] = [`group.consumer.min.${name}`, `group.consumer.max.${name}`]
-    atMost(min, max)
-    atMost(min, `group.consumer.${name}`)
-    atMost(`group.consumer.${name}`, max)
+  for (const [name, { min, max }] of limits) {
+    if (min !== undefined) {
+      atMost(min, max)
+      atMost(min, `group.${name}`)
+    }
+    atMost(`group.${name}`, max)
   }
-  const [heartbeat, session] = ["group.consumer.heartbeat.interval.ms", "group.consumer.session.timeout.ms"]
-  if (config.int(heartbeat) >= config.int(session))
-    errors.push(`${heartbeat} is ${config.int(heartbeat)}, which must be less than ${session} (${config.int(session)})`)
+  for (const protocol of protocols) {
+    const [heartbeat, session] = [`group.${protocol}.heartbeat.interval.ms`, `group.${protocol}.session.timeout.ms`]
+    const [heartbeatMs, sessionMs] = [config.int(heartbeat), config.int(session)]
+    if (heartbeatMs >= sessionMs)
+      errors.push(`${heartbeat} is ${heartbeatMs}, which must be less than ${session} (${sessionMs})`)
+  }
   for (const name of config.list("group.consumer.assignors")) {
     if (assignorName(name) === undefined)
       errors.push(`group.consumer.assignors: ${name} is unknown; use uniform or range`)
@@ -65,11 +76,9 @@ export function groupOverrideProblem(
   value: number,
   brokerNumber: (name: string) => number,
 ): string | undefined {
-  const own = limited.find((each) => name === `consumer.${each}`)
-  if (own === undefined) return undefined
-  const [min, max] = [`group.consumer.min.${own}`, `group.consumer.max.${own}`]
-  if (value < brokerNumber(min)) return `${name} must be greater than or equal to ${min}`
-  if (value > brokerNumber(max)) return `${name} must be less than or equal to ${max}`
+  const { min, max } = limits.get(name) ?? {}
+  if (min !== undefined && value < brokerNumber(min)) return `${name} must be greater than or equal to ${min}`
+  if (max !== undefined && value > brokerNumber(max)) return `${name} must be less than or equal to ${max}`
   return undefined
 }
 
@@ -77,7 +86,7 @@ export function groupOverrideProblem(
  * The effective value for a group. It stays within the broker's limits if these have changed since the value was set.
  */
 export function limitedGroupValue(name: string, value: number, brokerNumber: (name: string) => number): number {
-  const own = limited.find((each) => name === `consumer.${each}`)
-  if (own === undefined) return value
-  return Math.min(Math.max(value, brokerNumber(`group.consumer.min.${own}`)), brokerNumber(`group.consumer.max.${own}`))
+  const { min, max } = limits.get(name) ?? {}
+  if (max === undefined) return value
+  return Math.min(Math.max(value, min === undefined ? value : brokerNumber(min)), brokerNumber(max))
 }

@@ -78,7 +78,7 @@ export async function describeGroup(admin: Admin, group: string): Promise<Descri
  */
 export async function protocolToJoin(admin: Admin, group: string): Promise<"classic" | "consumer"> {
   const found = await findGroup(admin, group)
-  return found === undefined || found.members.length === 0 ? "consumer" : found.type
+  return found?.type === "classic" && found.members.length > 0 ? "classic" : "consumer"
 }
 
 /** Errors: Problem 404, BrokerError. */

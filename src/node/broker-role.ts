@@ -44,6 +44,7 @@ import { appliedWaitMs, atMost, PublishedMetadata } from "../broker/published-me
 import { quorumGone, type QuorumWatchOptions } from "./quorum-watch.js"
 import { type RequestDispatch, requestDispatch } from "../broker/request-dispatch.js"
 import type { NodeFacts, NodeServices, RequestConnection, Services } from "../broker/services.js"
+import { StreamsTopicCreation } from "../broker/streams-topic-creation.js"
 import { TopicCreation } from "../broker/topic-creation.js"
 import { TransactionConfirmations } from "../broker/transaction-confirmations.js"
 import { accessOf } from "../broker/access/access.js"
@@ -220,6 +221,7 @@ export class BrokerRole {
       groups: this.#groups,
       transactions: this.#transactions,
       transactionConfirmations: this.#confirmations,
+      streamsTopics: new StreamsTopicCreation(topics, env),
       internalTopics: new InternalTopicCreation({
         topics,
         image: () => this.#metadata.image,

@@ -301,6 +301,8 @@ test("a broker accepts and advertises the expected versions", () => {
       "80 AddRaftVoter 0-1",
       "81 RemoveRaftVoter 0",
       "82 UpdateRaftVoter 0",
+      "88 StreamsGroupHeartbeat 0",
+      "89 StreamsGroupDescribe 0",
     ].map((line) => line.replace(/ (\d+)$/, " $1-$1")),
   )
 })
@@ -312,10 +314,10 @@ test("all metadata records of Kafka are declared", () => {
   assert.deepEqual(metadataRecords.map(({ name }) => name as string).sort(), kafka.sort())
 })
 
-test("all group records of Kafka are declared, except those of share and streams groups", () => {
+test("all group records of Kafka are declared, except those of share groups", () => {
   const kafka = readdirSync(join(root, "group"))
     .map((file) => (JSON.parse(readFileSync(join(root, "group", file), "utf8")) as KafkaMessage).name)
-    .filter((name) => !name.startsWith("ShareGroup") && !name.startsWith("StreamsGroup"))
+    .filter((name) => !name.startsWith("ShareGroup"))
   const declared = groupRecords.flatMap(({ key, value }): string[] => [key.name, value.name])
   assert.deepEqual(declared.sort(), kafka.sort())
 })

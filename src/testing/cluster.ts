@@ -95,6 +95,7 @@ const startMsMax = 60_000
 export const testSettings: Readonly<Record<string, string>> = {
   "offsets.topic.num.partitions": "4",
   "group.initial.rebalance.delay.ms": "0",
+  "group.streams.initial.rebalance.delay.ms": "0",
   "group.consumer.assignment.interval.ms": "0",
   "ottla.hot.cache.bytes": String(16 << 20),
   "ottla.frame.buffer.pool.bytes": String(16 << 20),

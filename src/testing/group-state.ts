@@ -1,10 +1,11 @@
 /**
  * Describes the present state of a consumer group, with the requests that any client can send.
  *
- * Returns state, members and assignments for both group protocols, and committed offsets with their lag. The first
+ * Returns state, members and assignments for all group protocols, and committed offsets with their lag. The first
  * request for a group creates the topic __consumer_offsets if it does not exist.
  */
 import { Reader } from "../base/reader.js"
+import { inputsOf, partitionsOfTasks, streamsGroupOf } from "../client/admin/streams-groups.js"
 import { BrokerError } from "../client/errors.js"
 import { Errors } from "../protocol/errors.js"
 import { consumerGroupDescribe } from "../protocol/messages/consumer-group-describe.js"
@@ -12,6 +13,7 @@ import { consumerProtocolAssignment } from "../protocol/messages/consumer-protoc
 import { describeGroups } from "../protocol/messages/describe-groups.js"
 import { findCoordinator } from "../protocol/messages/find-coordinator.js"
 import { offsetFetch } from "../protocol/messages/offset-fetch.js"
+import { streamsGroupDescribe } from "../protocol/messages/streams-group-describe.js"
 import type { Observer } from "./observer.js"
 
 export interface GroupMemberState {
@@ -38,7 +40,8 @@ export interface UncommittedPartition extends Omit<GroupOffset, "committed"> {
 export interface GroupState {
   readonly groupId: string
   /**
-   * Kafka's name of the state: Stable, PreparingRebalance, CompletingRebalance, Empty, Assigning, Reconciling, Dead.
+   * Kafka's name of the state: Stable, PreparingRebalance, CompletingRebalance, Empty, Assigning, Reconciling,
+   * NotReady, Dead.
    */
   readonly state: string
   readonly members: readonly GroupMemberState[]
@@ -60,7 +63,7 @@ export async function describeGroup(observer: Observer, groupId: string): Promis
   const { errorCode, nodeId } = found.coordinators[0]!
   if (errorCode !== Errors.NONE) throw new BrokerError(errorCode, `the coordinator of group ${groupId}`)
   const commits = await committedOffsets(observer, groupId, nodeId)
-  const group = (await newGroup(observer, groupId, nodeId)) ?? (await classicGroup(observer, groupId, nodeId))
+  const group = (await newGroup(observer, groupId, nodeId)) ?? (await streamsGroup(observer, groupId, nodeId)) ?? (await classicGroup(observer, groupId, nodeId))
   return { groupId, ...group, ...(await lagsOf(observer, commits, group.members)) }
 }
 
@@ -82,6 +85,28 @@ async function newGroup(
       clientId,
       assignment: assignment.topicPartitions.map(({ topicName, partitions }) => ({ topic: topicName, partitions })),
     })),
+  }
+}
+
+async function streamsGroup(
+  observer: Observer,
+  groupId: string,
+  nodeId: number,
+): Promise<Pick<GroupState, "state" | "members"> | undefined> {
+  const request = { groupIds: [groupId], includeAuthorizedOperations: false }
+  const [described] = (await observer.ask(nodeId, streamsGroupDescribe, request)).groups
+  if (described!.errorCode !== Errors.NONE) return undefined
+  const group = streamsGroupOf(described!, nodeId)
+  const inputs = inputsOf(group)
+  const counts = new Map((await observer.topics()).map(({ name, partitions }) => [name, partitions.length]))
+  return {
+    state: group.state,
+    members: group.members.map(({ memberId, clientId, tasks }) => {
+      const byTopic = new Map<string, number[]>()
+      for (const { topic, partition } of partitionsOfTasks(tasks, inputs, counts))
+        byTopic.set(topic, [...(byTopic.get(topic) ?? []), partition])
+      return { memberId, clientId, assignment: [...byTopic].map(([topic, partitions]) => ({ topic, partitions })) }
+    }),
   }
 }
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { zeroUuid } from "../../base/ids.js"
 import { regexRefreshMinIntervalMs } from "../../coordinator/group/consumer/regular-expressions.js"
+import { internalTopic, join, topologyOf } from "../../coordinator/group/streams/fixtures/requests.js"
 import type { WireClient } from "../../net/wire-client.js"
 import { type BrokerWorld, inBrokerWorld } from "../../node/fixtures/broker-world.js"
 import { auditLines, connectAs, inSecuredWorld, plain } from "../../node/fixtures/secured-world.js"
@@ -20,6 +21,8 @@ import { joinGroup } from "../../protocol/messages/join-group.js"
 import { metadata } from "../../protocol/messages/metadata.js"
 import { offsetCommit } from "../../protocol/messages/offset-commit.js"
 import { removeRaftVoter } from "../../protocol/messages/remove-raft-voter.js"
+import { streamsGroupDescribe } from "../../protocol/messages/streams-group-describe.js"
+import { streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.js"
 import { aclOf, everyAcl } from "./fixtures/acl-text.js"
 import { errorCodesIn, sampleRequest } from "./fixtures/sample-requests.js"
 
@@ -215,4 +218,27 @@ test("a broker without security settings has no ACLs", () =>
   inBrokerWorld(async (t) => {
     for (const api of [createAcls, deleteAcls, describeAcls])
       assert.deepEqual(errorCodesIn(await ask(t.client, api)), [Errors.SECURITY_DISABLED])
+  }))
+
+test("a stream application needs Describe for all its topics, and Create for the internal ones", () =>
+  inSecuredWorld(async (t) => {
+    await t.createTopic()
+    const bob = await bobWith(t, "allow read group g", "allow describe topic t")
+    await loadGroups(t, bob)
+    const changelog = internalTopic("c", { "cleanup.policy": "wrong" })
+    const topology = topologyOf({ sourceTopics: ["t"], stateChangelogTopics: [changelog, internalTopic("d")] })
+    const joined = async () => {
+      await t.passTime(1000)
+      const { errorCode, status } = await bob.send(streamsGroupHeartbeat, 0, join("g", "m", topology))
+      return status?.find(({ statusCode }) => statusCode === 3)?.statusDetail ?? errorCode
+    }
+    assert.equal(await joined(), refused)
+    await bobWith(t, "allow describe topic c", "allow describe topic d")
+    assert.equal(await joined(), "Internal topics are missing: c, d; Unauthorized to CREATE on topics c,d.")
+    await bobWith(t, "allow create topic c", "allow create topic d")
+    assert.equal(await joined(), "Internal topics are missing: c, d")
+    assert.match(String(await joined()), /^Internal topics are missing: c; Creation failed: c \(.*cleanup\.policy/)
+    await bobWith(t, "deny describe topic d")
+    const { groups } = await bob.send(streamsGroupDescribe, 0, { groupIds: ["g"], includeAuthorizedOperations: false })
+    assert.deepEqual([groups[0]!.errorCode, groups[0]!.topology], [refused, null])
   }))

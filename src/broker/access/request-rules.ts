@@ -81,6 +81,8 @@ import { removeRaftVoter } from "../../protocol/messages/remove-raft-voter.js"
 import { renewDelegationToken } from "../../protocol/messages/renew-delegation-token.js"
 import { saslAuthenticate } from "../../protocol/messages/sasl-authenticate.js"
 import { saslHandshake } from "../../protocol/messages/sasl-handshake.js"
+import { streamsGroupDescribe } from "../../protocol/messages/streams-group-describe.js"
+import { streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.js"
 import { syncGroup } from "../../protocol/messages/sync-group.js"
 import { txnOffsetCommit } from "../../protocol/messages/txn-offset-commit.js"
 import { unregisterBroker } from "../../protocol/messages/unregister-broker.js"
@@ -184,6 +186,7 @@ const checkedByHandler: readonly Api[] = [
   alterConfigs,
   alterUserScramCredentials,
   consumerGroupDescribe,
+  streamsGroupDescribe,
   createDelegationToken,
   createPartitions,
   createTopics,
@@ -270,6 +273,7 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
         : undefined),
     onlyCode,
   ),
+  rule(streamsGroupHeartbeat, group("read"), onlyCode),
   rule(offsetCommit, group("read"), failedCommit),
   rule(offsetDelete, group("delete")),
   rule(explainGroup, group("describe")),

@@ -190,10 +190,12 @@ function requests(name: string, topicId: string): Request[] {
         })),
       )
     case "ConsumerGroupHeartbeat":
+    case "StreamsGroupHeartbeat":
       return ["g", ""].map((groupId) => ({ groupId, memberId: "x", memberEpoch: 7 }))
     case "ExplainGroup":
       return ["g", "nope", ""].map((groupId) => ({ groupId }))
     case "ConsumerGroupDescribe":
+    case "StreamsGroupDescribe":
       return [{ groupIds: ["g", "nope", "", "g"], includeAuthorizedOperations: true }, { groupIds: [] }]
     case "ApiVersions":
       return [

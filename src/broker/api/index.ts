@@ -71,6 +71,8 @@ import { offsetFetchHandler } from "./offset-fetch.js"
 import { offsetForLeaderEpochHandler } from "./offset-for-leader-epoch.js"
 import { produceHandler } from "./produce.js"
 import { readClusterMetadataHandler } from "./read-cluster-metadata.js"
+import { streamsGroupDescribeHandler } from "./streams-group-describe.js"
+import { streamsGroupHeartbeatHandler } from "./streams-group-heartbeat.js"
 import { syncGroupHandler } from "./sync-group.js"
 import { unregisterBrokerHandler } from "./unregister-broker.js"
 import { txnOffsetCommitHandler } from "./txn-offset-commit.js"
@@ -117,6 +119,8 @@ export function brokerHandlers(): readonly ApiHandler[] {
     describeProducersHandler,
     consumerGroupHeartbeatHandler,
     consumerGroupDescribeHandler,
+    streamsGroupHeartbeatHandler,
+    streamsGroupDescribeHandler,
     listConfigResourcesHandler,
     describeTopicPartitionsHandler,
     addPartitionsToTxnHandler,

@@ -27,6 +27,7 @@ import * as records from "./records.js"
 import * as recovery from "./recovery.js"
 import * as replicas from "./replicas.js"
 import { Routing } from "./routing.js"
+import { describeStreamsGroups } from "./streams-groups.js"
 import * as topics from "./topics.js"
 import * as transactions from "./transactions.js"
 import * as users from "./users.js"
@@ -97,8 +98,10 @@ export class Admin {
 
   /** Lists the groups of all brokers. */
   readonly listGroups = this.#method(groups.listGroups)
-  /** Describes groups of the classic and the consumer protocol in the same format. */
+  /** Describes groups of the classic, the consumer and the streams protocol in the same format. */
   readonly describeGroups = this.#method(groups.describeGroups)
+  /** Describes the topology, members and tasks of streams groups. */
+  readonly describeStreamsGroups = this.#method(describeStreamsGroups)
   /** Deletes groups that have no members. */
   readonly deleteGroups = this.#method(groups.deleteGroups)
   /** Removes members from a classic group. Members that are still running join again. */

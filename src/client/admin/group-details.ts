@@ -1,4 +1,4 @@
-/** Describes groups of the classic and the consumer protocol in one format. */
+/** Describes groups of the classic, the consumer and the streams protocol in one format. */
 import { MalformedError, Reader } from "../../base/reader.js"
 import { Errors } from "../../protocol/errors.js"
 import type { ResponseOf } from "../../protocol/message.js"
@@ -18,6 +18,7 @@ import {
   type Routing,
   type TopicPartition,
 } from "./routing.js"
+import { askForStreamsGroups, inputsOf, partitionsOfTasks, streamsGroupOf } from "./streams-groups.js"
 
 export interface DetailedGroup extends GroupDescription {
   /** They are not part of the public API. */
@@ -42,17 +43,20 @@ export async function describeGroupDetails(
 ): Promise<Result<GroupId, DetailedGroup>[]> {
   const items = ids(groupIds)
   const outcomes = await routing.byCoordinator(items, routing.begin(options), async (nodeId, batch, call) => {
-    const consumer = await describeConsumerGroups(routing, nodeId, batch, call, withOperations)
-    const rest = batch.filter((_, index) => isOther(consumer[index]!))
-    if (rest.length === 0) return consumer
-    const classic = (await describeClassicGroups(routing, nodeId, rest, call, withOperations)).values()
-    return consumer.map((each) => (isOther(each) ? classic.next().value! : each))
+    let found = await describeConsumerGroups(routing, nodeId, batch, call, withOperations)
+    for (const describe of [describeClassicGroups, describeStreamsDetails]) {
+      const rest = batch.filter((_, index) => isOther(found[index]!))
+      if (rest.length === 0) break
+      const others = (await describe(routing, nodeId, rest, call, withOperations)).values()
+      found = found.map((each) => (isOther(each) ? others.next().value! : each))
+    }
+    return found
   })
   return results(items, outcomes)
 }
 
-/** The group may be a classic one. */
-const isOther = ({ error }: ItemOutcome<DetailedGroup>): boolean =>
+/** The group may have another protocol. */
+const isOther = ({ error }: ItemOutcome<unknown>): boolean =>
   error instanceof BrokerError &&
   (error.errorCode === Errors.GROUP_ID_NOT_FOUND || error.errorCode === Errors.UNSUPPORTED_VERSION)
 
@@ -150,6 +154,38 @@ async function describeClassicGroups(
       )
     },
   )
+}
+
+async function describeStreamsDetails(
+  routing: Routing,
+  nodeId: number,
+  items: readonly GroupId[],
+  call: Call,
+  withOperations: boolean,
+): Promise<ItemOutcome<DetailedGroup>[]> {
+  const found = await askForStreamsGroups(routing, nodeId, items, call, withOperations, (described) => {
+    const group = streamsGroupOf(described, nodeId)
+    return { group, inputs: inputsOf(group), authorizedOperations: described.authorizedOperations }
+  })
+  // Only a subtopology with several topics can have more tasks than one of them has partitions.
+  const merged = found.flatMap(({ value }) => [...(value?.inputs.values() ?? [])].filter(({ length }) => length > 1))
+  const known = merged.length === 0 ? [] : (await routing.topics([...new Set(merged.flat())], call)).topics
+  const counts = new Map(known.map(({ name, partitions }) => [name ?? "", partitions.length]))
+  return found.map((each, index) => {
+    const item = items[index]!
+    if (isOther(each)) return outcome(Errors.GROUP_ID_NOT_FOUND, what(item), noGroup, absent(item))
+    if (each.error !== undefined) return { error: each.error }
+    const { group, inputs, authorizedOperations } = each.value
+    const { state, epoch, assignmentEpoch, coordinator } = group
+    const members = group.members.map(({ processId: _, endpoint: __, tasks, targetTasks, ...member }) => ({
+      ...member,
+      assignment: partitionsOfTasks(tasks, inputs, counts),
+      targetAssignment: partitionsOfTasks(targetTasks, inputs, counts),
+    }))
+    const subscribedTopics = members.length === 0 ? [] : [...new Set([...inputs.values()].flat())]
+    const details = { protocolType: "streams", subscribedTopics, authorizedOperations }
+    return { value: { type: "streams", state, assignor: "sticky", epoch, assignmentEpoch, coordinator, members, details } }
+  })
 }
 
 const noGroup: DetailedGroup = {

@@ -1,7 +1,7 @@
 /**
  * Admin requests that list, describe, explain and delete consumer groups, and remove members from them.
  *
- * Groups of both protocols have the same format. For the offsets of a group, see `group-offsets.ts`.
+ * Groups of all protocols have the same format. For the offsets of a group, see `group-offsets.ts`.
  */
 import { Errors } from "../../protocol/errors.js"
 import type { ResponseOf } from "../../protocol/message.js"
@@ -22,7 +22,7 @@ import {
 
 export interface ListedGroup {
   readonly groupId: string
-  /** "classic" or "consumer". "" if the broker does not report it. */
+  /** "classic", "consumer" or "streams". "" if the broker does not report it. */
   readonly type: string
   readonly state: string
   /** "consumer" for groups of consumers. "" for groups that only have offsets. */
@@ -37,6 +37,7 @@ export interface GroupMember {
   readonly clientHost: string
   /** -1 in a classic group. */
   readonly epoch: number
+  /** In a streams group, the partitions that the active tasks read. */
   readonly assignment: readonly TopicPartition[]
   /**
    * The partitions that the member will have after the current rebalance. In a classic group, the same as `assignment`.
@@ -45,7 +46,7 @@ export interface GroupMember {
 }
 
 export interface GroupDescription {
-  readonly type: "classic" | "consumer"
+  readonly type: "classic" | "consumer" | "streams"
   readonly state: string
   /** Name of the assignor, such as "range". */
   readonly assignor: string

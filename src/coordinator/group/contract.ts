@@ -42,6 +42,13 @@ export interface GroupSettings {
   consumerSessionTimeoutMs(groupId: string): number
   consumerHeartbeatIntervalMs(groupId: string): number
   consumerAssignmentIntervalMs(groupId: string): number
+  readonly streamsMaxSize: number
+  readonly isStreamsProtocolEnabled: boolean
+  streamsSessionTimeoutMs(groupId: string): number
+  streamsHeartbeatIntervalMs(groupId: string): number
+  streamsAssignmentIntervalMs(groupId: string): number
+  streamsInitialDelayMs(groupId: string): number
+  streamsStandbyReplicas(groupId: string): number
 }
 
 export interface ShardContext {
@@ -96,7 +103,7 @@ export interface GroupEvent {
   readonly instanceId?: string
   readonly clientId?: string
   readonly clientHost?: string
-  /** Generation of a classic group, or epoch of a consumer group. */
+  /** Generation of a classic group, or epoch of another group. */
   readonly generation?: number
   /** The cause of the event, as a sentence without a full stop. */
   readonly reason?: string
@@ -112,7 +119,7 @@ export interface GroupEvent {
 
 export interface GroupBase {
   readonly groupId: string
-  readonly kind: "classic" | "consumer"
+  readonly kind: "classic" | "consumer" | "streams"
 }
 
 /** The groups of a shard by id. Includes classic groups that have no record in the log yet. */

@@ -36,6 +36,12 @@ import type {
   FetchGroupRequest,
   FetchGroupResponse,
 } from "./offset-requests.js"
+import type { DescribedStreamsGroup } from "./streams/describe.js"
+import {
+  type HeartbeatRequest as StreamsHeartbeat,
+  type HeartbeatResult,
+  noTasksResponse,
+} from "./streams/heartbeat-request.js"
 
 export const consumerOffsetsTopic = "__consumer_offsets"
 
@@ -169,6 +175,20 @@ export class GroupCoordinator {
     )
   }
 
+  streamsGroupHeartbeat(request: StreamsHeartbeat, client: ClientInfo): Promise<HeartbeatResult> {
+    const refused = (errorCode: ErrorCode, errorMessage: string | null = null): HeartbeatResult => ({
+      response: noTasksResponse(errorCode, errorMessage),
+    })
+    if (!this.options.settings.isStreamsProtocolEnabled) {
+      const needs = 'It needs streams.version 1, and "streams" in group.coordinator.rebalance.protocols.'
+      return Promise.resolve(refused(Errors.UNSUPPORTED_VERSION, `The streams group protocol is not enabled. ${needs}`))
+    }
+    if (request.groupId === "") return Promise.resolve(refused(Errors.INVALID_REQUEST, "GroupId can't be empty."))
+    return this.#shards.askInTime(request.groupId, refused, (state, respond, now) =>
+      state.streamsHeartbeat(request, client, respond, now),
+    )
+  }
+
   /**
    * The topics of the request need names, and ids if they are known. `producer`: the offsets are part of its
    * transaction. `check`: called in the same turn in which the offsets are appended.
@@ -226,6 +246,11 @@ export class GroupCoordinator {
   /** Returns GROUP_ID_NOT_FOUND if the group does not exist or does not use the consumer protocol. */
   describeConsumerGroup(groupId: string): Promise<DescribedConsumerGroup | ErrorCode> {
     return this.#shards.read(groupId, (state) => state.describeConsumer(groupId) ?? Errors.GROUP_ID_NOT_FOUND)
+  }
+
+  /** Returns GROUP_ID_NOT_FOUND if the group does not exist or is not a streams group. */
+  describeStreamsGroup(groupId: string): Promise<DescribedStreamsGroup | ErrorCode> {
+    return this.#shards.read(groupId, (state) => state.describeStreams(groupId) ?? Errors.GROUP_ID_NOT_FOUND)
   }
 
   /** Returns the state of the group and its latest events with their reasons. */

@@ -1,8 +1,8 @@
 /**
  * The groups of one partition of `__consumer_offsets`: passes each request to the rules that apply to its group.
  *
- * The rules are in `classic/` for classic groups, `consumer/` for consumer groups and `offset-requests.ts` for offsets.
- * Only `replay` changes state that is in the log.
+ * The rules are in `classic/` for classic groups, `consumer/` for consumer groups, `streams/` for streams groups and
+ * `offset-requests.ts` for offsets. Only `replay` changes state that is in the log.
  */
 import type { ErrorCode } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
@@ -31,6 +31,9 @@ import type { GroupRecordOf } from "./group-records.js"
 import { type GroupWithRules, OffsetRequests } from "./offset-requests.js"
 import { OffsetStore, offsetTombstone, type TopicOffsets } from "./offset-store.js"
 import { PendingOffsets } from "./pending-offsets.js"
+import type { DescribedStreamsGroup } from "./streams/describe.js"
+import type { HeartbeatRequest as StreamsHeartbeat, HeartbeatResult } from "./streams/heartbeat-request.js"
+import { isStreamsRecord, type StreamsRecord } from "./streams/records.js"
 import { Timelines, type TimedGroupEvent } from "./timelines.js"
 
 type Decide<Request, Response> = (
@@ -58,7 +61,7 @@ export interface ClassicRules extends ClassicRequests {
   newGroup(groupId: string): GroupBase
 }
 
-type ConsumerRecord = Exclude<GroupRecord, GroupRecordOf<"GroupMetadata"> | GroupRecordOf<"OffsetCommit">>
+type ConsumerRecord = Exclude<GroupRecord, GroupRecordOf<"GroupMetadata" | "OffsetCommit"> | StreamsRecord>
 
 export interface ConsumerRules {
   readonly ofGroup: GroupProtocol<GroupBase>
@@ -72,10 +75,18 @@ export interface ConsumerRules {
   onTopicsChanged(names: ReadonlySet<string>, now: Now): void
 }
 
+export interface StreamsRules {
+  readonly ofGroup: GroupProtocol<GroupBase>
+  readonly heartbeat: Decide<StreamsHeartbeat, HeartbeatResult>
+  /** The description for StreamsGroupDescribe. Undefined: the group is not a streams group. */
+  describeStreams(group: GroupBase): DescribedStreamsGroup | undefined
+  replay(record: StreamsRecord): void
+}
+
 export type GroupRules = (
   context: ShardContext,
   groups: Groups,
-) => { readonly classic: ClassicRules; readonly consumer: ConsumerRules }
+) => { readonly classic: ClassicRules; readonly consumer: ConsumerRules; readonly streams: StreamsRules }
 
 type DescribedClassicGroup = Omit<ResponseInputOf<typeof describeGroups>["groups"][number], "authorizedOperations">
 export type DescribedConsumerGroup = Omit<
@@ -96,7 +107,7 @@ export interface ListedGroup {
 
 export interface GroupExplanation extends ExplainedGroup {
   readonly groupId: string
-  readonly kind: "classic" | "consumer"
+  readonly kind: GroupBase["kind"]
   readonly events: readonly TimedGroupEvent[]
   readonly offsets: TopicOffsets
 }
@@ -111,6 +122,7 @@ export class GroupShard implements ShardState<GroupRecord> {
   readonly #timelines = new Timelines()
   readonly #classic: ClassicRules
   readonly #consumer: ConsumerRules
+  readonly #streams: StreamsRules
   #context: ShardContext
 
   constructor(
@@ -131,9 +143,10 @@ export class GroupShard implements ShardState<GroupRecord> {
         this.#timelines.removed(groupId)
       },
     }
-    const { classic, consumer } = rules(this.#context, groups)
+    const { classic, consumer, streams } = rules(this.#context, groups)
     this.#classic = classic
     this.#consumer = consumer
+    this.#streams = streams
     this.offsets = new OffsetRequests(this.#context, this.#offsets, this.#pendingOffsets, (groupId) =>
       this.find(groupId),
     )
@@ -150,6 +163,7 @@ export class GroupShard implements ShardState<GroupRecord> {
       this.#offsets.replay(record)
       this.#pendingOffsets.replay(record)
     } else if (record.type === "GroupMetadata") this.#classic.replay(record)
+    else if (isStreamsRecord(record)) this.#streams.replay(record)
     else this.#consumer.replay(record)
   }
 
@@ -173,6 +187,7 @@ export class GroupShard implements ShardState<GroupRecord> {
   }
 
   #rulesOf(group: GroupBase): GroupProtocol<GroupBase> {
+    if (group.kind === "streams") return this.#streams.ofGroup
     return (group.kind === "classic" ? this.#classic : this.#consumer).ofGroup
   }
 
@@ -202,6 +217,9 @@ export class GroupShard implements ShardState<GroupRecord> {
   readonly consumerHeartbeat: ConsumerRules["heartbeat"] = (request, client, respond, now) =>
     this.#consumer.heartbeat(request, client, respond, now)
 
+  readonly streamsHeartbeat: StreamsRules["heartbeat"] = (request, client, respond, now) =>
+    this.#streams.heartbeat(request, client, respond, now)
+
   /** For a group of another protocol, the description says so. Undefined: the group does not exist. */
   describe(groupId: string): DescribedClassicGroup | undefined {
     const found = this.find(groupId)
@@ -211,6 +229,11 @@ export class GroupShard implements ShardState<GroupRecord> {
   describeConsumer(groupId: string): DescribedConsumerGroup | undefined {
     const group = this.#groups.get(groupId)
     return group === undefined ? undefined : this.#consumer.describeConsumer(group)
+  }
+
+  describeStreams(groupId: string): DescribedStreamsGroup | undefined {
+    const group = this.#groups.get(groupId)
+    return group === undefined ? undefined : this.#streams.describeStreams(group)
   }
 
   list(): ListedGroup[] {

@@ -1,22 +1,35 @@
 /**
- * Connects the rules of the two group protocols with the group shard.
+ * Connects the rules of the three group protocols with the group shard.
  *
  * The consumer protocol uses the classic rules, because it converts classic groups and serves their members. The rules
  * of a protocol must be called only for groups of that protocol.
  */
+import { Errors } from "../../protocol/errors.js"
 import { ClassicGroup } from "./classic/classic-group.js"
 import { ClassicProtocol } from "./classic/classic-protocol.js"
+import { joinResponse } from "./classic/responses.js"
 import { ConsumerGroup } from "./consumer/consumer-group.js"
 import { ConsumerProtocol } from "./consumer/consumer-protocol.js"
+import { nothingToWrite } from "./contract.js"
 import type { GroupRules } from "./group-shard.js"
+import { StreamsGroup } from "./streams/streams-group.js"
+import { StreamsProtocol } from "./streams/streams-protocol.js"
 
 export const groupRules: GroupRules = (context, groups) => {
   const classic = new ClassicProtocol(context, groups)
   const consumer = new ConsumerProtocol(context, groups, classic)
+  const streams = new StreamsProtocol(context, groups)
   return {
     classic: {
       ofGroup: classic,
-      join: (request, client, respond, now) => classic.join(request, client, respond, now),
+      join(request, client, respond, now) {
+        const group = groups.get(request.groupId)
+        if (!(group instanceof StreamsGroup)) return classic.join(request, client, respond, now)
+        if (group.isEmpty) return classic.join(request, client, respond, now, streams.tombstones(group))
+        const { memberId } = request
+        respond(joinResponse(client.version, { errorCode: Errors.INCONSISTENT_GROUP_PROTOCOL, memberId }))
+        return nothingToWrite
+      },
       sync: (request, _client, respond, now) => classic.sync(request, respond, now),
       heartbeat: (request, _client, respond, now) => classic.heartbeat(request, respond, now),
       leave: (request, _client, respond, now) => classic.leave(request, respond, now),
@@ -35,6 +48,12 @@ export const groupRules: GroupRules = (context, groups) => {
       describeConsumer: (group) => (group instanceof ConsumerGroup ? consumer.describeConsumer(group) : undefined),
       replay: (record) => consumer.replay(record),
       onTopicsChanged: (names, now) => consumer.onTopicsChanged(names, now),
+    },
+    streams: {
+      ofGroup: streams,
+      heartbeat: (request, client, respond, now) => streams.heartbeat(request, client, respond, now),
+      describeStreams: (group) => (group instanceof StreamsGroup ? streams.describeStreams(group) : undefined),
+      replay: (record) => streams.replay(record),
     },
   }
 }

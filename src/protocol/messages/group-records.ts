@@ -6,6 +6,7 @@
  */
 import { array, bytes, int32, int64, int8, string, struct, uuid } from "../field.js"
 import { record } from "../message.js"
+import { streamsGroupRecords } from "./streams-group-records.js"
 
 const offsetKey = { group: string(), topic: string(), partition: int32() } as const
 const groupKey = { groupId: string() } as const
@@ -286,4 +287,5 @@ export const groupRecords = [
   { key: consumerGroupTargetAssignmentMemberKey, value: consumerGroupTargetAssignmentMemberValue },
   { key: consumerGroupCurrentMemberAssignmentKey, value: consumerGroupCurrentMemberAssignmentValue },
   { key: consumerGroupRegularExpressionKey, value: consumerGroupRegularExpressionValue },
+  ...streamsGroupRecords,
 ] as const

@@ -126,6 +126,8 @@ const declared: readonly Api[] = [
   offsetDelete,
   consumerGroupHeartbeat,
   consumerGroupDescribe,
+  streamsGroupHeartbeat,
+  streamsGroupDescribe,
   alterPartitionReassignments,
   listPartitionReassignments,
   alterPartition,
@@ -170,7 +172,7 @@ const declared: readonly Api[] = [
 export const apis: readonly Api[] = [...declared].sort((a, b) => a.key - b.key)
 
 /** APIs of Kafka that Ottla's brokers do not support. For programs that read the traffic of other brokers. */
-export const foreignApis: readonly Api[] = [shareFetch, shareAcknowledge, streamsGroupHeartbeat, streamsGroupDescribe]
+export const foreignApis: readonly Api[] = [shareFetch, shareAcknowledge]
 
 /** APIs that only Ottla has. ApiVersions does not return them to Kafka's clients. */
 export const ottlaApis: readonly Api[] = [

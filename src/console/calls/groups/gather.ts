@@ -14,7 +14,7 @@ import { Untouched } from "./untouched.js"
 
 export const observationsOf = perUser(() => new Observations())
 
-/** The members of share groups and streams groups have no description. */
+/** The members of share groups have no description. */
 export interface KnownGroup extends ListedGroup {
   readonly described: DetailedGroup | undefined
 }

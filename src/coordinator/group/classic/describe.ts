@@ -5,6 +5,7 @@
  * members.
  */
 import { Errors } from "../../../protocol/errors.js"
+import type { GroupBase, GroupProtocol } from "../contract.js"
 import { type ClassicGroup, noBytes } from "./classic-group.js"
 
 export function describeGroup(group: ClassicGroup) {
@@ -26,3 +27,14 @@ export function describeGroup(group: ClassicGroup) {
     })),
   }
 }
+
+/** The answer of DescribeGroups for a group of another protocol. */
+export const notClassic = (groupId: string): ReturnType<GroupProtocol<GroupBase>["describe"]> => ({
+  errorCode: Errors.GROUP_ID_NOT_FOUND,
+  errorMessage: `Group ${groupId} is not a classic group.`,
+  groupId,
+  groupState: "Dead",
+  protocolType: "",
+  protocolData: "",
+  members: [],
+})

@@ -12,12 +12,12 @@ import type {
   HeartbeatRequest as ClassicHeartbeatRequest,
   HeartbeatResponse as ClassicHeartbeatResponse,
 } from "../classic/classic-protocol.js"
+import { notClassic } from "../classic/describe.js"
 import type { JoinRequest } from "../classic/join.js"
 import type { LeaveRequest, LeaveResponse } from "../classic/leave.js"
 import type { SyncRequest } from "../classic/sync.js"
 import type {
   ClientInfo,
-  CommitIdentity,
   ExplainedGroup,
   GroupProtocol,
   GroupRecord,
@@ -30,26 +30,12 @@ import type {
 } from "../contract.js"
 import { ClassicMembers } from "./classic-members.js"
 import { ConsumerGroup } from "./consumer-group.js"
-import type { ConsumerMember } from "./consumer-member.js"
 import { Conversions, tombstonesOf } from "./conversion.js"
 import { type DescribedConsumerGroup, describeConsumerGroup, explainConsumerGroup } from "./describe.js"
 import { GroupChanges } from "./group-changes.js"
 import { Heartbeats } from "./heartbeat.js"
 import type { HeartbeatRequest, HeartbeatResponse } from "./heartbeat-request.js"
-
-/**
- * A commit with its partitions. A commit with an older epoch is valid if the member already had all these partitions in
- * that epoch.
- */
-export interface ConsumerCommit extends CommitIdentity {
-  readonly topics?: readonly {
-    readonly name: string
-    readonly partitions: readonly { readonly partitionIndex: number }[]
-  }[]
-}
-
-/** The first version of OffsetCommit that has member epochs. */
-const epochCommitVersion = 9
+import { checkMemberCommit, checkMemberFetch, type MemberCommit } from "./member-commits.js"
 
 export class ConsumerProtocol implements GroupProtocol<ConsumerGroup> {
   readonly #changes: GroupChanges
@@ -152,41 +138,12 @@ export class ConsumerProtocol implements GroupProtocol<ConsumerGroup> {
   /** No requests wait here: a heartbeat is answered at once, or when its records are written. */
   unloaded(_group: ConsumerGroup, _error: ErrorCode): void {}
 
-  checkCommit(group: ConsumerGroup, commit: ConsumerCommit): ErrorCode {
-    const { memberId, generationIdOrMemberEpoch: epoch, version, groupInstanceId, isTransactional = false } = commit
-    if (epoch < 0 && group.isEmpty) return Errors.NONE
-    // Old versions of TxnOffsetCommit do not have the member.
-    if (isTransactional && epoch < 0 && memberId === "" && groupInstanceId === null) return Errors.NONE
-    const member = group.members.get(memberId)
-    if (member === undefined) return Errors.UNKNOWN_MEMBER_ID
-    if (!isTransactional && member.classic === null && version < epochCommitVersion) return Errors.UNSUPPORTED_VERSION
-    if (epoch !== member.memberEpoch && !(epoch < member.memberEpoch && this.#hasSince(member, epoch, commit.topics)))
-      return staleEpoch(member)
-    // Unlike in a classic group, a commit does not extend the session.
-    return Errors.NONE
-  }
-
-  /** Whether the member has had all these partitions since this epoch or an earlier one. Source: KIP-1251. */
-  #hasSince(member: ConsumerMember, epoch: number, topics: ConsumerCommit["topics"]): boolean {
-    if (topics === undefined) return false
-    const image = this.context.image()
-    for (const { name, partitions } of topics) {
-      const topicId = image.topics.get(name)?.topicId ?? zeroUuid
-      for (const { partitionIndex } of partitions) {
-        const since =
-          member.assigned.get(topicId)?.get(partitionIndex) ??
-          member.pendingRevocation.get(topicId)?.get(partitionIndex)
-        if (since === undefined || since > epoch) return false
-      }
-    }
-    return true
+  checkCommit(group: ConsumerGroup, commit: MemberCommit): ErrorCode {
+    return checkMemberCommit(group.members, commit, (name) => this.context.image().topics.get(name)?.topicId ?? zeroUuid)
   }
 
   checkFetch(group: ConsumerGroup, memberId: string | null, memberEpoch: number): ErrorCode {
-    if (memberId === null && memberEpoch < 0) return Errors.NONE
-    const member = group.members.get(memberId ?? "")
-    if (member === undefined) return Errors.UNKNOWN_MEMBER_ID
-    return member.memberEpoch === memberEpoch ? Errors.NONE : staleEpoch(member)
+    return checkMemberFetch(group.members, memberId, memberEpoch)
   }
 
   listed(group: ConsumerGroup): { groupState: string; protocolType: string; groupType: string } {
@@ -194,15 +151,7 @@ export class ConsumerProtocol implements GroupProtocol<ConsumerGroup> {
   }
 
   describe({ groupId }: ConsumerGroup): ReturnType<GroupProtocol<ConsumerGroup>["describe"]> {
-    return {
-      errorCode: Errors.GROUP_ID_NOT_FOUND,
-      errorMessage: `Group ${groupId} is not a classic group.`,
-      groupId,
-      groupState: "Dead",
-      protocolType: "",
-      protocolData: "",
-      members: [],
-    }
+    return notClassic(groupId)
   }
 
   checkDelete(group: ConsumerGroup): ErrorCode {
@@ -236,6 +185,3 @@ export class ConsumerProtocol implements GroupProtocol<ConsumerGroup> {
     return explainConsumerGroup(group, this.context.image(), this.context.settings, this.#changes.live, now)
   }
 }
-
-const staleEpoch = ({ classic }: ConsumerMember): ErrorCode =>
-  classic === null ? Errors.STALE_MEMBER_EPOCH : Errors.ILLEGAL_GENERATION

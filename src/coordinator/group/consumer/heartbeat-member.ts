@@ -13,6 +13,7 @@ import {
   hasSameTopics,
   joiningEpoch,
   leavingStaticEpoch,
+  type MemberPosition,
   memberStates,
   newMember,
   topicNames,
@@ -54,7 +55,7 @@ export function memberOf(
   }
   if (known === undefined)
     return refused(Errors.UNKNOWN_MEMBER_ID, `Member ${memberId} is not a member of group ${group.groupId}.`)
-  return fencedEpoch(known, memberEpoch, topicPartitions) ?? { member: known, how: "stays" }
+  return fencedEpoch(known, memberEpoch, topicPartitions, "consumer") ?? { member: known, how: "stays" }
 }
 
 /**
@@ -71,10 +72,11 @@ export const fencedInstance = (memberId: string, instanceId: string, ownerId: st
     `Static member ${memberId} with instance id ${instanceId} was fenced by member ${ownerId}.`,
   )
 
-function fencedEpoch(
-  member: ConsumerMember,
+export function fencedEpoch(
+  member: MemberPosition,
   memberEpoch: number,
   reported: ReportedPartitions | null,
+  kind: "consumer" | "streams",
 ): Refused | undefined {
   if (memberEpoch === member.memberEpoch) return undefined
   const isGreater = memberEpoch > member.memberEpoch
@@ -88,7 +90,7 @@ function fencedEpoch(
     return undefined
   return refused(
     Errors.FENCED_MEMBER_EPOCH,
-    `The consumer group member has a ${isGreater ? "greater" : "smaller"} member epoch (${memberEpoch}) than the one known by the group coordinator (${member.memberEpoch}). The member must abandon all its partitions and rejoin.`,
+    `The ${kind} group member has a ${isGreater ? "greater" : "smaller"} member epoch (${memberEpoch}) than the one known by the group coordinator (${member.memberEpoch}). The member must abandon all its partitions and rejoin.`,
   )
 }
 

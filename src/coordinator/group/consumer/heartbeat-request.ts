@@ -36,7 +36,7 @@ const ownMemberIdVersion = 1
  */
 export const subscribedTopicsMax = 110_000
 
-const isBlank = (text: string | null): boolean => text !== null && text.trim() === ""
+export const isBlank = (text: string | null): boolean => text !== null && text.trim() === ""
 
 /** Errors: INVALID_REQUEST, UNSUPPORTED_ASSIGNOR. */
 export function invalidHeartbeat(
