@@ -52,6 +52,7 @@ const mainClasses = {
   "kafka-reassign-partitions": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
   "kafka-server-start": "kafka.Kafka",
   "kafka-storage": "kafka.tools.StorageTool",
+  "kafka-streams-groups": "org.apache.kafka.tools.streams.StreamsGroupCommand",
   "kafka-topics": "org.apache.kafka.tools.TopicCommand",
   "kafka-transactions": "org.apache.kafka.tools.TransactionsCommand",
   "kafka-verifiable-consumer": "org.apache.kafka.tools.VerifiableConsumer",

@@ -64,6 +64,7 @@ import { securityMatrixChecks } from "./security/matrix.js"
 import { ownClientChecks } from "./security/own-clients/check.js"
 import { transactionChecks } from "./transactions/checks.js"
 import { copierKillLoop } from "./transactions/copier.js"
+import { streamsJavaChecks } from "./transactions/streams-java.js"
 import { streamsKillLoop } from "./transactions/streams.js"
 import { powerCut } from "./power-cut/power-cut.js"
 import { otherClientChecks } from "./security/other-clients/checks.js"
@@ -110,6 +111,7 @@ const checks: readonly Check[] = [
   registryKillLoop,
   connectStandalone,
   streamsWordCount,
+  ...streamsJavaChecks,
   renewalUnderLoad,
   tlsScan,
   securityQuotas,

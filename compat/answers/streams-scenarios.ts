@@ -80,7 +80,8 @@ async function wrongRequests(session: Session): Promise<void> {
   for (const [name, more] of Object.entries(beats)) await ask(session, name, beat(groupId, "m", memberEpoch, more))
   await ask(session, "another topology", join(groupId, "n", topologyOf({ sourceTopics: [otherTopic] })))
   await ask(session, "a later topology", join(groupId, "n", { ...plain, epoch: 1 }))
-  await ask(session, "an earlier topology", join(groupId, "n", { ...plain, epoch: -1 }))
+  await ask(session, "a topology with an epoch", join("streams-stale", "m", { ...plain, epoch: 1 }))
+  await ask(session, "an earlier topology", join("streams-stale", "n", plain))
   await session.ask("a consumer joins", consumerGroupHeartbeat, 1, joining(groupId, "visitor"))
   const protocols = [{ name: "range", metadata: Buffer.alloc(0) }]
   const classic = { groupId, memberId: "", sessionTimeoutMs: 10_000, protocolType: "consumer", protocols }

@@ -179,7 +179,8 @@ function assignStandbys(
     }
   }
   const byLoad = new LeastLoaded(processes, ({ load, members }) => load / members.length)
-  for (const task of stateful) {
+  // In this order the copies of one member's tasks go to different members, which can all take over if it fails.
+  for (const task of stateful.sort((a, b) => compareText(a.active!.given.id, b.active!.given.id))) {
     while (task.standbys.length < replicas) {
       const best = lightest(byLoad.find((process) => lacks(task, process))!.members)!
       add(task, task.previous.find(({ load, process }) => load <= best.load && lacks(task, process)) ?? best)

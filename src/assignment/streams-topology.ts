@@ -1,8 +1,8 @@
 /**
  * Decides the partitions of the internal topics of a stream application, and the number of its tasks (KIP-1071).
  *
- * The rules and texts are those of Kafka, with two differences: topics that must be co-partitioned are also checked if
- * the topology has no repartition topic, and a fixed number of partitions counts only in its own co-partition group.
+ * The rules and texts are those of Kafka, except that a fixed number of partitions counts only in its own co-partition
+ * group.
  */
 import { compareText } from "./assignor.js"
 

@@ -47,7 +47,10 @@ export class StreamsTopicCreation {
     try {
       const failures = [...(await this.topics.create(due.map(topicToCreate), client))]
       reasons = new Map(
-        failures.map(([name, { errorCode, errorMessage }]) => [name, errorMessage ?? `${errorByCode(errorCode)?.name}`]),
+        failures.map(([name, { errorCode, errorMessage }]) => [
+          name,
+          errorMessage ?? `${errorByCode(errorCode)?.name}`,
+        ]),
       )
     } catch (error) {
       reasons = new Map(due.map(({ name }) => [name, String(error)]))

@@ -63,7 +63,10 @@ export async function describeGroup(observer: Observer, groupId: string): Promis
   const { errorCode, nodeId } = found.coordinators[0]!
   if (errorCode !== Errors.NONE) throw new BrokerError(errorCode, `the coordinator of group ${groupId}`)
   const commits = await committedOffsets(observer, groupId, nodeId)
-  const group = (await newGroup(observer, groupId, nodeId)) ?? (await streamsGroup(observer, groupId, nodeId)) ?? (await classicGroup(observer, groupId, nodeId))
+  const group =
+    (await newGroup(observer, groupId, nodeId)) ??
+    (await streamsGroup(observer, groupId, nodeId)) ??
+    (await classicGroup(observer, groupId, nodeId))
   return { groupId, ...group, ...(await lagsOf(observer, commits, group.members)) }
 }
 

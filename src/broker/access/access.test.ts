@@ -234,7 +234,7 @@ test("a stream application needs Describe for all its topics, and Create for the
     }
     assert.equal(await joined(), refused)
     await bobWith(t, "allow describe topic c", "allow describe topic d")
-    assert.equal(await joined(), "Internal topics are missing: c, d; Unauthorized to CREATE on topics c,d.")
+    assert.equal(await joined(), "Internal topics are missing: c, d; Unauthorized to CREATE on topics c, d.")
     await bobWith(t, "allow create topic c", "allow create topic d")
     assert.equal(await joined(), "Internal topics are missing: c, d")
     assert.match(String(await joined()), /^Internal topics are missing: c; Creation failed: c \(.*cleanup\.policy/)

@@ -20,7 +20,8 @@ export const consumerGroupDescribeHandler = handler(consumerGroupDescribe, async
         if (!access.may("describe", "group", groupId)) return failed(groupId, Errors.GROUP_AUTHORIZATION_FAILED, null)
         if (groupId === "") return failed(groupId, Errors.INVALID_GROUP_ID, null)
         const found = await services.groups.describeConsumerGroup(groupId)
-        if (typeof found === "number") return failed(groupId, found, await whyNotDescribed(services, groupId, found, "consumer"))
+        if (typeof found === "number")
+          return failed(groupId, found, await whyNotDescribed(services, groupId, found, "consumer"))
         if (hasHiddenTopic(access, found)) return failed(groupId, Errors.TOPIC_AUTHORIZATION_FAILED, hiddenTopicMessage)
         if (!request.includeAuthorizedOperations) return found
         return { ...found, authorizedOperations: access.authorizedOperations("group", groupId) }
@@ -36,7 +37,12 @@ const hasHiddenTopic = (access: Access, { members }: Answer): boolean =>
     .flatMap(({ assignment, targetAssignment }) => [...assignment.topicPartitions, ...targetAssignment.topicPartitions])
     .some(({ topicName }) => !access.may("describe", "topic", topicName))
 
-export async function whyNotDescribed(services: Services, groupId: string, errorCode: ErrorCode, kind: "consumer" | "streams"): Promise<string | null> {
+export async function whyNotDescribed(
+  services: Services,
+  groupId: string,
+  errorCode: ErrorCode,
+  kind: "consumer" | "streams",
+): Promise<string | null> {
   if (errorCode !== Errors.GROUP_ID_NOT_FOUND) return null
   const isOther = typeof (await services.groups.describeGroup(groupId)) !== "number"
   return isOther ? `Group ${groupId} is not a ${kind} group.` : `Group ${groupId} not found.`

@@ -31,17 +31,19 @@ export const streamsGroupHeartbeatHandler = handler(streamsGroupHeartbeat, async
     ...response,
     status: response.status!.map(({ statusCode, statusDetail }) => ({
       statusCode,
-      statusDetail: [statusDetail, ...(statusCode === StreamsStatus.MISSING_INTERNAL_TOPICS ? problems : [])].join("; "),
+      statusDetail: [statusDetail, ...(statusCode === StreamsStatus.MISSING_INTERNAL_TOPICS ? problems : [])].join(
+        "; ",
+      ),
     })),
   }
 })
 
 /** A name that is not valid can have any length. */
-const listed = (names: readonly string[]): string =>
+const listed = (names: readonly string[], separator = ","): string =>
   names
     .slice(0, namedTopicsMax)
     .map((name) => name.slice(0, 300))
-    .join(",")
+    .join(separator)
 
 function refusedTopics(all: readonly string[], access: Access): HeartbeatResponse | undefined {
   const topics = [...new Set(all)]
@@ -63,12 +65,10 @@ function create(
   { identity, clientId }: RequestContext,
 ): string[] {
   const mayCreate = (name: string) => access.allowsCluster("create") || access.may("create", "topic", name)
-  const forbidden = new Set(missing.map(({ name }) => name).filter((name) => !mayCreate(name)))
-  const allowed = missing.filter(({ name }) => !forbidden.has(name))
-  const failures = services.streamsTopics.ensure(allowed, { identity, clientId })
+  const forbidden = missing.map(({ name }) => name).filter((name) => !mayCreate(name))
+  if (forbidden.length > 0) return [`Unauthorized to CREATE on topics ${listed(forbidden, ", ")}.`]
+  const failures = services.streamsTopics.ensure(missing, { identity, clientId })
+  if (failures.length === 0) return []
   const more = failures.length > namedFailuresMax ? ` and ${failures.length - namedFailuresMax} more` : ""
-  return [
-    ...(forbidden.size > 0 ? [`Unauthorized to CREATE on topics ${listed([...forbidden])}.`] : []),
-    ...(failures.length > 0 ? [`Creation failed: ${failures.slice(0, namedFailuresMax).join(", ")}${more}.`] : []),
-  ]
+  return [`Creation failed: ${failures.slice(0, namedFailuresMax).join(", ")}${more}.`]
 }

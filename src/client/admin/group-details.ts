@@ -184,7 +184,9 @@ async function describeStreamsDetails(
     }))
     const subscribedTopics = members.length === 0 ? [] : [...new Set([...inputs.values()].flat())]
     const details = { protocolType: "streams", subscribedTopics, authorizedOperations }
-    return { value: { type: "streams", state, assignor: "sticky", epoch, assignmentEpoch, coordinator, members, details } }
+    return {
+      value: { type: "streams", state, assignor: "sticky", epoch, assignmentEpoch, coordinator, members, details },
+    }
   })
 }
 

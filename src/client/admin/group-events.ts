@@ -1,7 +1,8 @@
 /** Describes the events of `explainGroup` for people. */
 import type { GroupExplanation } from "./groups.js"
 
-export const generationWord = (groupType: string): string => (groupType === "consumer" || groupType === "streams" ? "epoch" : "generation")
+export const generationWord = (groupType: string): string =>
+  groupType === "consumer" || groupType === "streams" ? "epoch" : "generation"
 
 const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? "" : "s"}`
 

@@ -1,6 +1,12 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type Beat, beat, countingTopology, join, topologyOf } from "../../coordinator/group/streams/fixtures/requests.js"
+import {
+  type Beat,
+  beat,
+  countingTopology,
+  join,
+  topologyOf,
+} from "../../coordinator/group/streams/fixtures/requests.js"
 import type { BrokerWorld } from "../../node/fixtures/broker-world.js"
 import { Errors } from "../../protocol/errors.js"
 import { consumerGroupHeartbeat } from "../../protocol/messages/consumer-group-heartbeat.js"
@@ -92,11 +98,11 @@ test("a group changes between classic and streams, or is deleted, only without m
 test("the settings of a streams group have the limits of the broker, and the feature level switches the protocol", () =>
   inAdminWorld(async (t, admin) => {
     const epoch = await start(t)
-    const group = 32
-    assert.notEqual(await t.alter(group, "app", { "streams.num.standby.replicas": "3" }), Errors.NONE)
-    assert.equal(await t.alter(group, "app", { "streams.heartbeat.interval.ms": "7000" }), Errors.NONE)
+    const alter = async (configs: Record<string, string>) => (await t.alter(32, "app", configs)).errorCode
+    assert.equal(await alter({ "streams.num.standby.replicas": "3" }), Errors.INVALID_CONFIG)
+    assert.equal(await alter({ "streams.heartbeat.interval.ms": "7000" }), Errors.NONE)
     assert.equal((await send(t, beat("app", "m", epoch))).heartbeatIntervalMs, 7000)
-    await admin.updateFeatures([{ name: "streams.version", level: 0, type: "safeDowngrade" }])
+    await admin.updateFeatures([{ name: "streams.version", level: 0, type: "safe-downgrade" }])
     assert.equal((await send(t, beat("app", "m", epoch))).errorCode, Errors.UNSUPPORTED_VERSION)
     await admin.updateFeatures([{ name: "streams.version", level: 1 }])
     assert.equal((await send(t, beat("app", "m", epoch))).errorCode, Errors.NONE)

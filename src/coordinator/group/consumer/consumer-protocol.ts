@@ -139,7 +139,11 @@ export class ConsumerProtocol implements GroupProtocol<ConsumerGroup> {
   unloaded(_group: ConsumerGroup, _error: ErrorCode): void {}
 
   checkCommit(group: ConsumerGroup, commit: MemberCommit): ErrorCode {
-    return checkMemberCommit(group.members, commit, (name) => this.context.image().topics.get(name)?.topicId ?? zeroUuid)
+    return checkMemberCommit(
+      group.members,
+      commit,
+      (name) => this.context.image().topics.get(name)?.topicId ?? zeroUuid,
+    )
   }
 
   checkFetch(group: ConsumerGroup, memberId: string | null, memberEpoch: number): ErrorCode {

@@ -51,7 +51,8 @@ export class Conversions {
     const classicGroup = this.changes.groups.get(groupId)
     const no = (why: string) =>
       refused(Errors.GROUP_ID_NOT_FOUND, `Cannot upgrade classic group ${groupId} to consumer group because ${why}.`)
-    if (!(classicGroup instanceof ClassicGroup)) return refused(Errors.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a consumer group.`)
+    if (!(classicGroup instanceof ClassicGroup))
+      return refused(Errors.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a consumer group.`)
     if (classicGroup.state === "Empty" || classicGroup.state === "Dead")
       return { group: new ConsumerGroup(groupId), records: [groupTombstone(groupId)], isNew: true }
     const { consumerMigrationPolicy: policy, consumerMaxSize } = this.changes.context.settings

@@ -28,7 +28,11 @@ export function chosenAssignor(members: Iterable<ConsumerMember>, offered: reado
 }
 
 /** How long a new target has to wait. 0: it can be computed now. */
-export function assignmentDelayMs(group: Pick<ConsumerGroup, "assignmentEpoch" | "assignmentTimestampMs">, intervalMs: number, now: Now): number {
+export function assignmentDelayMs(
+  group: Pick<ConsumerGroup, "assignmentEpoch" | "assignmentTimestampMs">,
+  intervalMs: number,
+  now: Now,
+): number {
   if (group.assignmentEpoch === 0 || group.assignmentTimestampMs === 0) return 0
   const elapsedMs = now.wallMs - group.assignmentTimestampMs
   // If the clock was set back, the group must not wait for it.

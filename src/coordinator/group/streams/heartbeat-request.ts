@@ -38,7 +38,7 @@ export const noTasksResponse = (errorCode: number, errorMessage: string | null =
 
 const invalid = (message: string): Refused => refused(Errors.INVALID_REQUEST, message)
 
-/** Errors: INVALID_REQUEST, STREAMS_INVALID_TOPOLOGY. */
+/** Errors: INVALID_REQUEST, STREAMS_INVALID_TOPOLOGY, STREAMS_INVALID_TOPOLOGY_EPOCH. */
 export function invalidHeartbeat(request: HeartbeatRequest): Refused | undefined {
   const { memberEpoch, topology } = request
   if (request.instanceId !== null) return invalid("Static membership is not yet supported.")
@@ -55,6 +55,8 @@ export function invalidHeartbeat(request: HeartbeatRequest): Refused | undefined
     const role = roles.find((each) => request[each]?.length !== 0)
     if (role !== undefined) return invalid(`${role[0]!.toUpperCase()}${role.slice(1)} must be empty when (re-)joining.`)
     if (topology === null) return invalid("Topology must be non-null when (re-)joining.")
+    if (topology.epoch < 0)
+      return refused(Errors.STREAMS_INVALID_TOPOLOGY_EPOCH, "The topology epoch can't be negative.")
     const problem = topologyProblem(topology)
     return problem === undefined ? undefined : refused(Errors.STREAMS_INVALID_TOPOLOGY, problem)
   }

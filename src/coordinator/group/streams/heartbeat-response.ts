@@ -24,7 +24,10 @@ export function topicStatus(topics: Topics): Status | undefined {
       return undefined
     case "missingInternalTopics": {
       const names = summaryOfTopics(topics.missing.map(({ name }) => name).sort())
-      return { statusCode: StreamsStatus.MISSING_INTERNAL_TOPICS, statusDetail: `Internal topics are missing: ${names}` }
+      return {
+        statusCode: StreamsStatus.MISSING_INTERNAL_TOPICS,
+        statusDetail: `Internal topics are missing: ${names}`,
+      }
     }
     case "missingSourceTopics":
       return { statusCode: StreamsStatus.MISSING_SOURCE_TOPICS, statusDetail: topics.detail }

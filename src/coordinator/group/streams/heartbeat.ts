@@ -72,7 +72,8 @@ export class Heartbeats {
       if (isReplaced) records.push(groupTombstone(groupId))
       else if (other !== undefined)
         return refused(Errors.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a streams group.`)
-      if (!isJoin) return refused(Errors.GROUP_ID_NOT_FOUND, `Streams group ${groupId} not found.`)
+      const what = memberEpoch === leavingEpoch ? "Group" : "Streams group"
+      if (!isJoin) return refused(Errors.GROUP_ID_NOT_FOUND, `${what} ${groupId} not found.`)
       group = new StreamsGroup(groupId)
     }
     const known = group.members.get(memberId)
@@ -161,7 +162,12 @@ export class Heartbeats {
   }
 
   /** Moves the member one step towards its target. Returns the same object if nothing changes. */
-  #advance({ group, member, records }: MemberDraft, target: Target, request: HeartbeatRequest, now: Now): StreamsMember {
+  #advance(
+    { group, member, records }: MemberDraft,
+    target: Target,
+    request: HeartbeatRequest,
+    now: Now,
+  ): StreamsMember {
     if (isReconciledTo(member, target.epoch)) return member
     const { groupId, memberId } = request
     const reported = reportedTasks(request)

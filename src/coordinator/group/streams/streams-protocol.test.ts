@@ -48,7 +48,9 @@ class Application {
 
   request(id: string, more: Partial<Beat> = {}): Beat {
     const member = this.members.get(id)
-    return member === undefined ? join("g", id, topology, more) : beat("g", id, member.epoch, { ...member.tasks, ...more })
+    return member === undefined
+      ? join("g", id, topology, more)
+      : beat("g", id, member.epoch, { ...member.tasks, ...more })
   }
 
   /** Joins, or sends the next heartbeat. */
@@ -173,7 +175,10 @@ test("a request to shut down reaches all members, and ends with the last member"
 
 test("a group keeps its first topology: an older one is stale, and another one is refused", () => {
   const app = new Application({}, { t: 1, u: 1 })
-  const reading = (epoch: number, ...sourceTopics: string[]) => ({ topology: { ...topologyOf({ sourceTopics }), epoch } })
+  const reading = (epoch: number, ...sourceTopics: string[]) => ({
+    topology: { ...topologyOf({ sourceTopics }), epoch },
+  })
+  assert.equal(app.send("a", reading(-1, "t")).errorCode, Errors.STREAMS_INVALID_TOPOLOGY_EPOCH)
   app.send("a", reading(1, "t", "u"))
   assert.equal(app.send("b", reading(1, "u", "t")).errorCode, Errors.NONE)
   assert.deepEqual(codes(app.send("c", reading(0, "t"))), [0])

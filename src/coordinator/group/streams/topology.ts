@@ -26,10 +26,12 @@ export interface Configuration {
   readonly metadataHash: number
 }
 
-type Named = Pick<
-  Subtopology,
-  "sourceTopics" | "repartitionSinkTopics" | "repartitionSourceTopics" | "stateChangelogTopics"
->
+interface Named {
+  readonly sourceTopics: readonly string[]
+  readonly repartitionSinkTopics: readonly string[]
+  readonly repartitionSourceTopics: readonly { readonly name: string }[]
+  readonly stateChangelogTopics: readonly { readonly name: string }[]
+}
 
 /** Returns the topics of all kinds. A name can occur more than once. */
 export const topicsOfTopology = (subtopologies: readonly Named[]): string[] =>
@@ -131,7 +133,10 @@ export class Topology {
 
   #configure({ topics }: MetadataImage): Configuration["topics"] {
     try {
-      const configured = configureTopics([...this.subtopologies.values()], (name) => topics.get(name)?.partitions.length)
+      const configured = configureTopics(
+        [...this.subtopologies.values()],
+        (name) => topics.get(name)?.partitions.length,
+      )
       const tasks = "taskCounts" in configured ? [...configured.taskCounts.values()].reduce((a, b) => a + b, 0) : 0
       if (tasks <= groupTasksMax) return configured
       const detail = `The topology has ${tasks} tasks, and the limit is ${groupTasksMax}. Use fewer partitions.`
