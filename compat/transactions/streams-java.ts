@@ -80,6 +80,7 @@ async function smokeTest(bootstrap: string, protocol: keyof typeof ofProtocol, p
 group.protocol=${protocol}
 processing.guarantee=exactly_once_v2
 commit.interval.ms=500
+dsl.store.suppliers.class=org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$InMemoryDslStoreSuppliers
 ${ofProtocol[protocol]}`,
   )
   const client = new Client({ bootstrap })

@@ -40,7 +40,7 @@ for (const { name, key, value, record } of golden) {
     assert.deepEqual(asJson(decoded), record)
     // A 64-bit hash does not fit into a JavaScript number. Its exact value is not needed, only that it differs from
     // other hashes.
-    if (decoded.type === "ConsumerGroupMetadata" && decoded.value?.metadataHash !== 0 && value !== null) return
+    if (decoded.value !== null && "metadataHash" in decoded.value && decoded.value.metadataHash !== 0) return
     const encoded = encodeGroupRecord(decoded)
     assert.equal(encoded.key.toString("hex"), key)
     assert.equal(encoded.value?.toString("hex") ?? null, value)

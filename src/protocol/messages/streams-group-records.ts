@@ -10,7 +10,7 @@ const value = { versions: "0", flexible: "0+" } as const
 const ownedTasks = {
   ...streamsTaskIds,
   // the epoch in which each active task was assigned, which fences commits of its previous owner
-  assignmentEpochs: array(int32(), { taggedVersions: "0+", tag: 0, nullableVersions: "0+", default: null }),
+  assignmentEpochs: array(int32(), { taggedVersions: "0+", tag: 0, nullableVersions: "0+" }),
 } as const
 
 export const streamsGroupRecords = [
@@ -26,12 +26,7 @@ export const streamsGroupRecords = [
         metadataHash: int64(),
         // the epoch of the topology if its topics are ready
         validatedTopologyEpoch: int32({ taggedVersions: "0+", tag: 0, default: -1 }),
-        lastAssignmentConfigs: array(streamsKeyValue, {
-          taggedVersions: "0+",
-          tag: 1,
-          nullableVersions: "0+",
-          default: null,
-        }),
+        lastAssignmentConfigs: array(streamsKeyValue, { taggedVersions: "0+", tag: 1, nullableVersions: "0+" }),
       },
     }),
   },

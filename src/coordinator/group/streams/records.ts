@@ -56,7 +56,7 @@ function ownedIds(owned: OwnedPartitions, role: Role): OwnedIds[] {
   return ownedToRecord(new Map([...owned].filter(([key]) => roleOf(key) === role))).map((each) => ({
     subtopologyId: subtopologyOf(each.topicId),
     partitions: each.partitions,
-    assignmentEpochs: role === "activeTasks" ? each.assignmentEpochs : null,
+    assignmentEpochs: role === "activeTasks" ? each.assignmentEpochs : [],
   }))
 }
 
