@@ -83,6 +83,7 @@ function build() {
       "server-worker": join(root, "src/cli/server-worker.ts"),
       client: join(root, "src/client/index.ts"),
       kafkajs: join(root, "src/kafkajs/index.ts"),
+      streams: join(root, "src/streams/index.ts"),
       testing: join(root, "src/testing/index.ts"),
     },
     outdir: join(root, "dist"),

@@ -13,7 +13,7 @@ const done = join(dist, "types", "package.json")
 if (existsSync(done)) process.exit(0)
 
 // Node can require ES modules, but Jest cannot before Node 24. All entries are in one file, so each class exists once.
-const entries = ["client", "kafkajs", "testing"]
+const entries = ["client", "kafkajs", "streams", "testing"]
 createRequire(join(root, "package.json"))("esbuild").buildSync({
   stdin: {
     contents: entries.map((name) => `export * as ${name} from "./src/${name}/index.ts"`).join("\n"),

@@ -64,7 +64,7 @@ export class Topic<K, V, SentK = K, SentV = V> {
 
   constructor(
     readonly name: string,
-    codecs: TopicCodecs<K, V, SentK, SentV>,
+    readonly codecs: TopicCodecs<K, V, SentK, SentV>,
   ) {
     this.#key = inTopic(codecs.key, { topic: name, part: "key" })
     this.#value = inTopic(codecs.value, { topic: name, part: "value" })
@@ -204,7 +204,7 @@ export const topic = <K, V, SentK = K, SentV = V>(
   codecs: TopicCodecs<K, V, SentK, SentV>,
 ): Topic<K, V, SentK, SentV> => new Topic(name, codecs)
 
-const inTopic = <T, Sent>(codec: Codec<T, Sent>, context: CodecContext): TopicCodec<T, Sent> =>
+export const inTopic = <T, Sent>(codec: Codec<T, Sent>, context: CodecContext): TopicCodec<T, Sent> =>
   codec?.inTopic?.(context) ?? { encode: (value) => codec.encode(value), decode: (bytes) => codec.decode(bytes) }
 
 function decodePart<T>(
@@ -224,7 +224,7 @@ function decodePart<T>(
   }
 }
 
-const isNotAboutRecord = (error: unknown): error is ClientError =>
+export const isNotAboutRecord = (error: unknown): error is ClientError =>
   error instanceof SchemaRegistryError || error instanceof SchemaOptionError
 
 function undecodable(error: unknown, part: string, record: ConsumerRecord): Error {

@@ -16,7 +16,7 @@ import { defaultDiskOptions, type DiskOptions, type SimulatedDisk } from "../sim
 import type { Names } from "../sim/names.js"
 import type { LogLine, World } from "../sim/world.js"
 import type { TestCluster, WorldTime } from "./cluster.js"
-import { type Duration, durationMs } from "./duration.js"
+import { type Duration, durationMs } from "../client/duration.js"
 import type { Faults } from "./faults.js"
 import { Observer, type RecordsOptions, type TopicSpec, type TopicState } from "./observer.js"
 import type { RealWorld } from "./real-world.js"

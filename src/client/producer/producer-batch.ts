@@ -36,7 +36,7 @@ export interface Delivery {
 
 const isList = (headers: Headers): headers is readonly Header[] => Array.isArray(headers)
 
-function listOf(headers: Headers): readonly Header[] {
+export function listOf(headers: Headers): readonly Header[] {
   if (isList(headers)) return headers
   return Object.entries(headers).flatMap(([key, value]): Header[] =>
     typeof value === "object" && value !== null && !(value instanceof Uint8Array)

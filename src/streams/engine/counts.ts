@@ -4,6 +4,7 @@ export type DropReason =
   | "null key"
   | "null value"
   | "late"
+  | "duplicate"
   | "negative timestamp"
   | "older version"
   | "outdated answer"

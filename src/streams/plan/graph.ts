@@ -1,9 +1,89 @@
-/** Declares the nodes and stores of a topology. */
-export interface StoreSpec {
+/** Declares the nodes and stores of a topology while it is built. */
+import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { Processor, Step } from "../engine/step.js"
+import type { ByteStore } from "../state/byte-store.js"
+import type { StoreAccess } from "../stores/logged-store.js"
+import type { AnyCodec } from "../stores/store-codec.js"
+
+export type StoreKind = "keyValue" | "versioned" | "window" | "session" | "internal"
+
+export interface StoreSettings {
   readonly name: string
-  readonly kind: string
+  /** false: no changelog. */
+  readonly logged?: boolean | undefined
+  readonly storage?: "memory" | "disk" | undefined
+  /** Settings of the changelog topic, which replace the defaults. */
+  readonly topicConfigs?: Readonly<Record<string, string>> | undefined
 }
 
-export interface GraphNode {
-  readonly name: string
+/** Describes a store. Each task opens its own instance. */
+export interface StoreSpec<Store = unknown> extends StoreSettings {
+  /** "internal": the format of one operator, which cannot be queried. */
+  readonly kind: StoreKind
+  /** The codecs of keys, without a window, and of values. Undefined for internal stores. */
+  readonly codecs: { readonly key: AnyCodec; readonly value: AnyCodec } | undefined
+  readonly topicConfigs: Readonly<Record<string, string>>
+  open(access: StoreAccess): Store
+  restorer(bytes: ByteStore): (record: ConsumerRecord) => void
 }
+
+export interface TopicUse {
+  /** For an internal topic: without the application id. */
+  readonly name: string
+  readonly isInternal: boolean
+  readonly key: AnyCodec
+  readonly value: AnyCodec
+  /** Only for internal topics. Undefined: as many as the topics that feed it. */
+  readonly partitions?: number | undefined
+}
+
+export interface SourceRecord<K, V> {
+  readonly topic: string
+  readonly key: K | null
+  readonly value: V | null
+  readonly timestamp: number
+  readonly headers: ConsumerRecord["headers"]
+}
+
+export type TimestampExtractor<K = unknown, V = unknown> = (record: SourceRecord<K, V>, partitionTime: number) => number
+
+export interface GraphNode {
+  /** Unique in the topology. */
+  readonly name: string
+  /** The operator, such as "filter". */
+  readonly kind: string
+  readonly parents: readonly GraphNode[]
+  readonly source?: { readonly topics: readonly TopicUse[]; readonly timestamp?: TimestampExtractor | undefined }
+  /** `topic` is undefined if a function chooses it. */
+  readonly sink?: { readonly topic: TopicUse | undefined }
+  /** The stores that it reads or writes. Operators that are added later can add stores. */
+  stores?(): readonly StoreSpec[]
+  /** Returns one processor for all parents, or one for each. */
+  create(step: Step): Processor | readonly Processor[]
+}
+
+export class Graph {
+  /** In the order of their creation, so each node is after its parents. */
+  readonly nodes: GraphNode[] = []
+  readonly globalTables: { readonly source: GraphNode; readonly store: StoreSpec }[] = []
+  /** Nodes whose records with the same key must be in the same task. */
+  readonly copartitioned: (readonly GraphNode[])[] = []
+  readonly #names = new Set<string>()
+
+  /** A name that is in use gets a number. No state depends on the name of a node. */
+  add(node: GraphNode): GraphNode {
+    const named = this.named(node)
+    this.nodes.push(named)
+    return named
+  }
+
+  named(node: GraphNode): GraphNode {
+    let name = node.name
+    for (let number = 2; this.#names.has(name); number++) name = `${node.name}-${number}`
+    this.#names.add(name)
+    return { ...node, name }
+  }
+}
+
+export const internalName = (applicationId: string, { name, isInternal }: TopicUse): string =>
+  isInternal ? `${applicationId}-${name}` : name

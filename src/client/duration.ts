@@ -1,5 +1,5 @@
 /** Parses durations such as "8 days", "1h 30m" or "250 ms". A number means milliseconds. */
-import { ConfigError } from "../client/errors.js"
+import { ConfigError } from "./errors.js"
 
 export type Duration = number | string
 

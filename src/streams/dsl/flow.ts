@@ -1,0 +1,107 @@
+/** Adds the nodes of streams to a graph: sources, sinks and repartition topics. */
+import { createHash } from "node:crypto"
+import { type Message, message, type Processor, type Step } from "../engine/step.js"
+import { TopologyError } from "../errors.js"
+import { type SinkSettings, sink } from "../operators/sink.js"
+import type { Graph, GraphNode, TimestampExtractor, TopicUse } from "../plan/graph.js"
+import { defaultCodec } from "../default-codec.js"
+import { type AnyCodec, inherited } from "../stores/store-codec.js"
+
+/** A node, and what is known about its records. */
+export interface Flow {
+  readonly graph: Graph
+  readonly node: GraphNode
+  /** The start of default names. Operators without state or name do not change it, so adding one renames nothing. */
+  readonly path: string
+  /** Undefined: a function has made the keys or values. */
+  readonly key: AnyCodec | undefined
+  readonly value: AnyCodec | undefined
+  /** A record may be in another partition than its key belongs to. */
+  readonly isRekeyed: boolean
+}
+
+/** What the operators need of a `Topic` of the client. */
+export interface TopicLike {
+  readonly name: string
+  readonly codecs: { readonly key: AnyCodec; readonly value: AnyCodec }
+}
+
+const pathCharactersMax = 100
+
+/** A long path is cut and gets a hash, so that it fits into the name of a topic. */
+export function pathOf(...parts: readonly string[]): string {
+  const path = parts.join("-")
+  if (path.length <= pathCharactersMax) return path
+  return `${path.slice(0, pathCharactersMax - 9)}-${createHash("sha256").update(path).digest("hex").slice(0, 8)}`
+}
+
+export function topicUse(topic: TopicLike): TopicUse {
+  if (typeof topic?.name !== "string" || typeof topic.codecs?.key?.decode !== "function" || !topic.codecs.value)
+    throw new TopologyError('a topic needs its codecs. Create it with topic("name", { key: string, value: json() })')
+  return { name: topic.name, isInternal: false, ...topic.codecs }
+}
+
+export const sourceNode = (name: string, topics: readonly TopicUse[], timestamp?: TimestampExtractor): GraphNode => ({
+  name,
+  kind: "source",
+  parents: [],
+  source: { topics, timestamp },
+  create: () => [],
+})
+
+export const addNode = (flow: Flow, kind: string, name: string | undefined, create: GraphNode["create"]): GraphNode =>
+  flow.graph.add({ name: name ?? pathOf(flow.path, kind), kind, parents: [flow.node], create })
+
+export function addSink(
+  graph: Graph,
+  parent: GraphNode,
+  name: string,
+  topic: TopicUse | undefined,
+  settings: SinkSettings,
+): void {
+  graph.add({ name, kind: "sink", parents: [parent], sink: { topic }, create: (step) => sink(step, settings) })
+}
+
+/** Writes the records of `parent` to an internal topic, and returns the node that reads them. */
+export function through(
+  graph: Graph,
+  parent: GraphNode,
+  topic: Omit<TopicUse, "isInternal">,
+  partitionOf?: SinkSettings["partitionOf"],
+): GraphNode {
+  const use = { ...topic, isInternal: true }
+  addSink(graph, parent, `${topic.name}-sink`, use, { topicOf: () => use, partitionOf })
+  return graph.add(sourceNode(`${topic.name}-source`, [use]))
+}
+
+export interface Repartitioning {
+  readonly key?: AnyCodec | undefined
+  readonly value?: AnyCodec | undefined
+  readonly partitions?: number | undefined
+  readonly partitionOf?: SinkSettings["partitionOf"]
+  /** For the sides of a join that have results without a partner. */
+  readonly keepsNullKeys?: boolean
+}
+
+export function repartitioned(flow: Flow, name: string, options: Repartitioning = {}): Flow {
+  const { key = flow.key ?? defaultCodec, value = inherited(flow.value), partitions, keepsNullKeys } = options
+  const withKey =
+    (step: Step): Processor =>
+    (record) =>
+      record.key === null ? step.counts.drop("null key") : step.forward(record)
+  const parent = keepsNullKeys ? flow.node : addNode(flow, "filter", `${name}-repartition-filter`, withKey)
+  const node = through(flow.graph, parent, { name: `${name}-repartition`, key, value, partitions }, options.partitionOf)
+  return { ...flow, node, key, value, isRekeyed: false }
+}
+
+/** Returns a flow whose records are in the partitions of their keys. */
+export const byKey = (flow: Flow, name: string, options?: Repartitioning): Flow =>
+  flow.isRekeyed ? repartitioned(flow, name, options) : flow
+
+export function sameTopology(one: { readonly graph: Graph }, other: { readonly graph: Graph }): void {
+  if (one.graph !== other.graph)
+    throw new TopologyError("streams and tables of different topologies cannot be combined")
+}
+
+export const withValue = ({ key, timestamp, headers }: Message, value: unknown): Message =>
+  message(key, value, timestamp, headers)

@@ -1,0 +1,151 @@
+/** Adds the nodes that join a stream with a stream, a table or a global table. */
+import type { Duration } from "../../client/duration.js"
+import { TopologyError } from "../errors.js"
+import { type Joiner, type Mapper, synchronous } from "../operators/functions.js"
+import { type JoinSide, joinStreams } from "../operators/stream-stream-join.js"
+import { joinTable, type TableJoin } from "../operators/stream-table-join.js"
+import type { StoreSpec } from "../plan/graph.js"
+import { rawSpec } from "../stores/key-value-store.js"
+import type { LoggedStore } from "../stores/logged-store.js"
+import { type AnyCodec, binaryCodec, inherited } from "../stores/store-codec.js"
+import { joinSideSpec } from "../stores/window-store.js"
+import { byKey, type Flow, pathOf, sameTopology } from "./flow.js"
+import { checkOptions, milliseconds, type Named, type StorageOptions, storageOptionNames } from "./options.js"
+import type { JoinKind } from "./table-joins.js"
+import { storeSettings, type TableNode, viewOf } from "./table-node.js"
+
+/** Two records match if the right one is at most `before` earlier and at most `after` later than the left one. */
+export type JoinWindow = ({ readonly within: Duration } | { readonly before: Duration; readonly after: Duration }) & {
+  /** How long a record waits for late partners. Default: 0. */
+  readonly grace?: Duration | undefined
+}
+
+export interface AnyJoinOptions extends Named, StorageOptions {
+  readonly within?: Duration
+  readonly before?: Duration
+  readonly after?: Duration
+  readonly grace?: Duration | undefined
+  readonly on?: Mapper
+  readonly key?: AnyCodec | undefined
+  readonly value?: AnyCodec | undefined
+  readonly otherValue?: AnyCodec | undefined
+}
+
+const sharedNames = ["name", "grace", "key", "value", ...storageOptionNames]
+
+export function joinWithStream(
+  kind: JoinKind,
+  leftFlow: Flow,
+  rightFlow: Flow,
+  joiner: Joiner,
+  options: AnyJoinOptions,
+): Flow {
+  checkOptions(kind, options, [...sharedNames, "within", "before", "after", "otherValue"])
+  sameTopology(leftFlow, rightFlow)
+  const { graph } = leftFlow
+  const name = options.name ?? pathOf(leftFlow.path, kind, rightFlow.path)
+  const { within, before = within, after = within } = options
+  if (before === undefined || after === undefined)
+    throw new TopologyError(`the join ${name} of two streams needs the option \`within\`, or \`before\` and \`after\``)
+  const [beforeMs, afterMs] = [milliseconds("before", before), milliseconds("after", after)]
+  const graceMs = milliseconds("grace", options.grace ?? 0)
+  const [keepsLeft, keepsRight] = [kind !== "join", kind === "outerJoin"]
+  // A side that is not repartitioned decides where a key belongs.
+  const key = options.key ?? (leftFlow.isRekeyed ? (rightFlow.key ?? leftFlow.key) : (leftFlow.key ?? rightFlow.key))
+  const left = byKey(leftFlow, `${name}-left`, { key, value: options.value, keepsNullKeys: keepsLeft })
+  const right = byKey(rightFlow, `${name}-right`, { key, value: options.otherValue, keepsNullKeys: keepsRight })
+  const side = (store: string, value: AnyCodec, aheadMs: number, isKept: boolean): JoinSide => ({
+    store: joinSideSpec({
+      ...storeSettings(`${name}-${store}-join-store`, options),
+      key: inherited(key),
+      value,
+      retentionMs: Math.max(1, beforeMs + afterMs + graceMs),
+    }),
+    aheadMs,
+    isKept,
+  })
+  const heldName = `${name}-${keepsRight ? "outer" : "left"}-shared-join-store`
+  const join = {
+    left: side(keepsRight ? "outer-this" : "this", options.value ?? inherited(left.value), afterMs, keepsLeft),
+    right: side(
+      keepsLeft ? "outer-other" : "other",
+      options.otherValue ?? inherited(right.value),
+      beforeMs,
+      keepsRight,
+    ),
+    graceMs,
+    held: keepsLeft ? rawSpec(storeSettings(heldName, options)) : undefined,
+    joiner: synchronous(name, joiner),
+  }
+  graph.copartitioned.push([left.node, right.node])
+  const stores = [join.left.store, join.right.store, ...(join.held ? [join.held] : [])]
+  const node = graph.add({
+    name,
+    kind,
+    parents: [left.node, right.node],
+    stores: () => stores,
+    create: (step) => joinStreams(step, join),
+  })
+  return { graph, node, path: name, key, value: undefined, isRekeyed: false }
+}
+
+export function joinWithTable(
+  kind: JoinKind,
+  flow: Flow,
+  table: TableNode,
+  joiner: Joiner,
+  options: AnyJoinOptions,
+): Flow {
+  checkOptions(kind, options, sharedNames)
+  sameTopology(flow, table)
+  const { graph } = flow
+  const name = options.name ?? pathOf(flow.path, kind, table.path)
+  if (options.grace !== undefined && !table.isVersioned)
+    throw new TopologyError(
+      `the join ${name} has the option \`grace\`, so the table ${table.path} needs the option \`versioned\``,
+    )
+  const isLeft = kind === "leftJoin"
+  const key = options.key ?? table.key ?? flow.key
+  const stream = byKey(flow, name, { key, value: options.value, keepsNullKeys: isLeft })
+  const view = table.view()
+  const grace: TableJoin["grace"] =
+    options.grace === undefined
+      ? undefined
+      : {
+          ms: milliseconds("grace", options.grace),
+          store: rawSpec(storeSettings(`${name}-Buffer`, options)),
+          keys: binaryCodec(inherited(key), name),
+          values: binaryCodec(options.value ?? inherited(stream.value), name),
+        }
+  const join = { keyOf: (_value: unknown, key: unknown) => key, joiner: synchronous(name, joiner), isLeft, grace }
+  graph.copartitioned.push([stream.node, table.node])
+  const node = graph.add({
+    name,
+    kind,
+    parents: [stream.node],
+    stores: () => [...view.stores, ...(grace ? [grace.store] : [])],
+    create: (step) => joinTable(step, view.open(step), join),
+  })
+  return { ...stream, node, path: options.name ?? flow.path, key, value: undefined }
+}
+
+export function joinWithGlobalTable(
+  kind: JoinKind,
+  flow: Flow,
+  store: StoreSpec<LoggedStore>,
+  joiner: Joiner,
+  options: AnyJoinOptions,
+): Flow {
+  checkOptions(kind, options, ["name", "on"])
+  const name = options.name ?? pathOf(flow.path, kind, store.name)
+  const { on = (_value, key) => key } = options
+  const join = { keyOf: synchronous(name, on), joiner: synchronous(name, joiner), isLeft: kind === "leftJoin" }
+  const node = flow.graph.add({
+    name,
+    kind,
+    parents: [flow.node],
+    stores: () => [store],
+    create: (step) => joinTable(step, viewOf(store).open(step), join),
+  })
+  return { ...flow, node, path: options.name ?? flow.path, value: undefined }
+}

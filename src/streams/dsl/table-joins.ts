@@ -1,0 +1,146 @@
+/** Adds the nodes that join two tables, by key or by foreign key. */
+import type { Binary } from "../binary.js"
+import { directCodec } from "../codecs.js"
+import { defaultCodec } from "../default-codec.js"
+import { TopologyError } from "../errors.js"
+import { type Answer, answer, type ForeignKeyJoin, resolve, subscribe } from "../operators/foreign-key-join.js"
+import { type Joiner, type Mapper, synchronous } from "../operators/functions.js"
+import { joinedLookup, joinTables, type TablesJoin } from "../operators/table-table-join.js"
+import { TableWriter } from "../operators/table-writer.js"
+import { rawSpec } from "../stores/key-value-store.js"
+import { type AnyCodec, binaryCodec, inherited, isSynchronous, unchanged } from "../stores/store-codec.js"
+import { pathOf, sameTopology, through } from "./flow.js"
+import {
+  type AnyTableOptions,
+  isStoredBy,
+  storeSettings,
+  type TableNode,
+  tableOfRecords,
+  tableSpec,
+  viewOf,
+} from "./table-node.js"
+
+export type JoinKind = "join" | "leftJoin" | "outerJoin"
+
+export function joinByKey(
+  kind: JoinKind,
+  left: TableNode,
+  right: TableNode,
+  joiner: Joiner,
+  options: AnyTableOptions,
+): TableNode {
+  sameTopology(left, right)
+  const { graph } = left
+  const name = options.name ?? options.store ?? pathOf(left.path, kind, right.path)
+  const join: TablesJoin = {
+    keepsLeft: kind !== "join",
+    keepsRight: kind === "outerJoin",
+    joiner: synchronous(name, joiner),
+  }
+  if (join.keepsLeft) left.sendOld(true)
+  if (join.keepsRight) right.sendOld(true)
+  const views = [left.view(), right.view()] as const
+  const inputStores = views.flatMap((view) => view.stores)
+  const sharesStore = views[0].stores.some((store) => views[1].stores.includes(store))
+  const key = left.key ?? right.key
+  const spec = isStoredBy(options) ? tableSpec(name, options, { key, value: undefined }) : undefined
+  const output = { sendsOld: false }
+  graph.copartitioned.push([left.node, right.node])
+  const node = graph.add({
+    name,
+    kind,
+    parents: [left.node, right.node],
+    stores: () => [...inputStores, ...(spec ? [spec] : [])],
+    create: (step) => {
+      const writer = spec && new TableWriter(step, spec, output)
+      const lookups = [views[0].open(step), views[1].open(step)] as const
+      return joinTables(
+        step,
+        join,
+        lookups,
+        { sendsOld: output.sendsOld && writer === undefined, sharesStore },
+        (update) => (writer === undefined ? step.forward(update) : writer.put(update, update.value)),
+      )
+    },
+  })
+  return {
+    graph,
+    node,
+    path: spec?.name ?? name,
+    key,
+    value: options.value,
+    isVersioned: spec?.kind === "versioned",
+    closesAfterMs:
+      left.closesAfterMs === undefined ? undefined : Math.max(left.closesAfterMs, right.closesAfterMs ?? 0),
+    store: spec,
+    sendOld: () => (output.sendsOld = left.sendOld(true) && right.sendOld(true)),
+    view: () =>
+      spec === undefined
+        ? { stores: inputStores, open: (step) => joinedLookup(join, views[0].open(step), views[1].open(step)) }
+        : viewOf(spec),
+  }
+}
+
+const rawBytes = directCodec(unchanged) as AnyCodec
+const answers = directCodec<Answer>({
+  encode: ({ bytes }) => bytes,
+  decode: (bytes: Binary) => ({ partition: undefined, bytes }),
+}) as AnyCodec
+
+export function joinByForeignKey(
+  kind: JoinKind,
+  left: TableNode,
+  right: TableNode,
+  foreignKey: Mapper,
+  joiner: Joiner,
+  options: AnyTableOptions,
+): TableNode {
+  sameTopology(left, right)
+  const { graph } = left
+  const name = options.name ?? options.store ?? pathOf(left.path, kind, right.path)
+  if (right.key !== undefined && !isSynchronous(right.key))
+    throw new TopologyError(
+      `the foreign-key join ${name} needs a codec that returns no promise for the keys of ${right.path}`,
+    )
+  const join: ForeignKeyJoin = {
+    foreignKey: synchronous(name, foreignKey),
+    joiner: synchronous(name, joiner),
+    isLeft: kind === "leftJoin",
+    left: { keys: binaryCodec(inherited(left.key), name), values: binaryCodec(inherited(left.value), name) },
+    right: { keys: binaryCodec(right.key ?? defaultCodec, name), values: binaryCodec(inherited(right.value), name) },
+  }
+  left.sendOld(true)
+  right.sendOld(true)
+  const [leftView, rightView] = [left.view(), right.view()]
+  const subscriptions = rawSpec(storeSettings(`${name}-subscription-store`, { storage: options.storage }))
+
+  const subscribing = graph.add({
+    name: `${name}-subscribe`,
+    kind,
+    parents: [left.node],
+    create: (step) => subscribe(step, join),
+  })
+  const registered = through(graph, subscribing, {
+    name: `${name}-subscription-registration-topic`,
+    key: rawBytes,
+    value: rawBytes,
+  })
+  const answering = graph.add({
+    name: `${name}-answer`,
+    kind,
+    parents: [registered, right.node],
+    stores: () => [subscriptions, ...rightView.stores],
+    create: (step) => answer(step, join, step.task.store(subscriptions), rightView.open(step)),
+  })
+  const responses = { name: `${name}-subscription-response-topic`, key: rawBytes, value: answers }
+  const answered = through(graph, answering, responses, ({ value }) => (value as Answer).partition)
+  const resolving = graph.add({
+    name: `${name}-resolve`,
+    kind,
+    parents: [answered],
+    stores: () => leftView.stores,
+    create: (step) => resolve(step, join, leftView.open(step)),
+  })
+  graph.copartitioned.push([registered, right.node], [answered, left.node])
+  return tableOfRecords({ graph, node: resolving, key: left.key, value: undefined }, name, options)
+}

@@ -1,0 +1,42 @@
+/**
+ * Encodes the metadata of a committed offset as Kafka Streams does: the time of the partition, and named times of
+ * operators.
+ */
+import { BinaryReader, binaryOf, bytesOf, int32, int64, sized, textOf } from "../binary.js"
+
+export interface CommitMetadata {
+  readonly partitionTime: number
+  readonly times: ReadonlyMap<string, number>
+}
+
+/** In Base64 this is the default of `offset.metadata.max.bytes`, with some room. */
+const bytesMax = 2900
+
+/** Times that do not fit are left out, the last ones first. */
+export function encodeCommitMetadata({ partitionTime, times }: CommitMetadata): string {
+  let entries = ""
+  let count = 0
+  for (const [name, time] of times) {
+    const entry = sized(binaryOf(name)) + int64(time)
+    if (entries.length + entry.length > bytesMax) break
+    entries += entry
+    count++
+  }
+  return bytesOf(`\x02${int64(partitionTime)}${count === 0 ? "" : int32(count) + entries}`).toString("base64")
+}
+
+/** Metadata of another format, as after a reset of the offsets, has no times. */
+export function decodeCommitMetadata(metadata: string): CommitMetadata {
+  const reader = new BinaryReader(Buffer.from(metadata, "base64").toString("latin1"))
+  const times = new Map<string, number>()
+  try {
+    const version = reader.byte()
+    if (version !== 1 && version !== 2) return { partitionTime: -1, times }
+    const partitionTime = reader.int64()
+    for (let count = reader.remaining === 0 ? 0 : reader.int32(); count > 0; count--)
+      times.set(textOf(reader.sized() ?? ""), reader.int64())
+    return { partitionTime, times }
+  } catch {
+    return { partitionTime: -1, times: new Map() }
+  }
+}

@@ -1,0 +1,152 @@
+/**
+ * Calls a function that may be asynchronous for each message of an operator, and passes the results on in the order of
+ * the messages.
+ *
+ * A function that returns no promise costs no queue. Results of promises are passed on only by `advance`, so all other
+ * operators stay synchronous.
+ */
+import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { Timer } from "../../env/env.js"
+import { isThenable } from "../stores/store-codec.js"
+import type { Message, Step } from "./step.js"
+
+export interface CallSettings {
+  /** Largest number of messages whose function runs, or whose result waits for an earlier one. */
+  readonly concurrency: number
+  /** Default: the option `functionTimeoutMs` of the application. */
+  readonly timeoutMs?: number | undefined
+  readonly retry?:
+    | {
+        readonly attempts: number
+        readonly delayMs: number
+        readonly delayMsMax: number
+        readonly deadLetterTopic: string | undefined
+      }
+    | undefined
+}
+
+interface Call {
+  readonly message: Message
+  readonly record: ConsumerRecord | undefined
+  outcome: { readonly result: unknown } | { readonly error: unknown } | undefined
+  timer: Timer | undefined
+  next: Call | undefined
+}
+
+export class OrderedCalls {
+  #first: Call | undefined
+  #last: Call | undefined
+  /** The first call that has not started. */
+  #waiting: Call | undefined
+  #started = 0
+  #isClosed = false
+
+  constructor(
+    readonly step: Step,
+    private readonly settings: CallSettings,
+    private readonly call: (message: Message) => unknown,
+    private readonly emit: (message: Message, result: unknown) => void,
+  ) {
+    step.task.calls.push(this)
+  }
+
+  get isEmpty(): boolean {
+    return this.#first === undefined
+  }
+
+  get isFull(): boolean {
+    return this.#started >= this.settings.concurrency
+  }
+
+  readonly process = (message: Message): void => {
+    if (this.#first !== undefined) {
+      const call = this.#append(message)
+      this.#waiting ??= call
+      return this.#startWaiting()
+    }
+    let result: unknown
+    try {
+      result = this.call(message)
+    } catch (error) {
+      if (this.settings.retry === undefined) throw error
+      result = Promise.reject(error)
+    }
+    if (!isThenable(result)) return this.emit(message, result)
+    this.#started++
+    this.#watch(this.#append(message), result, 1)
+  }
+
+  #append(message: Message): Call {
+    const call: Call = { message, record: this.step.task.record, outcome: undefined, timer: undefined, next: undefined }
+    if (this.#first === undefined) this.#first = call
+    else this.#last!.next = call
+    this.#last = call
+    return call
+  }
+
+  #startWaiting(): void {
+    while (this.#waiting !== undefined && !this.isFull) {
+      const call = this.#waiting
+      this.#waiting = call.next
+      this.#started++
+      this.step.resume(call.record, () => this.#attempt(call, 1))
+    }
+  }
+
+  #attempt(call: Call, attempt: number): void {
+    this.step.task.timestamp = call.message.timestamp
+    this.#watch(call, new Promise((resolve) => resolve(this.call(call.message))), attempt)
+  }
+
+  #watch(call: Call, running: PromiseLike<unknown>, attempt: number): void {
+    const { task } = this.step
+    const { retry, timeoutMs = task.options.functionTimeoutMs } = this.settings
+    let isOver = false
+    const end = (outcome: NonNullable<Call["outcome"]>): void => {
+      if (isOver || this.#isClosed) return
+      isOver = true
+      call.timer?.cancel()
+      if ("error" in outcome && retry !== undefined && attempt < retry.attempts) {
+        const pause = task.host.pause(Math.min(retry.delayMs * 2 ** (attempt - 1), retry.delayMsMax))
+        void pause.then(() => this.#isClosed || this.#attempt(call, attempt + 1))
+        return
+      }
+      call.outcome = outcome
+      if (call === this.#first) task.settled()
+    }
+    if (Number.isFinite(timeoutMs))
+      call.timer = task.host.after(timeoutMs, () =>
+        end({ error: new Error(`the function has not finished within ${timeoutMs} ms, its option \`timeout\``) }),
+      )
+    running.then(
+      (result) => end({ result }),
+      (error: unknown) => end({ error }),
+    )
+  }
+
+  /** Passes on the results that are next in order, and starts waiting calls. Errors: StreamsError. */
+  advance(): void {
+    const { step } = this
+    while (this.#first?.outcome !== undefined) {
+      const { message, record, outcome, next } = this.#first
+      this.#first = next
+      this.#started--
+      const topic = this.settings.retry?.deadLetterTopic
+      if ("error" in outcome && topic !== undefined) {
+        const failure = { kind: "process", operator: step.node.name, record, error: outcome.error } as const
+        step.task.failed(failure, step.counts, "deadLetter", topic)
+        continue
+      }
+      step.resume(record, () => {
+        if ("error" in outcome) throw outcome.error
+        this.emit(message, outcome.result)
+      })
+    }
+    this.#startWaiting()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (let call = this.#first; call !== undefined; call = call.next) call.timer?.cancel()
+  }
+}

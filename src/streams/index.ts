@@ -1,0 +1,37 @@
+/** `ottla/streams`: stream processing with the results of Kafka Streams, for Ottla and every other Kafka. */
+import { createNodeEnv } from "../env/node/index.js"
+import { TestDriver, type TestDriverOptions } from "./driver/test-driver.js"
+import type { Topology } from "./dsl/topology.js"
+
+/** Runs a topology in the process, without a broker. It needs no closing. Errors: TopologyError. */
+export const testTopology = (topology: Topology, options?: TestDriverOptions): TestDriver =>
+  new TestDriver(createNodeEnv({ native: false, timersKeepAlive: true }).timers, topology, options)
+
+export { bytes, type Codec, json, string } from "../client/codecs.js"
+export type { Duration } from "../client/duration.js"
+export { Topic, topic } from "../client/topic.js"
+export { double, int, long, type Windowed } from "./codecs.js"
+export type { TestDriver, TestDriverOptions }
+export type { Aggregator, Cogroup, GroupedStream, GroupedTable, SessionStream, WindowedStream } from "./dsl/grouped.js"
+export type { CallOptions, StorageOptions, TableOptions, WindowedTableOptions } from "./dsl/options.js"
+export { keyValueStore, sessionStore, windowStore } from "./dsl/stores.js"
+export type { Stream } from "./dsl/stream.js"
+export type { GlobalTable, Table } from "./dsl/table.js"
+export { type Topology, topology } from "./dsl/topology.js"
+export {
+  hopping,
+  session,
+  sliding,
+  tumbling,
+  unlimited,
+  type WindowOptions,
+  type Windows,
+  windowed,
+} from "./dsl/windows.js"
+export type { DropReason, OperatorCounts } from "./engine/counts.js"
+export { type ErrorDecision, type ErrorPolicy, type Failure, StreamsError, TopologyError } from "./errors.js"
+export type { Output, ProcessorContext, Punctuation, StreamRecord } from "./operators/processor.js"
+export type { TopologyDescription } from "./plan/describe.js"
+export type { KeyRange, KeyValueReader, KeyValueStore } from "./stores/key-value-store.js"
+export type { StoreEntry } from "./stores/logged-store.js"
+export type { SessionStore, TimeRange, WindowReader, WindowStore } from "./stores/window-store.js"

@@ -1,0 +1,112 @@
+/** Runs a processor that a user has written: a function per record, stores, and functions that run at intervals. */
+import { type Duration, durationMs } from "../../client/duration.js"
+import type { Header } from "../../client/producer/producer-batch.js"
+import { type CallSettings, OrderedCalls } from "../engine/ordered-calls.js"
+import { type Message, message, type Processor, type Step } from "../engine/step.js"
+import { TopologyError } from "../errors.js"
+import type { StoreSpec } from "../plan/graph.js"
+import { checkedTime } from "../stores/key-value-store.js"
+import { noHeaders } from "../stores/logged-store.js"
+
+export interface StreamRecord<K, V> {
+  readonly key: K
+  readonly value: V
+  readonly timestamp: number
+  readonly headers: readonly Header[]
+}
+
+/** Timestamp and headers default to those of the record in work, or to the time of the schedule. */
+export interface Output<K, V> {
+  readonly key: K
+  readonly value: V
+  readonly timestamp?: number | undefined
+  readonly headers?: readonly Header[] | undefined
+}
+
+/** No record, one, or several. A generator is read while its records are passed on. */
+export type Outputs<T> = T | Iterable<T> | undefined | void
+export type MaybePromise<T> = T | PromiseLike<T>
+
+export interface Punctuation<T> {
+  readonly every: Duration
+  /**
+   * "stream": at the first record, and then when the stream time passes a multiple of `every`. "wall": by the clock,
+   * also without records.
+   */
+  readonly clock: "stream" | "wall"
+  run(time: number): MaybePromise<Outputs<T>>
+}
+
+export interface ProcessorContext {
+  readonly partition: number
+  /** The highest time of a record of this task. -1 before the first one. */
+  readonly streamTime: number
+  /** Where the record in work was read. Undefined in a schedule. Read it before the first `await`. */
+  readonly source: { readonly topic: string; readonly partition: number; readonly offset: bigint } | undefined
+  wallMs(): number
+  /** The store must be in the option `stores`. */
+  store<Store>(definition: StoreSpec<Store>): Store
+}
+
+export interface UserProcessor<K, V, T> {
+  process(record: StreamRecord<K, V>): MaybePromise<Outputs<T>>
+  readonly schedules?: readonly Punctuation<T>[]
+}
+
+export type ProcessorFactory<K, V, T> = (context: ProcessorContext) => UserProcessor<K, V, T>
+
+export function runProcessor(
+  step: Step,
+  factory: ProcessorFactory<unknown, unknown, Partial<Output<unknown, unknown>>>,
+  settings: CallSettings & { readonly stores: readonly StoreSpec[]; readonly keepsKey: boolean },
+): Processor {
+  const { task } = step
+  const { name } = step.node
+  const processor = factory({
+    partition: task.partition,
+    get streamTime() {
+      return task.streamTime
+    },
+    get source() {
+      return task.record
+    },
+    wallMs: () => task.host.wallMs(),
+    store: (definition) => {
+      if (settings.stores.includes(definition)) return task.store(definition)
+      throw new TopologyError(`the operator ${name} uses the store ${definition.name}. Add it to its option \`stores\``)
+    },
+  })
+  const runs = new WeakMap<Message, Punctuation<unknown>>()
+  const call = (cause: Message): unknown => {
+    const punctuation = runs.get(cause)
+    return punctuation === undefined ? processor.process(cause) : punctuation.run(cause.timestamp)
+  }
+  const emit = (cause: Message, result: unknown): void => {
+    if (result === undefined || result === null) return
+    if (typeof result !== "object") throw new TypeError(`a processor returns records, not a ${typeof result}`)
+    const outputs = (Symbol.iterator in result ? result : [result]) as Iterable<Partial<Output<unknown, unknown>>>
+    task.timestamp = cause.timestamp
+    for (const { key, value, timestamp = cause.timestamp, headers = cause.headers } of outputs) {
+      step.forward(message(settings.keepsKey ? cause.key : key, value, checkedTime(timestamp), headers))
+      task.timestamp = cause.timestamp
+    }
+  }
+  const calls = new OrderedCalls(step, settings, call, emit)
+
+  for (const [index, punctuation] of (processor.schedules ?? []).entries()) {
+    const { clock } = punctuation
+    const intervalMs = Math.floor(durationMs(punctuation.every))
+    if (intervalMs < 1 || (clock !== "stream" && clock !== "wall"))
+      throw new TopologyError(
+        `a schedule of the operator ${name} needs \`every\` of at least 1 ms, and the clock "stream" or "wall"`,
+      )
+    const next = clock === "stream" ? task.time(`${name}#every${index}`) : { value: task.host.wallMs() + intervalMs }
+    const run = (time: number): void => {
+      const cause = message(null, null, Math.floor(time), noHeaders)
+      runs.set(cause, punctuation)
+      calls.process(cause)
+    }
+    task.schedules[clock].push({ step, intervalMs, next, run })
+  }
+  return calls.process
+}

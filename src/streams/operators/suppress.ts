@@ -1,0 +1,48 @@
+/** Delays the updates of a table, and sends only the last one of each key. */
+import type { Windowed } from "../codecs.js"
+import type { Processor, Step } from "../engine/step.js"
+import { StreamsError } from "../errors.js"
+import { decodeHeld } from "../stores/held-record.js"
+import { type BufferSettings, HeldUpdates } from "./held-updates.js"
+import type { Lookup } from "./stream-table-join.js"
+
+export interface Suppression extends BufferSettings {
+  /** true: the wait starts at the end of the window. false: at the first held update of the key. */
+  readonly isUntilClose: boolean
+  readonly waitMs: number
+  readonly recordsMax: number
+  readonly whenFull: "emit" | "stop"
+}
+
+export function suppress(step: Step, suppression: Suppression): Processor {
+  const { isUntilClose, waitMs, recordsMax, whenFull } = suppression
+  const held = new HeldUpdates(step, suppression)
+  const time = step.task.time(`${suppression.store.name}#`)
+  // A window that was deleted was never sent, so its delete is not sent either.
+  const advance = (to: number): void => {
+    time.value = Math.max(time.value, to)
+    held.release((since) => since <= time.value - waitMs, !isUntilClose)
+  }
+  step.task.idleListeners.push({ step, advance })
+  return (update) => {
+    held.hold(update, isUntilClose ? (update.key as Windowed<unknown>).end : update.timestamp, true)
+    advance(update.timestamp)
+    if (held.store.size <= recordsMax) return
+    if (whenFull === "emit") return held.release(() => held.store.size > recordsMax, true)
+    throw new StreamsError(
+      "BUFFER_FULL",
+      `the operator ${step.node.name} holds more than ${recordsMax} records. Raise its option maxRecords`,
+    )
+  }
+}
+
+/** While an update is held, lookups find the row that was last sent. */
+export function suppressedLookup(step: Step, { store: spec, keys, values }: Suppression, parent: Lookup): Lookup {
+  const store = step.task.store(spec)
+  return (key) => {
+    const held = store.get(keys.encode(key))
+    if (held === undefined) return parent(key)
+    const { prior } = decodeHeld(held)
+    return prior === null ? undefined : { value: values.decode(prior), timestamp: -1 }
+  }
+}

@@ -1,0 +1,143 @@
+/**
+ * Stores the updates of a table, and sends them to its changelog and to the next operators.
+ *
+ * The store changes at once, so lookups always find the newest row. With a cache, changelog and next operators get only
+ * the last update of each key, when the task flushes its caches.
+ */
+import type { Header } from "../../client/producer/producer-batch.js"
+import type { Binary } from "../binary.js"
+import { type Message, message, type Step } from "../engine/step.js"
+import type { StoreSpec } from "../plan/graph.js"
+import { type LoggedStore, noHeaders, rowValue } from "../stores/logged-store.js"
+
+export interface TableOutput {
+  /** Later operators need the old value of each update. */
+  readonly sendsOld: boolean
+  /** The operator sends only final results, and does that itself. */
+  readonly isSilent?: boolean
+}
+
+interface CachedUpdate {
+  readonly key: unknown
+  /** The row at the last flush. */
+  readonly before: Binary | undefined
+  readonly value: Binary | null
+  readonly timestamp: number
+  readonly cause: Cause
+}
+
+/** A cache must not keep a record itself, because it refers to the memory of a whole fetch response. */
+interface Cause {
+  readonly topic: string | undefined
+  readonly offset: bigint | undefined
+  readonly timestamp: number
+  readonly headers: readonly Header[]
+}
+
+/** Memory of a cached update beside its bytes. */
+const updateBytes = 200
+
+const copied = ({ key, value }: Header): Header => ({
+  key,
+  value: value instanceof Uint8Array ? Buffer.from(value) : value,
+})
+
+export class TableWriter<Store extends LoggedStore = LoggedStore> {
+  readonly store: Store
+  readonly #cache: Map<Binary, CachedUpdate> | undefined
+  /** Other changelogs have the time of the row. */
+  readonly #logsRecordTime: boolean
+
+  constructor(
+    private readonly step: Step,
+    spec: StoreSpec<Store>,
+    private readonly output: TableOutput,
+  ) {
+    this.store = step.task.store(spec)
+    this.#logsRecordTime = spec.kind === "session"
+    if (spec.kind === "versioned" || step.task.options.cacheBytes() === 0) return
+    this.#cache = new Map()
+    step.task.caches.push(() => this.#flush())
+  }
+
+  /** Sets the row of the key of `cause`, with its time. */
+  put(cause: Message, value: unknown): void {
+    const id = this.store.idOf(cause.key)
+    const needsOld = this.output.sendsOld || this.#cache !== undefined
+    this.update(cause, cause.key, id, needsOld ? this.store.read(id) : undefined, value, cause.timestamp)
+  }
+
+  /** `before`: the row that the store has for `id`. */
+  update(
+    cause: Message,
+    key: unknown,
+    id: Binary,
+    before: Binary | undefined,
+    value: unknown,
+    timestamp: number,
+  ): void {
+    const { store, step } = this
+    const encoded = value === null || value === undefined ? null : store.values.encode(value)
+    const written = store.write(id, encoded, timestamp)
+    if (written === "refused") return step.counts.drop("late")
+    if (this.#cache !== undefined) return this.#hold(this.#cache, cause, key, id, before, encoded, timestamp)
+    store.log(id, encoded, encoded === null || this.#logsRecordTime ? cause.timestamp : timestamp)
+    if (this.output.isSilent) return
+    step.forward(message(key, value, timestamp, cause.headers, this.#old(before), written === "latest"))
+  }
+
+  /** It is decoded again, because an aggregator may have changed the object that it got. */
+  #old(before: Binary | undefined): unknown {
+    return this.output.sendsOld && before !== undefined ? this.store.values.decode(rowValue(before)) : null
+  }
+
+  #hold(
+    cache: Map<Binary, CachedUpdate>,
+    { timestamp: causeTime, headers }: Message,
+    key: unknown,
+    id: Binary,
+    before: Binary | undefined,
+    value: Binary | null,
+    timestamp: number,
+  ): void {
+    const { task } = this.step
+    const earlier = cache.get(id)
+    if (earlier === undefined) task.cachedBytes += updateBytes + 2 * id.length + (before?.length ?? 0)
+    // Updates are sent in the order of their last change.
+    else cache.delete(id)
+    task.cachedBytes += (value?.length ?? 0) - (earlier?.value?.length ?? 0)
+    for (const header of headers) task.cachedBytes += updateBytes + (header.value?.length ?? 0)
+    cache.set(id, {
+      key,
+      before: earlier === undefined ? before : earlier.before,
+      value,
+      timestamp,
+      cause: {
+        topic: task.record?.topic,
+        offset: task.record?.offset,
+        timestamp: causeTime,
+        headers: headers.length === 0 ? noHeaders : headers.map(copied),
+      },
+    })
+  }
+
+  #flush(): void {
+    const { store, step } = this
+    const { partition } = step.task
+    const cache = this.#cache!
+    if (cache.size === 0) return
+    for (const [id, { key, before, value, timestamp, cause }] of cache) {
+      if (before === undefined && value === null) continue
+      store.log(id, value, value === null || this.#logsRecordTime ? cause.timestamp : timestamp)
+      if (this.output.isSilent || step.edges.length === 0) continue
+      const { topic, offset } = cause
+      const record =
+        topic === undefined || offset === undefined
+          ? undefined
+          : { topic, partition, offset, timestamp: cause.timestamp, key: null, value: null, headers: noHeaders }
+      const decoded = value === null ? null : store.values.decode(value)
+      step.resume(record, () => step.forward(message(key, decoded, timestamp, cause.headers, this.#old(before))))
+    }
+    cache.clear()
+  }
+}

@@ -1,0 +1,55 @@
+/** The stream time of a windowed aggregation, and the final results of the windows that it closes. */
+import { type Message, message, type Processor, type Step } from "../engine/step.js"
+import { noHeaders, rowValue } from "../stores/logged-store.js"
+import type { WindowedValues } from "../stores/window-store.js"
+import type { Adder, Aggregation } from "./functions.js"
+
+export interface WindowClosing {
+  readonly storeName: string
+  /** The close time is the stream time minus this. */
+  readonly graceMs: number
+  /** A window is closed if its time in the store is at least this much before the close time. */
+  readonly closedAfterMs: number
+  readonly isFinal: boolean
+}
+
+/**
+ * Returns a processor for each grouped stream. `aggregate` gets the records with a key, and the close time after each.
+ * Each stream has its own time, as in Java. For final results they share one, or a window could be sent twice.
+ */
+export function windowedProcessors(
+  step: Step,
+  store: WindowedValues,
+  { storeName, graceMs, closedAfterMs, isFinal }: WindowClosing,
+  { adders }: Aggregation,
+  aggregate: (record: Message, add: Adder, closeTime: number) => void,
+): Processor[] {
+  const { task, counts } = step
+  // Java saves the close time under the name of the store.
+  const sentUntil = isFinal ? task.time(storeName) : undefined
+  const sendClosed = (closeTime: number, headers: Message["headers"]): void => {
+    if (sentUntil === undefined || closeTime <= sentUntil.value) return
+    const from = sentUntil.value < 0 ? 0 : sentUntil.value - closedAfterMs + 1
+    sentUntil.value = closeTime
+    for (const entry of store.between(from, closeTime - closedAfterMs)) {
+      const value = store.values.decode(rowValue(entry.row))
+      step.forward(message(store.windowOf(entry.id), value, store.timestampOf(entry), headers))
+    }
+  }
+  return adders.map((add, index) => {
+    const time = task.time(`${storeName}#${isFinal ? 0 : index}`)
+    const advance = (to: number, headers: Message["headers"]): void => {
+      time.value = Math.max(time.value, to)
+      sendClosed(time.value - graceMs, headers)
+    }
+    task.idleListeners.push({ step, advance: (to) => advance(to, noHeaders) })
+    return (record) => {
+      if (record.key === null) return counts.drop("null key")
+      // Closed windows are sent first: the record cannot change them, but its write may remove them.
+      if (record.timestamp > time.value) advance(record.timestamp, record.headers)
+      else counts.latenessMsMax = Math.max(counts.latenessMsMax, time.value - record.timestamp)
+      // After Java has run the application, the close time is known, but the stream time is not.
+      aggregate(record, add, Math.max(time.value - graceMs, sentUntil?.value ?? -1))
+    }
+  })
+}

@@ -1,0 +1,51 @@
+/** Encodes a record that an operator holds back, in the format of the buffers of Kafka Streams. */
+import type { ConsumerRecord } from "../../client/consumer/record.js"
+import { type Binary, BinaryReader, binaryOf, bytesOf, int32, int64, sized, textOf } from "../binary.js"
+import type { Message } from "../engine/step.js"
+
+export interface HeldValues {
+  /** The last value that the operator has sent for the key. */
+  readonly prior: Binary | null
+  readonly old: Binary | null
+  readonly value: Binary | null
+}
+
+export interface HeldRecord extends HeldValues {
+  /** Where the record came from, without key and value. Timestamp and headers are those of the held record. */
+  readonly origin: ConsumerRecord
+}
+
+const sameAsPrior = -2
+
+export function encodeHeld(
+  { timestamp, headers }: Message,
+  origin: ConsumerRecord | undefined,
+  { prior, old, value }: HeldValues,
+  bufferTime: number,
+): Binary {
+  let held = int64(timestamp) + int64(Number(origin?.offset ?? -1)) + sized(binaryOf(origin?.topic ?? ""))
+  held += int32(origin?.partition ?? -1) + int32(headers.length)
+  for (const header of headers)
+    held += sized(binaryOf(header.key)) + sized(header.value === null ? null : binaryOf(header.value))
+  held += sized(prior) + (old !== null && old === prior ? int32(sameAsPrior) : sized(old))
+  return held + sized(value) + int64(bufferTime)
+}
+
+export function decodeHeld(held: Binary): HeldRecord {
+  const reader = new BinaryReader(held)
+  const timestamp = reader.int64()
+  const offset = BigInt(reader.int64())
+  const topic = textOf(reader.sized() ?? "")
+  const partition = reader.int32()
+  const headers: ConsumerRecord["headers"][number][] = []
+  for (let count = reader.int32(); count > 0; count--) {
+    const key = textOf(reader.sized() ?? "")
+    const value = reader.sized()
+    headers.push({ key, value: value === null ? null : bytesOf(value) })
+  }
+  const prior = reader.sized()
+  const oldBytes = reader.int32()
+  const old = oldBytes === sameAsPrior ? prior : oldBytes === -1 ? null : reader.take(oldBytes)
+  const origin = { topic, partition, offset, timestamp, key: null, value: null, headers }
+  return { origin, prior, old, value: reader.sized() }
+}

@@ -1,0 +1,132 @@
+/** A store with one value for each key, in the order of the bytes of the keys. */
+import { type Binary, keyAfter, prefixEnd } from "../binary.js"
+import type { BinaryCodec } from "../codecs.js"
+import type { StoreSettings, StoreSpec } from "../plan/graph.js"
+import {
+  accessWithoutTask,
+  LoggedStore,
+  restorerOf,
+  rowTime,
+  rowValue,
+  type StoreAccess,
+  type StoreEntry,
+} from "./logged-store.js"
+import { type AnyCodec, binaryCodec, unchanged } from "./store-codec.js"
+
+/** Both ends are included. Keys are compared by their bytes. */
+export interface KeyRange<K> {
+  readonly from?: K | undefined
+  readonly to?: K | undefined
+  /** Only keys whose bytes start with the bytes of this key. */
+  readonly prefix?: K | undefined
+  readonly reverse?: boolean | undefined
+}
+
+export interface KeyValueReader<K, V> {
+  get(key: K): V | undefined
+  /** With `asOf`, the version that was valid at that time. It needs a versioned store. */
+  entry(key: K, asOf?: number): StoreEntry<K, V> | undefined
+  range(range?: KeyRange<K>): Iterable<StoreEntry<K, V>>
+}
+
+export interface KeyValueStore<K, V> extends KeyValueReader<K, V> {
+  /** null deletes the key. The default of `timestamp` is the time of the record in work. */
+  put(key: K, value: V | null, timestamp?: number): void
+  delete(key: K): void
+}
+
+/** An id is this letter and the key, because a key may be empty. */
+const rows = "K"
+
+export class KeyValues<K = unknown, V = unknown> extends LoggedStore implements KeyValueStore<K, V> {
+  constructor(
+    access: StoreAccess,
+    protected readonly keys: BinaryCodec,
+    values: BinaryCodec,
+  ) {
+    super(access, values)
+  }
+
+  idOf(key: unknown): Binary {
+    if (key === null || key === undefined) throw new Error(`${key} cannot be the key in a store`)
+    return rows + this.keys.encode(key)
+  }
+
+  protected logKeyOf(id: Binary): Binary {
+    return id.slice(1)
+  }
+
+  protected idOfLogKey(logKey: Binary): Binary {
+    return rows + logKey
+  }
+
+  get(key: K): V | undefined {
+    return this.row(key)?.value as V | undefined
+  }
+
+  entry(key: K, asOf?: number): StoreEntry<K, V> | undefined {
+    if (asOf !== undefined && !this.isVersioned) throw new Error("asOf needs a store with the option `versioned`")
+    const row = this.row(key, asOf)
+    return row && { key, value: row.value as V, timestamp: row.timestamp }
+  }
+
+  get isVersioned(): boolean {
+    return false
+  }
+
+  *range({ from, to, prefix, reverse }: KeyRange<K> = {}): Iterable<StoreEntry<K, V>> {
+    let start = prefix === undefined ? rows : this.idOf(prefix)
+    let end = prefixEnd(start)!
+    if (from !== undefined && this.idOf(from) > start) start = this.idOf(from)
+    if (to !== undefined && this.idOf(to) < end) end = keyAfter(this.idOf(to))
+    if (start >= end) return
+    for (const [id, row] of this.access.bytes.range(start, end, reverse))
+      yield {
+        key: this.keys.decode(id.slice(1)) as K,
+        value: this.values.decode(rowValue(row)) as V,
+        timestamp: rowTime(row),
+      }
+  }
+
+  put(key: K, value: V | null, timestamp?: number): void {
+    const now = this.access.writeTime()
+    this.store(this.idOf(key), this.encoded(value), checkedTime(timestamp ?? now))
+  }
+
+  delete(key: K): void {
+    this.put(key, null)
+  }
+}
+
+export function checkedTime(time: number): number {
+  if (Number.isSafeInteger(time) && time >= 0) return time
+  throw new Error(`${String(time)} is not a time: it must be a whole number of milliseconds, and not negative`)
+}
+
+export function keyValueSpec(settings: StoreSettings, key: AnyCodec, value: AnyCodec): StoreSpec<KeyValues> {
+  const open = (access: StoreAccess): KeyValues =>
+    new KeyValues(access, binaryCodec(key, settings.name), binaryCodec(value, settings.name))
+  return {
+    ...settings,
+    kind: "keyValue",
+    codecs: { key, value },
+    topicConfigs: { "cleanup.policy": "compact", ...settings.topicConfigs },
+    open,
+    restorer: (bytes) => restorerOf(open(accessWithoutTask(bytes))),
+  }
+}
+
+export type RawStore = KeyValues<Binary, Binary>
+
+/** A store whose operator builds the bytes of keys and values. */
+export function rawSpec(settings: StoreSettings): StoreSpec<RawStore> {
+  const open = (access: StoreAccess): RawStore => new KeyValues(access, unchanged, unchanged)
+  return {
+    ...settings,
+    kind: "internal",
+    codecs: undefined,
+    topicConfigs: { "cleanup.policy": "compact", ...settings.topicConfigs },
+    open,
+    restorer: (bytes) => restorerOf(open(accessWithoutTask(bytes))),
+  }
+}

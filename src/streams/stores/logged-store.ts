@@ -1,0 +1,110 @@
+/**
+ * The part that all stores share: entries in a ByteStore, and a changelog record for each change.
+ *
+ * An entry has an id, from which the key of its changelog record follows, and a row: its time in 8 bytes and its value.
+ */
+import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { Header } from "../../client/producer/producer-batch.js"
+import { type Binary, binaryOfBytes, int64, int64At } from "../binary.js"
+import type { BinaryCodec } from "../codecs.js"
+import type { ByteStore } from "../state/byte-store.js"
+
+export interface StoreAccess {
+  readonly bytes: ByteStore
+  /** Stream time at the last commit. A store may have later entries, if a process has stopped between two commits. */
+  readonly committedTime: number
+  /** Returns the time of the record in work. Throws if the store must not change now. */
+  writeTime(): number
+  log(key: Binary, value: Binary | null, timestamp: number, headers: readonly Header[]): void
+}
+
+/** For queries from outside a task, and for restoring. */
+export const accessWithoutTask = (bytes: ByteStore): StoreAccess => ({
+  bytes,
+  committedTime: Number.POSITIVE_INFINITY,
+  writeTime: () => {
+    throw new Error("only a processor can change a store")
+  },
+  log: () => {},
+})
+
+export interface StoreEntry<K, V> {
+  readonly key: K
+  readonly value: V
+  readonly timestamp: number
+}
+
+export interface Row {
+  readonly value: unknown
+  readonly timestamp: number
+}
+
+export const noHeaders: readonly never[] = Object.freeze([])
+
+export const rowOf = (value: Binary, timestamp: number): Binary => int64(timestamp) + value
+export const rowTime = (row: Binary): number => int64At(row, 0)
+export const rowValue = (row: Binary): Binary => row.slice(8)
+
+/** Only versioned stores have the results "older" and "refused". */
+export type Written = "latest" | "older" | "refused"
+
+export abstract class LoggedStore {
+  constructor(
+    protected readonly access: StoreAccess,
+    readonly values: BinaryCodec,
+  ) {}
+
+  abstract idOf(key: unknown): Binary
+
+  protected abstract logKeyOf(id: Binary): Binary
+
+  protected abstract idOfLogKey(logKey: Binary): Binary
+
+  read(id: Binary): Binary | undefined {
+    return this.access.bytes.get(id)
+  }
+
+  /** Changes the entry without a changelog record. */
+  write(id: Binary, value: Binary | null, timestamp: number): Written {
+    if (value === null) this.access.bytes.delete(id)
+    else this.access.bytes.put(id, rowOf(value, timestamp))
+    return "latest"
+  }
+
+  log(id: Binary, value: Binary | null, timestamp: number, headers: readonly Header[] = noHeaders): void {
+    this.access.log(this.logKeyOf(id), value, timestamp, headers)
+  }
+
+  /** Changes the entry and writes its changelog record. */
+  store(id: Binary, value: Binary | null, timestamp: number, headers?: readonly Header[]): Written {
+    const written = this.write(id, value, timestamp)
+    if (written !== "refused") this.log(id, value, timestamp, headers)
+    return written
+  }
+
+  /** The row of a table with this key. */
+  row(key: unknown, _asOf?: number): Row | undefined {
+    const row = this.read(this.idOf(key))
+    return row === undefined ? undefined : { value: this.values.decode(rowValue(row)), timestamp: rowTime(row) }
+  }
+
+  restore({ key, value, timestamp }: ConsumerRecord): void {
+    if (key === null) return
+    this.write(this.idOfLogKey(binaryOfBytes(key)), value === null ? null : binaryOfBytes(value), timestamp)
+  }
+
+  /** Removes a bounded number of entries whose retention is over. It is called at each commit. */
+  expire(): void {}
+
+  protected encoded(value: unknown): Binary | null {
+    return value === null || value === undefined ? null : this.values.encode(value)
+  }
+}
+
+export function restorerOf(store: LoggedStore): (record: ConsumerRecord) => void {
+  return (record) => store.restore(record)
+}
+
+/** Java keeps the changelog of a store with a retention one day longer than the store. */
+export const changelogRetention = (retentionMs: number): string =>
+  retentionMs >= 2 ** 62 ? "9223372036854775807" : String(retentionMs + 86_400_000)

@@ -1,0 +1,110 @@
+/**
+ * A store that keeps the earlier values of each key for some time, ordered by their timestamps.
+ *
+ * The latest values are the rows of a key-value store. "V", key, time holds each version, and "T", time, key orders the
+ * versions for their removal. "S" holds the highest time.
+ */
+import { type Binary, int64, int64At, keyAfter, prefixEnd, sized } from "../binary.js"
+import type { BinaryCodec } from "../codecs.js"
+import type { StoreSettings, StoreSpec } from "../plan/graph.js"
+import { KeyValues } from "./key-value-store.js"
+import {
+  accessWithoutTask,
+  changelogRetention,
+  restorerOf,
+  type Row,
+  type StoreAccess,
+  type Written,
+} from "./logged-store.js"
+import { type AnyCodec, binaryCodec } from "./store-codec.js"
+
+const deleted = "\0"
+const present = "\x01"
+const writesPerExpiry = 256
+
+const versionsOf = (id: Binary): Binary => `V${sized(id)}`
+
+export class VersionedValues extends KeyValues {
+  #time: number
+  #writes = 0
+
+  constructor(
+    access: StoreAccess,
+    keys: BinaryCodec,
+    values: BinaryCodec,
+    private readonly historyMs: number,
+    /** A changelog has only accepted writes, but compaction changes the highest time before each of them. */
+    private readonly refusesOld = true,
+  ) {
+    super(access, keys, values)
+    const stored = access.bytes.get("S")
+    this.#time = stored === undefined ? -1 : int64At(stored, 0)
+  }
+
+  override get isVersioned(): boolean {
+    return true
+  }
+
+  override write(id: Binary, value: Binary | null, timestamp: number): Written {
+    if (this.refusesOld && timestamp < this.#time - this.historyMs) return "refused"
+    const { bytes } = this.access
+    if (timestamp > this.#time) {
+      this.#time = timestamp
+      bytes.put("S", int64(timestamp))
+    }
+    if (++this.#writes % writesPerExpiry === 0) this.expire()
+    const version = versionsOf(id) + int64(timestamp)
+    bytes.put(version, value === null ? deleted : present + value)
+    bytes.put(`T${int64(timestamp)}${id}`, "")
+    for (const _ of bytes.range(keyAfter(version), prefixEnd(versionsOf(id)))) return "older"
+    return super.write(id, value, timestamp)
+  }
+
+  override row(key: unknown, asOf?: number): Row | undefined {
+    const latest = super.row(key)
+    if (asOf === undefined || (latest !== undefined && latest.timestamp <= asOf)) return latest
+    if (asOf < 0 || asOf < this.#time - this.historyMs) return undefined
+    const versions = versionsOf(this.idOf(key))
+    const end = versions + int64(Math.min(asOf, this.#time) + 1)
+    for (const [version, value] of this.access.bytes.range(versions, end, true))
+      return value === deleted
+        ? undefined
+        : { value: this.values.decode(value.slice(1)), timestamp: int64At(version, versions.length) }
+    return undefined
+  }
+
+  /** A version before the history is needed only while no later one is before the history too. */
+  override expire(): void {
+    const { bytes } = this.access
+    let left = 4 * writesPerExpiry
+    for (const [entry] of bytes.range("T", `T${int64(Math.max(0, this.#time - this.historyMs))}`)) {
+      const versions = versionsOf(entry.slice(9))
+      const version = versions + entry.slice(1, 9)
+      for (const [older] of bytes.range(versions, version)) bytes.delete(older)
+      if (bytes.get(version) === deleted) bytes.delete(version)
+      bytes.delete(entry)
+      if (--left === 0) return
+    }
+  }
+}
+
+export function versionedSpec(
+  settings: StoreSettings,
+  key: AnyCodec,
+  value: AnyCodec,
+  historyMs: number,
+): StoreSpec<KeyValues> {
+  const codecs = [binaryCodec(key, settings.name), binaryCodec(value, settings.name)] as const
+  return {
+    ...settings,
+    kind: "versioned",
+    codecs: { key, value },
+    topicConfigs: {
+      "cleanup.policy": "compact",
+      "min.compaction.lag.ms": changelogRetention(historyMs),
+      ...settings.topicConfigs,
+    },
+    open: (access) => new VersionedValues(access, ...codecs, historyMs),
+    restorer: (bytes) => restorerOf(new VersionedValues(accessWithoutTask(bytes), ...codecs, historyMs, false)),
+  }
+}
