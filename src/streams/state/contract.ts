@@ -9,7 +9,7 @@ import type { ErrorPolicy, StreamsError } from "../errors.js"
 import type { Subtopology } from "../plan/plan.js"
 import type { ByteStore } from "./byte-store.js"
 
-/** The options that users set. */
+/** The options that users set, after the application has checked them. */
 export interface StateConfig {
   /** Folder for snapshots and for stores on the disk. Default: none, so no files are written. */
   readonly directory?: string | undefined

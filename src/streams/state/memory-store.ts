@@ -6,8 +6,10 @@
  */
 import type { Binary } from "../binary.js"
 import type { ByteStore, Entry } from "./byte-store.js"
-import { copyBinary, entryOverheadBytes, Page, pageBytes } from "./page.js"
+import { copyBinary, entryOverheadBytes, Page, pageBytes, pageOverheadBytes } from "./page.js"
 
+/** `bytes` of a store without entries. */
+export const emptyBytes = pageBytes + pageOverheadBytes
 const groupPagesMax = 256
 /** Two neighbours that need no more than this become one page. */
 const mergedBytesMax = (pageBytes * 3) / 4
@@ -19,24 +21,13 @@ interface Group {
 }
 
 /** Returns how many of the sorted `bounds` are not larger than the key. */
-function rank(bounds: readonly Binary[], key: Buffer, length: number): number {
+function rank(bounds: readonly Binary[], key: Binary): number {
   let low = 0
   let high = bounds.length
-  let lowShared = 0
-  let highShared = 0
   while (low < high) {
     const middle = (low + high) >>> 1
-    const bound = bounds[middle]!
-    const end = Math.min(length, bound.length)
-    let at = Math.min(lowShared, highShared)
-    while (at < end && key[at] === bound.charCodeAt(at)) at++
-    if (at < end ? key[at]! > bound.charCodeAt(at) : length >= bound.length) {
-      low = middle + 1
-      lowShared = at
-    } else {
-      high = middle
-      highShared = at
-    }
+    if (key < bounds[middle]!) high = middle
+    else low = middle + 1
   }
   return low
 }
@@ -46,7 +37,8 @@ export class MemoryStore implements ByteStore {
   /** Between the groups, like `Group.bounds`. */
   #bounds: Binary[] = []
   #bytes = 0
-  #reportedBytes = 0
+  #reportedBytes = emptyBytes
+  #isLimited = true
   #size = 0
   /** Increases when entries move. */
   #version = 0
@@ -63,10 +55,9 @@ export class MemoryStore implements ByteStore {
   #insertedAt = -1
   #ascending = 0
 
-  /** `resized` is called after a write that has changed `bytes`. It may throw. */
-  constructor(private readonly resized?: (growthBytes: number) => void) {
+  /** `resized` is called after a write that has changed `bytes`. It may throw if `isLimited`. */
+  constructor(private readonly resized?: (growthBytes: number, isLimited: boolean) => void) {
     this.#reset()
-    this.#reportedBytes = this.#bytes
   }
 
   /** The memory that the store needs. */
@@ -164,6 +155,13 @@ export class MemoryStore implements ByteStore {
     }
   }
 
+  /** For writes that must not stop halfway. */
+  withoutLimit(write: () => void): void {
+    this.#isLimited = false
+    write()
+    this.#isLimited = true
+  }
+
   clear(): void {
     this.#reset()
     this.#report()
@@ -202,7 +200,7 @@ export class MemoryStore implements ByteStore {
   #report(): void {
     const growth = this.#bytes - this.#reportedBytes
     this.#reportedBytes = this.#bytes
-    this.resized?.(growth)
+    this.resized?.(growth, this.#isLimited)
   }
 
   #moved(): void {
@@ -216,9 +214,9 @@ export class MemoryStore implements ByteStore {
     if (length > this.#keyBytes.length) this.#keyBytes = Buffer.allocUnsafeSlow(length * 2)
     const bytes = this.#keyBytes
     copyBinary(key, bytes, 0)
-    this.#groupAt = rank(this.#bounds, bytes, length)
+    this.#groupAt = rank(this.#bounds, key)
     const group = this.#groups[this.#groupAt]!
-    this.#pageAt = rank(group.bounds, bytes, length)
+    this.#pageAt = rank(group.bounds, key)
     this.#page = group.pages[this.#pageAt]!
     this.#key = key
     this.#found = this.#page.search(bytes, length)

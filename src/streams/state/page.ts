@@ -9,7 +9,7 @@ export const pageBytes = 4096
 /** The two end positions. */
 export const entryOverheadBytes = 8
 /** The objects of a page and its place in the index, as measured. */
-const pageOverheadBytes = 400
+export const pageOverheadBytes = 400
 /** Shorter strings are copied faster by a loop than by a call of native code. */
 const nativeCopyBytesMin = 48
 
@@ -24,14 +24,14 @@ export class Page {
   count = 0
   /** Number of frozen views that still need `bytes` unchanged. */
   readers = 0
-  readonly #words: Uint32Array
+  readonly #words: Int32Array
   /** Index of the last word, which is 0: the start of the first key. */
   readonly #top: number
 
   constructor(neededBytes = 0) {
     const capacity = neededBytes + 4 <= pageBytes ? pageBytes : (neededBytes + (neededBytes >>> 4) + 7) & ~3
     this.bytes = Buffer.allocUnsafeSlow(capacity)
-    this.#words = new Uint32Array(this.bytes.buffer, 0, capacity >>> 2)
+    this.#words = new Int32Array(this.bytes.buffer, 0, capacity >>> 2)
     this.#top = this.#words.length - 1
     this.#words[this.#top] = 0
   }
@@ -79,8 +79,8 @@ export class Page {
     let highShared = 0
     while (low < high) {
       const middle = (low + high) >>> 1
-      const start = this.start(middle) | 0
-      const otherLength = (this.keyEnd(middle) | 0) - start
+      const start = this.start(middle)
+      const otherLength = this.keyEnd(middle) - start
       const end = Math.min(length, otherLength)
       let at = Math.min(lowShared, highShared)
       while (at < end && key[at] === bytes[start + at]) at++

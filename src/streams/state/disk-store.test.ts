@@ -1,0 +1,188 @@
+import assert from "node:assert/strict"
+import { spawn, spawnSync } from "node:child_process"
+import { once } from "node:events"
+import { existsSync, mkdtempSync, rmSync, watch, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { type TestContext, test } from "node:test"
+import { fileURLToPath } from "node:url"
+import fc from "fast-check"
+import { int32 } from "../binary.js"
+import { batchEntriesMax } from "./disk-store.js"
+import { openDiskStore } from "./fixtures/disk-world.js"
+import { operations, perform, sorted } from "./fixtures/store-model.js"
+import { diskKeyBytesMax, requireLmdb } from "./lmdb-file.js"
+
+const writer = fileURLToPath(new URL("./fixtures/disk-writer.js", import.meta.url))
+
+function newFolder(t: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), "ottla-state-"))
+  t.after(() => rmSync(folder, { recursive: true, force: true }))
+  return folder
+}
+
+test("a store on the disk behaves like a sorted map through commits, rollbacks and restarts", async (t) => {
+  const root = newFolder(t)
+  let runs = 0
+  const steps = operations("commit", "commit", "written", "rollBack", "restart")
+  const check = fc.asyncProperty(steps, async (steps) => {
+    const folder = join(root, `${runs++}`)
+    let disk = await openDiskStore(folder)
+    let model = new Map<string, string>()
+    let committed = new Map(model)
+    for (const step of steps)
+      if (step.kind !== "event") perform(disk.store.bytes, model, step)
+      else if (step.event === "written") await disk.buffers.written
+      else if (step.event === "commit") {
+        disk.commit(1)
+        committed = new Map(model)
+      } else {
+        disk.store.rollBack()
+        model = new Map(committed)
+        if (step.event === "rollBack") continue
+        await disk.store.close(true)
+        disk = await openDiskStore(folder)
+      }
+    assert.deepEqual([...disk.store.bytes.range("", undefined)], sorted(model))
+    disk.store.rollBack()
+    await disk.store.close(false)
+    assert.deepEqual(disk.problems, [])
+  })
+  await fc.assert(check, { seed: 1, numRuns: 60 })
+})
+
+test("an iteration continues while its entries move to the file, and a queue is emptied in linear time", async (t) => {
+  const { store, buffers, commit } = await openDiskStore(newFolder(t))
+  const count = 30_000
+  for (let index = 0; index < count; index++) store.bytes.put(int32(index), "v")
+  let seen = 0
+  for (const [key] of store.bytes.range("", undefined)) {
+    assert.equal(key, int32(seen++))
+    if (seen === 10) commit(1)
+    if (seen === 20) await buffers.written
+  }
+  assert.equal(seen, count)
+  const front = () => store.bytes.range("", undefined)[Symbol.iterator]().next().value?.[0]
+  // With quadratic time this loop would need minutes.
+  for (let index = 0; index < count; index++) {
+    assert.equal(front(), int32(index))
+    store.bytes.delete(int32(index))
+  }
+  assert.equal(front(), undefined)
+  store.bytes.put(int32(7), "v")
+  assert.equal(front(), int32(7))
+  store.rollBack()
+  assert.equal(front(), int32(0))
+  await store.close(false)
+})
+
+test("full write buffers ask for a commit, and then for a pause until the disk has caught up", async (t) => {
+  const { store, buffers, commit } = await openDiskStore(newFolder(t), 100_000)
+  store.bytes.put("a", "x".repeat(60_000))
+  assert.deepEqual([buffers.needsCommit, buffers.backlog], [true, undefined])
+  commit(1)
+  assert.deepEqual([buffers.needsCommit, buffers.backlog], [false, undefined])
+  store.bytes.put("b", "x".repeat(60_000))
+  commit(2)
+  assert.notEqual(buffers.backlog, undefined)
+  await buffers.backlog
+  assert.deepEqual([buffers.needsCommit, buffers.backlog], [false, undefined])
+  await store.close(false)
+})
+
+test("the longest key works, and a longer one is refused with its remedy", async (t) => {
+  const { store, buffers, commit, problems } = await openDiskStore(newFolder(t))
+  const longest = "\xff".repeat(diskKeyBytesMax)
+  store.bytes.put(longest, "v")
+  commit(1)
+  await buffers.written
+  const longer = `${longest}a`
+  assert.throws(() => store.bytes.put(longer, "v"), { code: "STATE_KEY_TOO_LONG", message: /store s .*shorter key/ })
+  assert.deepEqual([store.bytes.get(longest), store.bytes.get(longer), problems], ["v", undefined, []])
+  assert.deepEqual([...store.bytes.range(longer, undefined)], [])
+  for (const to of [longer, undefined]) assert.deepEqual([...store.bytes.range("", to, true)], [[longest, "v"]])
+  await store.close(false)
+})
+
+test("a missing package is reported with its remedy", () => {
+  const missing = () => assert.fail("Cannot find module 'lmdb'")
+  assert.throws(() => requireLmdb(missing, "s"), { code: "LMDB_MISSING", message: /store s .*npm install lmdb/ })
+})
+
+test("a damaged file or journal empties the store with a warning", async (t) => {
+  const folder = newFolder(t)
+  for (const name of ["s.lmdb", "s.journal"]) {
+    const before = await openDiskStore(folder)
+    before.store.bytes.put("a", "1")
+    before.commit(1)
+    await before.store.close(true)
+    writeFileSync(join(folder, name), "damaged".repeat(5_000))
+    const { store, offset, problems } = await openDiskStore(folder)
+    assert.deepEqual([offset, store.bytes.get("a")], [undefined, undefined])
+    assert.match(problems.join(), /restored from the changelog/)
+    await store.close(false)
+  }
+})
+
+/** Checks that the store has the entries of exactly one commit of the writer, and returns its offset. */
+async function committedOffset(folder: string): Promise<number> {
+  const { store, offset, problems } = await openDiskStore(folder)
+  const values = [...store.bytes.range("key", "kez")].map(([, value]) => value)
+  await store.close(false)
+  assert.deepEqual([values.length, [...new Set(values)], problems], [batchEntriesMax * 2.5, [`${offset}`], []])
+  return offset!
+}
+
+test("after kill -9 at any moment, a store has the entries and the offset of one commit", async (t) => {
+  const folder = newFolder(t)
+  let previous = 0
+  let journals = 0
+  for (const delayMs of [undefined, 0, 20, 50, undefined, 100]) {
+    const child = spawn(process.execPath, [writer, folder], { stdio: ["ignore", "pipe", "inherit"] })
+    const exited = once(child, "exit")
+    // The second commit starts after the first one was written.
+    for (let lines = ""; lines.split("\n").length < 3; ) lines += await once(child.stdout, "data")
+    const kill = () => child.kill("SIGKILL")
+    const watcher = watch(folder, (_, name) => delayMs === undefined && name === "s.journal" && kill())
+    if (delayMs !== undefined) setTimeout(kill, delayMs)
+    assert.deepEqual(await exited, [null, "SIGKILL"])
+    watcher.close()
+    if (existsSync(join(folder, "s.journal"))) journals++
+    const offset = await committedOffset(folder)
+    assert.ok(offset > previous)
+    previous = offset
+  }
+  assert.ok(journals > 0, "no kill has interrupted a journal")
+})
+
+test("a full disk is reported with the folder, and the store keeps a commit", {
+  skip: process.platform === "win32",
+}, async (t) => {
+  const folder = newFolder(t)
+  const command = ["-c", 'ulimit -f 12000 && exec "$@"', "sh", process.execPath, writer, folder, "grow"]
+  const { stdout, status, stderr } = spawnSync("sh", command, { encoding: "utf8", timeout: 60_000 })
+  assert.equal(status, 0, stderr)
+  assert.match(stdout, /STATE_DISK_FULL: .*Free space/)
+  assert.ok(stdout.includes(folder))
+  assert.ok((await committedOffset(folder)) > 1)
+})
+
+test("a large first restore is kept if it is finished or closed, and is not used after a crash", async (t) => {
+  for (const end of ["finish", "close", "crash"]) {
+    const folder = newFolder(t)
+    const before = await openDiskStore(folder)
+    before.store.writes.remembers = false
+    for (let key = 0; key < batchEntriesMax * 2.5; key++) before.store.bytes.put(`key ${key}`, "1")
+    before.commit(1)
+    assert.ok(before.store.isDraft)
+    if (end === "finish") await before.store.finishDraft()
+    assert.equal(before.store.bytes.get("key 0"), "1")
+    await before.store.close(end === "close")
+    if (end !== "crash") assert.equal(await committedOffset(folder), 1)
+    else {
+      const { store, offset } = await openDiskStore(folder)
+      assert.deepEqual([offset, store.bytes.get("key 0")], [undefined, undefined])
+      await store.close(false)
+    }
+  }
+})
