@@ -38,6 +38,7 @@ import { ottlaClientUnderFaults } from "./clients/ottla-client-under-faults.js"
 import { platformaticKafka } from "./clients/platformatic-kafka.js"
 import { readmeChecks } from "./clients/manual-clients.js"
 import { streamsWordCount } from "./clients/streams.js"
+import { streamsKafka } from "./clients/streams-kafka.js"
 import { toolsCompared } from "./clients/tools-compared.js"
 import { tap } from "./clients/tap.js"
 import { unknownOutcomes } from "./clients/unknown-outcomes.js"
@@ -112,6 +113,7 @@ const checks: readonly Check[] = [
   connectStandalone,
   streamsWordCount,
   ...streamsJavaChecks,
+  streamsKafka,
   renewalUnderLoad,
   tlsScan,
   securityQuotas,

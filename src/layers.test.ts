@@ -51,7 +51,7 @@ test("every folder of src is in a row", () => {
 const sockets = "http/sockets/"
 
 /** These files connect the published packages with the real environment. */
-const composingFiles = ["client/index.ts", "kafkajs/index.ts", "testing/real-world.ts"]
+const composingFiles = ["client/index.ts", "kafkajs/index.ts", "streams/index.ts", "testing/real-world.ts"]
 
 test("a file imports only its own folder and lower rows", () => {
   const violations: string[] = []

@@ -146,7 +146,7 @@ export class ClientCore implements AsyncDisposable {
       deliveryTimeoutMs: atLeastOne(limitOption("deliveryTimeoutMs", config.deliveryTimeoutMs, 120_000)),
       // By default a `sendAll` of any size succeeds as long as the brokers store records.
       limitsWaiting: config.deliveryTimeoutMs !== undefined && !(excludesWaiting in config),
-      isolatesRecords: isolatesRecords in config && kind === "producer",
+      isolatesRecords: isolatesRecords in config,
       maxBlockMs: limitOption("maxBlockMs", config.maxBlockMs, 60_000),
       requestTimeoutMs: this.#requestTimeoutMs,
       retryBackoffMs: this.#retryBackoffMs,
@@ -239,6 +239,14 @@ export class ClientCore implements AsyncDisposable {
       retryBackoffMs: this.#retryBackoffMs,
       maxBlockMs: limitOption("maxBlockMs", config.maxBlockMs, 60_000),
     }
+  }
+
+  /**
+   * The connections and the metadata, for stream applications.
+   * @internal
+   */
+  get cluster(): Cluster {
+    return this.#cluster
   }
 
   /** Number of producers and consumers that are not closed. */

@@ -21,7 +21,7 @@ import type { TlsOptions } from "./security-options.js"
 
 type Names<T> = Readonly<Record<keyof T, true>>
 
-const client: Names<ClientOptions> = {
+export const clientOptionNames: Names<ClientOptions> = {
   bootstrap: true,
   clientId: true,
   requestTimeoutMs: true,
@@ -140,7 +140,7 @@ const registry: Names<RegistryOptions> = {
 }
 
 const all = {
-  client,
+  client: clientOptionNames,
   producer,
   "transactional producer": transactionalProducer,
   consumer,

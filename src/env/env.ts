@@ -29,6 +29,11 @@ export interface Env {
     bytes: number,
     hash: string,
   ) => Promise<Buffer>
+  /**
+   * Calls a synchronous function and ends it if it takes longer than `limitMs`. Then it returns false, and no `catch`
+   * or `finally` of the function has run. A call starts a thread, so do much work in each. Undefined in the simulator.
+   */
+  readonly runWithin?: (limitMs: number, run: () => void) => boolean
   /** Only in the simulator: a point at which other work may run. Undefined in production. */
   readonly interleave?: (site: string) => Promise<void>
   /**

@@ -1,7 +1,21 @@
 /** `ottla/streams`: stream processing with the results of Kafka Streams, for Ottla and every other Kafka. */
+import type { LogLevel } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
+import { loadLmdb } from "../env/node/lmdb.js"
 import { TestDriver, type TestDriverOptions } from "./driver/test-driver.js"
 import type { Topology } from "./dsl/topology.js"
+import { StreamsCore } from "./runtime/core.js"
+import type { StreamsOptions } from "./runtime/options.js"
+
+/** An application that runs a topology with the brokers. Errors: ConfigError; TopologyError. */
+export class Streams extends StreamsCore {
+  constructor(topology: Topology, options: StreamsOptions) {
+    const env = createNodeEnv({ native: false, timersKeepAlive: true })
+    const to = (level: LogLevel) => (message: string, fields?: object) => env.log.log(level, message, { ...fields })
+    const logger = options.logger ?? { info: to("info"), warn: to("warn"), error: to("error") }
+    super(env, topology, { ...options, logger }, loadLmdb)
+  }
+}
 
 /** Runs a topology in the process, without a broker. It needs no closing. Errors: TopologyError. */
 export const testTopology = (topology: Topology, options?: TestDriverOptions): TestDriver =>
@@ -32,6 +46,8 @@ export type { DropReason, OperatorCounts } from "./engine/counts.js"
 export { type ErrorDecision, type ErrorPolicy, type Failure, StreamsError, TopologyError } from "./errors.js"
 export type { Output, ProcessorContext, Punctuation, StreamRecord } from "./operators/processor.js"
 export type { TopologyDescription } from "./plan/describe.js"
+export type { TaskId, TaskOwner } from "./runtime/group-protocol.js"
+export type { RestoreEvent, StreamsOptions, StreamsState } from "./runtime/options.js"
 export type { KeyRange, KeyValueReader, KeyValueStore } from "./stores/key-value-store.js"
 export type { StoreEntry } from "./stores/logged-store.js"
 export type { SessionStore, TimeRange, WindowReader, WindowStore } from "./stores/window-store.js"

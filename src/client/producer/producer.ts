@@ -175,6 +175,22 @@ export class Producer implements AsyncDisposable {
     return this.#settle(records, (record, delivery) => this.#accept(record, delivery, signal, refused))
   }
 
+  /**
+   * Like `send`, without a promise. `delivery.failed` may be called before this method returns.
+   * @internal
+   */
+  deliver(record: ProducerRecord, delivery: QueuedDelivery): void {
+    this.#accept(record, delivery, undefined, this.#whyNoMore())
+  }
+
+  /**
+   * Records wait for memory or for their topic.
+   * @internal
+   */
+  get hasWaiting(): boolean {
+    return !this.#waiting.isEmpty
+  }
+
   #settle(
     records: readonly ProducerRecord[],
     take: (record: ProducerRecord, delivery: QueuedDelivery) => void,

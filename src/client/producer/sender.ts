@@ -86,6 +86,8 @@ const refusedBeforeAppend: ReadonlySet<number> = new Set([
   Errors.UNSUPPORTED_COMPRESSION_TYPE,
   Errors.INVALID_RECORD,
 ])
+/** A single record causes them, and the whole batch is refused. */
+const aboutOneRecord: ReadonlySet<number> = new Set([Errors.INVALID_RECORD, Errors.INVALID_TIMESTAMP])
 /** Errors about the sequence number, producer id or epoch. */
 const sequenceErrors: ReadonlySet<number> = new Set([
   Errors.OUT_OF_ORDER_SEQUENCE_NUMBER,
@@ -467,7 +469,7 @@ export class Sender {
     if (!queue.landed(batch)) return
     // The topic may accept parts of the batch.
     const isTooLarge = errorCode === Errors.MESSAGE_TOO_LARGE
-    const hasInvalid = errorCode === Errors.INVALID_RECORD && this.options.isolatesRecords === true
+    const hasInvalid = aboutOneRecord.has(errorCode) && this.options.isolatesRecords === true
     if ((isTooLarge || hasInvalid) && batch.count > 1 && !batch.isExpired) {
       queue.refusesLargeBatches ||= isTooLarge
       this.#replace(queue, batch, batch.halves())

@@ -101,6 +101,19 @@ export class OpenTransaction implements Transaction {
     return this.#failure === undefined && this.#state !== "ended" ? this.parts.identity : undefined
   }
 
+  /** Why the transaction can only be aborted. */
+  get failure(): TransactionError | undefined {
+    return this.#failure
+  }
+
+  /**
+   * A record that is given directly to this producer belongs to the transaction. If it fails before it is in a batch,
+   * the transaction can still be committed.
+   */
+  get producer(): Producer {
+    return this.parts.producer
+  }
+
   get isVersion2(): boolean {
     return this.parts.isVersion2
   }
@@ -213,15 +226,16 @@ export class OpenTransaction implements Transaction {
     }
   }
 
-  sendOffsets(from: GroupConsumer | GroupOffsetsToSend): Promise<void> {
+  sendOffsets(from: GroupConsumer | GroupOffsetsToSend | OffsetsOfGroup): Promise<void> {
     const refused = this.#lateRefusal()
     return this.#awaitedAtEnd(refused === undefined ? this.#sendOffsets(from) : Promise.reject(refused))
   }
 
-  async #sendOffsets(from: GroupConsumer | GroupOffsetsToSend): Promise<void> {
+  async #sendOffsets(from: GroupConsumer | GroupOffsetsToSend | OffsetsOfGroup): Promise<void> {
     const { requests, identity, isVersion2 } = this.parts
     try {
-      const source = "transactional" in from ? from.transactional.offsets() : offsetsWithoutMember(from)
+      const source =
+        "transactional" in from ? from.transactional.offsets() : "isOurs" in from ? from : offsetsWithoutMember(from)
       if (source.offsets.length === 0) return
       this.#hasBegun = true
       await requests.commitOffsets(identity, source, isVersion2)

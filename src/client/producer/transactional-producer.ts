@@ -125,6 +125,14 @@ export class TransactionalProducer implements AsyncDisposable {
     return this.#begin()
   }
 
+  /**
+   * Like `begin`, for stream applications.
+   * @internal
+   */
+  open(): Promise<OpenTransaction> {
+    return this.#begin()
+  }
+
   async #begin(): Promise<OpenTransaction> {
     this.#check()
     if (this.#isBeginning || (this.#current?.isOpen === true && !this.#current.isAborting)) {

@@ -8,6 +8,7 @@ import { createLogger, type LoggerOptions } from "./logger.js"
 import { loadNative } from "./native.js"
 import { NodeNetwork } from "./network.js"
 import { nodeRandom } from "./random.js"
+import { runWithin } from "./run-within.js"
 import { NodeTimers } from "./timers.js"
 import { nodeTls } from "./tls.js"
 import { nodeWeb } from "./web.js"
@@ -32,5 +33,6 @@ export function createNodeEnv(options: NodeEnvOptions = {}): Env {
     tls: nodeTls,
     web: nodeWeb,
     pbkdf2: promisify(pbkdf2),
+    runWithin,
   }
 }

@@ -37,6 +37,12 @@ import {
 export interface ClassicMembershipOptions extends MembershipOptions {
   /** In order of preference, at least one. */
   readonly assignors: readonly GroupAssignor[]
+  /** For a group whose members are not consumers. `topics` are then only those that its leader watches. */
+  readonly otherProtocol?: {
+    readonly type: string
+    /** Undefined: the bytes are not a valid assignment. */
+    readAssignment(bytes: Buffer): Assignment | undefined
+  }
 }
 
 /**
@@ -48,7 +54,6 @@ type State = "outside" | "leading" | "syncing" | "inside" | "resting"
 
 type JoinAnswer = ResponseOf<typeof joinGroup>
 
-const protocolType = "consumer"
 const noGeneration = -1
 
 export class ClassicMembership implements Membership {
@@ -91,6 +96,10 @@ export class ClassicMembership implements Membership {
 
   get identity(): Identity {
     return { memberId: this.#memberId, epoch: this.#generationId }
+  }
+
+  get #protocolType(): string {
+    return this.options.otherProtocol?.type ?? "consumer"
   }
 
   get #isLeader(): boolean {
@@ -171,7 +180,7 @@ export class ClassicMembership implements Membership {
         rebalanceTimeoutMs,
         memberId: this.#memberId,
         groupInstanceId: instanceId,
-        protocolType,
+        protocolType: this.#protocolType,
         protocols: assignors.map((assignor) => ({
           name: assignor.name,
           metadata: assignor.subscription(subscription),
@@ -231,10 +240,11 @@ export class ClassicMembership implements Membership {
     if (!this.#isLeader) return
     // The memory of the response is reused, so the metadata is copied.
     const kept = members.map((member) => ({ ...member, metadata: Buffer.from(member.metadata) }))
-    const { topics, sessionTimeoutMs, rebalanceTimeoutMs } = this.options
+    const { topics, sessionTimeoutMs, rebalanceTimeoutMs, otherProtocol } = this.options
+    const subscribed = otherProtocol === undefined ? kept.flatMap(({ metadata }) => subscribedTopics(metadata)) : []
     this.#lead = {
       ...{ type: "lead", assignor, members: kept, isSkipped: skipAssignment },
-      topics: [...new Set([...topics, ...kept.flatMap(({ metadata }) => subscribedTopics(metadata))])],
+      topics: [...new Set([...topics, ...subscribed])],
       // After this time the other members or the coordinator stop waiting for the assignment.
       withinMs: Math.min(sessionTimeoutMs, rebalanceTimeoutMs),
     }
@@ -252,7 +262,7 @@ export class ClassicMembership implements Membership {
         generationId: this.#generationId,
         memberId: this.#memberId,
         groupInstanceId: instanceId,
-        protocolType,
+        protocolType: this.#protocolType,
         protocolName: this.#protocolName,
         assignments: [...this.#assignments],
       },
@@ -265,7 +275,7 @@ export class ClassicMembership implements Membership {
     this.#heardMs = nowMs
     switch (errorCode) {
       case Errors.NONE: {
-        const given = readAssignment(assignment)
+        const given = (this.options.otherProtocol?.readAssignment ?? readAssignment)(assignment)
         if (given === undefined) {
           this.#end(Errors.INCONSISTENT_GROUP_PROTOCOL, "the assignment of the group's leader cannot be read")
           break
@@ -290,7 +300,7 @@ export class ClassicMembership implements Membership {
 
   #take(given: Assignment, nowMs: number): void {
     // A leader that uses kafkajs assigns its own topics to all members, whatever they subscribe to.
-    const topics = new Set(this.options.topics)
+    const topics = new Set(this.options.otherProtocol === undefined ? this.options.topics : given.keys())
     const ignoredTopics = [...given.keys()].filter((topic) => !topics.has(topic))
     const own = new Map([...given].filter(([topic]) => topics.has(topic)))
     this.#state = "inside"

@@ -29,9 +29,25 @@ export interface ConsumerMembershipOptions extends MembershipOptions {
   readonly serverAssignor: string | null
   /** Undefined: no subscribed topic is known with this id. */
   topicNamed(topicId: Uuid): string | undefined
+  /** Returns the request of another protocol with the same rules. Default: ConsumerGroupHeartbeat. */
+  readonly heartbeat?: (heartbeat: Heartbeat) => Outgoing
 }
 
-type HeartbeatAnswer = ResponseOf<typeof consumerGroupHeartbeat>
+export type HeartbeatAnswer = Pick<
+  ResponseOf<typeof consumerGroupHeartbeat>,
+  "errorCode" | "errorMessage" | "memberEpoch" | "heartbeatIntervalMs" | "assignment"
+>
+
+export interface Heartbeat {
+  readonly memberEpoch: number
+  /** Also the fields that do not change must be sent. */
+  readonly sendsAll: boolean
+  /** Undefined: the coordinator knows them. */
+  readonly owned: { topicId: Uuid; partitions: number[] }[] | undefined
+  readonly timeoutMs: number
+  /** Returns the error code. */
+  answered(answer: HeartbeatAnswer, nowMs: number): number
+}
 
 interface Held extends TopicPartition {
   readonly topicId: Uuid
@@ -97,31 +113,30 @@ export class ConsumerMembership implements Membership {
   }
 
   #heartbeat(nowMs: number, sendsAll: boolean): Outgoing {
-    const { groupId, memberId, instanceId, rackId, rebalanceTimeoutMs, topics, serverAssignor } = this.options
-    const owned = sendsAll || this.#hasNews ? { topicPartitions: this.#ownedByTopic() } : {}
-    const all: Partial<RequestInputOf<typeof consumerGroupHeartbeat>> = sendsAll
-      ? {
-          instanceId,
-          rackId: rackId === "" ? null : rackId,
-          rebalanceTimeoutMs,
-          subscribedTopicNames: [...topics],
-          serverAssignor,
-        }
-      : // Heartbeats of a static member always contain its instance id.
-        { instanceId }
+    const owned = sendsAll || this.#hasNews ? this.#ownedByTopic() : undefined
     this.#sentMs = nowMs
     this.#hasNews = false
     this.#hasSentAll = true
-    const epoch = this.#epoch
-    return outgoing(
-      consumerGroupHeartbeat,
-      { groupId, memberId, memberEpoch: epoch, ...all, ...owned },
-      heartbeatTimeoutMs(this.options),
-      (answer, answeredMs) => {
-        if (epoch === this.#epoch && !this.#isResting) this.#onAnswer(answer, answeredMs)
+    const memberEpoch = this.#epoch
+    return this.#request({
+      ...{ memberEpoch, sendsAll, owned, timeoutMs: heartbeatTimeoutMs(this.options) },
+      answered: (answer, answeredMs) => {
+        if (memberEpoch === this.#epoch && !this.#isResting) this.#onAnswer(answer, answeredMs)
         return answer.errorCode
       },
-    )
+    })
+  }
+
+  #request(heartbeat: Heartbeat): Outgoing {
+    if (this.options.heartbeat !== undefined) return this.options.heartbeat(heartbeat)
+    const { groupId, memberId, instanceId, rackId, rebalanceTimeoutMs, topics, serverAssignor } = this.options
+    const { memberEpoch, sendsAll, owned, timeoutMs, answered } = heartbeat
+    const all: Partial<RequestInputOf<typeof consumerGroupHeartbeat>> = sendsAll
+      ? { rackId: rackId === "" ? null : rackId, rebalanceTimeoutMs, subscribedTopicNames: [...topics], serverAssignor }
+      : {}
+    // Heartbeats of a static member always contain its instance id.
+    const request = { groupId, memberId, memberEpoch, instanceId, ...all, ...(owned && { topicPartitions: owned }) }
+    return outgoing(consumerGroupHeartbeat, request, timeoutMs, answered)
   }
 
   #ownedByTopic(): { topicId: Uuid; partitions: number[] }[] {
@@ -269,16 +284,14 @@ export class ConsumerMembership implements Membership {
   }
 
   leave(): Outgoing | undefined {
-    const { groupId, memberId, instanceId, requestTimeoutMs } = this.options
+    const { instanceId, requestTimeoutMs } = this.options
     // The coordinator may have received a request to join although its response was lost.
     if (this.#sentMs === Number.NEGATIVE_INFINITY || this.failure !== undefined) return undefined
     const memberEpoch = instanceId === null ? leavingEpoch : leavingStaticEpoch
-    return outgoing(
-      consumerGroupHeartbeat,
-      { groupId, memberId, memberEpoch, instanceId },
-      requestTimeoutMs,
-      ({ errorCode }) => errorCode,
-    )
+    return this.#request({
+      ...{ memberEpoch, sendsAll: false, owned: undefined, timeoutMs: requestTimeoutMs },
+      answered: ({ errorCode }) => errorCode,
+    })
   }
 }
 

@@ -1,0 +1,114 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { inAppWorld } from "./fixtures/app-world.js"
+import { copy, wordCount } from "./fixtures/topologies.js"
+
+const topics = { lines: 2, counts: 1, copies: 1 }
+
+test("the first result is committed within half a second", () =>
+  inAppWorld({ topics }, async (t) => {
+    await t.sendLines(1)
+    const startMs = t.nowMs
+    const { app, states } = await t.start(
+      "a",
+      copy((line) => line),
+    )
+    await t.until("there is a result", async () => (await t.values("copies")).length === 1)
+    assert.ok(t.nowMs - startMs < 500, `it took ${t.nowMs - startMs} ms`)
+    await app.close()
+    assert.deepEqual(states, ["starting", "restoring", "running", "closing", "closed"])
+  }))
+
+test("an idle application has no transactions and no lag, and deletes its repartitioned records", () =>
+  inAppWorld({ topics }, async (t) => {
+    await t.start("a", wordCount())
+    await t.sendLines(20)
+    await t.counted()
+    await t.broker.passTime(1_000)
+    const offsetsEnd = async () => (await t.broker.offsetAt(-1, { topic: "__consumer_offsets" })).offset
+    const before = await offsetsEnd()
+    await t.broker.passTime(31_000)
+    assert.equal(await offsetsEnd(), before)
+    assert.deepEqual(
+      (await t.admin.groupLag("app")).map(({ lag }) => Number(lag)),
+      [0, 0, 0, 0],
+    )
+    const { name } = (await t.admin.listTopics()).find(({ name }) => name.endsWith("-repartition"))!
+    assert.deepEqual(await t.read(name), [])
+  }))
+
+test("totals are exact whenever the responses of the broker are lost for longer than a commit waits", async () => {
+  const options = { requestTimeoutMs: 400, producer: { maxBlockMs: 1_000, deliveryTimeoutMs: 1_000 } }
+  await inAppWorld({ topics, options }, async (t) => {
+    const { network } = t.broker.world
+    const { app, node, warnings } = await t.start("a", wordCount())
+    await t.sendLines(5)
+    await t.counted()
+    // The cut moves through all steps of a commit.
+    for (let afterMs = 0; afterMs < 30; afterMs++) {
+      await t.sendLines(3)
+      await t.broker.passTime(afterMs / 2)
+      network.cutLink(t.broker.node.name, node.name, false)
+      await t.broker.passTime(2_000)
+      network.heal()
+      await t.counted()
+      await t.broker.passTime(200)
+    }
+    assert.equal(app.state, "running")
+    assert.ok(warnings.filter((line) => line.includes("since the last commit")).length > 5)
+  })
+})
+
+test("a fenced producer is replaced, and with from latest no record is skipped", () =>
+  inAppWorld({ topics, options: { from: "latest", commitIntervalMs: 2_000 } }, async (t) => {
+    await t.send({ topic: "lines", value: "old" })
+    const a = await t.start("a", wordCount())
+    await t.shared([a], 4)
+    await t.admin.fenceProducers((await t.admin.listTransactions()).map(({ transactionalId }) => transactionalId))
+    await t.sendLines(10)
+    await t.counted()
+    assert.match(a.warnings.join(), /since the last commit is dropped/)
+  }))
+
+test("totals are exact through a crash of the broker", () =>
+  inAppWorld({ topics }, async (t) => {
+    t.sendSteadily(40)
+    await t.start("a", wordCount())
+    for (const afterMs of [500, 1_230, 2_070]) {
+      await t.broker.passTime(afterMs)
+      await t.broker.crash("power")
+    }
+    await t.stopSending()
+    await t.counted()
+  }))
+
+test("processing waits for a producer with little memory, and loses nothing", () =>
+  inAppWorld({ topics, options: { producer: { bufferBytes: 20_000 } } }, async (t) => {
+    await t.sendLines(2_000)
+    const a = await t.start(
+      "a",
+      copy((line) => line.padEnd(500)),
+    )
+    await t.until("all are copied", async () => (await t.values("copies")).length === 2_000)
+    assert.deepEqual(a.warnings, [])
+  }))
+
+test("closing commits the work of the last interval", () =>
+  inAppWorld({ topics, options: { processingGuarantee: "at_least_once" } }, async (t) => {
+    const stop = new AbortController()
+    const { app } = t.create(
+      "a",
+      copy((line) => line),
+    )
+    const ran = app.run(stop)
+    for (const count of [1, 2]) {
+      await t.send({ topic: "lines", partition: 0, value: "x" })
+      await t.until("it is copied", async () => (await t.values("copies")).length === count)
+    }
+    const committed = async () => (await t.admin.listGroupOffsets("app")).map(({ offset }) => offset)
+    assert.deepEqual(await committed(), [1n])
+    stop.abort()
+    await ran
+    assert.deepEqual(await committed(), [2n])
+    await assert.rejects(app.start(), { code: "CLOSED" })
+  }))

@@ -1,0 +1,203 @@
+/** Declares the options of a stream application, checks them and adds the defaults. */
+import { closestName } from "../../base/closest-name.js"
+import { isValidTopicName } from "../../base/ids.js"
+import { ConfigError } from "../../client/errors.js"
+import { clientOptionNames, refuseUnknownOptions } from "../../client/option-names.js"
+import {
+  type ClientOptions,
+  limitOption,
+  numberOption,
+  type TransactionalProducerConfig,
+} from "../../client/options.js"
+import type { ErrorPolicy } from "../errors.js"
+import type { RestoreProgress } from "../state/contract.js"
+
+/**
+ * "restoring": a task waits for its stores or offsets, while the others run. "rebalancing": the group has removed this
+ * process, which joins it again.
+ */
+export type StreamsState =
+  | "created"
+  | "starting"
+  | "restoring"
+  | "running"
+  | "rebalancing"
+  | "closing"
+  | "closed"
+  | "failed"
+
+export interface RestoreEvent extends RestoreProgress {
+  /** Sub-topology and partition, such as "1_0", or "global". */
+  readonly task: string
+  readonly isDone: boolean
+}
+
+export interface Endpoint {
+  readonly host: string
+  readonly port: number
+}
+
+export type StreamsProducerConfig = Omit<TransactionalProducerConfig, "transactionalId" | "acks" | "idempotent">
+
+export interface StreamsOptions extends ClientOptions {
+  /** Name of the group, and prefix of the internal topics. All processes of an application have the same. */
+  readonly applicationId: string
+  /** Default: "exactly_once" if the brokers support transactions. */
+  readonly processingGuarantee?: "exactly_once" | "at_least_once"
+  /** Default: 100, and 30,000 with "at_least_once". */
+  readonly commitIntervalMs?: number
+  /** Memory for updates of stores that wait for the next commit. 0: each update is sent. Default: 10 MiB per thread. */
+  readonly cacheBytes?: number
+  /** Where reading starts in partitions without a committed offset. Default: "earliest". */
+  readonly from?: "earliest" | "latest"
+  /** Default: "auto", which is "streams" (KIP-1071) if the brokers support it, and "classic" otherwise. */
+  readonly groupProtocol?: "auto" | "streams" | "classic"
+  /** Copies of each task's stores in other processes. Default: 0, or the setting of a streams group. */
+  readonly standbyReplicas?: number
+  /** Of the internal topics. Default: the broker's. */
+  readonly replicationFactor?: number
+  /** Tasks move after this time without a heartbeat. Default: 45,000, or the setting of a streams group. */
+  readonly sessionTimeoutMs?: number
+  /** How long a task waits for a topic without records while another one has some. -1: never. Default: 0. */
+  readonly maxTaskIdleMs?: number
+  /** The application stops if it cannot reach the brokers or cannot commit for this time. Default: 300,000. */
+  readonly taskTimeoutMs?: number
+  /** Where stores are kept. "disk" needs `stateDir` and the package lmdb. Default: "memory". */
+  readonly state?: "memory" | "disk"
+  /** Folder for stores, snapshots and the id of the process. Each process needs its own. Default: none. */
+  readonly stateDir?: string
+  /** Limit for all stores in the memory of a thread. Default: half of the heap limit. */
+  readonly stateMemoryBytes?: number
+  /** Limit for writes that wait for the disk. Default: 128 MiB per thread. */
+  readonly stateWriteBufferBytes?: number
+  /** The files of a task are deleted this long after it has moved. Default: 600,000. */
+  readonly stateCleanupDelayMs?: number
+  /** Stores and repartition topics that were removed from the topology on purpose. */
+  readonly removedStores?: readonly string[]
+  /** What happens to a record that has failed. Default: "stop". */
+  readonly onError?: ErrorPolicy
+  readonly deadLetterTopic?: string
+  /** Time limit of a function of the topology. Default: 30,000. */
+  readonly functionTimeoutMs?: number
+  /** After this time without records, stream time advances with the clock, so that windows close. Default: never. */
+  readonly idleTimeoutMs?: number
+  /** A record whose time is further ahead of the clock is an error. Default: 3,600,000. */
+  readonly futureMsMax?: number
+  /** "host:port" at which this process answers queries. The other processes learn it. */
+  readonly applicationServer?: string
+  readonly producer?: StreamsProducerConfig
+  readonly onStateChange?: (state: StreamsState, previous: StreamsState) => void
+  /** Called each second while stores are restored, and when they are complete. */
+  readonly onRestore?: (event: RestoreEvent) => void
+}
+
+const ownNames: Readonly<Record<Exclude<keyof StreamsOptions, keyof ClientOptions>, true>> = {
+  applicationId: true,
+  processingGuarantee: true,
+  commitIntervalMs: true,
+  cacheBytes: true,
+  from: true,
+  groupProtocol: true,
+  standbyReplicas: true,
+  replicationFactor: true,
+  sessionTimeoutMs: true,
+  maxTaskIdleMs: true,
+  taskTimeoutMs: true,
+  state: true,
+  stateDir: true,
+  stateMemoryBytes: true,
+  stateWriteBufferBytes: true,
+  stateCleanupDelayMs: true,
+  removedStores: true,
+  onError: true,
+  deadLetterTopic: true,
+  functionTimeoutMs: true,
+  idleTimeoutMs: true,
+  futureMsMax: true,
+  applicationServer: true,
+  producer: true,
+  onStateChange: true,
+  onRestore: true,
+}
+
+export type Settings = ReturnType<typeof settingsOf>
+
+/** Errors: ConfigError, which names the option. */
+export function settingsOf(options: StreamsOptions) {
+  refuseUnknown(options)
+  const { applicationId, onError = "stop", deadLetterTopic, stateDir, removedStores = [], producer = {} } = options
+  topicName("applicationId", applicationId)
+  if (deadLetterTopic !== undefined) topicName("deadLetterTopic", deadLetterTopic)
+  if (typeof onError !== "function") choice("onError", onError, ["stop", "skip", "deadLetter"])
+  if (onError === "deadLetter" && deadLetterTopic === undefined)
+    throw new ConfigError('onError: "deadLetter" needs the option deadLetterTopic')
+  if (options.state === "disk" && stateDir === undefined)
+    throw new ConfigError('state: "disk" needs the option stateDir')
+  if (!Array.isArray(removedStores)) throw new ConfigError("removedStores: it is not an array of names")
+  refuseUnknownOptions("transactional producer", producer)
+  for (const name of ["transactionalId", "acks", "idempotent"])
+    if (name in producer) throw new ConfigError(`producer: ${name} follows from processingGuarantee. Omit it`)
+  const optional = (name: keyof StreamsOptions, min: number, max?: number): number | undefined =>
+    options[name] === undefined ? undefined : limitOption(name, options[name] as number, 0, min, max)
+  const client: ClientOptions = Object.fromEntries(
+    Object.entries(options).filter(([name, value]) => value !== undefined && Object.hasOwn(clientOptionNames, name)),
+  )
+  return {
+    ...{ applicationId, client, producer, onError, deadLetterTopic, removedStores: removedStores as readonly string[] },
+    guarantee: choice("processingGuarantee", options.processingGuarantee, ["exactly_once", "at_least_once"]),
+    commitIntervalMs: optional("commitIntervalMs", 0),
+    cacheBytes: optional("cacheBytes", 0, Number.MAX_SAFE_INTEGER) ?? 10 << 20,
+    from: choice("from", options.from, ["earliest", "latest"]) ?? "earliest",
+    groupProtocol: choice("groupProtocol", options.groupProtocol, ["auto", "streams", "classic"]) ?? "auto",
+    standbyReplicas: optional("standbyReplicas", 0),
+    /** 0: the default of the broker. */
+    replicationFactor:
+      options.replicationFactor === undefined
+        ? 0
+        : numberOption("replicationFactor", options.replicationFactor, 1, 1, 2 ** 15 - 1),
+    sessionTimeoutMs: optional("sessionTimeoutMs", 1),
+    maxTaskIdleMs: optional("maxTaskIdleMs", -1) ?? 0,
+    taskTimeoutMs: optional("taskTimeoutMs", 1) ?? 300_000,
+    functionTimeoutMs: optional("functionTimeoutMs", 1) ?? 30_000,
+    idleTimeoutMs: optional("idleTimeoutMs", 1),
+    // Kafka's brokers refuse results that are further ahead (`message.timestamp.after.max.ms`).
+    futureMsMax: optional("futureMsMax", 0, Number.POSITIVE_INFINITY) ?? 3_600_000,
+    endpoint: endpointOf(options.applicationServer),
+    state: {
+      directory: stateDir,
+      storage: choice("state", options.state, ["memory", "disk"]),
+      memoryBytesMax: optional("stateMemoryBytes", 1, Number.POSITIVE_INFINITY),
+      writeBufferBytes: optional("stateWriteBufferBytes", 1, Number.POSITIVE_INFINITY),
+      cleanupDelayMs: optional("stateCleanupDelayMs", 0),
+    },
+  }
+}
+
+function refuseUnknown(options: StreamsOptions): void {
+  const names = Object.keys({ ...ownNames, ...clientOptionNames })
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined || names.includes(name)) continue
+    const closest = closestName(name, names)
+    const advice = closest === undefined ? `Its options are ${names.join(", ")}` : `Did you mean ${closest}?`
+    throw new ConfigError(`${name}: a stream application has no such option. ${advice}`)
+  }
+}
+
+function choice<const T extends string>(name: string, value: T | undefined, allowed: readonly T[]): T | undefined {
+  if (value === undefined || allowed.includes(value)) return value
+  throw new ConfigError(`${name}: "${String(value)}" is not one of ${allowed.join(", ")}`)
+}
+
+function topicName(name: string, value: unknown): void {
+  if (typeof value === "string" && isValidTopicName(value)) return
+  throw new ConfigError(`${name}: ${JSON.stringify(value)} is not a name of letters, digits, ".", "_" and "-"`)
+}
+
+function endpointOf(text: string | undefined): Endpoint | undefined {
+  if (text === undefined) return undefined
+  const match = /^(?:\[([^\]]+)\]|([^:[\]/\s]+)):(\d+)$/.exec(text)
+  const port = Number(match?.[3])
+  if (match === null || port < 1 || port > 65535)
+    throw new ConfigError(`applicationServer: "${text}" is not an address. Use host:port`)
+  return { host: match[1] ?? match[2]!, port }
+}

@@ -1,0 +1,272 @@
+/**
+ * Sends the records of all tasks of a thread with one producer, and commits them together with the offsets.
+ *
+ * Invariant: after `broken` or `failed`, nothing is committed before the next `open`.
+ */
+import { inBackground } from "../../client/background.js"
+import type { OffsetToCommit } from "../../client/consumer/group/offsets.js"
+import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ClientCore } from "../../client/core.js"
+import { ClientError, ClosedError } from "../../client/errors.js"
+import { isolatesRecords } from "../../client/options.js"
+import type { QueuedDelivery } from "../../client/producer/deliveries.js"
+import type { PartitionQueue } from "../../client/producer/partition-queue.js"
+import type { Producer, ProducerRecord } from "../../client/producer/producer.js"
+import type { OpenTransaction } from "../../client/producer/transaction.js"
+import type { TransactionalProducer } from "../../client/producer/transactional-producer.js"
+import type { Env } from "../../env/env.js"
+import type { OutputRecord } from "../engine/contract.js"
+import type { Group } from "./group.js"
+import type { Settings } from "./options.js"
+import type { Topics } from "./topics.js"
+
+export interface Origin {
+  readonly operator: string
+  readonly record: ConsumerRecord | undefined
+}
+
+export interface OutputEvents {
+  /** The record can never be stored. `isAborted`: its transaction cannot be committed without it. */
+  refused(error: ClientError, topic: string, origin: Origin | undefined, isAborted: boolean): void
+  /** Records are lost, so the work since the last commit must be repeated. */
+  broken(error: unknown): void
+}
+
+/** Errors that depend on the record or on the name of its topic. */
+const refusals: ReadonlySet<string> = new Set([
+  "RECORD_TOO_LARGE",
+  "MESSAGE_TOO_LARGE",
+  "RECORD_LIST_TOO_LARGE",
+  "INVALID_CONFIG",
+  "INVALID_RECORD",
+  "INVALID_TIMESTAMP",
+  "INVALID_TOPIC_EXCEPTION",
+  "POLICY_VIOLATION",
+  "MISSING_TOPIC",
+])
+/** Longer than the producer's default, because a task sends to many partitions. */
+const lingerMs = 10
+/** How long a topic that a function has chosen counts as missing before it is looked up again. */
+const missingMs = 30_000
+const missingTopicsMax = 1_000
+/** Added to the commit interval. It is how long the transaction of a killed process can delay readers. */
+const transactionSlackMs = 10_000
+/** The default of Kafka's `transaction.max.timeout.ms`. */
+const transactionTimeoutMsMax = 900_000
+
+class Sent implements QueuedDelivery {
+  queue: PartitionQueue | undefined
+
+  constructor(
+    private readonly session: Session,
+    readonly topic: string,
+    readonly operator: string | undefined,
+    readonly record: ConsumerRecord | undefined,
+  ) {}
+
+  delivered(_baseOffset: number, _index: number): void {}
+
+  failed(error: Error): void {
+    this.session.failed(error, this)
+  }
+}
+
+/** Shared by all records of one partition of a changelog. */
+class Logged extends Sent {
+  end = -1
+
+  override delivered(baseOffset: number, index: number): void {
+    if (baseOffset >= 0) this.end = Math.max(this.end, baseOffset + index + 1)
+  }
+}
+
+/** What belongs to one producer. */
+interface Session {
+  readonly owner: Producer | TransactionalProducer
+  producer: Producer | undefined
+  transaction: OpenTransaction | undefined
+  problem: unknown
+  failed(error: Error, sent: Sent): void
+}
+
+export class Output {
+  #session: Session | undefined
+  /** Existing topics. A changelog has its deliveries by partition. */
+  readonly #routes = new Map<string, (Logged | undefined)[] | null>()
+  /** By topic: until when. */
+  readonly #missing = new Map<string, number>()
+  /** Records that wait for the producer's memory or for their topic. While there are any, nothing is processed. */
+  #held: (readonly [ProducerRecord, Sent])[] = []
+  #heldHead = 0
+  #lookUp: Promise<void> | undefined
+  #transactionTimeoutMs: number
+  #firstSentMs: number | undefined
+  #isEnded = false
+
+  constructor(
+    private readonly env: Env,
+    private readonly client: ClientCore,
+    private readonly topics: Topics,
+    private readonly settings: Settings,
+    /** Undefined: at least once. */
+    private readonly transactionalId: string | undefined,
+    commitIntervalMs: number,
+    private readonly events: OutputEvents,
+  ) {
+    this.#transactionTimeoutMs = Math.min(commitIntervalMs + transactionSlackMs, transactionTimeoutMsMax)
+  }
+
+  /** Replaces the producer. When it resolves, the transaction of the previous one is committed or aborted. */
+  async open(): Promise<void> {
+    const openMs = this.env.clock.monotonicMs() - (this.#firstSentMs ?? Number.POSITIVE_INFINITY)
+    // Slow functions need longer transactions.
+    if (openMs > this.#transactionTimeoutMs)
+      this.#transactionTimeoutMs = Math.min(2 * this.#transactionTimeoutMs, transactionTimeoutMsMax)
+    const { client, transactionalId, topics } = this
+    await this.#closeProducer()
+    if (this.#isEnded) throw new ClosedError("the application")
+    const config = { lingerMs, ...this.settings.producer, [isolatesRecords]: true }
+    const { transactionTimeoutMs = this.#transactionTimeoutMs, ...plain } = config
+    const owner =
+      transactionalId === undefined
+        ? client.producer(plain)
+        : client.producer({ ...plain, transactionalId, transactionTimeoutMs })
+    const session: Session = {
+      ...{ owner, producer: "deliver" in owner ? owner : undefined, transaction: undefined, problem: undefined },
+      failed: (error, sent) => this.#failed(session, error, sent),
+    }
+    this.#session = session
+    this.#routes.clear()
+    for (const topic of topics.all) this.#routes.set(topic, topics.changelogs.has(topic) ? [] : null)
+    await this.#begin(session)
+  }
+
+  /** The brokers learn of a transaction only with its first record. */
+  async #begin(session: Session): Promise<void> {
+    this.#firstSentMs = undefined
+    if (!("open" in session.owner)) return
+    session.transaction = await session.owner.open()
+    session.producer = session.transaction.producer
+  }
+
+  send(output: OutputRecord, origin?: Origin): void {
+    const session = this.#session
+    if (session?.producer === undefined || session.problem !== undefined) return
+    const { topic, partition, key, value, timestamp, headers } = output
+    const record = { topic, partition, key, value, timestamp, headers: headers.length > 0 ? headers : undefined }
+    const route = this.#routes.get(topic)
+    const sent =
+      route && origin === undefined
+        ? (route[partition!] ??= new Logged(session, topic, undefined, undefined))
+        : new Sent(session, topic, origin?.operator, origin?.record)
+    this.#firstSentMs ??= this.env.clock.monotonicMs()
+    if (route === undefined || this.isFull) this.#held.push([record as ProducerRecord, sent])
+    else session.producer.deliver(record as ProducerRecord, sent)
+  }
+
+  get isFull(): boolean {
+    return this.#held.length > 0 || this.#session?.producer?.hasWaiting !== false
+  }
+
+  /** Gives held records to the producer while it has memory. */
+  drain(): void {
+    const session = this.#session
+    while (this.#heldHead < this.#held.length && session?.producer?.hasWaiting === false) {
+      const [record, sent] = this.#held[this.#heldHead]!
+      const { topic } = record
+      const isMissing = (this.#missing.get(topic) ?? 0) > this.env.clock.monotonicMs()
+      if (!isMissing && !this.#routes.has(topic)) return this.#lookFor(session, topic)
+      this.#heldHead++
+      if (isMissing) sent.failed(new ClientError("MISSING_TOPIC", `the topic ${topic} does not exist`, false))
+      else session.producer.deliver(record, sent)
+    }
+    if (this.#heldHead > 0 && this.#heldHead === this.#held.length) this.#dropHeld()
+  }
+
+  #dropHeld(): void {
+    this.#held = []
+    this.#heldHead = 0
+  }
+
+  #lookFor(session: Session, topic: string): void {
+    if (this.#lookUp !== undefined) return
+    const found = (missing: readonly string[]) => {
+      if (this.#missing.size >= missingTopicsMax) this.#missing.clear()
+      if (missing.length === 0) this.#routes.set(topic, null)
+      else this.#missing.set(topic, this.env.clock.monotonicMs() + missingMs)
+    }
+    this.#lookUp = this.topics
+      .missingOf([topic])
+      .then(found, (error: unknown) => this.#broken(session, error))
+      .finally(() => (this.#lookUp = undefined))
+    inBackground(this.env, "looking for a topic", this.#lookUp)
+  }
+
+  #failed(session: Session, error: Error, { topic, operator, record }: Sent): void {
+    if (session !== this.#session) return
+    const isAborted = session.transaction?.failure !== undefined
+    if (!(error instanceof ClientError) || error.retriable || !refusals.has(error.code))
+      return this.#broken(session, error)
+    this.events.refused(error, topic, operator === undefined ? undefined : { operator, record }, isAborted)
+  }
+
+  #broken(session: Session, error: unknown): void {
+    if (session !== this.#session || session.problem !== undefined) return
+    session.problem = session.transaction?.failure ?? error
+    this.#dropHeld()
+    this.events.broken(session.problem)
+  }
+
+  /** The application stops: nothing more is sent or committed. */
+  halt(error: unknown): void {
+    if (this.#session !== undefined) this.#session.problem ??= error
+    this.#dropHeld()
+  }
+
+  async #flush(session: Session): Promise<void> {
+    do {
+      this.drain()
+      await this.#lookUp
+      await session.producer!.flush()
+    } while (this.isFull && session === this.#session && session.problem === undefined)
+    if (session !== this.#session) throw new ClosedError("the application")
+    if (session.problem !== undefined) throw session.problem
+  }
+
+  /** Stores all records, then commits. After an error, call `open`: a transaction may or may not be committed. */
+  async commit(group: Group, offsets: readonly OffsetToCommit[]): Promise<void> {
+    const session = this.#session
+    if (session === undefined) throw new ClosedError("the application")
+    const { transaction } = session
+    if (transaction === undefined) {
+      await this.#flush(session)
+      return group.commit(offsets)
+    }
+    if (session.problem !== undefined) throw session.problem
+    await Promise.all([transaction.sendOffsets(group.forTransaction(offsets)), this.#flush(session)])
+    await transaction.commit()
+    await this.#begin(session)
+  }
+
+  /** Returns the offset after the last stored record since the previous call. Undefined: there was none. */
+  takeEnd(changelog: string, partition: number): number | undefined {
+    const logged = this.#routes.get(changelog)?.[partition]
+    if (logged === undefined || logged.end < 0) return undefined
+    const { end } = logged
+    logged.end = -1
+    return end
+  }
+
+  /** Drops the records that are not stored, and aborts the transaction. */
+  close(): Promise<void> {
+    this.#isEnded = true
+    return this.#closeProducer()
+  }
+
+  async #closeProducer(): Promise<void> {
+    const owner = this.#session?.owner
+    this.#session = undefined
+    this.#dropHeld()
+    if (owner !== undefined) await ("deliver" in owner ? owner.close({ timeoutMs: 0 }) : owner.close())
+  }
+}

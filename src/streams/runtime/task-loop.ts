@@ -1,0 +1,364 @@
+/**
+ * Runs the active tasks of a thread in short slices, commits their work, and repeats it after a failure.
+ *
+ * Invariant: no operator runs while a commit, a recovery or a change of tasks is in progress.
+ */
+import { inBackground } from "../../client/background.js"
+import { AuthenticationError, ClientError } from "../../client/errors.js"
+import { thrownText } from "../../client/thrown-text.js"
+import type { Timer } from "../../env/env.js"
+import { recordText, StreamsError } from "../errors.js"
+import type { SlotParts, TaskSlot } from "./task-slot.js"
+
+export interface LoopEvents {
+  /** A task has started or stopped. */
+  changed(): void
+  failed(error: unknown): void
+}
+
+/** After this time or this number of records, the event loop handles heartbeats, responses and timers. */
+const sliceMs = 10
+const sliceRecords = 20_000
+/** How often the loop looks whether the producer has memory again, or whether a topic has reached its end. */
+const pollMs = 5
+/** The wall clock can be changed while a timer runs, so it is read at least this often. */
+const wallCheckMs = 10_000
+const recoveryPauseMsMax = 1_000
+
+/** A repetition would end with the same error. */
+const isFinal = (error: unknown): boolean =>
+  !(error instanceof ClientError) ||
+  error instanceof StreamsError ||
+  error instanceof AuthenticationError ||
+  /AUTH|^TLS|^UNSUPPORTED|^INVALID_(CONFIG|TRANSACTION_TIMEOUT)|METADATA_TOO_LARGE/.test(error.code)
+
+export class TaskLoop {
+  /** The active tasks, in the order of their next turns. */
+  readonly #slots = new Set<TaskSlot>()
+  #queue: Promise<void> = Promise.resolve()
+  #busy = 0
+  #isComing = false
+  #timer: Timer | undefined
+  #timerDueMs = Number.POSITIVE_INFINITY
+  /** Operators have run since the last commit. */
+  #isDirty = false
+  #committedMs = Number.NEGATIVE_INFINITY
+  #punctuationWallMs = Number.POSITIVE_INFINITY
+  #hasGlobalTables = false
+  /** Why the work since the last commit must be repeated. */
+  #problem: unknown
+  /** Failures since the last commit. */
+  #failures = 0
+  #failingSinceMs = 0
+  #failedMs = 0
+  /** The task whose operators are running. */
+  #working: TaskSlot | undefined
+  #isPaused = false
+  #isEnded = false
+  #endPause: (() => void) | undefined
+
+  constructor(
+    private readonly parts: SlotParts,
+    private readonly commitIntervalMs: number,
+    private readonly events: LoopEvents,
+  ) {}
+
+  get size(): number {
+    return this.#slots.size
+  }
+
+  /** Opens the producer, which ends the transaction of an earlier process with the same id. */
+  begin(): void {
+    void this.#alone(() => this.#openOutput())
+  }
+
+  globalTablesLoaded(): void {
+    this.#hasGlobalTables = true
+    this.stir()
+  }
+
+  add(slot: TaskSlot): void {
+    this.#slots.add(slot)
+    // After a recovery that is in progress.
+    void this.#queue.then(() => this.#prepare(slot))
+  }
+
+  #prepare(slot: TaskSlot): void {
+    if (!this.#slots.has(slot) || this.#isEnded || this.#isPaused) return
+    slot.stop()
+    slot.prepare().then(() => this.stir(), this.events.failed)
+  }
+
+  /** `isLost`: the work of all tasks is dropped. Otherwise it is committed first. */
+  remove(slots: readonly TaskSlot[], isLost: boolean): Promise<void> {
+    return this.#alone(async () => {
+      if (!isLost) await this.#commit()
+      else if (this.#isDirty) this.#problem ??= new ClientError("REMOVED", "the group has removed this member", true)
+      for (const slot of slots) {
+        this.#slots.delete(slot)
+        slot.stop()
+      }
+    })
+  }
+
+  /** Starts these tasks again at their committed offsets. */
+  restart(slots: readonly TaskSlot[]): void {
+    void this.#alone(async () => {
+      await this.#commit()
+      if (this.#problem === undefined) for (const slot of slots) this.#prepare(slot)
+    })
+  }
+
+  broken(error: unknown): void {
+    this.#problem ??= error
+    void this.#alone(async () => {})
+  }
+
+  /** An asynchronous function has finished. */
+  woken(): void {
+    this.#isDirty = true
+    this.stir()
+  }
+
+  /** Runs `work` after all earlier ones, and then a recovery if one is needed. Does not reject. */
+  #alone(work: () => Promise<void>): Promise<void> {
+    this.#busy++
+    const run = async () => {
+      if (!this.#isEnded) await work()
+      if (!this.#isEnded && !this.#isPaused && this.#problem !== undefined) await this.#recover()
+    }
+    this.#queue = this.#queue
+      .then(run)
+      .catch(this.events.failed)
+      .finally(() => {
+        this.#busy--
+        this.stir()
+      })
+    return this.#queue
+  }
+
+  stir(): void {
+    if (this.#isComing || this.#isEnded) return
+    this.#isComing = true
+    this.parts.env.timers.soon(() => {
+      this.#isComing = false
+      if (this.#busy > 0 || this.#isEnded || this.#isPaused) return
+      try {
+        this.#step()
+      } catch (error) {
+        this.events.failed(error)
+      }
+    })
+  }
+
+  #wakeIn(delayMs: number): void {
+    const { clock, timers } = this.parts.env
+    const dueMs = clock.monotonicMs() + delayMs
+    if (dueMs >= this.#timerDueMs || this.#isEnded) return
+    this.#timer?.cancel()
+    this.#timerDueMs = dueMs
+    this.#timer = timers.after(Math.max(1, delayMs), () => {
+      this.#timerDueMs = Number.POSITIVE_INFINITY
+      this.stir()
+    })
+  }
+
+  #step(): void {
+    const { env, output, local } = this.parts
+    if (!this.#hasGlobalTables || this.#slots.size === 0) return
+    output.drain()
+    const { backlog } = local
+    if (backlog !== undefined)
+      inBackground(
+        env,
+        "waiting for the disk",
+        backlog.then(() => this.stir()),
+      )
+    else if (output.isFull) this.#wakeIn(pollMs)
+    else {
+      let hasStarted = false
+      this.#limited(() => {
+        hasStarted = this.#startTasks()
+        this.#process()
+        this.#punctuate()
+      })
+      if (hasStarted) this.events.changed()
+    }
+    const commitInMs = this.#committedMs + this.commitIntervalMs - env.clock.monotonicMs()
+    if (!this.#isDirty) return
+    if (commitInMs <= 0 || local.needsCommit) void this.#alone(() => this.#commit())
+    else this.#wakeIn(commitInMs)
+  }
+
+  #startTasks(): boolean {
+    const ready = [...this.#slots].filter((slot) => slot.canStart)
+    for (const slot of ready) {
+      this.#working = slot
+      slot.start()
+      this.#isDirty = true
+    }
+    return ready.length > 0
+  }
+
+  #process(): void {
+    const { env, output, local } = this.parts
+    const endMs = env.clock.monotonicMs() + sliceMs
+    let turns = [...this.#slots]
+    for (let records = 0; turns.length > 0; )
+      for (const slot of turns.splice(0)) {
+        this.#working = slot
+        const count = slot.task === undefined || this.#isEnded ? 0 : slot.turn(slot.task)
+        if (count === 0) {
+          if (slot.isWaiting) this.#wakeIn(pollMs)
+          continue
+        }
+        this.#isDirty = true
+        records += count
+        turns.push(slot)
+        const mustPause = output.isFull || local.needsCommit || local.backlog !== undefined
+        if (!mustPause && records < sliceRecords && env.clock.monotonicMs() < endMs) continue
+        this.#continueAfter(slot)
+        turns = []
+        break
+      }
+  }
+
+  /** The next slice begins with the task that follows this one. */
+  #continueAfter(last: TaskSlot): void {
+    for (const slot of [...this.#slots]) {
+      this.#slots.delete(slot)
+      this.#slots.add(slot)
+      if (slot === last) break
+    }
+    this.stir()
+  }
+
+  #punctuate(): void {
+    const { clock } = this.parts.env
+    const previousWallMs = this.#punctuationWallMs
+    this.#punctuationWallMs = Number.POSITIVE_INFINITY
+    for (const slot of this.#slots) {
+      this.#working = slot
+      if (slot.task !== undefined) this.#punctuationWallMs = Math.min(this.#punctuationWallMs, slot.task.punctuate())
+      this.#isDirty ||= slot.hasSent
+    }
+    const wallMs = clock.wallMs()
+    if (wallMs >= previousWallMs || this.#punctuationWallMs !== previousWallMs) this.#isDirty = true
+    if (this.#punctuationWallMs < Number.POSITIVE_INFINITY)
+      this.#wakeIn(Math.min(this.#punctuationWallMs - wallMs, wallCheckMs))
+  }
+
+  /** Runs operators, and ends a function that does not return. */
+  #limited(run: () => void): void {
+    const { env, settings } = this.parts
+    if (env.runWithin === undefined) return run()
+    if (env.runWithin(settings.functionTimeoutMs + sliceMs, run)) return
+    const { operator = `of task ${this.#working?.name}`, record } = this.#working?.task?.activity ?? {}
+    // The work may have ended in the middle of a write, so these stores must not be saved.
+    void this.#working?.state.close({ keep: false })
+    throw new StreamsError(
+      "FUNCTION_TIMED_OUT",
+      `the operator ${operator} has not returned within functionTimeoutMs = ${settings.functionTimeoutMs} for ` +
+        `${recordText(record)}. Look for an endless loop in its function, or raise the limit`,
+      undefined,
+      { kind: "process", operator, record, error: new Error("the function has not returned") },
+    )
+  }
+
+  async #commit(): Promise<void> {
+    const { env, output, group } = this.parts
+    if (this.#problem !== undefined) return
+    const running = [...this.#slots].flatMap((slot) => (slot.task === undefined ? [] : { slot, task: slot.task }))
+    const flushes: (void | Promise<void>)[] = []
+    this.#limited(() => {
+      for (const { slot, task } of running) {
+        this.#working = slot
+        const flushed = task.flush()
+        // A later task may throw before this one is awaited.
+        flushed?.catch(() => {})
+        flushes.push(flushed)
+      }
+    })
+    await Promise.all(flushes)
+    if (this.#isEnded) return
+    this.#isDirty = false
+    const offsets = running.map(({ slot, task }) => slot.offsets(task))
+    const all = offsets.flat()
+    const startMs = env.clock.monotonicMs()
+    try {
+      if (all.length > 0) await output.commit(group, all)
+    } catch (error) {
+      this.#problem ??= error
+      return
+    }
+    if (this.#isEnded) return
+    running.forEach(({ slot }, index) => slot.committed(offsets[index]!))
+    if (all.length === 0) return
+    this.#failures = 0
+    // At least half of the interval is left for work, however long a commit takes.
+    this.#committedMs = Math.max(startMs, env.clock.monotonicMs() - this.commitIntervalMs / 2)
+  }
+
+  /**
+   * Drops the work since the last commit. If that commit had an unknown outcome, the next producer settles it, and
+   * the tasks find the result in the offsets and changelogs.
+   */
+  async #recover(): Promise<void> {
+    const problem = this.#problem
+    if (isFinal(problem)) throw problem
+    const message = "the work since the last commit is dropped, and the tasks continue at their committed offsets"
+    this.parts.env.log.log("warn", message, { error: thrownText(problem) })
+    for (const slot of this.#slots) slot.stop()
+    this.events.changed()
+    await this.#afterFailure(problem)
+    await this.#openOutput()
+    this.#problem = undefined
+    this.#isDirty = false
+    for (const slot of this.#slots) this.#prepare(slot)
+  }
+
+  async #openOutput(): Promise<void> {
+    while (!this.#isEnded)
+      try {
+        return await this.parts.output.open()
+      } catch (error) {
+        if (isFinal(error)) throw error
+        await this.#afterFailure(error)
+      }
+  }
+
+  /** Pauses longer after each failure. Throws if they have lasted for `taskTimeoutMs`. */
+  async #afterFailure(error: unknown): Promise<void> {
+    const { env, settings } = this.parts
+    const nowMs = env.clock.monotonicMs()
+    // Without a later commit there is no proof of success. But a failure after a long time is a new one.
+    if (this.#failures++ === 0 || nowMs - this.#failedMs > settings.taskTimeoutMs) this.#failingSinceMs = nowMs
+    this.#failedMs = nowMs
+    if (nowMs - this.#failingSinceMs >= settings.taskTimeoutMs) {
+      const message = `nothing could be committed within taskTimeoutMs = ${settings.taskTimeoutMs}`
+      throw new StreamsError("TIMED_OUT", `${message}: ${thrownText(error)}`, error)
+    }
+    if (this.#failures === 1 || this.#isEnded) return
+    await new Promise<void>((resolve) => {
+      const timer = env.timers.after(Math.min(recoveryPauseMsMax, 25 * 2 ** this.#failures), resolve)
+      this.#endPause = () => {
+        timer.cancel()
+        resolve()
+      }
+    })
+  }
+
+  /** Processes nothing more and commits. Resolves with the reason if the commit has failed. */
+  async finish(): Promise<unknown> {
+    this.#isPaused = true
+    if (![...this.#slots].some(({ task }) => task !== undefined)) return undefined
+    await this.#alone(() => this.#commit())
+    return this.#problem
+  }
+
+  end(): void {
+    this.#isEnded = true
+    this.#timer?.cancel()
+    this.#endPause?.()
+  }
+}

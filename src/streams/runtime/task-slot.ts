@@ -1,0 +1,261 @@
+/**
+ * One task in a thread: its stores, and while it is active its input and its operators.
+ *
+ * Invariant: the operators run only on stores that are the result of exactly the records before their offsets.
+ */
+import type { Fetcher } from "../../client/consumer/fetcher.js"
+import type { OffsetToCommit } from "../../client/consumer/group/offsets.js"
+import type { Position } from "../../client/consumer/position.js"
+import type { ConsumerRecord } from "../../client/consumer/record.js"
+import { UnreadableError } from "../../client/errors.js"
+import type { Env } from "../../env/env.js"
+import type { RunningTask, TaskHost, TaskOffset, TaskOptions } from "../engine/contract.js"
+import { Task } from "../engine/task.js"
+import { StreamsError } from "../errors.js"
+import type { Plan, Subtopology } from "../plan/plan.js"
+import type { LocalState, TaskState } from "../state/contract.js"
+import type { Group } from "./group.js"
+import { taskName } from "./group-protocol.js"
+import type { Settings } from "./options.js"
+import type { Output } from "./output.js"
+import type { Topics } from "./topics.js"
+
+/** A task of this process, for metrics and queries. */
+export interface LocalTask {
+  /** Such as "1_0". */
+  readonly name: string
+  readonly subtopology: Subtopology
+  readonly partition: number
+  /** "leaving": the task has moved. Its stores are kept for a moment, because it may come back. */
+  readonly role: "active" | "standby" | "leaving"
+  readonly state: TaskState
+  /** Undefined: the task is not active, or it is being restored. */
+  readonly task: RunningTask | undefined
+  /** Records that are not processed yet, by source topic. Undefined: not known. */
+  readonly lag: ReadonlyMap<string, number | undefined>
+}
+
+export interface SlotParts {
+  readonly env: Env
+  readonly plan: Plan
+  readonly settings: Settings
+  readonly topics: Topics
+  readonly fetcher: Fetcher
+  readonly group: Group
+  readonly output: Output
+  readonly local: LocalState
+  readonly host: Omit<TaskHost, "send" | "bytes">
+  readonly taskOptions: TaskOptions
+}
+
+interface Input {
+  readonly position: Position
+  /** Before the first commit: where reading has started. */
+  committed: TaskOffset | undefined
+  /** Since when it has had no records, while the task waits for it. */
+  idleSinceMs: number | undefined
+}
+
+/** Records of one topic that are decoded at a time, and records that a task processes before the next one's turn. */
+const turnRecords = 500
+/** Decompressed records may be much larger than the fetched bytes. */
+const turnBytes = 1 << 20
+
+export class TaskSlot implements LocalTask {
+  readonly name: string
+  readonly state: TaskState
+  role: LocalTask["role"] = "leaving"
+  /** When the task was revoked. */
+  leftMs = 0
+  task: RunningTask | undefined
+  /** The task has records, and waits for another topic. */
+  isWaiting = false
+  /** It has sent records since the last commit. */
+  hasSent = false
+  readonly #inputs = new Map<string, Input>()
+  /** With `from: "latest"`, a second attempt must start where the first one did. */
+  readonly #starts = new Map<string, number>()
+  #attempt = 0
+  #isRestored = false
+
+  constructor(
+    private readonly parts: SlotParts,
+    readonly subtopology: Subtopology,
+    readonly partition: number,
+  ) {
+    this.name = taskName({ subtopology: subtopology.id, partition })
+    this.state = parts.local.open(subtopology, partition)
+  }
+
+  get lag(): Map<string, number | undefined> {
+    return new Map(
+      [...this.#inputs].map(([topic, { position }]) => {
+        const { lag } = position
+        return [topic, lag === undefined ? undefined : lag + (this.task?.buffered(topic) ?? 0)]
+      }),
+    )
+  }
+
+  /** A source topic has got the partition of this task. */
+  get lacksInput(): boolean {
+    const inputs = this.parts.topics.inputsOf(this.subtopology, this.partition)
+    return this.task !== undefined && inputs.length > this.#inputs.size
+  }
+
+  /** Resolves when `start` may be called, or after `stop`. */
+  async prepare(): Promise<void> {
+    const { topics, group, fetcher, settings } = this.parts
+    const { subtopology, partition } = this
+    const attempt = ++this.#attempt
+    const isCurrent = () => attempt === this.#attempt
+    try {
+      await topics.known(subtopology, partition)
+      const inputs = topics.inputsOf(subtopology, partition).map((topic) => ({ topic, partition }))
+      // The offsets come first. When they are stable, no former owner can commit, and so the changelogs are complete.
+      const offsets = await group.committed(inputs, isCurrent)
+      if (!isCurrent()) return
+      for (const { topic, offset, metadata } of offsets) {
+        const reset = subtopology.sourceTopics.includes(topic) ? settings.from : "earliest"
+        const position = fetcher.add(topic, partition, offset >= 0 ? offset : (this.#starts.get(topic) ?? reset))
+        const committed = offset >= 0 ? { topic, offset: BigInt(offset), metadata } : undefined
+        this.#inputs.set(topic, { position, committed, idleSinceMs: undefined })
+      }
+      await this.state.restore()
+      this.#isRestored = isCurrent()
+    } catch (error) {
+      // A member that the group has removed is about to lose this task.
+      if (isCurrent() && group.isMember) throw error
+    }
+  }
+
+  get canStart(): boolean {
+    if (this.task !== undefined || !this.#isRestored) return false
+    return [...this.#inputs.values()].every(({ position }) => position.fetchOffset !== undefined)
+  }
+
+  start(): void {
+    const { plan, host, output, local, taskOptions } = this.parts
+    const committed = [...this.#inputs.values()].flatMap((input) => input.committed ?? [])
+    for (const [topic, input] of this.#inputs) {
+      input.committed ??= { topic, offset: BigInt(input.position.offset), metadata: "" }
+      this.#starts.set(topic, input.position.offset)
+    }
+    const own: TaskHost = {
+      ...host,
+      bytes: (store) => local.globalBytes(store) ?? this.state.bytes(store),
+      send: (record, origin) => {
+        this.hasSent = true
+        output.send(record, origin)
+      },
+    }
+    this.task = new Task(plan, this.subtopology, this.partition, own, taskOptions, committed)
+  }
+
+  /** Processes some records. Returns how many, and at least 1 if only offsets without records were passed. */
+  turn(task: RunningTask): number {
+    let hasRead = false
+    let hasRecords = false
+    for (const [topic, input] of this.#inputs) {
+      if (input.position.hasNext && task.buffered(topic) < turnRecords) {
+        task.add(topic, decode(input.position))
+        hasRead = true
+      }
+      if (task.buffered(topic) === 0) continue
+      hasRecords = true
+      input.idleSinceMs = undefined
+    }
+    if (!hasRecords) for (const input of this.#inputs.values()) input.idleSinceMs = undefined
+    if (hasRead) this.parts.fetcher.stir()
+    this.isWaiting = false
+    const count = task.process(turnRecords, (topic) => {
+      const waits = this.#waitsFor(topic, hasRecords)
+      this.isWaiting ||= waits && hasRecords
+      return waits
+    })
+    return Math.max(count, hasRead ? 1 : 0)
+  }
+
+  #waitsFor(topic: string, hasRecords: boolean): boolean {
+    const { maxTaskIdleMs } = this.parts.settings
+    const input = this.#inputs.get(topic)
+    if (input === undefined) return false
+    if (input.position.hasBuffered) return true
+    if (maxTaskIdleMs < 0) return false
+    if (input.position.lag !== 0) return true
+    if (maxTaskIdleMs === 0 || !hasRecords) return false
+    const nowMs = this.parts.env.clock.monotonicMs()
+    input.idleSinceMs ??= nowMs
+    return nowMs - input.idleSinceMs < maxTaskIdleMs
+  }
+
+  /**
+   * The offsets to commit after `flush`. There are none if nothing has happened. A task that has only sent records
+   * repeats its offsets, because only their commit shows that the group still has this member.
+   */
+  offsets(task: RunningTask): OffsetToCommit[] {
+    const own = task.offsets((topic) => {
+      const offset = this.#inputs.get(topic)?.position.offset ?? -1
+      return offset < 0 ? undefined : BigInt(offset)
+    })
+    let isChanged = this.hasSent
+    const offsets = [...this.#inputs].map(([topic, { committed }]) => {
+      const { offset, metadata } = own.find((each) => each.topic === topic) ?? committed!
+      isChanged ||= offset !== committed!.offset
+      return { topic, partition: this.partition, offset: Number(offset), leaderEpoch: -1, metadata }
+    })
+    return isChanged ? offsets : []
+  }
+
+  committed(offsets: readonly OffsetToCommit[]): void {
+    const ends = new Map<string, number>()
+    for (const { name } of this.subtopology.changelogTopics) {
+      const end = this.parts.output.takeEnd(name, this.partition)
+      if (end !== undefined) ends.set(name, end)
+    }
+    this.state.committed(ends)
+    this.hasSent = false
+    for (const { topic, offset, metadata } of offsets)
+      this.#inputs.get(topic)!.committed = { topic, offset: BigInt(offset), metadata }
+  }
+
+  /** The records of repartition topics that are no longer needed. */
+  get processed(): { topic: string; partition: number; before: bigint }[] {
+    return this.subtopology.repartitionSourceTopics.flatMap(({ name: topic }) => {
+      const { committed, position } = this.#inputs.get(topic) ?? {}
+      const isNew = committed !== undefined && committed.offset > Math.max(0, position!.logStartOffset)
+      return isNew ? { topic, partition: this.partition, before: committed.offset } : []
+    })
+  }
+
+  /** Ends reading and processing, and drops everything since the last commit. */
+  stop(): void {
+    this.#attempt++
+    for (const topic of this.#inputs.keys()) this.parts.fetcher.remove(topic, this.partition)
+    this.#inputs.clear()
+    const { task } = this
+    this.task = undefined
+    this.#isRestored = this.hasSent = this.isWaiting = false
+    if (task === undefined) return
+    task.close()
+    this.state.rollBack()
+  }
+}
+
+/** Errors: StreamsError for a damaged batch, after the records before it were returned. */
+function decode(position: Position): ConsumerRecord[] {
+  const records: ConsumerRecord[] = []
+  try {
+    for (let bytes = 0; records.length < turnRecords && bytes < turnBytes; ) {
+      const record = position.next()
+      if (record === undefined) break
+      records.push(record)
+      if (record.value !== null) bytes += record.value.length
+    }
+  } catch (error) {
+    if (records.length > 0) return records
+    if (!(error instanceof UnreadableError)) throw error
+    const advice = `To skip it, set the offset of the application's group to ${error.nextOffset}`
+    throw new StreamsError(error.code, error.message.replace(/To skip this.*/, advice), error)
+  }
+  return records
+}

@@ -1,0 +1,250 @@
+/**
+ * One member of an application, with its own connections, stores, producer and tasks.
+ *
+ * It shares nothing with other threads, so it can run in a worker.
+ */
+import { inputTopicsOf } from "../../assignment/streams-topology.js"
+import type { Admin } from "../../client/admin/admin.js"
+import { Fetcher } from "../../client/consumer/fetcher.js"
+import { within } from "../../client/consumer/group/waiting.js"
+import { ClientCore } from "../../client/core.js"
+import { thrownText } from "../../client/thrown-text.js"
+import type { Env, Timer } from "../../env/env.js"
+import { OperatorCounts } from "../engine/counts.js"
+import { StreamsError } from "../errors.js"
+import type { Plan } from "../plan/plan.js"
+import type { LocalState } from "../state/contract.js"
+import { openLocalState } from "../state/local-state.js"
+import { chooseFeatures, type Features } from "./features.js"
+import { Group } from "./group.js"
+import type { RestoreEvent, Settings, StreamsState } from "./options.js"
+import { Output } from "./output.js"
+import { type ProcessId, processIdIn } from "./process-id.js"
+import { handleRefusal } from "./refused-records.js"
+import { TaskLoop } from "./task-loop.js"
+import { TaskSet } from "./task-set.js"
+import type { SlotParts } from "./task-slot.js"
+import { Topics } from "./topics.js"
+
+export interface ThreadOptions {
+  /** From 0. */
+  readonly index: number
+  /** `loadLmdb` of `env/node/lmdb.ts`. */
+  readonly loadLmdb: (() => unknown) | undefined
+  /** Default: the id in the state folder, or a new one. */
+  readonly process?: ProcessId
+}
+
+export interface ThreadEvents {
+  /** `state` may have changed. */
+  changed(): void
+  restoring(event: RestoreEvent): void
+  /** The application must stop. The receiver calls `close`. */
+  failed(error: unknown): void
+}
+
+/** Shorter than the client's default, because the start needs several rounds of metadata. */
+const retryBackoffMs = 25
+/** Memory for fetched records. A partition holds up to two responses. */
+const inputBytes = 64 << 20
+const partitionBytesMin = 16 << 10
+const partitionBytesMax = 1 << 20
+/** A task learns that a topic is empty only when a fetch ends. */
+const fetchWaitMs = 250
+/** How often records of repartition topics are deleted, and new partitions are looked for. */
+const housekeepingMs = 30_000
+/** Time limit of the last commit. */
+const closingMs = 30_000
+
+export class StreamThread {
+  readonly counts = new Map<string, OperatorCounts>()
+  readonly topics: Topics
+  /** They are set during `start`. */
+  features: Features | undefined
+  parts: SlotParts | undefined
+  tasks: TaskSet | undefined
+  readonly #client: ClientCore
+  readonly #admin: Admin
+  /** With the logger of the options. */
+  readonly env: Env
+  #local: LocalState | undefined
+  #loop: TaskLoop | undefined
+  #starting: Promise<unknown> | undefined
+  #housekeeping: Timer | undefined
+  #unreachableSinceMs: number | undefined
+  #hasFailed = false
+  #isClosed = false
+
+  constructor(
+    env: Env,
+    private readonly plan: Plan,
+    private readonly settings: Settings,
+    private readonly options: ThreadOptions,
+    private readonly events: ThreadEvents,
+  ) {
+    const client = { clientId: settings.applicationId, retryBackoffMs, ...settings.client }
+    // A source or internal topic must never be created with the defaults of the broker.
+    this.#client = new ClientCore(env, { ...client, allowAutoTopicCreation: false })
+    this.env = this.#client.cluster.env
+    this.#admin = this.#client.admin({ timeoutMs: Math.min(settings.taskTimeoutMs, 60_000) })
+    this.topics = new Topics(this.env, this.#client.cluster, this.#admin, plan, settings)
+  }
+
+  get state(): Extract<StreamsState, "starting" | "restoring" | "running" | "rebalancing"> {
+    return this.tasks?.state ?? "starting"
+  }
+
+  start(): void {
+    this.#starting = this.#start().catch((error: unknown) => this.#fail(error))
+  }
+
+  readonly #countsOf = (operator: string): OperatorCounts => {
+    let counts = this.counts.get(operator)
+    if (counts === undefined) this.counts.set(operator, (counts = new OperatorCounts()))
+    return counts
+  }
+
+  readonly #fail = (error: unknown): void => {
+    if (this.#hasFailed || this.#isClosed) return
+    this.#hasFailed = true
+    this.#loop?.end()
+    this.parts?.output.halt(error)
+    this.events.failed(error)
+  }
+
+  async #start(): Promise<void> {
+    const { env, plan, settings, options } = this
+    const { cluster } = this.#client
+    await this.topics.check()
+    const features = await chooseFeatures(cluster, settings)
+    if (this.#isClosed) return
+    this.features = features
+    const local = await openLocalState(env, cluster, plan, {
+      ...{ ...settings.state, thread: options.index, isTransactional: features.isTransactional },
+      ...{ loadLmdb: options.loadLmdb, onError: settings.onError, counts: this.#countsOf, failed: this.#fail },
+    })
+    this.#local = local
+    const process = options.process ?? (await processIdIn(env, settings.state.directory, settings.applicationId))
+    if (this.#isClosed) return
+    const { loop, tasks, parts } = this.#assemble(features, local, process)
+    loop.begin()
+    local.loadGlobalTables().then(() => tasks.globalTablesLoaded(), this.#fail)
+    this.#housekeeping = env.timers.after(housekeepingMs, () => this.#keepHouse(parts, tasks))
+    if (plan.subtopologies.length === 0) tasks.assign([])
+    else parts.group.join(features.protocol).catch(this.#fail)
+  }
+
+  #assemble({ isTransactional }: Features, local: LocalState, process: ProcessId) {
+    const { env, plan, settings, topics, events } = this
+    const { cluster } = this.#client
+    const { index } = this.options
+    const commitIntervalMs = settings.commitIntervalMs ?? (isTransactional ? 100 : 30_000)
+    const transactionalId = isTransactional ? `${settings.applicationId}-${process.id}-${index}` : undefined
+    const output: Output = new Output(env, this.#client, topics, settings, transactionalId, commitIntervalMs, {
+      broken: (error) => loop.broken(error),
+      refused: (error, topic, origin, isAborted) => {
+        try {
+          handleRefusal({ error, topic, origin, isAborted }, settings, output, this.#countsOf, env.clock.wallMs())
+        } catch (stop) {
+          this.#fail(stop)
+        }
+      },
+    })
+    const group = new Group(env, cluster, this.#admin, topics, settings, process, index, {
+      assign: (assigned) => tasks.assign(assigned),
+      revoke: (revoked, isLost) => tasks.revoke(revoked, isLost),
+      failed: this.#fail,
+    })
+    const inputsMax = Math.max(...plan.subtopologies.map((each) => inputTopicsOf(each).length))
+    const fetching = {
+      ...{ ...cluster.options, maxWaitMs: fetchWaitMs, minBytes: 1, maxBytes: 50 << 20, rackId: "" },
+      ...{ isReadCommitted: isTransactional, checkCrcs: true, resetTo: "earliest" as const },
+      // With a common limit, other partitions could use the memory of one that a task waits for.
+      bufferBytes: Number.POSITIVE_INFINITY,
+      get partitionMaxBytes() {
+        const share = Math.floor(inputBytes / 2 / Math.max(1, loop.size * inputsMax))
+        return Math.max(partitionBytesMin, Math.min(partitionBytesMax, share))
+      },
+    }
+    const fetcher = new Fetcher(env, cluster, fetching, { arrived: () => loop.stir(), failed: this.#fail })
+    const { onError, deadLetterTopic, functionTimeoutMs, idleTimeoutMs, futureMsMax } = settings
+    const cacheBytes = () => Math.ceil(settings.cacheBytes / Math.max(1, loop.size))
+    const parts: SlotParts = {
+      ...{ env, plan, settings, topics, fetcher, group, output, local },
+      taskOptions: { cacheBytes, onError, deadLetterTopic, functionTimeoutMs, idleTimeoutMs, futureMsMax },
+      host: {
+        partitionCount: (topic) => topics.partitionCount(topic),
+        wallMs: () => env.clock.wallMs(),
+        after: (delayMs, run) => env.timers.after(delayMs, run),
+        pause: (delayMs) => new Promise((resolve) => env.timers.after(delayMs, resolve)),
+        wake: () => loop.woken(),
+        counts: this.#countsOf,
+      },
+    }
+    const loop: TaskLoop = new TaskLoop(parts, commitIntervalMs, { changed: () => tasks.report(), failed: this.#fail })
+    const tasks: TaskSet = new TaskSet(parts, loop, events)
+    this.parts = parts
+    this.#loop = loop
+    this.tasks = tasks
+    return { loop, tasks, parts }
+  }
+
+  #keepHouse(parts: SlotParts, tasks: TaskSet): void {
+    const { env } = this
+    const { cluster } = this.#client
+    this.#housekeeping = env.timers.after(housekeepingMs, () => this.#keepHouse(parts, tasks))
+    const processed = tasks.processed
+    const notDeleted = (error: unknown) =>
+      env.log.log("debug", "processed records of repartition topics are not deleted yet", { error: thrownText(error) })
+    if (processed.length > 0) this.#admin.deleteRecords(processed).catch(notDeleted)
+    cluster.onRefreshed(() => {
+      if (this.#isClosed) return
+      this.#watchBrokers(cluster.failure)
+      if (tasks.all.length > 0) this.topics.learn()
+      parts.group.stir()
+      tasks.keepHouse()
+    })
+    cluster.refresh()
+  }
+
+  #watchBrokers(failure: unknown): void {
+    const { taskTimeoutMs } = this.settings
+    const nowMs = this.env.clock.monotonicMs()
+    this.#unreachableSinceMs = failure === undefined ? undefined : (this.#unreachableSinceMs ?? nowMs)
+    if (nowMs - (this.#unreachableSinceMs ?? nowMs) < taskTimeoutMs) return
+    const message = `the brokers were not reachable for taskTimeoutMs = ${taskTimeoutMs}: ${thrownText(failure)}`
+    this.#fail(new StreamsError("TIMED_OUT", message, failure))
+  }
+
+  /** Commits unless the thread has failed, leaves the group and saves the stores. Does not reject. */
+  async close(): Promise<void> {
+    const { env } = this
+    const finished = this.#hasFailed ? undefined : this.#loop?.finish()
+    if (finished !== undefined) {
+      let problem: unknown = `it has taken more than ${closingMs} ms`
+      await within(
+        env,
+        closingMs,
+        finished.then((reason) => (problem = reason)),
+      )
+      if (problem !== undefined && !this.#hasFailed)
+        env.log.log("warn", "the last commit has failed, so the next start repeats some records", {
+          error: thrownText(problem),
+        })
+    }
+    this.#isClosed = true
+    this.#housekeeping?.cancel()
+    this.#loop?.end()
+    this.topics.close()
+    this.tasks?.close()
+    const { parts } = this
+    parts?.fetcher.close()
+    // Others take the tasks sooner if the transaction is aborted first.
+    await parts?.output.close()
+    await Promise.all([parts?.group.close(), parts?.local.close()])
+    await this.#client.close()
+    if (parts !== undefined) return
+    await this.#starting
+    await this.#local?.close()
+  }
+}

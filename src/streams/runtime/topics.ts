@@ -1,0 +1,188 @@
+/** Checks and creates the topics of an application, and keeps their numbers of partitions. */
+import {
+  type ConfiguredTopics,
+  configureTopics,
+  type InternalTopic,
+  inputTopicsOf,
+  type SubtopologyTopics,
+} from "../../assignment/streams-topology.js"
+import { zeroUuid } from "../../base/ids.js"
+import type { Admin } from "../../client/admin/admin.js"
+import type { CallOptions } from "../../client/admin/routing.js"
+import type { Cluster } from "../../client/cluster.js"
+import { BrokerError, ClosedError } from "../../client/errors.js"
+import type { Env } from "../../env/env.js"
+import { Errors, errorByCode } from "../../protocol/errors.js"
+import { metadata } from "../../protocol/messages/metadata.js"
+import { StreamsError } from "../errors.js"
+import type { Plan } from "../plan/plan.js"
+import type { Settings } from "./options.js"
+import { refuseOrphans } from "./orphans.js"
+
+/** How long a broker may need to create a topic automatically. */
+const creationMs = 3_000
+const creationPauseMs = 50
+
+export const missingSources = (detail: string): StreamsError =>
+  new StreamsError("MISSING_SOURCE_TOPICS", `${detail} Create them (ottla topic create NAME), or correct their names`)
+
+export const wrongPartitions = (detail: string): StreamsError =>
+  new StreamsError(
+    "TOPICS_NOT_COPARTITIONED",
+    `${detail.replace(/\.$/, "")}. ${
+      detail.startsWith("Existing topic")
+        ? "State belongs to its partition. Use another applicationId, or run ottla streams reset"
+        : "Topics that are joined need the same number. Call repartition() on one side before the join"
+    }`,
+  )
+
+export class Topics {
+  /** As the group needs them. */
+  readonly subtopologies: readonly SubtopologyTopics[]
+  readonly sources: readonly string[]
+  readonly changelogs: ReadonlySet<string>
+  readonly #sinks: readonly string[]
+  readonly #internal: readonly string[]
+  /** All topics of the plan, and the dead-letter topic. */
+  readonly all: readonly string[]
+  readonly #counts = new Map<string, number>()
+  #isClosed = false
+
+  constructor(
+    private readonly env: Env,
+    private readonly cluster: Cluster,
+    private readonly admin: Admin,
+    private readonly plan: Plan,
+    private readonly settings: Settings,
+  ) {
+    const replicated = (topic: InternalTopic) => ({
+      ...topic,
+      replicationFactor: topic.replicationFactor || settings.replicationFactor,
+    })
+    this.subtopologies = plan.subtopologies.map((each) => ({
+      ...each,
+      repartitionSourceTopics: each.repartitionSourceTopics.map(replicated),
+      changelogTopics: each.changelogTopics.map(replicated),
+    }))
+    const unique = (names: readonly (string | undefined)[]) => [...new Set(names)].filter((name) => name !== undefined)
+    const { subtopologies, globalTables } = plan
+    this.sources = unique(subtopologies.flatMap(({ sourceTopics }) => sourceTopics))
+    this.changelogs = new Set(subtopologies.flatMap(({ changelogTopics }) => changelogTopics.map(({ name }) => name)))
+    this.#sinks = unique([...subtopologies.flatMap(({ sinkTopics }) => sinkTopics), settings.deadLetterTopic])
+    this.#internal = [
+      ...subtopologies.flatMap(({ repartitionSinkTopics }) => repartitionSinkTopics),
+      ...this.changelogs,
+    ]
+    this.all = unique([...this.sources, ...globalTables.map(({ topic }) => topic), ...this.#sinks, ...this.#internal])
+  }
+
+  /** Undefined: not a topic of the plan, or not known yet. */
+  partitionCount(topic: string): number | undefined {
+    return this.#counts.get(topic)
+  }
+
+  async #list(limit: CallOptions = {}): Promise<Map<string, number>> {
+    const listed = await this.admin.listTopics({ includeInternal: true, ...limit })
+    return new Map(listed.flatMap(({ name, partitions }) => (partitions > 0 ? [[name, partitions]] : [])))
+  }
+
+  /** Errors: StreamsError if the application cannot run with the topics that exist; those of the admin client. */
+  async check(): Promise<void> {
+    const existing = await this.#list()
+    const global = this.plan.globalTables.map(({ topic }) => topic).filter((topic) => !existing.has(topic))
+    if (global.length > 0) throw missingSources(`Source topics ${global.join(", ")} are missing.`)
+    this.#configure(existing)
+    await refuseOrphans(this.admin, this.settings, [...existing.keys()], new Set(this.all))
+    const absent = this.#sinks.filter((topic) => !existing.has(topic))
+    const [missing] = absent.length === 0 ? [] : await this.missingOf(absent)
+    if (missing !== undefined)
+      throw new StreamsError(
+        "MISSING_SINK_TOPICS",
+        `the application writes to the topic ${missing}, which does not exist. Run: ottla topic create ${missing}`,
+      )
+    // Only topics that exist: a missing one makes the cluster wait before its next request.
+    for (const topic of this.all) if (existing.has(topic) || absent.includes(topic)) this.cluster.topic(topic)
+  }
+
+  #configure(existing: ReadonlyMap<string, number>): Extract<ConfiguredTopics, { taskCounts: unknown }> {
+    const configured = configureTopics(this.subtopologies, (topic) => existing.get(topic))
+    if (!("detail" in configured)) return configured
+    throw (configured.status === "missingSourceTopics" ? missingSources : wrongPartitions)(configured.detail)
+  }
+
+  /** Creates the missing internal topics. Returns the number of tasks by sub-topology. Errors: as `check`. */
+  async create(withinMs: number): Promise<ReadonlyMap<string, number>> {
+    const limit = { timeoutMs: Math.ceil(withinMs / 2) }
+    const { missing, taskCounts } = this.#configure(await this.#list(limit))
+    const wanted = missing.map((topic) => ({ ...topic, replicationFactor: topic.replicationFactor || undefined }))
+    for (const { name, error } of wanted.length === 0 ? [] : await this.admin.createTopics(wanted, limit)) {
+      if (error === undefined || error.code === "TOPIC_ALREADY_EXISTS") continue
+      if (error.retriable) throw error
+      throw new StreamsError("MISSING_INTERNAL_TOPICS", `the topic ${name} cannot be created: ${error.message}`, error)
+    }
+    return taskCounts
+  }
+
+  /** Lets the broker create these topics, if it may. Returns those that do not exist. Errors: BrokerError. */
+  async missingOf(topics: readonly string[]): Promise<string[]> {
+    const { clock, timers } = this.env
+    const { allowAutoTopicCreation = true } = this.settings.client
+    const endMs = clock.monotonicMs() + (allowAutoTopicCreation ? creationMs : 0)
+    for (;;) {
+      const answer = await this.cluster.askAny(metadata, {
+        topics: topics.map((name) => ({ topicId: zeroUuid, name })),
+        allowAutoTopicCreation,
+        includeClusterAuthorizedOperations: false,
+        includeTopicAuthorizedOperations: false,
+      })
+      const missing = answer.topics.filter(({ partitions }) => partitions.length === 0)
+      const denied = missing.find(({ errorCode }) => errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
+      if (denied !== undefined) throw new BrokerError(denied.errorCode, `topic ${denied.name}`)
+      const mayAppear = missing.some(({ errorCode }) => errorByCode(errorCode)?.retriable === true)
+      if (!mayAppear || clock.monotonicMs() >= endMs) return missing.map(({ name }) => name ?? "")
+      await new Promise<void>((resolve) => timers.after(creationPauseMs, resolve))
+    }
+  }
+
+  /** Takes the numbers of partitions from the last metadata. Returns the topics that it lacks. */
+  learn(): string[] {
+    return this.all.filter((topic) => {
+      const count = this.cluster.topic(topic)?.partitions.length ?? 0
+      if (count > 0) this.#counts.set(topic, count)
+      return count === 0
+    })
+  }
+
+  /** The topics that a task reads. A source topic can have fewer partitions than the others. */
+  inputsOf(subtopology: SubtopologyTopics, partition: number): string[] {
+    return inputTopicsOf(subtopology).filter((topic) => partition < (this.#counts.get(topic) ?? 0))
+  }
+
+  /** Resolves when the metadata has all topics and the partition of this task. Errors: StreamsError, ClosedError. */
+  async known(subtopology: SubtopologyTopics, partition: number): Promise<void> {
+    const { cluster, env, settings } = this
+    const endMs = env.clock.monotonicMs() + settings.taskTimeoutMs
+    for (;;) {
+      if (this.#isClosed) throw new ClosedError("the application")
+      const missing = this.learn()
+      if (missing.length === 0 && this.inputsOf(subtopology, partition).length > 0) return
+      if (env.clock.monotonicMs() >= endMs) {
+        const what = missing.length > 0 ? `the topics ${missing.join(", ")}` : `partition ${partition} of its topics`
+        const why = cluster.failure instanceof Error ? cluster.failure.message : "Create them again"
+        const within = `within taskTimeoutMs = ${settings.taskTimeoutMs}`
+        throw new StreamsError(
+          "TIMED_OUT",
+          `task ${subtopology.id}_${partition} has not found ${what} ${within}. ${why}`,
+        )
+      }
+      await new Promise<void>((resolve) => {
+        cluster.onRefreshed(resolve)
+        cluster.refresh()
+      })
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+}
