@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Writer } from "../base/writer.js"
+import { join, topologyOf } from "../coordinator/group/streams/fixtures/requests.js"
 import { GroupMember } from "../node/fixtures/group-member.js"
 import { batchOf, produceRequest } from "../node/fixtures/broker-world.js"
 import { createNodeEnv } from "../env/node/index.js"
@@ -11,6 +12,7 @@ import { consumerProtocolAssignment } from "../protocol/messages/consumer-protoc
 import { findCoordinator } from "../protocol/messages/find-coordinator.js"
 import { metadata } from "../protocol/messages/metadata.js"
 import { produce } from "../protocol/messages/produce.js"
+import { streamsGroupHeartbeat } from "../protocol/messages/streams-group-heartbeat.js"
 import { type Broker, createBroker, simulate } from "./index.js"
 
 async function overTcp(broker: Broker): Promise<WireClient> {
@@ -174,4 +176,14 @@ test("if records are acknowledged before they are on disk, a simulation finds th
     },
   )
   await assert.rejects(losing, /^SimulationError: seed \d+: \d+ is lost\n(.*\n)*.*power cut/)
+})
+
+test("a streams group gets its tasks without a delay, and is described with their partitions", async () => {
+  await using broker = await createBroker({ port: 0, topics: { t: 2 } })
+  const wire = await overTcp(broker)
+  await coordinated(broker, wire)
+  await wire.send(streamsGroupHeartbeat, 0, join("g", "m", topologyOf({ sourceTopics: ["t"] })))
+  const { state, members } = await broker.until.groupStable("g")
+  assert.deepEqual([state, members[0]!.assignment], ["Stable", [{ topic: "t", partitions: [0, 1] }]])
+  wire.close()
 })

@@ -3,7 +3,9 @@ import { test } from "node:test"
 import { inThreeNodes } from "../../client/admin/fixtures/admin-world.js"
 import { ClientCore } from "../../client/core.js"
 import { Lookup } from "../../client/lookup.js"
+import { join as streamsJoin, topologyOf } from "../../coordinator/group/streams/fixtures/requests.js"
 import { batchOf } from "../../node/fixtures/broker-world.js"
+import { streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.js"
 import { type ConsoleCaller, inConsoleWorld } from "../fixtures/console-world.js"
 import type { Shared, UserClients } from "../handler.js"
 import type { OffsetMove } from "../shared/groups.js"
@@ -292,3 +294,14 @@ test("the facts of a list grow with the commits, give the results of the pages, 
     assert.ok(pauses >= ids.length / 3, `${pauses} pauses`)
     lookup.close()
   }))
+
+test("a streams group has a page with its members, their partitions and the lag", () =>
+  inWorld(
+    async (c) => {
+      const request = streamsJoin("g", "m", topologyOf({ sourceTopics: ["t"] }))
+      await c.g.t.client.send(streamsGroupHeartbeat, 0, request)
+      const { type, state, lag, members } = await describe(c)
+      assert.deepEqual([type, state, lag, members![0]!.partitions.length], ["streams", "Stable", 6, 2])
+    },
+    { "group.streams.initial.rebalance.delay.ms": "0" },
+  ))
