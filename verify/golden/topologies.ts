@@ -6,7 +6,7 @@ import * as streams from "../../src/streams/index.js"
 import { type Expression, evaluate, type StepDescription, withKey } from "./cases.js"
 import { processed } from "./processors.js"
 
-type AnyCodec = streams.Codec<unknown>
+type AnyCodec = streams.Codec<NonNullable<unknown>>
 type AnyStream = Stream<string, unknown>
 type AnyTable = Table<string, unknown>
 type Grouped = streams.GroupedStream<string, unknown>
@@ -154,7 +154,7 @@ export class CaseTopology {
         return next(stream.toTable(this.#stored(step, from.value)))
       case "process":
       case "processValues":
-        return next(processed(stream as Stream<string, string>, step), text)
+        return next(processed(stream as Stream<string, string | null>, step), text)
       case "groupByKey":
         return next(stream.groupByKey({ name: step.name, value: from.value }))
       case "groupBy":
@@ -170,7 +170,7 @@ export class CaseTopology {
       default: {
         const joiner = (left: unknown, right: unknown, key: unknown) =>
           evaluate(step.value, withKey(key, { left, right }))
-        const options =
+        const options: object =
           other.node instanceof GlobalTable
             ? { on: ofRecord(step.on) }
             : {
@@ -213,7 +213,8 @@ export class CaseTopology {
       }
       default: {
         const joiner = (left: unknown, right: unknown) => evaluate(step.value, { left, right })
-        const on = step.foreignKey === undefined ? {} : { on: (value: unknown) => evaluate(step.foreignKey, { value }) }
+        const on: object =
+          step.foreignKey === undefined ? {} : { on: (value: unknown) => evaluate(step.foreignKey, { value }) }
         const other = this.#flows.get(step.with)!.node as AnyTable
         return next(
           table[step.op as "outerJoin"](other, joiner, { ...this.#stored(step, typeOf(step)), ...on }),

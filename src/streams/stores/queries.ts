@@ -30,7 +30,8 @@ export function findStore(
     ...plan.subtopologies.flatMap((subtopology) => subtopology.stores.map((store) => ({ store, subtopology }))),
     ...plan.globalTables.map(({ store }) => ({ store, subtopology: undefined })),
   ].filter(({ store }) => store.spec.kind !== "internal")
-  const spec = what instanceof Table ? what.table.store : what instanceof GlobalTable ? what.store : (what as StoreSpec | string)
+  const spec =
+    what instanceof Table ? what.table.store : what instanceof GlobalTable ? what.store : (what as StoreSpec | string)
   if (spec === undefined)
     throw new TopologyError(
       `the table ${(what as TableOf<unknown, unknown>).table.node.name} cannot be queried. Give it the option \`store\``,

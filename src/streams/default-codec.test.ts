@@ -1,0 +1,34 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import fc from "fast-check"
+import { defaultCodec } from "./default-codec.js"
+
+const { encode, decode } = defaultCodec.binary
+
+test("the default codec returns every supported value as it was", () => {
+  const values = fc.anything({ withBigInt: true, withDate: true, withMap: true, withSet: true, stringUnit: "grapheme" })
+  // JSON has no -0 and no property that is undefined.
+  const comparable = (value: unknown) =>
+    JSON.stringify(value, (_, part) =>
+      part instanceof Map || part instanceof Set
+        ? [part.constructor.name, ...part]
+        : typeof part === "bigint"
+          ? `${part}n`
+          : part,
+    )
+  fc.assert(
+    fc.property(values, (value) => comparable(decode(encode(value))) === comparable(value)),
+    { seed: 1, numRuns: 500 },
+  )
+  const mixed = { at: new Date(5), $: { $: "Date" }, bytes: Buffer.of(255), none: Number.NaN, ["__proto__"]: [1n] }
+  assert.deepEqual(decode(encode(mixed)), mixed)
+})
+
+test("the default codec writes a string as UTF-8, and refuses what it could not restore", () => {
+  assert.deepEqual(defaultCodec.encode("ÿ1"), Buffer.from("ÿ1"))
+  const cycle: unknown[] = []
+  cycle.push(cycle)
+  assert.throws(() => encode(cycle), /contains itself/)
+  assert.throws(() => encode({ at: new URL("http://host") }), /class URL cannot be stored without a codec/)
+  assert.throws(() => encode([() => {}]), /a function cannot be stored/)
+})
