@@ -99,7 +99,8 @@ async function outputsOf(
 
 const lenientText: streams.Codec<string> = { encode: (text) => text, decode: (bytes) => bytes.toString("utf8") }
 
-const isFinal = ({ topology }: GoldenCase): boolean => topology.some(({ emit }) => emit === "close")
+const isFinal = ({ topology }: GoldenCase): boolean =>
+  topology.some(({ emit, kind }) => emit === "close" && kind !== "session")
 
 /** Java shows a timestamp only for some kinds of stores. It lists windows by key, except those for final results. */
 function listed(entries: Iterable<streams.StoreEntry<unknown, unknown>>, java: unknown, isByKey = false): Shown[] {
@@ -133,13 +134,21 @@ function answerOf(
 }
 
 /**
- * Leaves out what a restore does not use: for buffers the timestamps and the order of different keys, and for the sides
- * of joins the records without a value and the sequence numbers.
+ * Leaves out what a restore does not use: for buffers the timestamps and the order of different keys, for versioned
+ * stores the refused writes, and for the sides of joins the records without a value and the sequence numbers.
  */
 function storedPart({ settings, records }: InternalTopicContent, isBuffer: boolean): InternalTopicContent {
   if (isBuffer) {
     const sorted = records.toSorted((one, other) => String(one.key).localeCompare(String(other.key), "en"))
     return { settings, records: sorted.map((record) => ({ ...record, timestamp: null })) }
+  }
+  if ("min.compaction.lag.ms" in settings) {
+    const historyMs = Number(settings["min.compaction.lag.ms"]) - 86_400_000
+    let time = 0
+    return {
+      settings,
+      records: records.filter(({ timestamp }) => timestamp! >= (time = Math.max(time, timestamp!)) - historyMs),
+    }
   }
   if (settings["cleanup.policy"] !== "delete" || settings["retention.ms"] === "-1") return { settings, records }
   const stored = records.filter(({ value }) => value !== null)

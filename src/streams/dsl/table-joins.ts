@@ -42,6 +42,7 @@ export function joinByKey(
   const views = [left.view(), right.view()] as const
   const inputStores = views.flatMap((view) => view.stores)
   const sharesStore = views[0].stores.some((store) => views[1].stores.includes(store))
+  if (sharesStore) left.sendOld(true)
   const key = left.key ?? right.key
   const spec = isStoredBy(options) ? tableSpec(name, options, { key, value: undefined }) : undefined
   const output = { sendsOld: false }

@@ -188,12 +188,10 @@ test("a key that is grouped anew meets the table of its topic in every partition
 
 test("a foreign-key join answers across partitions", async () => {
   const app = topology()
-  const named = app
-    .table(orders)
-    .join(app.table(customers), (order, { name }) => `${name} ${order.cents}`, {
-      on: (order) => order.customer,
-      store: "named",
-    })
+  const named = app.table(orders).join(app.table(customers), (order, { name }) => `${name} ${order.cents}`, {
+    on: (order) => order.customer,
+    store: "named",
+  })
   const driver = testTopology(app, { partitions: { orders: 3, customers: 4 } })
   const ids = ["a", "b", "c", "d", "e", "f"]
   await driver.send(

@@ -17,8 +17,7 @@ export function aggregateSessions(
   return windowedProcessors(step, store, closing, aggregation, (record, add, closeTime) => {
     const { key, value, timestamp } = record
     const keyBytes = store.keys.encode(key)
-    // A session whose final result was sent must not become part of another one.
-    const from = Math.max(timestamp - gapMs, store.keptFrom, closing.isFinal ? closeTime : 0)
+    const from = Math.max(timestamp - gapMs, store.keptFrom)
     const near = []
     for (const entry of store.ofKey(keyBytes, from, Number.POSITIVE_INFINITY)) {
       const window = store.windowOf(entry.id, key)

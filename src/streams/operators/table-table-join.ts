@@ -42,7 +42,8 @@ export function joinTables(
     const row = (isLeft ? right : left)(key)
     const isKept = isLeft ? join.keepsLeft : join.keepsRight
     if (row === undefined && (!isKept || (value === null && old === null))) {
-      if (sharesStore && isLeft && !isKept && value === null) send(message(key, null, timestamp, headers))
+      if (sharesStore && isLeft && !isKept && value === null && old !== null)
+        send(message(key, null, timestamp, headers))
       return
     }
     const other = row?.value ?? null

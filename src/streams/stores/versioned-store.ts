@@ -33,8 +33,6 @@ export class VersionedValues extends KeyValues {
     keys: BinaryCodec,
     values: BinaryCodec,
     private readonly historyMs: number,
-    /** A changelog has only accepted writes, but compaction changes the highest time before each of them. */
-    private readonly refusesOld = true,
   ) {
     super(access, keys, values)
     const stored = access.bytes.get("S")
@@ -46,7 +44,7 @@ export class VersionedValues extends KeyValues {
   }
 
   override write(id: Binary, value: Binary | null, timestamp: number): Written {
-    if (this.refusesOld && timestamp < this.#time - this.historyMs) return "refused"
+    if (timestamp < this.#time - this.historyMs) return "refused"
     const { bytes } = this.access
     if (timestamp > this.#time) {
       this.#time = timestamp
@@ -105,6 +103,6 @@ export function versionedSpec(
       ...settings.topicConfigs,
     },
     open: (access) => new VersionedValues(access, ...codecs, historyMs),
-    restorer: (bytes) => restorerOf(new VersionedValues(accessWithoutTask(bytes), ...codecs, historyMs, false)),
+    restorer: (bytes) => restorerOf(new VersionedValues(accessWithoutTask(bytes), ...codecs, historyMs)),
   }
 }
