@@ -1,5 +1,9 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { endTxn } from "../../protocol/messages/end-txn.js"
+import { produce } from "../../protocol/messages/produce.js"
+import { txnOffsetCommit } from "../../protocol/messages/txn-offset-commit.js"
+import { StreamsCore } from "./core.js"
 import { inAppWorld } from "./fixtures/app-world.js"
 import { copy, wordCount } from "./fixtures/topologies.js"
 
@@ -37,27 +41,42 @@ test("an idle application has no transactions and no lag, and deletes its repart
     assert.deepEqual(await t.read(name), [])
   }))
 
-test("totals are exact whenever the responses of the broker are lost for longer than a commit waits", async () => {
-  const options = { requestTimeoutMs: 400, producer: { maxBlockMs: 1_000, deliveryTimeoutMs: 1_000 } }
-  await inAppWorld({ topics, options }, async (t) => {
-    const { network } = t.broker.world
-    const { app, node, warnings } = await t.start("a", wordCount())
-    await t.sendLines(5)
-    await t.counted()
-    // The cut moves through all steps of a commit.
-    for (let afterMs = 0; afterMs < 30; afterMs++) {
-      await t.sendLines(3)
-      await t.broker.passTime(afterMs / 2)
-      network.cutLink(t.broker.node.name, node.name, false)
-      await t.broker.passTime(2_000)
-      network.heal()
+for (const { name, key } of [produce, txnOffsetCommit, endTxn])
+  test(`totals are exact if the response to ${name} is lost for longer than a commit waits`, () =>
+    inAppWorld({ topics }, async (t) => {
+      const { world, node: broker } = t.broker
+      const { env } = world.addNode("a")
+      let requestsLeft = -1
+      const connect: typeof env.network.connect = async (address) => {
+        const connection = await env.network.connect(address)
+        const send = connection.send.bind(connection)
+        connection.send = (payloads, sent) => {
+          const isWanted = (payloads[0] as Buffer).readInt16BE(4) === key
+          if (isWanted && --requestsLeft === 0) world.network.cutLink(broker.name, "a", false)
+          send(payloads, sent)
+        }
+        return connection
+      }
+      let recoveries = 0
+      await using app = new StreamsCore({ ...env, network: { ...env.network, connect } }, wordCount(), {
+        ...{ applicationId: "app", bootstrap: t.bootstrap, requestTimeoutMs: 400 },
+        producer: { maxBlockMs: 1_000, deliveryTimeoutMs: 1_000 },
+        logger: { warn: (line) => (recoveries += Number(line.includes("since the last commit"))) },
+      })
+      await app.start()
+      // The first transaction writes to the repartition topic, the second one to the store.
+      for (const request of [-1, 1, 2, -1]) {
+        requestsLeft = request
+        await t.sendLines(1)
+        await t.broker.passTime(3_000)
+        world.network.heal()
+        await t.counted()
+        await t.broker.passTime(3_000)
+      }
+      assert.equal(recoveries, 2)
+      await t.sendLines(100)
       await t.counted()
-      await t.broker.passTime(200)
-    }
-    assert.equal(app.state, "running")
-    assert.ok(warnings.filter((line) => line.includes("since the last commit")).length > 5)
-  })
-})
+    }))
 
 test("a fenced producer is replaced, and with from latest no record is skipped", () =>
   inAppWorld({ topics, options: { from: "latest", commitIntervalMs: 2_000 } }, async (t) => {

@@ -175,7 +175,10 @@ export class Output {
       const [record, sent] = this.#held[this.#heldHead]!
       const { topic } = record
       const isMissing = (this.#missing.get(topic) ?? 0) > this.env.clock.monotonicMs()
-      if (!isMissing && !this.#routes.has(topic)) return this.#lookFor(session, topic)
+      if (!isMissing && !this.#routes.has(topic)) {
+        this.#lookFor(session, topic)
+        return
+      }
       this.#heldHead++
       if (isMissing) sent.failed(new ClientError("MISSING_TOPIC", `the topic ${topic} does not exist`, false))
       else session.producer.deliver(record, sent)
@@ -205,9 +208,8 @@ export class Output {
   #failed(session: Session, error: Error, { topic, operator, record }: Sent): void {
     if (session !== this.#session) return
     const isAborted = session.transaction?.failure !== undefined
-    if (!(error instanceof ClientError) || error.retriable || !refusals.has(error.code))
-      return this.#broken(session, error)
-    this.events.refused(error, topic, operator === undefined ? undefined : { operator, record }, isAborted)
+    if (!(error instanceof ClientError) || error.retriable || !refusals.has(error.code)) this.#broken(session, error)
+    else this.events.refused(error, topic, operator === undefined ? undefined : { operator, record }, isAborted)
   }
 
   #broken(session: Session, error: unknown): void {

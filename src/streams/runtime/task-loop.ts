@@ -4,10 +4,11 @@
  * Invariant: no operator runs while a commit, a recovery or a change of tasks is in progress.
  */
 import { inBackground } from "../../client/background.js"
-import { AuthenticationError, ClientError } from "../../client/errors.js"
+import { ClientError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Timer } from "../../env/env.js"
 import { recordText, StreamsError } from "../errors.js"
+import { isFinal, Retries } from "./retries.js"
 import type { SlotParts, TaskSlot } from "./task-slot.js"
 
 export interface LoopEvents {
@@ -23,14 +24,6 @@ const sliceRecords = 20_000
 const pollMs = 5
 /** The wall clock can be changed while a timer runs, so it is read at least this often. */
 const wallCheckMs = 10_000
-const recoveryPauseMsMax = 1_000
-
-/** A repetition would end with the same error. */
-const isFinal = (error: unknown): boolean =>
-  !(error instanceof ClientError) ||
-  error instanceof StreamsError ||
-  error instanceof AuthenticationError ||
-  /AUTH|^TLS|^UNSUPPORTED|^INVALID_(CONFIG|TRANSACTION_TIMEOUT)|METADATA_TOO_LARGE/.test(error.code)
 
 export class TaskLoop {
   /** The active tasks, in the order of their next turns. */
@@ -47,21 +40,19 @@ export class TaskLoop {
   #hasGlobalTables = false
   /** Why the work since the last commit must be repeated. */
   #problem: unknown
-  /** Failures since the last commit. */
-  #failures = 0
-  #failingSinceMs = 0
-  #failedMs = 0
   /** The task whose operators are running. */
   #working: TaskSlot | undefined
   #isPaused = false
   #isEnded = false
-  #endPause: (() => void) | undefined
+  readonly #retries: Retries
 
   constructor(
     private readonly parts: SlotParts,
     private readonly commitIntervalMs: number,
     private readonly events: LoopEvents,
-  ) {}
+  ) {
+    this.#retries = new Retries(parts.env, parts.settings.taskTimeoutMs)
+  }
 
   get size(): number {
     return this.#slots.size
@@ -251,8 +242,8 @@ export class TaskLoop {
   /** Runs operators, and ends a function that does not return. */
   #limited(run: () => void): void {
     const { env, settings } = this.parts
-    if (env.runWithin === undefined) return run()
-    if (env.runWithin(settings.functionTimeoutMs + sliceMs, run)) return
+    if (env.runWithin === undefined) run()
+    if (env.runWithin?.(settings.functionTimeoutMs + sliceMs, run) !== false) return
     const { operator = `of task ${this.#working?.name}`, record } = this.#working?.task?.activity ?? {}
     // The work may have ended in the middle of a write, so these stores must not be saved.
     void this.#working?.state.close({ keep: false })
@@ -292,9 +283,9 @@ export class TaskLoop {
       return
     }
     if (this.#isEnded) return
-    running.forEach(({ slot }, index) => slot.committed(offsets[index]!))
+    for (const [index, { slot }] of running.entries()) slot.committed(offsets[index]!)
     if (all.length === 0) return
-    this.#failures = 0
+    this.#retries.succeeded()
     // At least half of the interval is left for work, however long a commit takes.
     this.#committedMs = Math.max(startMs, env.clock.monotonicMs() - this.commitIntervalMs / 2)
   }
@@ -310,7 +301,7 @@ export class TaskLoop {
     this.parts.env.log.log("warn", message, { error: thrownText(problem) })
     for (const slot of this.#slots) slot.stop()
     this.events.changed()
-    await this.#afterFailure(problem)
+    await this.#retries.failed(problem)
     await this.#openOutput()
     this.#problem = undefined
     this.#isDirty = false
@@ -323,29 +314,8 @@ export class TaskLoop {
         return await this.parts.output.open()
       } catch (error) {
         if (isFinal(error)) throw error
-        await this.#afterFailure(error)
+        await this.#retries.failed(error)
       }
-  }
-
-  /** Pauses longer after each failure. Throws if they have lasted for `taskTimeoutMs`. */
-  async #afterFailure(error: unknown): Promise<void> {
-    const { env, settings } = this.parts
-    const nowMs = env.clock.monotonicMs()
-    // Without a later commit there is no proof of success. But a failure after a long time is a new one.
-    if (this.#failures++ === 0 || nowMs - this.#failedMs > settings.taskTimeoutMs) this.#failingSinceMs = nowMs
-    this.#failedMs = nowMs
-    if (nowMs - this.#failingSinceMs >= settings.taskTimeoutMs) {
-      const message = `nothing could be committed within taskTimeoutMs = ${settings.taskTimeoutMs}`
-      throw new StreamsError("TIMED_OUT", `${message}: ${thrownText(error)}`, error)
-    }
-    if (this.#failures === 1 || this.#isEnded) return
-    await new Promise<void>((resolve) => {
-      const timer = env.timers.after(Math.min(recoveryPauseMsMax, 25 * 2 ** this.#failures), resolve)
-      this.#endPause = () => {
-        timer.cancel()
-        resolve()
-      }
-    })
   }
 
   /** Processes nothing more and commits. Resolves with the reason if the commit has failed. */
@@ -359,6 +329,6 @@ export class TaskLoop {
   end(): void {
     this.#isEnded = true
     this.#timer?.cancel()
-    this.#endPause?.()
+    this.#retries.end()
   }
 }

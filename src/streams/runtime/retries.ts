@@ -1,0 +1,61 @@
+/** Decides whether and when work that could not be committed is tried again. */
+import { AuthenticationError, ClientError } from "../../client/errors.js"
+import { thrownText } from "../../client/thrown-text.js"
+import type { Env } from "../../env/env.js"
+import { StreamsError } from "../errors.js"
+
+const pauseMsMin = 100
+const pauseMsMax = 1_000
+/** Longer than one attempt with the default time limits of the producer. */
+const attemptMsMax = 300_000
+
+/** A repetition would end with the same error. */
+export const isFinal = (error: unknown): boolean =>
+  !(error instanceof ClientError) ||
+  error instanceof StreamsError ||
+  error instanceof AuthenticationError ||
+  /AUTH|^TLS|^UNSUPPORTED|^INVALID_(CONFIG|TRANSACTION_TIMEOUT)|METADATA_TOO_LARGE/.test(error.code)
+
+export class Retries {
+  /** Failures since the last commit. */
+  #count = 0
+  #firstMs = 0
+  #lastMs = 0
+  #endPause: (() => void) | undefined
+  #isEnded = false
+
+  constructor(
+    private readonly env: Env,
+    private readonly taskTimeoutMs: number,
+  ) {}
+
+  succeeded(): void {
+    this.#count = 0
+  }
+
+  /** Pauses longer after each failure. Errors: StreamsError if the failures have lasted for `taskTimeoutMs`. */
+  async failed(error: unknown): Promise<void> {
+    const { env, taskTimeoutMs } = this
+    const nowMs = env.clock.monotonicMs()
+    // An idle application has no commit that shows its recovery. So a failure after a long time is a new one.
+    if (this.#count++ === 0 || nowMs - this.#lastMs > Math.max(taskTimeoutMs, attemptMsMax)) this.#firstMs = nowMs
+    this.#lastMs = nowMs
+    if (nowMs - this.#firstMs >= taskTimeoutMs) {
+      const message = `nothing could be committed within taskTimeoutMs = ${taskTimeoutMs}`
+      throw new StreamsError("TIMED_OUT", `${message}: ${thrownText(error)}`, error)
+    }
+    if (this.#count === 1 || this.#isEnded) return
+    await new Promise<void>((resolve) => {
+      const timer = env.timers.after(Math.min(pauseMsMax, pauseMsMin * 2 ** (this.#count - 2)), resolve)
+      this.#endPause = () => {
+        timer.cancel()
+        resolve()
+      }
+    })
+  }
+
+  end(): void {
+    this.#isEnded = true
+    this.#endPause?.()
+  }
+}
