@@ -38,6 +38,20 @@ export async function use(messages: Message[]): Promise<void> {
 }
 `
 
+programs.streams = `
+import assert from "node:assert/strict"
+import { topic } from "ottla/client"
+import { long, string, Streams, testTopology, topology, tumbling } from "ottla/streams"
+const visits = topic("visits", { key: string, value: string })
+const app = topology()
+const counts = app.stream(visits).groupBy((page) => page).windowedBy(tumbling("1m")).count({ value: long })
+const driver = testTopology(app)
+await driver.send(visits, [{ value: "/" }, { value: "/" }])
+const count: number | undefined = driver.store(counts).get({ key: "/", start: 0, end: 60_000 })
+assert.equal(count, 2)
+export const run = (): Promise<void> => new Streams(app, { applicationId: "visits" }).run()
+`
+
 programs.testing = `
 import assert from "node:assert/strict"
 import { createBroker, simulate, type Broker, type SimulatedWorld } from "ottla/testing"

@@ -5,7 +5,9 @@ import { root, sourceFiles, sourceRoots } from "./prepare.mjs"
 
 const { formatter } = JSON.parse(readFileSync(join(root, "biome.json"), "utf8"))
 const wide = []
-const files = [".ts", ".tsx", ".cts", ".mjs"].flatMap((extension) => sourceFiles(extension, [...sourceRoots, "scripts"]))
+const files = [".ts", ".tsx", ".cts", ".mjs"].flatMap((extension) =>
+  sourceFiles(extension, [...sourceRoots, "scripts"]),
+)
 for (const file of files) {
   for (const [index, line] of readFileSync(file, "utf8").split("\n").entries()) {
     const isComment = /^\s*(\/\/|\/?\*)/.test(line)

@@ -14,7 +14,7 @@ import { transformSync } from "esbuild"
 const run = promisify(execFile)
 const page = (name: string): string => readFileSync(name === "README" ? "README.md" : `docs/${name}.md`, "utf8")
 /** The order matters: later programs read records that earlier ones have stored. */
-const pagesWithPrograms = ["getting-started", "client", "kafkajs", "testing", "schema-registry"]
+const pagesWithPrograms = ["getting-started", "client", "kafkajs", "testing", "schema-registry", "streams"]
 const data = mkdtempSync(join(tmpdir(), "ottla-manual-"))
 /** Inside the checkout, where the package can be imported by its own name. */
 const programs = join("build", "manual")
@@ -63,10 +63,9 @@ test("every program of the manual compiles, runs, and prints the lines in its co
   for (const [index, text] of texts.entries()) writeFileSync(join(programs, `${index}.ts`), text)
   const config = join(programs, "tsconfig.json")
   const paths = Object.fromEntries(
-    Object.entries({ client: "client", testing: "testing", "compat/kafkajs": "kafkajs" }).map(([entry, folder]) => [
-      `ottla/${entry}`,
-      [`../../src/${folder}/index.ts`],
-    ]),
+    Object.entries({ client: "client", streams: "streams", testing: "testing", "compat/kafkajs": "kafkajs" }).map(
+      ([entry, folder]) => [`ottla/${entry}`, [`../../src/${folder}/index.ts`]],
+    ),
   )
   const compilerOptions = { rootDir: "../..", incremental: false, tsBuildInfoFile: null, paths }
   writeFileSync(config, JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, include: ["*.ts"] }))
