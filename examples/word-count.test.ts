@@ -12,7 +12,7 @@ test("each word is counted, whatever its case and its partition", async () => {
 })
 
 test("a new process continues with the counts of the one before", async () => {
-  await using broker = await createBroker({ topics: { lines: 2, "word-counts": 1 } })
+  await using broker = await createBroker({ port: 0, topics: { lines: 2, "word-counts": 1 } })
   await using consumer = broker
     .client()
     .consumer({ topics: [wordCounts.name], from: "earliest", isolationLevel: "read_committed" })
