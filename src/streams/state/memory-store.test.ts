@@ -52,3 +52,12 @@ test("memory follows the entries, in any order of writes and deletions", () => {
     assert.ok(store.bytes / store.size < 200, `${name}: ${store.bytes / store.size} bytes per remaining entry`)
   }
 })
+
+test("a large value may shrink and grow again while its page is frozen", () => {
+  const store = new MemoryStore()
+  for (const length of [40_000, 25_000, 39_000]) {
+    store.put("a", "x".repeat(length))
+    assert.equal(store.get("a"), "x".repeat(length))
+    assert.ok(store.freeze()[0]!.freeBytes >= 0)
+  }
+})

@@ -6,11 +6,13 @@
  */
 import type { Binary } from "../binary.js"
 import type { ByteStore, Entry } from "./byte-store.js"
-import { copyBinary, entryOverheadBytes, Page, pageBytes, pageOverheadBytes } from "./page.js"
+import { copyBinary, entryOverheadBytes, Page, pageBytes, pageOverheadBytes, sharedPageBytesMax } from "./page.js"
 
 /** `bytes` of a store without entries. */
 export const emptyBytes = pageBytes + pageOverheadBytes
 const groupPagesMax = 256
+/** A full page with fewer entries grows instead of being divided. */
+const dividedEntriesMin = 16
 /** Two neighbours that need no more than this become one page. */
 const mergedBytesMax = (pageBytes * 3) / 4
 
@@ -82,16 +84,19 @@ export class MemoryStore implements ByteStore {
       const page = this.#page
       const growth = found < 0 ? size : value.length - page.valueBytes(found)
       const isAlone = page.count === (found < 0 ? 0 : 1)
-      // A page that is larger than usual has one entry, which fills at least half of it.
-      const fits =
-        growth <= page.freeBytes && (page.bytes.length === pageBytes || (isAlone && size > page.bytes.length / 2))
+      // A page beyond `sharedPageBytesMax` has one entry, which fills at least half of it.
+      const capacity = page.bytes.length
+      const fits = growth <= page.freeBytes && (capacity <= sharedPageBytesMax || (isAlone && size > capacity / 2))
       if (fits && found >= 0) this.#writable().replace(found, value)
       else if (fits) this.#insert(this.#writable(), ~found, key, value)
       else if (isAlone) {
         this.#size -= page.count
         this.#insert(this.#exchange(new Page(size)), 0, key, value)
       } else {
-        this.#split(key, size)
+        const neededBytes = page.usedBytes + growth
+        if (capacity === pageBytes && page.count < dividedEntriesMin && neededBytes + 4 <= sharedPageBytesMax)
+          this.#exchange(new Page(neededBytes).append(page, 0))
+        else this.#split(key, size)
         continue
       }
       if (this.#bytes !== this.#reportedBytes) this.#report()
@@ -172,7 +177,8 @@ export class MemoryStore implements ByteStore {
    * decreased its `readers`.
    */
   freeze(): Page[] {
-    const pages = this.#size === 0 ? [] : this.#groups.flatMap((group) => group.pages)
+    const pages: Page[] = []
+    if (this.#size > 0) for (const group of this.#groups) pages.push(...group.pages)
     for (const page of pages) page.readers++
     return pages
   }
@@ -233,7 +239,7 @@ export class MemoryStore implements ByteStore {
 
   #writable(): Page {
     const page = this.#page
-    return page.readers === 0 ? page : this.#exchange(new Page(page.usedBytes).append(page, 0))
+    return page.readers === 0 ? page : this.#exchange(new Page(0, page.bytes.length).append(page, 0))
   }
 
   /** Replaces the page of the last search. */
@@ -250,7 +256,8 @@ export class MemoryStore implements ByteStore {
     const { count } = this.#page
     const index = found < 0 ? ~found : found
     // Keys that arrive in order leave full pages behind, and a large entry gets its own page.
-    const isAtKey = count === 1 || size > pageBytes / 2 || (found < 0 && (index === count || this.#ascending > 2))
+    const isAtKey =
+      count === 1 || size > sharedPageBytesMax / 2 || (found < 0 && (index === count || this.#ascending > 2))
     const at = !isAtKey ? count >>> 1 : found === 0 ? 1 : index
     if (at === count) this.#addPage(new Page(), this.#keyBytes.toString("latin1", 0, key.length))
     else if (at === 0) {
@@ -259,7 +266,7 @@ export class MemoryStore implements ByteStore {
       this.#addPage(page, page.key(0))
     } else {
       const page = this.#writable()
-      const right = new Page().append(page, at)
+      const right = new Page(page.usedBytes - page.start(at) - at * entryOverheadBytes).append(page, at)
       page.count = at
       this.#addPage(right, right.key(0))
     }

@@ -6,6 +6,8 @@
 import type { Binary } from "../binary.js"
 
 export const pageBytes = 4096
+/** Pages of few entries grow to this size, because each full garbage collection visits the objects of every page. */
+export const sharedPageBytesMax = 4 * pageBytes
 /** The two end positions. */
 export const entryOverheadBytes = 8
 /** The objects of a page and its place in the index, as measured. */
@@ -19,6 +21,11 @@ export function copyBinary(binary: Binary, target: Buffer, at: number): void {
   else for (let index = 0; index < length; index++) target[at + index] = binary.charCodeAt(index)
 }
 
+function capacityFor(bytes: number): number {
+  if (bytes + 4 <= pageBytes) return pageBytes
+  return bytes + 4 <= sharedPageBytesMax ? sharedPageBytesMax : (bytes + (bytes >>> 4) + 7) & ~3
+}
+
 export class Page {
   readonly bytes: Buffer
   count = 0
@@ -28,8 +35,7 @@ export class Page {
   /** Index of the last word, which is 0: the start of the first key. */
   readonly #top: number
 
-  constructor(neededBytes = 0) {
-    const capacity = neededBytes + 4 <= pageBytes ? pageBytes : (neededBytes + (neededBytes >>> 4) + 7) & ~3
+  constructor(neededBytes = 0, capacity = capacityFor(neededBytes)) {
     this.bytes = Buffer.allocUnsafeSlow(capacity)
     this.#words = new Int32Array(this.bytes.buffer, 0, capacity >>> 2)
     this.#top = this.#words.length - 1

@@ -7,7 +7,7 @@
 import { crc32c } from "../../base/crc32c.js"
 import { type Disk, DiskError, type File } from "../../env/env.js"
 import type { Checkpoint, StoreFiles } from "./kept-store.js"
-import { Page } from "./page.js"
+import { Page, pageBytes } from "./page.js"
 
 /** Of all files of a store. Increase it also when a kind of store changes the layout of its entries. */
 export const formatVersion = 1
@@ -58,7 +58,7 @@ export async function writeSnapshot(
       let position = await writeFrame(file, 0, Buffer.from(headerText(files, checkpoint, pages.length)))
       let frame = Buffer.alloc(0)
       while (pages.length > 0) {
-        const neededBytes = Math.max(Math.min(frameBytes, pages.length * 4096), 4 + pages.at(-1)!.usedBytes)
+        const neededBytes = Math.max(Math.min(frameBytes, pages.length * pageBytes), 4 + pages.at(-1)!.usedBytes)
         if (frame.length < neededBytes) frame = Buffer.allocUnsafeSlow(neededBytes)
         let end = 0
         while (pages.length > 0 && end + 4 + pages.at(-1)!.usedBytes <= frame.length) {
