@@ -137,6 +137,11 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
   },
   { path: "../verify/large-cluster/worker.ts", names: ["node: modules"], reason: "it posts its result to the command" },
   {
+    path: "../verify/golden/main.ts",
+    names: ["node: modules", "performance.now", "process"],
+    reason: "the program reads a file of cases, and reports how long they took",
+  },
+  {
     path: "../verify/fuzz/main.ts",
     names: ["performance.now", "Date.now", "process"],
     reason: "the program ends after --seconds, and the time is the default seed",

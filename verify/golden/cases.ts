@@ -1,4 +1,7 @@
-/** Declares the cases with the answers of Java's Kafka Streams, and evaluates their expressions. README.md has the format. */
+/**
+ * Declares the cases with the answers of Java's Kafka Streams, and evaluates their expressions. README.md has the
+ * format.
+ */
 
 export type Expression = null | number | string | boolean | { readonly [form: string]: unknown }
 

@@ -1,4 +1,6 @@
-/** `npm run golden -- FILE [NAME...]`: runs cases with the answers of Java's Kafka Streams, and prints the differences. */
+/**
+ * `npm run golden -- FILE [NAME...]`: runs cases with the answers of Java's Kafka Streams, and prints the differences.
+ */
 import { readFileSync } from "node:fs"
 import { resolve } from "node:path"
 import { decodeText } from "../../src/base/text-encoding.js"

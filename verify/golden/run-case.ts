@@ -155,7 +155,10 @@ function storedPart({ settings, records }: InternalTopicContent, isBuffer: boole
   return { settings, records: stored.map((record) => ({ ...record, key: String(record.key).slice(0, -8) })) }
 }
 
-/** Without a cache, Java sends the first aggregate as the old value of a new window. Ottla sends none, as Java with a cache. */
+/**
+ * Without a cache, Java sends the first aggregate as the old value of a new window. Ottla sends none, as Java with a
+ * cache.
+ */
 function sendsOldWindows({ topology }: GoldenCase): boolean {
   const later = topology.slice(topology.findIndex(({ op }) => op === "window"))
   return later[0]?.op === "window" && later.some(({ op }) => op === "suppress" || op === "groupBy")

@@ -35,7 +35,8 @@ const adder = (expression: Expression | undefined) => (aggregate: unknown, value
 function windowsOf({ kind, size = 0, advance, grace, emit }: StepDescription): streams.Windows {
   const options = { grace, emit: emit === "close" ? "final" : "changes" } as const
   if (kind === "unlimited") return streams.unlimited()
-  if (kind === "sliding" || kind === "session") return streams[kind](size, options)
+  if (kind === "sliding" || kind === "session")
+    return (kind === "sliding" ? streams.sliding : streams.session)(size, options)
   return advance === undefined ? streams.tumbling(size, options) : streams.hopping(size, advance, options)
 }
 

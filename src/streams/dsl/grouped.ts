@@ -56,7 +56,10 @@ function checkedWindows(windows: Windows): Windows {
   throw new TopologyError('windowedBy needs windows, such as tumbling("1m")')
 }
 
-/** Records without a key are dropped. Records without a value are dropped too, except in tumbling, hopping and session windows. */
+/**
+ * Records without a key are dropped. Records without a value are dropped too, except in tumbling, hopping and session
+ * windows.
+ */
 export class GroupedStream<K, V> {
   constructor(/** @internal */ readonly grouping: Grouping) {}
 

@@ -1,8 +1,8 @@
 /**
  * Adds the nodes of tables to a graph.
  *
- * A table is stored only if it has the option `store`, if it is an aggregation, or if a later operator needs its rows or
- * its old values. So a later operator can change the nodes before it, as in Kafka Streams.
+ * A table is stored only if it has the option `store`, if it is an aggregation, or if a later operator needs its rows
+ * or its old values. So a later operator can change the nodes before it, as in Kafka Streams.
  */
 import type { Message, Processor, Step } from "../engine/step.js"
 import { message } from "../engine/step.js"

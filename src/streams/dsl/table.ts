@@ -30,8 +30,8 @@ export interface TableOf<K, V> {
 type NullIf<R> = null extends R ? null : undefined extends R ? null : never
 
 /**
- * `Deleted` is null if rows can be deleted, and then the values of `toStream` can be null. Functions of tables never get
- * a deleted row, and must be synchronous.
+ * `Deleted` is null if rows can be deleted, and then the values of `toStream` can be null. Functions of tables never
+ * get a deleted row, and must be synchronous.
  */
 export class Table<K, V, Deleted = null> {
   /** Only for the type checker. */

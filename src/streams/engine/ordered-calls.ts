@@ -62,7 +62,7 @@ export class OrderedCalls {
     if (this.#first !== undefined) {
       const call = this.#append(message)
       this.#waiting ??= call
-      return this.#startWaiting()
+      return void this.#startWaiting()
     }
     let result: unknown
     try {
@@ -71,7 +71,7 @@ export class OrderedCalls {
       if (this.settings.retry === undefined) throw error
       result = Promise.reject(error)
     }
-    if (!isThenable(result)) return this.emit(message, result)
+    if (!isThenable(result)) return void this.emit(message, result)
     this.#started++
     this.#watch(this.#append(message), result, 1)
   }

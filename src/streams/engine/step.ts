@@ -42,8 +42,8 @@ export class Step {
   }
 
   /**
-   * Sends to all next operators, or to the one with the index `only`. An error of a later operator is handled there. Only
-   * an error that stops the application reaches the caller.
+   * Sends to all next operators, or to the one with the index `only`. An error of a later operator is handled there.
+   * Only an error that stops the application reaches the caller.
    */
   forward(sent: Message, only?: number): void {
     const { task } = this

@@ -71,7 +71,9 @@ export function subscribe(step: Step, { foreignKey, isLeft, left, right }: Forei
   }
 }
 
-/** Returns the processors of subscriptions and of updates of the right table. They send an Answer with a key in bytes. */
+/**
+ * Returns the processors of subscriptions and of updates of the right table. They send an Answer with a key in bytes.
+ */
 export function answer(step: Step, { right }: ForeignKeyJoin, store: RawStore, lookup: Lookup): Processor[] {
   const send = (subscription: Binary, value: unknown, timestamp: number, headers: Message["headers"]): void => {
     const { hash, key, partition } = readSubscription(subscription)

@@ -24,6 +24,7 @@ export interface Output<K, V> {
 }
 
 /** No record, one, or several. A generator is read while its records are passed on. */
+// biome-ignore lint/suspicious/noConfusingVoidType: a function without `return` has this type.
 export type Outputs<T> = T | Iterable<T> | undefined | void
 export type MaybePromise<T> = T | PromiseLike<T>
 

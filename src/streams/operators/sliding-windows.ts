@@ -43,7 +43,7 @@ class SlidingUpdate {
 
   /** `base`: the row with the other records of the window. It is that of a neighbour if the window is new. */
   #addTo(start: number, base: Binary | undefined, isNew: boolean): void {
-    if (start + this.sizeMs < this.closeTime || start < this.#store.keptFrom) return this.step.counts.drop("late")
+    if (start + this.sizeMs < this.closeTime || start < this.#store.keptFrom) return void this.step.counts.drop("late")
     const { timestamp } = this.record
     const value = this.add(base === undefined ? null : this.#store.values.decode(rowValue(base)))
     this.#write(start, isNew ? undefined : base, value, isNew ? timestamp : Math.max(timestamp, rowTime(base!)))

@@ -61,7 +61,7 @@ function delay(step: Step, { ms, store: spec, keys, values }: NonNullable<TableJ
     }
   }
   const hold = (record: Message): void => {
-    if (record.timestamp < time.value - ms) return release(record)
+    if (record.timestamp < time.value - ms) return void release(record)
     const held = encodeHeld(record, task.record, { prior: null, old: null, value: values.encode(record.value) }, 0)
     let id: string
     do {

@@ -79,8 +79,8 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     const { store, step } = this
     const encoded = value === null || value === undefined ? null : store.values.encode(value)
     const written = store.write(id, encoded, timestamp)
-    if (written === "refused") return step.counts.drop("late")
-    if (this.#cache !== undefined) return this.#hold(this.#cache, cause, key, id, before, encoded, timestamp)
+    if (written === "refused") return void step.counts.drop("late")
+    if (this.#cache !== undefined) return void this.#hold(this.#cache, cause, key, id, before, encoded, timestamp)
     store.log(id, encoded, encoded === null || this.#logsRecordTime ? cause.timestamp : timestamp)
     if (this.output.isSilent) return
     step.forward(message(key, value, timestamp, cause.headers, this.#old(before), written === "latest"))
