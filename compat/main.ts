@@ -38,6 +38,7 @@ import { ottlaClientUnderFaults } from "./clients/ottla-client-under-faults.js"
 import { platformaticKafka } from "./clients/platformatic-kafka.js"
 import { readmeChecks } from "./clients/manual-clients.js"
 import { streamsWordCount } from "./clients/streams.js"
+import { streamsHandover } from "./clients/streams-handover.js"
 import { streamsKafka } from "./clients/streams-kafka.js"
 import { toolsCompared } from "./clients/tools-compared.js"
 import { tap } from "./clients/tap.js"
@@ -114,6 +115,7 @@ const checks: readonly Check[] = [
   streamsWordCount,
   ...streamsJavaChecks,
   streamsKafka,
+  streamsHandover,
   renewalUnderLoad,
   tlsScan,
   securityQuotas,
