@@ -62,6 +62,7 @@ export interface Windowed<K> {
 export interface WindowedCodec<K> extends Codec<Windowed<K>> {
   /** Bytes after the inner key. The partition of a record depends on the inner key only. */
   readonly windowBytes: number
+  readonly inner: Codec<K>
 }
 
 export const windowBytesOf = (codec: object): number => (codec as Partial<WindowedCodec<unknown>>).windowBytes ?? 0
@@ -77,6 +78,7 @@ export function windowedCodec<K>(inner: Codec<K>, sizeMs: number | "session"): W
   const windowBytes = sizeMs === "session" ? 16 : 8
   return {
     windowBytes,
+    inner,
     encode: ({ key, start, end }) =>
       andThen(inner.encode(key), (bytes) =>
         bytesOf(binaryOf(bytes) + (sizeMs === "session" ? int64(end) : "") + int64(start)),

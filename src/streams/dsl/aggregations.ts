@@ -8,7 +8,7 @@ import { aggregateSlidingWindows } from "../operators/sliding-windows.js"
 import { aggregateTimeWindows } from "../operators/time-windows.js"
 import { type AnyCodec, inherited } from "../stores/store-codec.js"
 import { sessionSpec, windowSpec } from "../stores/window-store.js"
-import { byKey, type Flow, pathOf, sameTopology } from "./flow.js"
+import { byKey, copartition, type Flow, pathOf, sameTopology } from "./flow.js"
 import {
   checkOptions,
   milliseconds,
@@ -86,7 +86,7 @@ export function aggregateGroups(
   const [first] = flows as [Flow]
   const { graph } = first
   for (const flow of flows) sameTopology(first, flow)
-  graph.copartitioned.push(flows.map(({ node }) => node))
+  copartition(name, flows)
   const node = { name: options.name ?? name, kind, parents: flows.map(({ node }) => node) }
   const aggregation = checkedAggregation(node.name, call.aggregation)
   const codecs = { key: first.key, value: call.value ?? first.value }

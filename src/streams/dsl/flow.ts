@@ -1,5 +1,7 @@
 /** Adds the nodes of streams to a graph: sources, sinks and repartition topics. */
 import { createHash } from "node:crypto"
+import { string } from "../../client/codecs.js"
+import type { WindowedCodec } from "../codecs.js"
 import { type Message, message, type Processor, type Step } from "../engine/step.js"
 import { TopologyError } from "../errors.js"
 import { type SinkSettings, sink } from "../operators/sink.js"
@@ -97,6 +99,23 @@ export function repartitioned(flow: Flow, name: string, options: Repartitioning 
 /** Returns a flow whose records are in the partitions of their keys. */
 export const byKey = (flow: Flow, name: string, options?: Repartitioning): Flow =>
   flow.isRekeyed ? repartitioned(flow, name, options) : flow
+
+/**
+ * Requires that the records of these nodes with the same key are in the same task. Errors: TopologyError if their keys
+ * would have different bytes, and so different partitions.
+ */
+export function copartition(name: string, sides: readonly Pick<Flow, "graph" | "node" | "key">[]): void {
+  const codecs = sides.map(({ key }) => (key as Partial<WindowedCodec<unknown>> | undefined)?.inner ?? key)
+  if (
+    codecs.includes(defaultCodec) &&
+    codecs.some((codec) => ![defaultCodec, string, undefined].includes(codec as never))
+  )
+    throw new TopologyError(
+      `${name} would not find equal keys: one side has the default codec for its keys, and another has its own. ` +
+        "Give the operator that has repartitioned the first side the same codec, with the option `key`",
+    )
+  sides[0]!.graph.copartitioned.push(sides.map(({ node }) => node))
+}
 
 export function sameTopology(one: { readonly graph: Graph }, other: { readonly graph: Graph }): void {
   if (one.graph !== other.graph)

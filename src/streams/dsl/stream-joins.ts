@@ -9,7 +9,7 @@ import { rawSpec } from "../stores/key-value-store.js"
 import type { LoggedStore } from "../stores/logged-store.js"
 import { type AnyCodec, binaryCodec, inherited } from "../stores/store-codec.js"
 import { joinSideSpec } from "../stores/window-store.js"
-import { byKey, type Flow, pathOf, sameTopology } from "./flow.js"
+import { byKey, copartition, type Flow, pathOf, sameTopology } from "./flow.js"
 import { checkOptions, milliseconds, type Named, type StorageOptions, storageOptionNames } from "./options.js"
 import type { JoinKind } from "./table-joins.js"
 import { storeSettings, type TableNode, viewOf } from "./table-node.js"
@@ -77,7 +77,7 @@ export function joinWithStream(
     held: keepsLeft ? rawSpec(storeSettings(heldName, options)) : undefined,
     joiner: synchronous(name, joiner),
   }
-  graph.copartitioned.push([left.node, right.node])
+  copartition(name, [left, right])
   const stores = [join.left.store, join.right.store, ...(join.held ? [join.held] : [])]
   const node = graph.add({
     name,
@@ -118,7 +118,7 @@ export function joinWithTable(
           values: binaryCodec(options.value ?? inherited(stream.value), name),
         }
   const join = { keyOf: (_value: unknown, key: unknown) => key, joiner: synchronous(name, joiner), isLeft, grace }
-  graph.copartitioned.push([stream.node, table.node])
+  copartition(name, [stream, table])
   const node = graph.add({
     name,
     kind,

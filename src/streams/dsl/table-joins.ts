@@ -9,7 +9,7 @@ import { joinedLookup, joinTables, type TablesJoin } from "../operators/table-ta
 import { TableWriter } from "../operators/table-writer.js"
 import { rawSpec } from "../stores/key-value-store.js"
 import { type AnyCodec, binaryCodec, inherited, isSynchronous, unchanged } from "../stores/store-codec.js"
-import { pathOf, sameTopology, through } from "./flow.js"
+import { copartition, pathOf, sameTopology, through } from "./flow.js"
 import {
   type AnyTableOptions,
   isStoredBy,
@@ -46,7 +46,7 @@ export function joinByKey(
   const key = left.key ?? right.key
   const spec = isStoredBy(options) ? tableSpec(name, options, { key, value: undefined }) : undefined
   const output = { sendsOld: false }
-  graph.copartitioned.push([left.node, right.node])
+  copartition(name, [left, right])
   const node = graph.add({
     name,
     kind,

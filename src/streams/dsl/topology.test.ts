@@ -137,6 +137,15 @@ const refused: Record<string, readonly [(app: Topology) => unknown, RegExp]> = {
     /need 15 ms/,
   ],
   "suppress until close without windows": [(app) => app.table(texts).suppress("close"), /no windows that close/],
+  "a join of keys in the default codec with keys in another codec": [
+    (app) =>
+      app
+        .stream(numbers)
+        .groupBy((value) => value)
+        .count()
+        .join(app.table(topic("ids", { key: long, value: string })), () => 1),
+    /would not find equal keys.*option `key`/,
+  ],
   "streams of two topologies": [(app) => app.stream(texts).merge(topology().stream(texts)), /different topologies/],
   "a store that the processor does not list": [
     (app) => app.stream(texts).process((context) => context.store(keyValueStore("seen")) && { process() {} }),

@@ -192,6 +192,29 @@ test("stores with a retention stay small while the stream time advances", () => 
   for (const [name, store] of stores) assert.ok([...store.range("\0", undefined)].length < 1200, name)
 })
 
+test("an outer join whose sides wait for different times reads each held record a bounded number of times", () => {
+  const app = topology()
+  app
+    .stream(input)
+    .outerJoin(app.stream(rows), () => "", { before: 0, after: 5000, name: "pairs" })
+    .to(output)
+  const { add, stores, process, values } = taskOf(app)
+  const held = stores.get("pairs-outer-shared-join-store")!
+  const range = held.range.bind(held)
+  let reads = 0
+  held.range = function* (...bounds) {
+    for (const entry of range(...bounds)) {
+      reads++
+      yield entry
+    }
+  }
+  for (const name of ["in", "rows"])
+    add(name, ...Array.from({ length: 1000 }, (_, time) => [`${name}${time}`, "v", time] as const))
+  process()
+  assert.equal(values().length, 999)
+  assert.ok(reads <= 4000, `${reads} reads`)
+})
+
 type Texts = Stream<string | null, string | null>
 
 function driverOf(build: (stream: Texts) => Texts | Stream<string | null, string>, options?: TestDriverOptions) {

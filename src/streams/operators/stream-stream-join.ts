@@ -49,31 +49,32 @@ export function joinStreams(step: Step, { left, right, graceMs, held: heldSpec, 
     isLeft ? joiner(own, other, key) : joiner(other, own, key)
   const kept = [left, right].filter((side) => side.isKept).map((side) => side.aheadMs + graceMs)
   const [waitMsMin, waitMsMax] = [Math.min(...kept), Math.max(...kept)]
-  /** No held record is due until the stream time is after this. */
-  let dueAfter = -1
+  /** The stream time at the last search. A record that is held afterwards is not due at that time. */
+  let searchedAt = -1
 
-  const sendUnmatched = (headers: Message["headers"]): void => {
-    if (held === undefined || time.value <= dueAfter) return
-    dueAfter = Number.POSITIVE_INFINITY
-    for (const { key: id, value: list } of held.range()) {
+  /** Sends the due records with `from` <= time < `to`. */
+  const sendBetween = (from: number, to: number, headers: Message["headers"]): void => {
+    if (to <= Math.max(0, from)) return
+    for (const { key: id, value: list } of held!.range({ from: int64(Math.max(0, from)), to: int64(to) })) {
       const timestamp = int64At(id, 0)
       const isLeft = id[8] === sideByte(true)
       const side = isLeft ? left : right
-      if (timestamp + side.aheadMs + graceMs >= time.value) {
-        // The side with the shorter wait may have later records that are due.
-        const isLast = timestamp + waitMsMin >= time.value || waitMsMin === waitMsMax
-        dueAfter = Math.min(dueAfter, timestamp + (isLast ? waitMsMin : side.aheadMs + graceMs))
-        if (isLast) return
-        continue
-      }
+      if (timestamp + side.aheadMs + graceMs >= time.value) continue
       const { keys, values } = task.store(side.store)
       const key = keys.decode(id.slice(9))
       for (const item of itemsOf(list))
         step.resume(task.record, () =>
           step.forward(message(key, join(isLeft, values.decode(item.slice(1)), null, key), timestamp, headers)),
         )
-      held.store(held.idOf(id), null, time.value)
+      held!.store(held!.idOf(id), null, time.value)
     }
+  }
+  const sendUnmatched = (headers: Message["headers"]): void => {
+    if (held === undefined || time.value === searchedAt) return
+    sendBetween(0, time.value - waitMsMax, headers)
+    // Only the side with the shorter wait is due here. Records of the other side are passed once, not at each search.
+    sendBetween(Math.max(time.value - waitMsMax, searchedAt - waitMsMin), time.value - waitMsMin, headers)
+    searchedAt = time.value
   }
   task.idleListeners.push({
     step,
@@ -114,7 +115,6 @@ export function joinStreams(step: Step, { left, right, graceMs, held: heldSpec, 
         return step.forward(message(key, join(isLeft, value, null, key), timestamp, headers))
       const id = int64(timestamp) + sideByte(isLeft) + keyBytes
       held!.store(held!.idOf(id), appended(held!.get(id), sideByte(isLeft) + valueBytes), timestamp)
-      dueAfter = Math.min(dueAfter, timestamp + side.aheadMs + graceMs)
     }
   })
 }

@@ -55,7 +55,7 @@ export interface TaskState {
   follow(): void
   /**
    * Drops uncommitted writes, reads the changelogs to their present ends, and stops reading. It waits for transactions
-   * that are open in them. Call it after the task was assigned, and read the committed offsets after it has resolved.
+   * that are open in them. Call it after the committed offsets were read: then no former owner can commit any more.
    * Rejects with StreamsError, or with ClosedError if `follow` or `close` is called first.
    */
   restore(): Promise<void>
