@@ -77,9 +77,13 @@ export function childCommands(): Map<number, readonly string[]> {
   return new Map(pids.map((pid) => [Number(pid), words(`/proc/${pid}/cmdline`, "\0")]))
 }
 
-export function residentBytes(pid: number): number | undefined {
+export const residentBytes = (pid: number): number | undefined => statusBytes(pid, /^VmRSS:\s+(\d+) kB/m)
+
+export const peakResidentBytes = (pid: number): number | undefined => statusBytes(pid, /^VmHWM:\s+(\d+) kB/m)
+
+function statusBytes(pid: number, line: RegExp): number | undefined {
   try {
-    const match = /^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, "latin1"))
+    const match = line.exec(readFileSync(`/proc/${pid}/status`, "latin1"))
     return match === null ? undefined : Number(match[1]) * 1024
   } catch {
     return undefined

@@ -1,0 +1,98 @@
+/** Starts the application of the benchmark with Ottla's library or with Java's, and measures its process. */
+import { once } from "node:events"
+import { mkdirSync, rmSync } from "node:fs"
+import { delimiter, join } from "node:path"
+import { createInterface } from "node:readline"
+import { fileURLToPath } from "node:url"
+import { javaClassPath } from "../../compat/kafka.js"
+import { Skip } from "../../compat/work.js"
+import { cpuSeconds, peakResidentBytes } from "../machine.js"
+import { collect, ProcessError, type Processes } from "../processes.js"
+
+export type Guarantee = "exactly_once" | "at_least_once"
+
+export interface Library {
+  readonly name: "Ottla" | "Java"
+  readonly command: readonly [program: string, ...args: string[]]
+}
+
+/** The arguments of `application.ts`. Java always uses RocksDB. */
+export interface Launch {
+  readonly work: "stateless" | "count" | "join" | "restore"
+  readonly bootstrap: string
+  readonly id: string
+  readonly guarantee: Guarantee
+  readonly state: "memory" | "disk"
+  readonly directory: string
+  readonly warming: number
+  readonly records: number
+  readonly input: string
+}
+
+/** The figures of the process when it has printed a line. NaN without /proc. */
+export interface Mark {
+  readonly seconds: number
+  readonly cpuSeconds: number
+  readonly peakBytes: number
+}
+
+export type MarkName = "restoring" | "warm" | "done"
+
+const runMsMax = 300_000
+
+export const ottlaLibrary = (nodeOptions: readonly string[]): Library => ({
+  name: "Ottla",
+  command: [process.execPath, ...nodeOptions, fileURLToPath(new URL("./application.js", import.meta.url))],
+})
+
+/** Compiles `Application.java` into `work`. Returns the reason if Java or the jars are missing. */
+export async function javaLibrary(processes: Processes, root: string, work: string): Promise<Library | string> {
+  let jars: string
+  try {
+    jars = await javaClassPath()
+  } catch (error) {
+    if (error instanceof Skip) return error.message
+    throw error
+  }
+  const classes = join(work, "classes")
+  mkdirSync(classes, { recursive: true })
+  const source = join(root, "bench", "streams", "Application.java")
+  await processes.run("javac", ["-proc:none", "-cp", jars, "-d", classes, source])
+  const log = "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"
+  return { name: "Java", command: ["java", log, "-cp", [classes, jars].join(delimiter), "Application"] }
+}
+
+/**
+ * Runs the application until it has processed its records and `meanwhile` has resolved, and then closes it. Times count
+ * from the start of the process. Errors: ProcessError.
+ */
+export async function runApplication(
+  processes: Processes,
+  { name, command: [program, ...args] }: Library,
+  { work, bootstrap, id, guarantee, state, directory, warming, records, input }: Launch,
+  meanwhile: (startMs: number) => Promise<void> = async () => {},
+): Promise<Record<MarkName, Mark>> {
+  const own = [work, bootstrap, id, guarantee, state, directory, `${warming}`, `${records}`, input]
+  const startMs = performance.now()
+  const child = processes.start(program, [...args, ...own], { stdio: "pipe", timeout: runMsMax, killSignal: "SIGKILL" })
+  const output = collect(child)
+  const ended = once(child, "close").then(([code, signal]) => {
+    if (code !== 0) throw new ProcessError(`${name} ended with ${signal ?? code}: ${output().slice(-2000)}`)
+  })
+  const marks = {} as Record<MarkName, Mark>
+  const done = new Promise<void>((resolve) =>
+    createInterface(child.stdout!).on("line", (line) => {
+      marks[line as MarkName] ??= {
+        seconds: (performance.now() - startMs) / 1000,
+        cpuSeconds: cpuSeconds(child.pid!) ?? Number.NaN,
+        peakBytes: peakResidentBytes(child.pid!) ?? Number.NaN,
+      }
+      if (line === "done") resolve()
+    }),
+  )
+  await Promise.race([ended, Promise.all([done, meanwhile(startMs)])])
+  child.stdin!.end()
+  await ended
+  rmSync(directory, { recursive: true, force: true })
+  return marks
+}
