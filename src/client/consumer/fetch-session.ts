@@ -60,6 +60,14 @@ export class FetchSession {
     return true
   }
 
+  /**
+   * The next response must contain this partition. A broker omits what it has already reported in the session, so a
+   * session with this partition is replaced.
+   */
+  needsReport(partition: Pick<Terms, "topic" | "partition">): void {
+    if (this.#sent.has(keyOf(partition))) this.#epoch = initialSessionEpoch
+  }
+
   /** Ends the session, because it is not known which request the broker has processed last. */
   lost(): void {
     this.#id = newSession
@@ -68,7 +76,7 @@ export class FetchSession {
   }
 }
 
-const keyOf = ({ topic, partition }: Terms): string => `${topic}/${partition}`
+const keyOf = ({ topic, partition }: Pick<Terms, "topic" | "partition">): string => `${topic}/${partition}`
 const isSame = (a: Terms | undefined, b: Terms): boolean =>
   a !== undefined &&
   a.topicId === b.topicId &&

@@ -359,6 +359,8 @@ export class Fetcher {
     })
     const generations = positions.map(({ generation }) => generation)
     const peer = this.#peer(broker, this.cluster.addressOf(nodeId)!)
+    for (const position of positions)
+      if (this.#added.has(position) && position.highWatermark < 0) broker.session.needsReport(position)
     const { sessionId, sessionEpoch, named, forgotten } = broker.session.ask(terms)
     const request = {
       maxWaitMs,

@@ -5,6 +5,7 @@ import { ClientCore } from "../core.js"
 import { unobserved } from "../observer.js"
 import type { ConsumerConfig } from "../options.js"
 import type { Consumer } from "./consumer.js"
+import { Fetcher } from "./fetcher.js"
 
 const count = 300
 
@@ -62,3 +63,23 @@ test("while the program reads nothing, a few new records do not cause many reque
     },
     { minBytes: 1_000_000 },
   ))
+
+test("a partition without new records has a known lag also when it is read for the second time", () =>
+  inBrokerWorld(async (t) => {
+    await t.createTopic("t", 1)
+    const { env } = t.clients
+    const client = new ClientCore(env, { bootstrap: `${t.node.address}:9092` })
+    const sizes = { minBytes: 1, maxBytes: 1_000, partitionMaxBytes: 1_000, bufferBytes: 1_000 }
+    const reading = { maxWaitMs: 100, isReadCommitted: true, checkCrcs: true, rackId: "", resetTo: undefined }
+    const events = { arrived() {}, failed: assert.fail }
+    const fetcher = new Fetcher(env, client.cluster, { ...client.cluster.options, ...sizes, ...reading }, events)
+    for (const time of ["first", "second"]) {
+      const position = fetcher.add("t", 0, 0)
+      await t.passTime(1_000)
+      assert.equal(position.lag, 0, time)
+      fetcher.remove("t", 0)
+      await t.passTime(1_000)
+    }
+    fetcher.close()
+    await client.close()
+  }))
