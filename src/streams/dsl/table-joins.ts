@@ -51,6 +51,7 @@ export function joinByKey(
     name,
     kind,
     parents: [left.node, right.node],
+    joinsTables: true,
     stores: () => [...inputStores, ...(spec ? [spec] : [])],
     create: (step) => {
       const writer = spec && new TableWriter(step, spec, output)
@@ -109,6 +110,7 @@ export function joinByForeignKey(
     isLeft: kind === "leftJoin",
     left: { keys: binaryCodec(inherited(left.key), name), values: binaryCodec(inherited(left.value), name) },
     right: { keys: binaryCodec(right.key ?? defaultCodec, name), values: binaryCodec(inherited(right.value), name) },
+    askAgain: new WeakMap(),
   }
   left.sendOld(true)
   right.sendOld(true)
@@ -130,6 +132,7 @@ export function joinByForeignKey(
     name: `${name}-answer`,
     kind,
     parents: [registered, right.node],
+    joinsTables: true,
     stores: () => [subscriptions, ...rightView.stores],
     create: (step) => answer(step, join, step.task.store(subscriptions), rightView.open(step)),
   })
@@ -139,6 +142,7 @@ export function joinByForeignKey(
     name: `${name}-resolve`,
     kind,
     parents: [answered],
+    joinsTables: true,
     stores: () => leftView.stores,
     create: (step) => resolve(step, join, leftView.open(step)),
   })

@@ -67,7 +67,7 @@ export const viewOf = (spec: StoreSpec<LoggedStore>): View => ({
   stores: [spec],
   open: (step) => {
     const store = step.task.store(spec)
-    return (key, asOf) => store.row(key, asOf)
+    return step.node.joinsTables ? (key) => store.sentRow(key) : (key, asOf) => store.row(key, asOf)
   },
 })
 

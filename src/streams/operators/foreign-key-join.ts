@@ -4,10 +4,14 @@
  * 1. An update of a left row sends a subscription to the task of the right key.
  * 2. That task stores it and answers with the right row. It answers again when this row changes.
  * 3. The left task joins the answer, unless the hash in it shows that the left row has changed since.
+ *
+ * The subscription of a changed row often gets no answer if there is no right row. So after an outdated answer that
+ * would have deleted the result, the left task asks again. Kafka Streams keeps the old result.
  */
 import { type Binary, int32, int32At, sized } from "../binary.js"
 import type { BinaryCodec } from "../codecs.js"
 import { type Message, message, type Processor, type Step } from "../engine/step.js"
+import type { TaskContext } from "../engine/task-context.js"
 import type { RawStore } from "../stores/key-value-store.js"
 import type { Joiner, Mapper } from "./functions.js"
 import { murmur3 } from "./murmur3.js"
@@ -19,6 +23,8 @@ export interface ForeignKeyJoin {
   readonly isLeft: boolean
   readonly left: { readonly keys: BinaryCodec; readonly values: BinaryCodec }
   readonly right: { readonly keys: BinaryCodec; readonly values: BinaryCodec }
+  /** By left task: sends a subscription that is always answered. Returns false if the row has no foreign key. */
+  readonly askAgain: WeakMap<TaskContext, (row: Message) => boolean>
 }
 
 /** The value of a message to the response topic. */
@@ -46,20 +52,29 @@ function readSubscription(bytes: Binary) {
 }
 
 /** Keys and values of the sent messages are bytes. */
-export function subscribe(step: Step, { foreignKey, isLeft, left, right }: ForeignKeyJoin): Processor {
+export function subscribe(step: Step, { foreignKey, isLeft, left, right, askAgain }: ForeignKeyJoin): Processor {
   const foreignKeyOf = (value: unknown, key: unknown): Binary | null => {
     const found = value === null ? null : foreignKey(value, key)
     return found === null ? null : right.keys.encode(found)
   }
-  return ({ key, value, old, timestamp, headers, isLatest }) => {
-    if (!isLatest) return step.counts.drop("older version")
-    if (value === null && old === null) return
-    const [before, after] = [foreignKeyOf(old, key), foreignKeyOf(value, key)]
+  const sender = ({ key, value, timestamp, headers }: Message) => {
     const hash = value === null ? "" : murmur3(left.values.encode(value))
-    const send = (to: Binary | null, instruction: number): void => {
+    return (to: Binary | null, instruction: number): void => {
       const head = String.fromCharCode(value === null ? 1 | withoutHash : 1, instruction)
       step.forward(message(to, head + hash + left.keys.encode(key) + int32(step.task.partition), timestamp, headers))
     }
+  }
+  askAgain.set(step.task, (row) => {
+    const to = foreignKeyOf(row.value, row.key)
+    if (to !== null) step.resume(step.task.record, () => sender(row)(to, Instruction.subscribeAndAnswer))
+    return to !== null
+  })
+  return (update) => {
+    const { key, value, old, isLatest } = update
+    if (!isLatest) return step.counts.drop("older version")
+    if (value === null && old === null) return
+    const [before, after] = [foreignKeyOf(old, key), foreignKeyOf(value, key)]
+    const send = sender(update)
     if (!isLeft && after === null) {
       if (before !== null) send(before, Instruction.deleteAndAnswer)
       else if (value !== null) step.counts.drop("null key")
@@ -100,14 +115,20 @@ export function answer(step: Step, { right }: ForeignKeyJoin, store: RawStore, l
   return [subscribed, updated]
 }
 
-export function resolve(step: Step, { joiner, isLeft, left, right }: ForeignKeyJoin, lookup: Lookup): Processor {
+export function resolve(step: Step, join: ForeignKeyJoin, lookup: Lookup): Processor {
+  const { joiner, isLeft, left, right, askAgain } = join
   return ({ key: keyBytes, value, timestamp, headers }) => {
     const { bytes } = value as Answer
     const key = left.keys.decode(keyBytes as Binary)
     const valueAt = bytes.charCodeAt(0) & withoutHash ? 1 : 1 + hashBytes
     const row = lookup(key)
     const hash = row === undefined ? "" : murmur3(left.values.encode(row.value))
-    if (hash !== bytes.slice(1, valueAt)) return step.counts.drop("outdated answer")
+    if (hash !== bytes.slice(1, valueAt)) {
+      step.counts.drop("outdated answer")
+      if (isLeft || bytes.length > valueAt) return
+      const isAsked = row !== undefined && askAgain.get(step.task)!(message(key, row.value, row.timestamp, headers))
+      return isAsked ? undefined : step.forward(message(key, null, timestamp, headers))
+    }
     const other = bytes.length === valueAt ? null : right.values.decode(bytes.slice(valueAt))
     const exists = row !== undefined && (other !== null || isLeft)
     step.forward(message(key, exists ? joiner(row.value, other, key) : null, timestamp, headers))

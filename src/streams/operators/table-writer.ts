@@ -1,7 +1,7 @@
 /**
  * Stores the updates of a table, and sends them to its changelog and to the next operators.
  *
- * The store changes at once, so lookups always find the newest row. With a cache, changelog and next operators get only
+ * The store changes at once, so streams always find the newest row. With a cache, changelog and next operators get only
  * the last update of each key, when the task flushes its caches.
  */
 import type { Header } from "../../client/producer/producer-batch.js"
@@ -24,6 +24,8 @@ interface CachedUpdate {
   readonly value: Binary | null
   readonly timestamp: number
   readonly cause: Cause
+  /** The flush that is in progress has reached it. */
+  isSent: boolean
 }
 
 /** A cache must not keep a record itself, because it refers to the memory of a whole fetch response. */
@@ -57,6 +59,7 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     this.#logsRecordTime = spec.kind === "session"
     if (spec.kind === "versioned" || step.task.options.cacheBytes() === 0) return
     this.#cache = new Map()
+    this.store.cached = this.#cache
     step.task.caches.push(() => this.#flush())
   }
 
@@ -112,6 +115,7 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
       before: earlier === undefined ? before : earlier.before,
       value,
       timestamp,
+      isSent: false,
       cause: {
         topic: task.record?.topic,
         offset: task.record?.offset,
@@ -126,7 +130,9 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     const { partition } = step.task
     const cache = this.#cache!
     if (cache.size === 0) return
-    for (const [id, { key, before, value, timestamp, cause }] of cache) {
+    for (const [id, update] of cache) {
+      const { key, before, value, timestamp, cause } = update
+      update.isSent = true
       if (before === undefined && value === null) continue
       store.log(id, value, value === null || this.#logsRecordTime ? cause.timestamp : timestamp)
       if (this.output.isSilent || step.edges.length === 0) continue

@@ -56,6 +56,11 @@ export interface GraphNode {
   readonly source?: { readonly topics: readonly TopicUse[]; readonly timestamp?: TimestampExtractor | undefined }
   /** `topic` is undefined if a function chooses it. */
   readonly sink?: { readonly topic: TopicUse | undefined }
+  /**
+   * It joins tables, so its lookups must not find updates that it has not received yet. Otherwise two rows that change
+   * between two flushes of the caches would be joined twice, or their result would not be deleted.
+   */
+  readonly joinsTables?: boolean
   /** The stores that it reads or writes. Operators that are added later can add stores. */
   stores?(): readonly StoreSpec[]
   /** Returns one processor for all parents, or one for each. */

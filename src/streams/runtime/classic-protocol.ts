@@ -40,6 +40,13 @@ interface Assigned {
   readonly problem?: { readonly code: string; readonly message: string }
 }
 
+/**
+ * A late JoinGroup request of this process, or of the one before it, replaces the member. If that happens more often in
+ * this time, another process has the same name.
+ */
+const fencingsMax = 2
+const fencingMemoryMs = 600_000
+
 const encoded = (value: Subscription | Assigned): Buffer => Buffer.from(JSON.stringify(value))
 
 function decoded<T extends Subscription | Assigned>(bytes: Buffer): T | undefined {
@@ -83,11 +90,17 @@ export function classicMembership(parts: ProtocolParts, rejoin: () => void): Cla
       tasks.map(({ role, subtopology, partition }) => ({ topic: topicOfRole(role, subtopology), partition })),
     )
   }
+  let fencedMs: number[] = []
+  const rejoinsIfFenced = (): boolean => {
+    const nowMs = parts.env.clock.monotonicMs()
+    fencedMs = [...fencedMs.filter((atMs) => nowMs - atMs < fencingMemoryMs), nowMs]
+    return fencedMs.length <= fencingsMax
+  }
   return new ClassicMembership({
     ...options,
     instanceId: memberName,
     assignors: [assignor],
-    otherProtocol: { type: classicProtocolType, readAssignment },
+    otherProtocol: { type: classicProtocolType, readAssignment, rejoinsIfFenced },
   })
 }
 

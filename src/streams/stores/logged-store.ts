@@ -49,6 +49,9 @@ export const rowValue = (row: Binary): Binary => row.slice(8)
 export type Written = "latest" | "older" | "refused"
 
 export abstract class LoggedStore {
+  /** The cache of the operator that writes this store, by id. */
+  cached: ReadonlyMap<Binary, { readonly before: Binary | undefined; readonly isSent: boolean }> | undefined
+
   constructor(
     protected readonly access: StoreAccess,
     readonly values: BinaryCodec,
@@ -84,7 +87,19 @@ export abstract class LoggedStore {
 
   /** The row of a table with this key. */
   row(key: unknown, _asOf?: number): Row | undefined {
-    const row = this.read(this.idOf(key))
+    const id = this.idOf(key)
+    return this.rowAt(id, this.read(id))
+  }
+
+  /** The row as the next operators know it: without an update that waits in the cache. */
+  sentRow(key: unknown): Row | undefined {
+    if (!this.cached?.size) return this.row(key)
+    const id = this.idOf(key)
+    const update = this.cached.get(id)
+    return this.rowAt(id, update === undefined || update.isSent ? this.read(id) : update.before)
+  }
+
+  protected rowAt(_id: Binary, row: Binary | undefined): Row | undefined {
     return row === undefined ? undefined : { value: this.values.decode(rowValue(row)), timestamp: rowTime(row) }
   }
 

@@ -51,11 +51,9 @@ export abstract class WindowedValues extends TimeStore implements WindowReader<u
     return rowTime(entry.row)
   }
 
-  override row(key: unknown): Row | undefined {
-    const id = this.idOf(key)
+  protected override rowAt(id: Binary, row: Binary | undefined): Row | undefined {
     const time = int64At(id, 1)
-    const row = time < this.keptFrom ? undefined : this.read(id)
-    return row === undefined
+    return row === undefined || time < this.keptFrom
       ? undefined
       : { value: this.values.decode(rowValue(row)), timestamp: this.timestampOf({ id, time, row }) }
   }

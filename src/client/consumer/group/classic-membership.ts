@@ -42,6 +42,8 @@ export interface ClassicMembershipOptions extends MembershipOptions {
     readonly type: string
     /** Undefined: the bytes are not a valid assignment. */
     readAssignment(bytes: Buffer): Assignment | undefined
+    /** Another member has joined with the same `instanceId`. Returns whether this one replaces it again. */
+    rejoinsIfFenced(): boolean
   }
 }
 
@@ -381,7 +383,10 @@ export class ClassicMembership implements Membership {
 
   #failed(errorCode: number, what: string, nowMs: number): void {
     if (errorByCode(errorCode)?.retriable === true) this.#retry(nowMs)
-    else this.#end(errorCode, `the coordinator refuses ${what}`)
+    else if (errorCode === Errors.FENCED_INSTANCE_ID && this.options.otherProtocol?.rejoinsIfFenced() === true) {
+      this.#lose("another member has joined with the same name")
+      this.#memberId = ""
+    } else this.#end(errorCode, `the coordinator refuses ${what}`)
   }
 
   #end(errorCode: number, what: string): void {
