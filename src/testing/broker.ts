@@ -15,12 +15,14 @@ import type { Env } from "../env/env.js"
 import { defaultDiskOptions, type DiskOptions, type SimulatedDisk } from "../sim/disk.js"
 import type { Names } from "../sim/names.js"
 import type { LogLine, World } from "../sim/world.js"
+import type { Topology } from "../streams/dsl/topology.js"
 import type { TestCluster, WorldTime } from "./cluster.js"
 import { type Duration, durationMs } from "../client/duration.js"
 import type { Faults } from "./faults.js"
 import { Observer, type RecordsOptions, type TopicSpec, type TopicState } from "./observer.js"
 import type { RealWorld } from "./real-world.js"
 import { manualClientDefaults, manualProducerDefaults } from "./short-pauses.js"
+import { TestStreams, type TestStreamsOptions } from "./streams.js"
 import { Until } from "./until.js"
 import type { RegistryClient } from "../client/schema/registry-client.js"
 import type { TestRegistry } from "./registry.js"
@@ -40,8 +42,10 @@ export interface BrokerParts {
   readonly cluster: TestCluster
   readonly time: WorldTime
   readonly faults: Faults
-  /** Reasons of brokers that stopped by themselves. */
-  readonly failures: readonly string[]
+  /** Reasons of brokers and stream applications that stopped by themselves. */
+  readonly failures: string[]
+  /** The broker adds those that it starts. */
+  readonly applications: TestStreams[]
   /** False: the files are real, so that disk faults and snapshots are not available. */
   readonly isInMemory: boolean
   readonly users?: ReadonlyMap<string, TestUser>
@@ -171,7 +175,7 @@ export class Broker implements AsyncDisposable {
     return this.parts.world.logLines
   }
 
-  /** Reasons of brokers that stopped by themselves, oldest first. */
+  /** Reasons of brokers and stream applications that stopped by themselves, oldest first. */
   get failures(): readonly string[] {
     return this.parts.failures
   }
@@ -190,6 +194,19 @@ export class Broker implements AsyncDisposable {
     const client = this.#clientOn("clients", { ...options, tls: false, bootstrap: this.bootstrap })
     this.#clients.add(client)
     return client
+  }
+
+  /**
+   * Starts a process of a stream application on a machine of its own, with the broker's network and clock. Closing the
+   * broker closes it. Errors: those of `new Streams` and of its `start`.
+   */
+  async streams(topology: Topology, options: TestStreamsOptions): Promise<TestStreams> {
+    this.#mustBeOpen()
+    const { cluster, failures, applications } = this.parts
+    const streams = new TestStreams(cluster, topology, options, (reason) => failures.push(reason))
+    applications.push(streams)
+    await streams.start()
+    return streams
   }
 
   #clientOn(machine: "clients" | "observer", options: ClientOptions): ClientCore {
@@ -330,7 +347,8 @@ export class Broker implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    const { cluster, time, http, registry, onClosed } = this.parts
+    const { cluster, time, http, registry, applications, onClosed } = this.parts
+    for (const streams of applications) await streams.close()
     this.#observer.close()
     const clients = [...this.#clients, ...(this.#own === undefined ? [] : [this.#own.client])]
     // Closing waits for a producer's records and for the leave request of a group member. No broker may be running to

@@ -97,6 +97,7 @@ export const testSettings: Readonly<Record<string, string>> = {
   "group.initial.rebalance.delay.ms": "0",
   "group.streams.initial.rebalance.delay.ms": "0",
   "group.consumer.assignment.interval.ms": "0",
+  "group.streams.assignment.interval.ms": "0",
   "ottla.hot.cache.bytes": String(16 << 20),
   "ottla.frame.buffer.pool.bytes": String(16 << 20),
 }
@@ -113,6 +114,8 @@ export class TestCluster {
   readonly clients: SimulatedNode
   /** The machine that sends the harness's own requests. Faults do not affect it. */
   readonly observer: SimulatedNode
+  /** The machines of stream applications. */
+  readonly applications: SimulatedNode[] = []
 
   constructor(
     readonly world: World,
@@ -289,9 +292,15 @@ export class TestCluster {
     for (const [index, { machine }] of this.members.entries()) machine.disk.replaceWith(disks[index]!.copy())
   }
 
+  addApplication(): SimulatedNode {
+    const machine = this.world.addNode(`streams-${this.applications.length + 1}`)
+    this.applications.push(machine)
+    return machine
+  }
+
   /** The environment of one client on this machine. */
-  envOf(machine: "clients" | "observer", ownPauseMsMax = pauseMsMax): Env {
-    const env = this.#processEnv(this[machine], ownPauseMsMax)
+  envOf(machine: "clients" | "observer" | SimulatedNode, ownPauseMsMax = pauseMsMax): Env {
+    const env = this.#processEnv(typeof machine === "string" ? this[machine] : machine, ownPauseMsMax)
     return { ...env, network: this.networkFor(env.network) }
   }
 

@@ -93,13 +93,14 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
   )
   const ports: TcpPort[] = []
   let http: HttpApi | undefined
+  const machines = () => [cluster.clients, cluster.observer, ...cluster.applications]
   const endAll = async () => {
     http?.close()
     if (storage === "memory") for (const { id } of cluster.members) cluster.crash(id)
     else await Promise.all(cluster.members.map(({ id }) => cluster.stop(id)))
     for (const { files } of cluster.members) await files?.abandon()
     await Promise.all(ports.map((each) => each.close()))
-    for (const machine of [cluster.clients, cluster.observer]) machine.crash("kill")
+    for (const machine of machines()) machine.crash("kill")
     live.close()
   }
   if (port !== false)
@@ -114,8 +115,9 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
     onFatal: (id, reason) => void failures.push(`broker ${id}: ${reason}`),
   })
   const exempt = exemptFrom(cluster)
-  live.keepAliveFor([cluster.clients.incarnation, cluster.observer.incarnation], () =>
-    ports.some(({ hasConnections }) => hasConnections),
+  live.keepAliveFor(
+    () => machines().flatMap(({ alive, incarnation }) => (alive ? incarnation : [])),
+    () => ports.some(({ hasConnections }) => hasConnections),
   )
   if (ports.length > 0 || hasHttp) live.warnings.watchFakeTimers()
   healDisks(cluster, noTime)
@@ -133,6 +135,7 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
       time,
       faults,
       failures,
+      applications: [],
       isInMemory: storage === "memory",
       users,
       ca: certificate?.ca ?? certificate?.cert,

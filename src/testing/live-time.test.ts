@@ -106,7 +106,7 @@ test("real time sets one timer for the next event, and keeps the process alive o
     real.armed.map(({ delayMs, keepsAlive }) => [delayMs, keepsAlive]),
     [[50, false]],
   )
-  live.keepAliveFor([node.incarnation])
+  live.keepAliveFor(() => [node.incarnation])
   timers.after(20, () => {})
   assert.deepEqual(
     real.armed.map(({ delayMs, keepsAlive }) => [delayMs, keepsAlive]),

@@ -54,7 +54,7 @@ export class LiveTime {
   #holds = 0
   #isClosed = false
   #drains: boolean | undefined
-  #keepers: readonly Owner[] = []
+  #keepers = (): readonly Owner[] => []
   #hasOutsideClients: () => boolean = () => false
   /** Calls of real files and sockets in flight. */
   #realCalls = 0
@@ -73,7 +73,7 @@ export class LiveTime {
   }
 
   /** Keeps the process alive while one of these owners has a timer. Clients at a port may wait for any timer. */
-  keepAliveFor(owners: readonly Owner[], hasOutsideClients = (): boolean => false): void {
+  keepAliveFor(owners: () => readonly Owner[], hasOutsideClients = (): boolean => false): void {
     this.#keepers = owners
     this.#hasOutsideClients = hasOutsideClients
   }
@@ -162,7 +162,7 @@ export class LiveTime {
       if (this.#waitsForClock()) this.warnings.clockStands(() => this.#waitingMs())
       return
     }
-    const keepsAlive = this.#keepers.some((owner) => this.timers.waitingOf(owner) > 0)
+    const keepsAlive = this.#keepers().some((owner) => this.timers.waitingOf(owner) > 0)
     if (this.#armed !== undefined && this.#armedNs <= dueNs && this.#armedAlive === keepsAlive) return
     this.#armed?.cancel()
     this.#armedNs = dueNs
@@ -172,13 +172,13 @@ export class LiveTime {
   }
 
   #waitsForClock(): boolean {
-    const hasTimers = this.#keepers.some((owner) => this.timers.waitingOf(owner) > 0)
+    const hasTimers = this.#keepers().some((owner) => this.timers.waitingOf(owner) > 0)
     return hasTimers || this.scheduler.nextNs !== undefined || this.#hasOutsideClients()
   }
 
   /** Time until the next timer of a client, or else until the next event or timer of the brokers. */
   #waitingMs(): number | undefined {
-    const dueNs = this.#waitsForClock() ? (this.timers.nextNsOf(this.#keepers) ?? this.#nextDueNs()) : undefined
+    const dueNs = this.#waitsForClock() ? (this.timers.nextNsOf(this.#keepers()) ?? this.#nextDueNs()) : undefined
     return dueNs === undefined ? undefined : (dueNs - this.scheduler.nowNs) / 1e6
   }
 

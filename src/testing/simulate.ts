@@ -22,6 +22,7 @@ import type { TopicSpec } from "./observer.js"
 import type { RealWorld } from "./real-world.js"
 import type { OpenRegistry } from "./registry.js"
 import { ignoredSettings, type TestSettings, textsOf } from "./settings.js"
+import type { TestStreams } from "./streams.js"
 import { type Misfortune, WorldFaults } from "./world-faults.js"
 import { worldGlobals } from "./world-globals.js"
 
@@ -136,6 +137,8 @@ interface Outcome {
   readonly failure: { readonly error: unknown } | undefined
   readonly traceHash: string
   readonly happened: readonly Misfortune[]
+  /** Reasons of processes that stopped by themselves. */
+  readonly stopped: readonly string[]
 }
 
 async function runSeed(
@@ -165,13 +168,15 @@ async function runSeed(
     onFatal: (id, reason) => void failures.push(`broker ${id}: ${reason}`),
   })
   const exempt = exemptFrom(cluster)
-  const worldFaults = new WorldFaults(world, cluster, world.random.fork("faults"))
+  const applications: TestStreams[] = []
+  const worldFaults = new WorldFaults(world, cluster, world.random.fork("faults"), applications)
   const broker = new Broker({
     world,
     cluster,
     time,
     faults,
     failures,
+    applications,
     isInMemory: true,
     registry: openRegistry?.(cluster),
     fork: () => Promise.reject(new ConfigError("fork is not available in simulate; use snapshot and restore")),
@@ -201,12 +206,13 @@ async function runSeed(
   } catch (error) {
     failure = { error }
   }
-  return { seed, failure, traceHash: world.traceHash, happened: worldFaults.happened }
+  return { seed, failure, traceHash: world.traceHash, happened: worldFaults.happened, stopped: failures }
 }
 
-function failureText({ seed, failure, happened }: Outcome, isRepeatable: boolean): string {
+function failureText({ seed, failure, happened, stopped }: Outcome, isRepeatable: boolean): string {
   const { error } = failure!
   const lines = [`seed ${seed}: ${error instanceof Error ? error.message : String(error)}`]
+  lines.push(...stopped.filter((reason) => !lines[0]!.includes(reason)))
   if (error instanceof StuckError)
     lines.push(
       "The scenario waits for something that never happens. In a simulated world, sockets, files, node:timers/promises and AbortSignal.timeout do not work: use the world's client and sleep, or the global timers.",

@@ -1,5 +1,5 @@
 /**
- * Faults for the brokers of a simulated world, drawn from its seed while the test's code runs.
+ * Faults for the brokers and stream applications of a simulated world, drawn from its seed while the test's code runs.
  *
  * Kills brokers, cuts their power, cuts or slows links, and breaks connections. `end` repairs everything. Of three
  * brokers, at least two always run or are starting; a single broker may be down. Acknowledged records must survive all
@@ -8,6 +8,7 @@
 import type { SeededRandom } from "../sim/random.js"
 import type { World } from "../sim/world.js"
 import type { Member, TestCluster } from "./cluster.js"
+import type { TestStreams } from "./streams.js"
 
 export interface FaultKinds {
   /** Each kind is enabled by default. */
@@ -29,6 +30,8 @@ const kinds = ["kills", "powerCuts", "partitions", "delays", "resets"] as const
 /** Limits for the time between two faults, and for the duration of one. */
 const pauseMs = { least: 50, most: 3_000 }
 const lastsMs = { least: 20, most: 5_000 }
+/** Longer than the default session of a group, so that some applications continue after their tasks have moved. */
+const absenceMsMax = 60_000
 
 export class WorldFaults {
   readonly happened: Misfortune[] = []
@@ -39,6 +42,7 @@ export class WorldFaults {
     private readonly world: World,
     private readonly cluster: TestCluster,
     private readonly random: SeededRandom,
+    private readonly applications: readonly TestStreams[] = [],
   ) {}
 
   /** Starts the faults: they follow one another until `end`. */
@@ -63,8 +67,39 @@ export class WorldFaults {
     while (!this.#isOver) {
       await this.world.sleep(this.random.between(pauseMs.least, pauseMs.most))
       if (this.#isOver) return
-      const member = this.random.pick(this.cluster.members)
-      if (member.node !== undefined) await this.#strike(this.random.pick(chosen), member)
+      const target = this.random.pick([...this.cluster.members, ...this.applications.filter((each) => each.isRunning)])
+      if (!("id" in target)) await this.#strikeApplication(this.random.pick(chosen), target)
+      else if (target.node !== undefined) await this.#strike(this.random.pick(chosen), target)
+    }
+  }
+
+  async #strikeApplication(kind: (typeof kinds)[number], streams: TestStreams): Promise<void> {
+    const { world } = this
+    const { network } = world
+    const { machine } = streams
+    const { name } = machine
+    const ms = this.random.magnitude(lastsMs.least, absenceMsMax)
+    switch (kind) {
+      case "kills":
+      case "powerCuts":
+        this.#note(`${name}: ${kind === "kills" ? "killed" : "power cut"}, back after ${ms} ms`)
+        streams.crash({ power: kind === "powerCuts" })
+        await world.sleep(ms)
+        if (!machine.alive) streams.supervise()
+        return
+      case "partitions":
+        this.#note(`${name}: cut off for ${ms} ms`)
+        for (const other of this.#others(name)) network.cutLink(name, other)
+        await world.sleep(ms)
+        for (const other of this.#others(name)) network.healLink(name, other)
+        return
+      case "delays":
+        this.#note(`${name}: paused for ${ms} ms`)
+        machine.pause(ms)
+        return world.sleep(ms)
+      case "resets":
+        this.#note(`${name}: its connections break`)
+        for (const connection of network.connections) if (connection.machine === machine) connection.reset()
     }
   }
 
@@ -109,8 +144,9 @@ export class WorldFaults {
 
   /** All machines except the harness's own, which can always connect. */
   #others(name: string): string[] {
-    const { members, clients } = this.cluster
-    return [clients.name, ...members.map(({ machine }) => machine.name)].filter((each) => each !== name)
+    const { members, clients, applications } = this.cluster
+    const machines = [clients, ...members.map(({ machine }) => machine), ...applications]
+    return machines.map((each) => each.name).filter((each) => each !== name)
   }
 
   #note(what: string): void {

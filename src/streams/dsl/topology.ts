@@ -1,9 +1,12 @@
 /** A topology: the sources of an application, and through them all its operators. */
+import type { Env } from "../../env/env.js"
 import { TopologyError } from "../errors.js"
 import { compile } from "../plan/compile.js"
 import { describe, type TopologyDescription } from "../plan/describe.js"
 import { Graph, type TimestampExtractor } from "../plan/graph.js"
 import type { Plan } from "../plan/plan.js"
+import { StreamsCore } from "../runtime/core.js"
+import type { StreamsOptions } from "../runtime/options.js"
 import { type Flow, pathOf, sourceNode, type TopicLike, topicUse } from "./flow.js"
 import { checkOptions, type Named, type TableOptions, tableOptionNames } from "./options.js"
 import { Stream } from "./stream.js"
@@ -93,6 +96,11 @@ export class Topology {
   /** @internal Errors: TopologyError. */
   plan(applicationId: string): Plan {
     return compile(this.#graph, applicationId)
+  }
+
+  /** @internal For `ottla/testing`, which does not load this code itself. Errors: ConfigError; TopologyError. */
+  application(env: Env, options: StreamsOptions): StreamsCore {
+    return new StreamsCore(env, this, options)
   }
 }
 
