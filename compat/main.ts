@@ -64,10 +64,11 @@ import { tlsScan } from "./security/tls-scan.js"
 import { securityDataDirectory } from "./security/data-directory.js"
 import { securityMatrixChecks } from "./security/matrix.js"
 import { ownClientChecks } from "./security/own-clients/check.js"
+import { streamsKillLoop } from "./streams-kill-loop.js"
 import { transactionChecks } from "./transactions/checks.js"
 import { copierKillLoop } from "./transactions/copier.js"
 import { streamsJavaChecks } from "./transactions/streams-java.js"
-import { streamsKillLoop } from "./transactions/streams.js"
+import { javaStreamsKillLoop } from "./transactions/streams.js"
 import { powerCut } from "./power-cut/power-cut.js"
 import { otherClientChecks } from "./security/other-clients/checks.js"
 import { smallDisk } from "./power-cut/small-disk.js"
@@ -127,6 +128,7 @@ const checks: readonly Check[] = [
 const commands: Readonly<Record<string, (options: Readonly<Record<string, string>>) => Promise<boolean>>> = {
   "kill-loop": killLoop,
   "copier-kill-loop": copierKillLoop,
+  "java-streams-kill-loop": javaStreamsKillLoop,
   "streams-kill-loop": streamsKillLoop,
   "power-cut": powerCut,
   "small-disk": smallDisk,
@@ -152,7 +154,8 @@ const brokerSettings = {
 const usage = `npm run compat [-- names...] [--cluster | --against kafka | --bootstrap HOST:PORT [--data-directory DIR]]
 npm run compat -- kill-loop [--rounds N] [--seed N] [--partitions N] [--load-ms MS] [--data-directory DIR]
 npm run compat -- copier-kill-loop [--kills N] [--seed N] [--against kafka]
-npm run compat -- streams-kill-loop [--kills N] [--seed N] [--against kafka]
+npm run compat -- java-streams-kill-loop [--kills N] [--seed N] [--against kafka]
+npm run compat -- streams-kill-loop [--rounds N] [--seed N] [--protocol streams|classic] [--against kafka]
 npm run compat -- power-cut [--cuts N] [--seed N] [--partitions N] [--load-ms MS]
 npm run compat -- small-disk [--partitions N] [--overlay yes]
 npm run compat -- cluster-kill-loop [--rounds N] [--seconds S] [--seed N] [--partitions N] [--faults leader,controller,...] [--clients few|bank] [--network namespaces|proxies] [--journal FILE]

@@ -1,5 +1,5 @@
 /**
- * `npm run compat -- streams-kill-loop --kills 20`: Kafka Streams counts words with `exactly_once_v2` while its
+ * `npm run compat -- java-streams-kill-loop --kills 20`: Kafka Streams counts words with `exactly_once_v2` while its
  * instances and the broker are killed with kill -9.
  *
  * Each word makes the application write the next count of that word. At the end the committed counts of every word must
@@ -72,12 +72,12 @@ async function finalCounts(bootstrap: string, expected: ReadonlyMap<string, numb
   }
 }
 
-export async function streamsKillLoop(options: Readonly<Record<string, string>>): Promise<boolean> {
+export async function javaStreamsKillLoop(options: Readonly<Record<string, string>>): Promise<boolean> {
   const kills = positive(options, "kills", 20)
   const seed = positive(options, "seed", Date.now() % 1_000_000_007)
   const against = options.against === "kafka" ? "kafka" : "ottla"
   const random = new SeededRandom(seed)
-  process.stdout.write(`streams-kill-loop: ${kills} kills, seed ${seed}, ${against}\n`)
+  process.stdout.write(`java-streams-kill-loop: ${kills} kills, seed ${seed}, ${against}\n`)
   const directory = temporaryDirectory("streams")
   const startedMs = Date.now()
   const broker = await RestartableBroker.start({ against, brokerSettings })
@@ -130,7 +130,7 @@ export async function streamsKillLoop(options: Readonly<Record<string, string>>)
         running[index] = await startInstance(directory, broker.bootstrap, index)
       }
       const seconds = ((Date.now() - startedMs) / 1000).toFixed(0)
-      if (kill % 5 === 0) process.stdout.write(`streams-kill-loop: ${kill} kills, ${before} lines, ${seconds} s\n`)
+      if (kill % 5 === 0) process.stdout.write(`java-streams-kill-loop: ${kill} kills, ${before} lines, ${seconds} s\n`)
     }
     const counts = await finalCounts(broker.bootstrap, expected)
     for (const instance of running) await instance.stop()

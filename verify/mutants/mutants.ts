@@ -9,6 +9,7 @@ import { clusterMutants } from "./cluster-mutants.js"
 import { groupMutants } from "./group-mutants.js"
 import { operationsMutants } from "./operations-mutants.js"
 import { readingMutants } from "./reading-mutants.js"
+import { streamsMutants } from "./streams-mutants.js"
 import { transactionMutants } from "./transaction-mutants.js"
 
 export interface MutantEdit {
@@ -22,7 +23,7 @@ export interface Mutant {
   readonly name: string
   readonly edits: readonly MutantEdit[]
   /** The workload that finds the fault fastest. Default: `broker`. */
-  readonly workload?: "broker" | "log" | "groups" | "reading" | "cluster" | "operations" | "transactions"
+  readonly workload?: "broker" | "log" | "groups" | "reading" | "cluster" | "operations" | "transactions" | "streams"
   /** Runs only seeds with this story of the operations workload. */
   readonly story?: string
 }
@@ -269,6 +270,7 @@ export const mutants: readonly Mutant[] = [
   ...groupMutants,
   ...readingMutants,
   ...transactionMutants,
+  ...streamsMutants,
   ...clusterMutants,
   ...operationsMutants,
 ]

@@ -20,6 +20,7 @@ const shares: Readonly<Record<string, number>> = {
   broker: 2,
   groups: 2,
   transactions: 2,
+  streams: 2,
   cluster: 5,
   operations: 3,
 }

@@ -10,6 +10,7 @@ import { groupWorkload } from "../workloads/group-workload.js"
 import { logWorkload } from "../workloads/log-workload.js"
 import { operationsWorkload } from "../workloads/operations-workload.js"
 import { readingWorkload } from "../workloads/reading-workload.js"
+import { streamsWorkload } from "../workloads/streams-workload.js"
 import { transactionWorkload } from "../workloads/transaction-workload.js"
 import { runSeed, type SeedResult, type Workload } from "../workloads/workload.js"
 import { readState } from "../../src/cli/cluster/cluster-state.js"
@@ -23,6 +24,7 @@ export const workloads: readonly Workload[] = [
   groupWorkload,
   readingWorkload,
   transactionWorkload,
+  streamsWorkload,
   clusterWorkload,
   operationsWorkload({
     recover: async (admin, env) =>
