@@ -24,6 +24,7 @@ import { catCommand, consumeCommand, produceCommand, tailCommand } from "./recor
 import { schemaRoutes } from "./schema/commands.js"
 import { securityRoutes } from "./secure/commands.js"
 import { tapCommand } from "./tap/commands.js"
+import { queryCommand } from "./query/commands.js"
 import { quotaRoutes } from "./quota/commands.js"
 import { transactionRoutes } from "./transaction/commands.js"
 import { tokenRoutes } from "./token/commands.js"
@@ -171,6 +172,7 @@ const routes = buildRouteMap({
     consume: consumeCommand,
     cat: catCommand,
     tail: tailCommand,
+    query: queryCommand,
     schema: schemaRoutes,
     group: groupRoutes,
     transaction: transactionRoutes,

@@ -51,3 +51,6 @@ export type { RestoreEvent, StreamsOptions, StreamsState } from "./runtime/optio
 export type { KeyRange, KeyValueReader, KeyValueStore } from "./stores/key-value-store.js"
 export type { StoreEntry } from "./stores/logged-store.js"
 export type { SessionStore, TimeRange, WindowReader, WindowStore } from "./stores/window-store.js"
+export { SqlError } from "./sql/errors.js"
+export { type SqlOptions, sql } from "./sql/program.js"
+export type { SqlRow } from "./sql/queries.js"

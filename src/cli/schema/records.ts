@@ -25,7 +25,7 @@ export interface EncodingFlags extends DecodingFlags {
 
 type Part = "key" | "value"
 
-async function serdeFor({ env, clientOptions, say }: Session, flags: RegistryFlags): Promise<Serde> {
+export async function serdeFor({ env, clientOptions, say }: Session, flags: RegistryFlags): Promise<Serde> {
   const isLocal = /^(127\.|localhost\b|\[::1\])/.test(String(clientOptions.bootstrap))
   // Each registry has its own ids.
   if (!isLocal && chosenRegistry(flags).url === undefined)

@@ -28,7 +28,7 @@ function referenceOf(text: string): ReferenceChoice {
   return { name, subject: subject!, version: Number(version) || undefined }
 }
 
-async function standardInput(): Promise<string> {
+export async function standardInput(): Promise<string> {
   try {
     return decodeText(await buffer(process.stdin))
   } catch (error) {

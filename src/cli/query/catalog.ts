@@ -1,0 +1,88 @@
+/** Saves the definitions of streams and tables in a compacted topic, so that later commands know them. */
+import * as v from "valibot"
+import type { ListedTopic, NewTopic } from "../../client/admin/topics.js"
+import { ClientError } from "../../client/errors.js"
+import type { Definition } from "../../streams/sql/definitions.js"
+import type { Session } from "../session.js"
+import { mergedRecords } from "./merged-reader.js"
+
+export const catalogTopic = "_ottla_sql"
+
+/** A definition ends with its topic: one that is created again has another id. */
+export interface Entry {
+  readonly definition: Definition
+  readonly topicId: string
+}
+
+const column = v.object({ name: v.string(), type: v.lazy(() => type) })
+const type: v.GenericSchema = v.variant("kind", [
+  v.object({ kind: v.picklist(["ANY", "NULL", "BOOLEAN", "INT", "BIGINT", "DOUBLE", "STRING", "TIMESTAMP"]) }),
+  v.object({ kind: v.picklist(["ARRAY", "MAP"]), item: v.lazy(() => type) }),
+  v.object({ kind: v.literal("STRUCT"), fields: v.array(column) }),
+])
+const layout = v.object({ format: v.picklist(["KAFKA", "JSON", "DELIMITED", "NONE"]), columns: v.array(column) })
+const entry = v.object({
+  topicId: v.string(),
+  definition: v.object({ name: v.string(), isTable: v.boolean(), topic: v.string(), key: layout, value: layout }),
+})
+
+function entryOf(value: Buffer): Entry | undefined {
+  try {
+    const json: unknown = JSON.parse(value.toString())
+    return v.is(entry, json) ? (json as Entry) : undefined
+  } catch {
+    return undefined
+  }
+}
+
+export async function savedDefinitions(
+  session: Session,
+  topics: readonly ListedTopic[],
+  signal: AbortSignal,
+): Promise<Definition[]> {
+  const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
+  if (!ids.has(catalogTopic)) return []
+  const values = new Map<string, Buffer | null>()
+  try {
+    for await (const { records } of mergedRecords(
+      session,
+      new Map([[catalogTopic, { kind: "earliest" }]]),
+      false,
+      signal,
+    ))
+      for (const { key, value } of records) values.set(String(key), value)
+  } catch (error) {
+    if (!(error instanceof ClientError) || error.code !== "TOPIC_AUTHORIZATION_FAILED") throw error
+    session.say(`note: you may not read ${catalogTopic}, so the streams and tables of earlier commands are unknown`)
+  }
+  return [...values].flatMap(([name, value]) => {
+    const saved = value && entryOf(value)
+    if (saved === undefined) session.say(`note: the definition of ${name} in ${catalogTopic} is invalid and is ignored`)
+    return saved && ids.get(saved.definition.topic) === saved.topicId ? [saved.definition] : []
+  })
+}
+
+/** Returns the id of the topic. Another command may create it at the same time. */
+export async function createTopic({ admin }: Session, topic: NewTopic): Promise<string> {
+  const [created] = await admin.createTopics([topic])
+  if (created!.error === undefined) return created!.topicId
+  if (created!.error.code !== "TOPIC_ALREADY_EXISTS") throw created!.error
+  const [described] = await admin.describeTopics([topic.name])
+  if (described!.error !== undefined) throw described!.error
+  return described!.topicId
+}
+
+/** An entry of null removes the name. */
+export async function save(
+  session: Session,
+  topics: readonly ListedTopic[],
+  entries: ReadonlyMap<string, Entry | null>,
+): Promise<void> {
+  if (entries.size === 0) return
+  if (!topics.some(({ name }) => name === catalogTopic))
+    await createTopic(session, { name: catalogTopic, partitions: 1, configs: { "cleanup.policy": "compact" } })
+  const producer = session.client.producer()
+  for (const [key, saved] of entries)
+    await producer.send({ topic: catalogTopic, key, value: saved && JSON.stringify(saved) })
+  await producer.close()
+}

@@ -1,0 +1,31 @@
+/** Declares `ottla query`. */
+import { buildCommand } from "@stricli/core"
+import { connection, listingAliases, output, registry, text, toggle } from "../flags.js"
+import type { QueryFlags } from "./query.js"
+
+export const queryCommand = buildCommand({
+  docs: {
+    brief: "Run SQL on topics, in the syntax of ksqlDB",
+    fullDescription:
+      'A SELECT answers from the present records and ends. With EMIT CHANGES it continues with new records. CREATE STREAM | TABLE ... AS SELECT writes its result to a topic until it is stopped.\nExamples:\n  ottla query "SELECT * FROM visits WHERE page LIKE \'/shop%\' LIMIT 10"\n  ottla query "SELECT page, COUNT(*) FROM visits WINDOW TUMBLING (1 MINUTE) GROUP BY page EMIT CHANGES"\n  ottla query --file reports.sql',
+  },
+  parameters: {
+    flags: {
+      ...connection,
+      file: text("file", "Statements that run before those of the argument; - is standard input"),
+      from: text("position", "Where a SELECT starts: earliest (default), latest, -5, @10m, as for ottla consume -o"),
+      output: { ...output, values: ["table", "json", "jsonl"] },
+      schema: toggle("Decode values that have the format of the schema registry"),
+      registry,
+    },
+    aliases: { ...listingAliases, f: "file" },
+    positional: {
+      kind: "tuple",
+      parameters: [{ parse: String, brief: "Statements, separated by ;", placeholder: "sql", optional: true }],
+    },
+  },
+  loader: async () => {
+    const { query } = await import("./query.js")
+    return (flags: QueryFlags, sql?: string) => query(flags, sql)
+  },
+})

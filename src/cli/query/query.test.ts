@@ -1,0 +1,186 @@
+import assert from "node:assert/strict"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { after, before, test } from "node:test"
+import { Client } from "../../client/index.js"
+import { RunningBroker } from "../fixtures/command.js"
+import { freePort } from "../fixtures/free-port.js"
+
+const broker = new RunningBroker()
+const registry = `http://127.0.0.1:${await freePort()}`
+let client: Client
+before(async () => {
+  const partitions = ["offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"]
+  await broker.start(`ottla.http.listeners=${registry}`, "group.streams.initial.rebalance.delay.ms=0", ...partitions)
+  client = new Client({ bootstrap: broker.bootstrap })
+})
+after(async () => {
+  await client.close()
+  await broker.stop()
+})
+
+/** The start of a minute, an hour ago. */
+const start = Math.floor(Date.now() / 60_000) * 60_000 - 3_600_000
+type Sent = readonly [value: object | string | null, second: number, partition?: number, key?: string]
+
+async function send(topic: string, records: readonly Sent[]): Promise<void> {
+  await client.admin().createTopics([{ name: topic, partitions: 2 }])
+  const producer = client.producer()
+  await Promise.all(
+    records.map(([given, second, partition = 0, key]) => {
+      const value = typeof given === "string" ? given : given && JSON.stringify(given)
+      return producer.send({ topic, partition, key, value, timestamp: start + second * 1000 })
+    }),
+  )
+  await producer.close()
+}
+
+async function printed(...args: string[]): Promise<string> {
+  const { code, out, err } = await broker.run(["query", ...args])
+  assert.equal(code, 0, err)
+  return out
+}
+
+/** A command that runs until it is stopped. */
+function running(...args: string[]) {
+  const command = ["dist/ottla.js", "query", "-b", broker.bootstrap, ...args]
+  const child = spawn(process.execPath, command, { timeout: 60_000, killSignal: "SIGKILL" })
+  const closed = once(child, "close")
+  let [out, err] = ["", ""]
+  child.stdout.on("data", (bytes) => (out += bytes))
+  child.stderr.on("data", (bytes) => (err += bytes))
+  return {
+    until: async (pattern: RegExp): Promise<void> => {
+      while (!pattern.test(out)) {
+        assert.ok(child.exitCode === null && child.signalCode === null, out + err)
+        await Promise.race([once(child.stdout, "data"), closed])
+      }
+    },
+    stop: async (): Promise<string> => {
+      child.kill("SIGINT")
+      assert.equal((await closed)[0], 0, err)
+      return out
+    },
+  }
+}
+
+test("a push query prints earlier and new rows, and leaves no group and no topic", async () => {
+  await send("visits", [
+    [{ page: "/a" }, 1],
+    [{ Page: "/a" }, 2, 1],
+    [{ page: "/b" }, 3],
+  ])
+  const topics = await client.admin().listTopics()
+  const query = running("SELECT page, COUNT(*) FROM visits WINDOW TUMBLING (1 MINUTE) GROUP BY page EMIT CHANGES")
+  await query.until(/\/b/)
+  await send("visits", [[{ page: "/a" }, 4, 1]])
+  await query.until(/3/)
+  assert.equal(await query.stop(), "PAGE  KSQL_COL_0\n/a    1\n/a    2\n/b    1\n/a    3\n")
+  assert.deepEqual(await client.admin().listTopics(), topics)
+  assert.deepEqual(await client.admin().listGroups(), [])
+})
+
+test("partitions are read in the order of time, so one does not close the windows of the other", async () => {
+  await send(
+    "page-views",
+    Array.from({ length: 3000 }, (_, second) => [{}, second, second % 2]),
+  )
+  const window = "WINDOW TUMBLING (SIZE 10 MINUTES, GRACE PERIOD 0 SECONDS)"
+  const out = await printed(`SELECT COUNT(*) AS n FROM Page-Views ${window}`, "-o", "json")
+  assert.equal(
+    (JSON.parse(out) as { N: number }[]).reduce((sum, { N }) => sum + N, 0),
+    3000,
+  )
+  const piped = await broker.shell(
+    `ottla query "SELECT ROWTIME, LPAD('', 500, 'x') FROM page-views EMIT CHANGES" | head -1`,
+  )
+  assert.deepEqual([piped.code, piped.err], [0, ""])
+  assert.equal(
+    await printed("SELECT ROWOFFSET o FROM page-views EMIT CHANGES LIMIT 1", "--from=-1", "-o", "jsonl"),
+    '{"O":1499}\n',
+  )
+})
+
+test("CREATE TABLE AS SELECT continues after a restart, and later commands read the table by key and window", async () => {
+  const create =
+    "CREATE TABLE counts AS SELECT page, COUNT(*) AS n FROM clicks WINDOW TUMBLING (1 MINUTE) GROUP BY page"
+  const runUntil = async (count: RegExp): Promise<void> => {
+    const query = running(`${create}; SELECT page, n FROM counts EMIT CHANGES`)
+    await query.until(count)
+    await query.stop()
+  }
+  await send("clicks", [
+    [{ page: "/a" }, 1],
+    [{ page: "/b" }, 2],
+    [{ page: "/a" }, 61],
+    [{ page: "/a" }, 62],
+  ])
+  await runUntil(/\/a +2/)
+  await send("clicks", [
+    [{ page: "/a" }, 63],
+    [{ page: "/a" }, 64],
+  ])
+  await runUntil(/\/a +4/)
+  const pull = `SELECT * FROM counts WHERE page = '/a' AND WINDOWSTART > ${start}`
+  assert.deepEqual(JSON.parse(await printed(pull, "-o", "json")), [
+    { PAGE: "/a", WINDOWSTART: start + 60_000, WINDOWEND: start + 120_000, N: 4 },
+  ])
+  assert.equal((await client.admin().listGroups()).length, 1)
+  const changed = await broker.run(["query", create.replace("1 MINUTE", "2 MINUTES")])
+  assert.deepEqual([changed.code, /use DROP TABLE counts first/.test(changed.err)], [2, true])
+  await client.admin().deleteTopics(["COUNTS"])
+  assert.equal((await broker.run(["query", pull])).code, 3)
+})
+
+test("a declaration in a file of UTF-16 is saved until DROP, and a pull query shows the present rows", async () => {
+  await send("users", [
+    [{ name: "A" }, 1, 0, "1"],
+    [{ name: "B" }, 1, 0, "2"],
+    [{ name: "\x1b[2J" }, 2, 0, "1"],
+    [null, 3, 0, "2"],
+  ])
+  const file = join(broker.directory, "users.sql")
+  writeFileSync(
+    file,
+    "\ufeff-- é\r\nCREATE TABLE people (id STRING PRIMARY KEY)\r\nWITH (KAFKA_TOPIC='users');\r\n",
+    "utf16le",
+  )
+  await printed("--file", file)
+  assert.equal(await printed("SELECT * FROM people"), "ID  name\n1   \\x1b[2J\n")
+  await send("logins", [
+    [{ user: 1 }, 0],
+    [{ user: 2 }, 2],
+  ])
+  assert.equal(await printed("SELECT id FROM logins l JOIN people ON l.user = id"), "ID\n1\n")
+  await printed("DROP TABLE people")
+  assert.equal((await broker.run(["query", "SELECT * FROM people"])).code, 3)
+})
+
+test("mistakes in the text and in records have their messages and exit codes", async () => {
+  await send("mixed", [
+    [{ page: "/a" }, 1],
+    ["no JSON", 2],
+    [`{"page":${"[".repeat(50_000)}${"]".repeat(50_000)}}`, 3],
+  ])
+  const { code, out, err } = await broker.run(["query", "SELECT page, pgae FROM mixed"])
+  assert.deepEqual([code, out], [4, "PAGE  PGAE\n/a    NULL\n"])
+  assert.match(err, /skipped the record at offset 1 of mixed-0: it is not JSON/)
+  assert.match(err, /offset 2 of mixed-0: it has more than 100 levels/)
+  assert.match(err, /no record so far has the field pgae, so it is NULL. Did you mean page\?/)
+  assert.deepEqual(await broker.run(["query", "SELECT * FROM mixd"]), {
+    code: 3,
+    out: "",
+    err: "ottla: line 1, column 15: there is no topic, stream or table mixd. Did you mean mixed?\n  SELECT * FROM mixd\n                ^^^^\n",
+  })
+})
+
+test("--schema reads values in the format of the schema registry", async () => {
+  const file = join(broker.directory, "order.avsc")
+  writeFileSync(file, JSON.stringify({ type: "record", name: "Order", fields: [{ name: "total", type: "int" }] }))
+  await broker.run(["schema", "register", "orders-value", file, "--registry", registry])
+  const flags = ["--schema", "--registry", registry]
+  assert.equal((await broker.run(["produce", "orders", ...flags], '{"total":2}\n{"total":3}\n')).code, 0)
+  assert.equal(await printed("SELECT SUM(total) AS sum FROM orders", ...flags), "SUM\n5\n")
+})

@@ -1,0 +1,191 @@
+/** `ottla query`: runs the statements of a SQL text. */
+import { createHash } from "node:crypto"
+import { getHeapStatistics } from "node:v8"
+import type { Position } from "../../client/admin/positions.js"
+import type { ListedTopic } from "../../client/admin/topics.js"
+import { thrownText } from "../../client/thrown-text.js"
+import { prepareCompression } from "../../protocol/compression/compression.js"
+import { Topology } from "../../streams/dsl/topology.js"
+import { type ErrorDecision, type Failure, recordText } from "../../streams/errors.js"
+import { StreamsCore } from "../../streams/runtime/core.js"
+import { SqlError } from "../../streams/sql/errors.js"
+import { LocalQuery } from "../../streams/sql/local-query.js"
+import { parse } from "../../streams/sql/parser.js"
+import { compileProgram, type Program, safeName } from "../../streams/sql/program.js"
+import type { ShownQuery } from "../../streams/sql/queries.js"
+import { type SchemaDecoder, Sources } from "../../streams/sql/sources.js"
+import type { Statement } from "../../streams/sql/syntax.js"
+import { CommandError, exitCodes, UsageError } from "../errors.js"
+import type { OutputForm } from "../forms.js"
+import { readText } from "../kafka/client-properties.js"
+import { parsePosition } from "../position.js"
+import { whenAskedToStop } from "../run-until-stopped.js"
+import type { RegistryFlags } from "../schema/registry.js"
+import { runSession, type Session, type SessionFlags } from "../session.js"
+import { createTopic, type Entry, save, savedDefinitions } from "./catalog.js"
+import { type Batch, mergedRecords } from "./merged-reader.js"
+import { RowPrinter } from "./row-printer.js"
+
+export interface QueryFlags extends SessionFlags, RegistryFlags {
+  readonly file?: string
+  readonly from?: string
+  readonly output: OutputForm
+  readonly schema: boolean
+}
+
+/** Further skipped records are only counted. */
+const reportedFailuresMax = 10
+
+async function statementsOf({ file }: QueryFlags, sql: string | undefined): Promise<Statement[]> {
+  if (file === undefined && sql === undefined) throw new UsageError("give the SQL as an argument, or with --file")
+  const texts = sql === undefined ? [] : [sql]
+  if (file === "-") texts.unshift(await (await import("../schema/schema-text.js")).standardInput())
+  else if (file !== undefined) texts.unshift(readText(file))
+  return texts.flatMap(parse)
+}
+
+async function schemaDecoder(session: Session, flags: QueryFlags): Promise<SchemaDecoder | undefined> {
+  if (!flags.schema && flags.registry !== undefined) throw new UsageError("--registry needs --schema")
+  if (!flags.schema) return undefined
+  const reader = (await (await import("../schema/records.js")).serdeFor(session, flags)).reader({ part: "value" })
+  return async (bytes) => reader.decodeJson(bytes)
+}
+
+function checkOrder({ created, shown }: Program, flags: QueryFlags): void {
+  const endless = shown.slice(0, -1).find(({ select }) => select.emit && !select.limit)
+  if (endless)
+    throw new SqlError(endless.select.emit!, "this query does not end, so the next one cannot start. Add LIMIT")
+  const pull = shown.find(({ select }) => select.emit === undefined)
+  if (pull && created.some(({ query }) => query))
+    throw new SqlError(pull.select.at, "CREATE ... AS SELECT does not end. Add EMIT CHANGES, or use a second command")
+  if (flags.from !== undefined && shown.length === 0) throw new UsageError("--from needs a SELECT without CREATE")
+}
+
+class Run {
+  printed = 0
+  skipped = 0
+  readonly stopping = new AbortController()
+
+  constructor(
+    private readonly session: Session,
+    private readonly decodeSchema: SchemaDecoder | undefined,
+  ) {}
+
+  readonly #onError = ({ kind, record, error }: Failure): ErrorDecision => {
+    if (kind === "produce") return "stop"
+    if (++this.skipped <= reportedFailuresMax)
+      this.session.say(`skipped ${recordText(record)}: ${error instanceof Error ? error.message : thrownText(error)}`)
+    return "skip"
+  }
+
+  /** Creates topics and saves definitions. Returns the applications of the queries that write topics. */
+  async create({ created, dropped, shown }: Program, topics: readonly ListedTopic[]): Promise<StreamsCore[]> {
+    const { session } = this
+    const known = new Map<string, Pick<ListedTopic, "topicId" | "partitions">>(topics.map((each) => [each.name, each]))
+    const isSaved = shown.length === 0 || created.some(({ query }) => query)
+    const entries = new Map<string, Entry | null>(dropped.map((name) => [name, null]))
+    const applications: StreamsCore[] = []
+    for (const { statement, definition, query, replicas, partitions: given } of created) {
+      const { name, topic, isTable, window } = definition
+      if (!known.has(topic)) {
+        const partitions = given ?? known.get(query!.sources[0]!.topic)!.partitions
+        const configs = isTable ? { "cleanup.policy": window === undefined ? "compact" : "compact,delete" } : {}
+        const topicId = await createTopic(session, { name: topic, partitions, replicationFactor: replicas, configs })
+        known.set(topic, { topicId, partitions })
+        session.say(`topic ${topic} was created: ${partitions} partition${partitions === 1 ? "" : "s"}`)
+      }
+      const { topicId, partitions } = known.get(topic)!
+      if (given !== undefined && given !== partitions)
+        throw new SqlError(statement.properties.get("PARTITIONS")!, `the topic ${topic} has ${partitions} partitions`)
+      if (isSaved) entries.set(name, { definition, topicId })
+      if (query === undefined) continue
+      const topology = new Topology()
+      query.build(new Sources(topology, {}, this.decodeSchema))
+      // Offsets and state belong to one query and one topic.
+      const hash = createHash("sha256").update(`${topicId} ${definition.query}`).digest("hex").slice(0, 8)
+      const applicationId = `ottla-sql-${safeName(name)}-${hash}`
+      const options = { ...session.clientOptions, applicationId, onError: this.#onError }
+      applications.push(new StreamsCore(session.env, topology, options))
+      session.say(`${name} is written to the topic ${topic} by the application ${applicationId}`)
+    }
+    await save(session, topics, entries)
+    if (applications.length === 0)
+      for (const [name, entry] of entries) session.say(`${name} was ${entry === null ? "dropped" : "declared"}`)
+    return applications
+  }
+
+  async *#records({ sources, select }: ShownQuery, from: Position): AsyncGenerator<Batch> {
+    const { session, stopping } = this
+    // A join needs all rows of a table.
+    const tablesFrom: Position = sources.length > 1 ? { kind: "earliest" } : from
+    const tables = new Map(sources.filter(({ isTable }) => isTable).map(({ topic }) => [topic, tablesFrom]))
+    const streams = new Map(sources.filter(({ topic }) => !tables.has(topic)).map(({ topic }) => [topic, from]))
+    if (select.emit !== undefined)
+      return yield* mergedRecords(session, new Map([...tables, ...streams]), true, stopping.signal)
+    // In a pull query, a stream meets the present rows of a table.
+    if (tables.size > 0)
+      for await (const { records, isAtEnd } of mergedRecords(session, tables, false, stopping.signal))
+        yield { records, isAtEnd: isAtEnd && streams.size === 0 }
+    if (streams.size > 0) yield* mergedRecords(session, streams, false, stopping.signal)
+  }
+
+  async show(query: ShownQuery, from: Position, form: OutputForm): Promise<void> {
+    const { session, decodeSchema } = this
+    const { signal } = this.stopping
+    const memoryBytesMax = Math.floor(getHeapStatistics().heap_size_limit / 2)
+    const local = new LocalQuery(session.env, query, { onError: this.#onError, decodeSchema, memoryBytesMax })
+    const printer = new RowPrinter(form, query.columns)
+    let hasNoted = false
+    for await (const { records, isAtEnd } of this.#records(query, from)) {
+      await printer.print(await local.process(records))
+      if (!hasNoted && (isAtEnd || local.isComplete))
+        for (const note of query.missingFields()) {
+          session.say(`note: ${note}`)
+          hasNoted = true
+        }
+      if (local.isComplete) break
+    }
+    // A part of the records would give a wrong answer.
+    if (signal.aborted && query.select.emit === undefined)
+      throw new CommandError("the query was stopped before its end")
+    await printer.print(local.finish())
+    printer.end()
+    this.printed += printer.count
+    if (local.lateCount > 0)
+      session.say(
+        `note: closed windows have refused ${local.lateCount} late records. A longer GRACE PERIOD accepts them`,
+      )
+  }
+}
+
+async function runText(session: Session, flags: QueryFlags, sql: string | undefined): Promise<number> {
+  const statements = await statementsOf(flags, sql)
+  const from = parsePosition(flags.from ?? "earliest", session.env.clock.wallMs())
+  const decodeSchema = await schemaDecoder(session, flags)
+  const run = new Run(session, decodeSchema)
+  const { signal } = run.stopping
+  const [topics] = await Promise.all([session.admin.listTopics(), prepareCompression()])
+  const definitions = await savedDefinitions(session, topics, signal)
+  const program = compileProgram(statements, { topics: topics.map(({ name }) => name), definitions, decodeSchema })
+  checkOrder(program, flags)
+  const applications = await run.create(program, topics)
+  const stop = (): void => run.stopping.abort()
+  whenAskedToStop(stop)
+  const showAll = async (): Promise<void> => {
+    for (const each of program.shown) if (!signal.aborted) await run.show(each, from, flags.output)
+  }
+  const work = [...applications.map((each) => each.run({ signal })), ...(program.shown.length > 0 ? [showAll()] : [])]
+  for (const result of await Promise.allSettled(work.map((each) => each.finally(stop))))
+    if (result.status === "rejected") throw result.reason
+  if (run.skipped > reportedFailuresMax) session.say(`${run.skipped} records were skipped`)
+  if (run.skipped === 0) return exitCodes.ok
+  return run.printed > 0 || applications.length > 0 ? exitCodes.partial : exitCodes.failed
+}
+
+export const query = (flags: QueryFlags, sql: string | undefined): Promise<void> =>
+  runSession(flags, (session) =>
+    runText(session, flags, sql).catch((error: unknown) => {
+      if (!(error instanceof SqlError)) throw error
+      throw new CommandError(error.message, error.code === "UNKNOWN_SOURCE" ? exitCodes.notFound : exitCodes.usage)
+    }),
+  )

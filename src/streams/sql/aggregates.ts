@@ -1,0 +1,163 @@
+/** Lists the aggregate functions of SQL. Their states are JSON, and each has a bounded size. */
+import { createHash } from "node:crypto"
+import { arrayOf, compare, distinct, identityOf, isKnown, numberOf, type Type, types, type Value } from "./values.js"
+
+export interface Aggregate<State = unknown> {
+  readonly type: Type
+  readonly initial: State
+  /** `order` increases with the records of a key. It decides between two sessions that are merged. */
+  add(state: State, value: Value, order: number): State
+  merge(one: State, other: State): State
+  /** Needed for a table, whose rows change. */
+  subtract?(state: State, value: Value): State
+  result(state: State): Value
+}
+
+export interface AggregateFunction {
+  /** The literals that may follow the first argument: n a count, b a boolean. */
+  readonly signatures: readonly string[]
+  readonly needsNumbers?: boolean
+  create(type: Type, count: number | undefined, ignoresNulls: boolean): Aggregate
+}
+
+/** The largest number of values that a function collects, as in ksqlDB. */
+export const collectedMax = 1000
+
+type List = readonly Value[]
+const aggregate = <State>(definition: Aggregate<State>): Aggregate => definition
+const same = (state: Value): Value => state
+
+const summing = (type: Type, amount: (value: Value) => number): Aggregate =>
+  aggregate<number>({
+    type,
+    initial: 0,
+    add: (sum, value) => sum + amount(value),
+    subtract: (sum, value) => sum - amount(value),
+    merge: (one, other) => one + other,
+    result: same,
+  })
+
+function average(): Aggregate {
+  const change = ([sum, count]: readonly [number, number], value: Value, sign: number): readonly [number, number] => {
+    const number = numberOf(value)
+    return number === undefined ? [sum, count] : [sum + sign * number, count + sign]
+  }
+  return aggregate<readonly [number, number]>({
+    type: types.double,
+    initial: [0, 0],
+    add: (state, value) => change(state, value, 1),
+    subtract: (state, value) => change(state, value, -1),
+    merge: (one, other) => [one[0] + other[0], one[1] + other[1]],
+    result: ([sum, count]) => (count === 0 ? 0 : sum / count),
+  })
+}
+
+function extreme(type: Type, sign: number): Aggregate {
+  const add = (best: Value, value: Value): Value =>
+    best === null || (value !== null && sign * compare(value, best) > 0) ? value : best
+  return aggregate<Value>({ type, initial: null, add, merge: add, result: same })
+}
+
+function collecting(type: Type, merge: (one: List, other: List) => List): Aggregate<List> {
+  return { type: arrayOf(type), initial: [], add: (list, value) => merge(list, [value]), merge, result: same }
+}
+
+const top = (type: Type, count: number, chosen: (list: List) => List): Aggregate =>
+  collecting(type, (one, other) =>
+    chosen([...one, ...other])
+      .filter((value) => value !== null)
+      .sort((a, b) => compare(b, a) || 0)
+      .slice(0, count),
+  )
+
+const byOffset = (isLatest: boolean): AggregateFunction => ({
+  signatures: ["", "b", "n", "nb"],
+  create: (type, count, ignoresNulls) => {
+    type Entries = readonly (readonly [order: number, value: Value])[]
+    const kept = (entries: Entries): Entries => (isLatest ? entries.slice(-(count ?? 1)) : entries.slice(0, count ?? 1))
+    return aggregate<Entries>({
+      type: count === undefined ? type : arrayOf(type),
+      initial: [],
+      add: (entries, value, order) => (value === null && ignoresNulls ? entries : kept([...entries, [order, value]])),
+      merge: (one, other) => kept([...one, ...other].sort(([a], [b]) => a - b)),
+      result: (entries) => (count === undefined ? (entries[0]?.[1] ?? null) : entries.map(([, value]) => value)),
+    })
+  },
+})
+
+/** Up to this number of values, COUNT_DISTINCT keeps their hashes and is exact. Then it uses HyperLogLog. */
+const exactCountMax = 1000
+const registerCount = 1 << 14
+/** A register is a printable character, so that JSON needs one byte for it. */
+const emptyRegister = 48
+/** Hashes of 48 bits, or the registers. */
+type Distinct = readonly number[] | string
+
+function withHashes(state: Distinct, hashes: readonly number[]): Distinct {
+  if (typeof state !== "string") {
+    const all = [...state, ...hashes.filter((hash) => !state.includes(hash))]
+    return all.length <= exactCountMax ? all : withHashes(String.fromCharCode(emptyRegister).repeat(registerCount), all)
+  }
+  const registers = Buffer.from(state, "latin1")
+  for (const hash of hashes) {
+    const index = Math.floor(hash / 2 ** 32) % registerCount
+    registers[index] = Math.max(registers[index]!, emptyRegister + Math.clz32(hash) + 1)
+  }
+  return registers.toString("latin1")
+}
+
+function estimate(registers: string): number {
+  let [sum, empty] = [0, 0]
+  for (let index = 0; index < registerCount; index++) {
+    const rank = registers.charCodeAt(index) - emptyRegister
+    sum += 1 / (1 << Math.min(rank, 30))
+    if (rank === 0) empty++
+  }
+  const raw = (0.7213 * registerCount ** 2) / sum
+  return Math.round(raw <= 2.5 * registerCount && empty > 0 ? registerCount * Math.log(registerCount / empty) : raw)
+}
+
+const countDistinct = aggregate<Distinct>({
+  type: types.bigint,
+  initial: [],
+  add: (state, value) =>
+    value === null
+      ? state
+      : withHashes(state, [createHash("sha256").update(identityOf(value)).digest().readUIntBE(0, 6)]),
+  merge: (one, other) => {
+    if (typeof other !== "string") return withHashes(one, other)
+    if (typeof one !== "string") return withHashes(other, one)
+    return [...one].map((register, index) => (register > other[index]! ? register : other[index])).join("")
+  },
+  result: (state) => (typeof state === "string" ? estimate(state) : state.length),
+})
+
+const plain = (create: (type: Type) => Aggregate): AggregateFunction => ({ signatures: [""], create })
+
+const table: Record<string, AggregateFunction> = {
+  COUNT: plain(() => summing(types.bigint, (value) => (value === null ? 0 : 1))),
+  COUNT_DISTINCT: plain(() => countDistinct),
+  SUM: {
+    ...plain((type) => summing(isKnown(type) ? type : types.any, (value) => numberOf(value) ?? 0)),
+    needsNumbers: true,
+  },
+  AVG: { ...plain(average), needsNumbers: true },
+  MIN: plain((type) => extreme(type, -1)),
+  MAX: plain((type) => extreme(type, 1)),
+  EARLIEST_BY_OFFSET: byOffset(false),
+  LATEST_BY_OFFSET: byOffset(true),
+  COLLECT_LIST: plain((type) =>
+    aggregate<List>({
+      ...collecting(type, (one, other) => [...one, ...other].slice(0, collectedMax)),
+      subtract: (list, value) => {
+        const last = list.map(identityOf).lastIndexOf(identityOf(value))
+        return list.filter((_, index) => index !== last)
+      },
+    }),
+  ),
+  COLLECT_SET: plain((type) => collecting(type, (one, other) => distinct([...one, ...other]).slice(0, collectedMax))),
+  TOPK: { signatures: ["n"], create: (type, count) => top(type, count!, (list) => list) },
+  TOPKDISTINCT: { signatures: ["n"], create: (type, count) => top(type, count!, distinct) },
+}
+
+export const aggregateFunctions: ReadonlyMap<string, AggregateFunction> = new Map(Object.entries(table))

@@ -1,0 +1,117 @@
+/** Turns declarations into definitions of streams and tables, which say how the records of a topic become rows. */
+import { isValidTopicName } from "../../base/ids.js"
+import { advice, type Place, SqlError, unsupported } from "./errors.js"
+import { type Format, fitsDelimited, fitsKafka, type Layout } from "./formats.js"
+import { duration } from "./parser.js"
+import type { Create } from "./syntax.js"
+import { type Token, Tokens } from "./tokens.js"
+import { type Column, types } from "./values.js"
+
+/** It is JSON, so that it can be saved. */
+export interface Definition {
+  readonly name: string
+  readonly isTable: boolean
+  readonly topic: string
+  readonly key: Layout
+  /** Without columns, each field of the JSON is a column. */
+  readonly value: Layout
+  /** The size of the windows in the keys. */
+  readonly window?: number | "session" | undefined
+  /** The column with the time of the record. */
+  readonly timestamp?: string | undefined
+  /** The values have the format of the schema registry. */
+  readonly hasSchema?: boolean | undefined
+  /** The query that writes the topic. */
+  readonly query?: string | undefined
+}
+
+/** The key of a topic for which none is declared. */
+export const rowKey: Column = { name: "ROWKEY", type: types.any }
+export const isRowKey = ({ name, type }: Column): boolean => name === rowKey.name && type.kind === "ANY"
+
+export const pseudoColumns = ["ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"]
+
+export const undeclared = (name: string, topic: string): Definition => ({
+  name,
+  isTable: false,
+  topic,
+  key: { format: "KAFKA", columns: [rowKey] },
+  value: { format: "JSON", columns: [] },
+})
+
+const formats = ["JSON", "KAFKA", "DELIMITED", "NONE"]
+const schemaFormats = ["AVRO", "PROTOBUF", "JSON_SR"]
+
+export const formatProperty = ({ properties }: Create, part: "KEY" | "VALUE"): Token | undefined =>
+  properties.get(`${part}_FORMAT`) ?? properties.get("FORMAT")
+
+export function formatOf(at: Token | undefined): Format | undefined {
+  if (at === undefined) return undefined
+  const name = at.text.toUpperCase()
+  if (formats.includes(name)) return name as Format
+  if (schemaFormats.includes(name)) throw unsupported(at, `${name} for keys and for results`, "Use JSON")
+  throw new SqlError(at, `this format is unknown${advice(name, [...formats, ...schemaFormats])}`)
+}
+
+export function checkLayout(at: Place, { format, columns }: Layout, part: "key" | "value"): void {
+  if (part === "value" && (format === "NONE" || (format !== "JSON" && columns.length === 0)))
+    throw new SqlError(at, `the value has no named columns in the format ${format}. Name them, or use JSON`)
+  if ((format === "KAFKA" && !fitsKafka(columns)) || (format === "DELIMITED" && !fitsDelimited(columns)))
+    throw new SqlError(at, `the format ${format} cannot hold the columns of this ${part}. Use JSON`)
+}
+
+export function topicName(at: Token, name: string): string {
+  if (isValidTopicName(name)) return name
+  throw new SqlError(at, 'the name of a topic has 1 to 249 letters, digits, ".", "_" and "-"')
+}
+
+export function countProperty({ properties }: Create, name: string): number | undefined {
+  const at = properties.get(name)
+  if (at === undefined || /^[1-9]\d{0,5}$/.test(at.text)) return at && Number(at.text)
+  throw new SqlError(at, `${name} must be a whole number from 1 to 999999`)
+}
+
+function windowOf({ properties }: Create): Definition["window"] {
+  const [type, size] = [properties.get("WINDOW_TYPE"), properties.get("WINDOW_SIZE")]
+  if (type === undefined && size !== undefined) throw new SqlError(size, "WINDOW_SIZE needs WINDOW_TYPE")
+  if (type === undefined) return undefined
+  const [name, names] = [type.text.toUpperCase(), ["TUMBLING", "HOPPING", "SESSION"]]
+  if (!names.includes(name)) throw new SqlError(type, `this kind of window is unknown${advice(name, names)}`)
+  if (name === "SESSION") return "session"
+  try {
+    return duration(new Tokens(size?.text ?? ""))
+  } catch {
+    throw new SqlError(size ?? type, "these windows need a WINDOW_SIZE such as '5 MINUTES'")
+  }
+}
+
+function timestampOf({ properties, columns }: Create, isOpen: boolean): string | undefined {
+  const at = properties.get("TIMESTAMP")
+  if (at === undefined) return undefined
+  const name = /^([`"])(.*)\1$/.exec(at.text)?.[2] ?? at.text.toUpperCase()
+  const names = columns.map((each) => each.name)
+  if (isOpen || names.includes(name)) return name
+  throw new SqlError(at, `there is no column ${name}${advice(name, names)}`)
+}
+
+/** Errors: SqlError. */
+export function declared(create: Create, topic: string): Definition {
+  const { what, name, columns } = create
+  const names = new Set<string>()
+  for (const { at } of columns) {
+    if (pseudoColumns.includes(at.name)) throw new SqlError(at, "this column exists without a declaration")
+    if (names.has(at.name)) throw new SqlError(at, "this column is declared twice")
+    names.add(at.name)
+  }
+  const of = (isKey: boolean): Column[] =>
+    columns.filter((each) => each.isKey === isKey).map(({ name, type }) => ({ name, type }))
+  const [keyAt, valueAt] = [formatProperty(create, "KEY"), formatProperty(create, "VALUE")]
+  const hasSchema = schemaFormats.includes(valueAt?.text.toUpperCase() ?? "")
+  const key: Layout = { format: formatOf(keyAt) ?? "KAFKA", columns: of(true).length > 0 ? of(true) : [rowKey] }
+  const value: Layout = { format: hasSchema ? "JSON" : (formatOf(valueAt) ?? "JSON"), columns: of(false) }
+  checkLayout(keyAt ?? name, key, "key")
+  checkLayout(valueAt ?? name, value, "value")
+  const timestamp = timestampOf(create, value.columns.length === 0)
+  const isTable = what.name === "TABLE"
+  return { name: name.name, isTable, topic, key, value, window: windowOf(create), timestamp, hasSchema }
+}

@@ -1,0 +1,214 @@
+/** Parses expressions and types. */
+import { advice, SqlError, unsupported } from "./errors.js"
+import type { Expression, ExpressionKind } from "./syntax.js"
+import type { Token, Tokens } from "./tokens.js"
+import { type Type, types, type Value } from "./values.js"
+
+/** Parsing, compiling and evaluating are recursive. */
+const depthMax = 200
+
+const tooDeep = (at: Token): SqlError =>
+  new SqlError(at, `this has more than ${depthMax} levels. For a long list of alternatives, use IN`)
+
+function node(at: Token, kind: ExpressionKind, args: readonly Expression[] = []): Expression {
+  const depth = args.reduce((deepest, each) => Math.max(deepest, each.depth), 0) + 1
+  if (depth > depthMax) throw tooDeep(at)
+  return { ...kind, at, args, depth }
+}
+
+const operator = (at: Token, name: string, args: readonly Expression[]): Expression =>
+  node(at, { kind: "operator", name }, args)
+
+const literal = (at: Token, value: Value, type: Type): Expression => node(at, { kind: "literal", value, type })
+
+const typesByName = new Map<string, Type>([
+  ["BOOLEAN", types.boolean],
+  ["INT", types.int],
+  ["INTEGER", types.int],
+  ["BIGINT", types.bigint],
+  ["DOUBLE", types.double],
+  ["STRING", types.string],
+  ["VARCHAR", types.string],
+  ["TIMESTAMP", types.timestamp],
+])
+
+function numberOf(at: Token): Expression {
+  const value = Number(at.text)
+  if (!/^\d+$/.test(at.text) && Number.isFinite(value)) return literal(at, value, types.double)
+  if (!Number.isSafeInteger(value)) throw unsupported(at, `an integer above ${Number.MAX_SAFE_INTEGER}`)
+  return literal(at, value, value < 2 ** 31 ? types.int : types.bigint)
+}
+
+export class ExpressionParser {
+  #depth = 0
+
+  constructor(private readonly tokens: Tokens) {}
+
+  #nested<T>(parse: () => T): T {
+    if (++this.#depth > depthMax) throw tooDeep(this.tokens.peek())
+    const result = parse()
+    this.#depth--
+    return result
+  }
+
+  readonly expression = (): Expression =>
+    this.#nested(() => this.#chain(["OR"], () => this.#chain(["AND"], () => this.#negation())))
+
+  #chain(names: readonly string[], operand: () => Expression): Expression {
+    let left = operand()
+    for (let at = this.tokens.skip(...names); at !== undefined; at = this.tokens.skip(...names))
+      left = operator(at, at.name, [left, operand()])
+    return left
+  }
+
+  #negation(): Expression {
+    const at = this.tokens.skip("NOT")
+    return at === undefined ? this.#predicate() : operator(at, "NOT", [this.#nested(() => this.#negation())])
+  }
+
+  #predicate(): Expression {
+    const { tokens } = this
+    const left = this.#sum()
+    const comparison = tokens.skip("=", "<>", "!=", "<", "<=", ">", ">=")
+    if (comparison) return operator(comparison, comparison.name.replace("!=", "<>"), [left, this.#sum()])
+    const is = tokens.skip("IS")
+    const not = is ? tokens.accept("NOT") : tokens.skip("NOT")
+    const names = is ? ["NULL", "DISTINCT"] : ["BETWEEN", "IN", "LIKE"]
+    const at = is || not ? tokens.expect(...names) : tokens.skip(...names)
+    if (at === undefined) return left
+    const test = operator(at, at.name, [left, ...this.#operandsAfter(at.name)])
+    return not ? operator(not, "NOT", [test]) : test
+  }
+
+  #operandsAfter(word: string): Expression[] {
+    const { tokens } = this
+    if (word === "NULL") return []
+    if (word === "IN") return this.#enclosed("(", ")", this.expression)
+    if (word === "DISTINCT") tokens.expect("FROM")
+    const first = this.#sum()
+    const hasSecond = word === "BETWEEN" ? tokens.expect("AND") : word === "LIKE" && tokens.skip("ESCAPE")
+    return hasSecond ? [first, this.#sum()] : [first]
+  }
+
+  #enclosed<T>(open: string, close: string, item: () => T): T[] {
+    this.tokens.expect(open)
+    const items = this.tokens.is(close) ? [] : this.tokens.list(item)
+    this.tokens.expect(close)
+    return items
+  }
+
+  #sum(): Expression {
+    return this.#chain(["||"], () => this.#chain(["+", "-"], () => this.#chain(["*", "/", "%"], () => this.#signed())))
+  }
+
+  #signed(): Expression {
+    const { tokens } = this
+    const sign = tokens.skip("-", "+")
+    if (sign) return operator(sign, sign.name, [literal(sign, 0, types.int), this.#nested(() => this.#signed())])
+    let value = this.#primary()
+    for (let at = tokens.skip("->", "["); at !== undefined; at = tokens.skip("->", "[")) {
+      if (at.name === "[") {
+        value = operator(at, "[]", [value, this.expression()])
+        tokens.expect("]")
+      } else if (tokens.is("*")) throw unsupported(tokens.peek(), "->*", "Name the fields")
+      else value = node(tokens.anyName("the name of a field"), { kind: "field" }, [value])
+    }
+    return value
+  }
+
+  #primary(): Expression {
+    const { tokens } = this
+    const at = tokens.peek()
+    if (at.kind === "number") return numberOf(tokens.take())
+    if (at.kind === "string") return literal(tokens.take(), at.text, types.string)
+    if (tokens.skip("NULL")) return literal(at, null, types.null)
+    if (tokens.skip("TRUE", "FALSE")) return literal(at, at.name === "TRUE", types.boolean)
+    if (tokens.skip("CASE")) return this.#case(at)
+    if (tokens.is("SELECT")) throw unsupported(at, "a query inside a query", "Use CREATE ... AS SELECT before it")
+    if (tokens.is("DISTINCT")) throw unsupported(at, "DISTINCT", "Use GROUP BY or COUNT_DISTINCT")
+    if (this.#isAtLambda()) throw unsupported(at, "a lambda function")
+    if (tokens.skip("(")) {
+      const inner = this.expression()
+      tokens.expect(")")
+      return inner
+    }
+    if (tokens.is("ARRAY") && tokens.is("[", 1))
+      return operator(tokens.take(), "ARRAY", this.#enclosed("[", "]", this.expression))
+    tokens.name("an expression")
+    if (at.kind === "word" && tokens.is("(")) return this.#call(at)
+    if (!tokens.skip(".")) return node(at, { kind: "column", qualifier: undefined })
+    return node(tokens.anyName("the name of a column"), { kind: "column", qualifier: at })
+  }
+
+  #isAtLambda(): boolean {
+    const { tokens } = this
+    return tokens.is("=>", 1) || (tokens.is("(") && [3, 5, 7].some((ahead) => tokens.is("=>", ahead)))
+  }
+
+  #call(at: Token): Expression {
+    const { tokens } = this
+    const pairs = <K>(key: () => K): (readonly [K, Expression])[] =>
+      this.#enclosed("(", ")", () => [key(), tokens.expect(":=") && this.expression()] as const)
+    if (at.name === "MAP") return operator(at, "MAP", pairs(this.expression).flat())
+    if (at.name === "STRUCT") {
+      const fields = pairs(() => tokens.anyName("the name of a field").name)
+      const values = fields.map(([, value]) => value)
+      return node(at, { kind: "struct", names: fields.map(([name]) => name) }, values)
+    }
+    if (at.name === "CAST") {
+      tokens.take()
+      const value = this.expression()
+      tokens.expect("AS")
+      const type = this.type()
+      tokens.expect(")")
+      return node(at, { kind: "cast", type }, [value])
+    }
+    if (at.name !== "COUNT" && tokens.is("*", 1))
+      throw new SqlError(at, `only COUNT has the argument *${advice(at.name, ["COUNT"], 0)}`)
+    const argument = (): Expression => (tokens.is("*") ? literal(tokens.take(), 1, types.int) : this.expression())
+    return node(at, { kind: "call", name: at.name }, this.#enclosed("(", ")", argument))
+  }
+
+  /** The arguments are the subject if there is one, pairs of condition and result, and the result of ELSE. */
+  #case(at: Token): Expression {
+    const { tokens } = this
+    const subject = tokens.is("WHEN") ? undefined : this.expression()
+    const args = subject ? [subject] : []
+    for (let when: Token | undefined = tokens.expect("WHEN"); when; when = tokens.accept("WHEN")) {
+      const condition = this.expression()
+      tokens.expect("THEN")
+      args.push(condition, this.expression())
+    }
+    args.push(tokens.accept("ELSE") ? this.expression() : literal(at, null, types.null))
+    tokens.expect("END")
+    return operator(at, subject ? "CASE OF" : "CASE", args)
+  }
+
+  type(): Type {
+    const { tokens } = this
+    const at = tokens.anyName("a type")
+    const inner = (): Type => this.#nested(() => this.type())
+    const simple = typesByName.get(at.name)
+    if (simple !== undefined) return simple
+    if (at.name === "STRUCT") {
+      if (tokens.skip("<>")) return { kind: "STRUCT", fields: [] }
+      const field = () => ({ name: tokens.anyName("the name of a field").name, type: inner() })
+      return { kind: "STRUCT", fields: this.#enclosed("<", ">", field) }
+    }
+    if (at.name === "DECIMAL") throw unsupported(at, "the type DECIMAL", "Use DOUBLE, or BIGINT for exact amounts")
+    if (["DATE", "TIME", "BYTES"].includes(at.name)) throw unsupported(at, `the type ${at.name}`)
+    if (at.name !== "ARRAY" && at.name !== "MAP")
+      throw new SqlError(
+        at,
+        `this type is unknown${advice(at.name, [...typesByName.keys(), "ARRAY", "MAP", "STRUCT"])}`,
+      )
+    tokens.expect("<")
+    if (at.name === "MAP") {
+      if (inner().kind !== "STRING") throw unsupported(at, "a MAP with other keys than STRING")
+      tokens.expect(",")
+    }
+    const item = inner()
+    tokens.expect(">")
+    return { kind: at.name, item }
+  }
+}

@@ -1,0 +1,364 @@
+/**
+ * Compiles expressions to functions.
+ *
+ * NULL follows three-valued logic. An operation that has no result, such as a division by 0, returns NULL.
+ */
+import { aggregateFunctions } from "./aggregates.js"
+import { advice, SqlError, unsupported } from "./errors.js"
+import { argumentOf, type ScalarFunction, scalarFunctions, textCharactersMax } from "./functions.js"
+import { isLike } from "./patterns.js"
+import type { Expression } from "./syntax.js"
+import { parseTime } from "./times.js"
+import {
+  arrayOf,
+  commonType,
+  compare,
+  converted,
+  fieldOf,
+  isInteger,
+  isKnown,
+  isList,
+  isNumeric,
+  itemOf,
+  numberOf,
+  type Type,
+  textOf,
+  types,
+  type Value,
+} from "./values.js"
+
+/** A part for each source, which is null if a join has found no partner. */
+export type Row = readonly (readonly Value[] | null)[]
+
+export interface Compiled {
+  readonly type: Type
+  readonly run: (row: Row) => Value
+}
+
+/** Compiles the expressions whose meaning depends on their place: columns, aggregates and the keys of groups. */
+export type Resolver = (expression: Expression) => Compiled | undefined
+
+type Present = NonNullable<Value>
+type Operation = (args: readonly Compiled[], expression: Expression) => Compiled
+
+function need(expression: Expression, { type }: Compiled, what: string, fits: (type: Type) => boolean): void {
+  if (isKnown(type) && !fits(type)) throw new SqlError(expression.at, `expected ${what}, but this is ${type.kind}`)
+}
+
+const needBoolean = (expression: Expression, compiled: Compiled): void =>
+  need(expression, compiled, "a condition", ({ kind }) => kind === "BOOLEAN")
+
+export const needNumber = (expression: Expression, compiled: Compiled): void =>
+  need(expression, compiled, "a number", isNumeric)
+
+const truth = (value: Value): boolean | null => (typeof value === "boolean" ? value : null)
+
+const bounded = (value: Value | undefined): Value =>
+  (typeof value === "number" && !Number.isFinite(value)) ||
+  (typeof value === "string" && value.length > textCharactersMax)
+    ? null
+    : (value ?? null)
+
+const binary = (type: Type, [left, right]: readonly Compiled[], run: (a: Present, b: Present) => Value): Compiled => ({
+  type,
+  run: (row) => {
+    const a = left!.run(row)
+    const b = a === null ? null : right!.run(row)
+    return a === null || b === null ? null : bounded(run(a, b))
+  },
+})
+
+const joinedTexts: Operation = (args) =>
+  binary(types.string, args, (a, b) => textOf(a, args[0]!.type) + textOf(b, args[1]!.type))
+
+const arithmetic =
+  (calculate: (a: number, b: number) => number): Operation =>
+  (args, expression) => {
+    const isPlus = expression.at.name === "+"
+    if (isPlus && args.some(({ type }) => type.kind === "STRING") && !args.some(({ type }) => isNumeric(type)))
+      return joinedTexts(args, expression)
+    for (const [index, each] of args.entries()) needNumber(expression.args[index]!, each)
+    const type = commonType(args.map(({ type }) => type))
+    const isWhole = isInteger(type)
+    return binary(type, args, (a, b) => {
+      if (isPlus && typeof a === "string" && typeof b === "string") return a + b
+      const result = calculate(numberOf(a) ?? Number.NaN, numberOf(b) ?? Number.NaN)
+      return (isWhole ? Math.trunc(result) : result) + 0
+    })
+  }
+
+/** Converts the texts that are compared with a time. Refuses values that can never be equal. */
+function comparable(args: readonly Compiled[], expression: Expression): Compiled[] {
+  const family = ({ type }: Compiled): string => (isNumeric(type) || type.kind === "TIMESTAMP" ? "number" : type.kind)
+  const isTime = (each: Expression, index: number): boolean =>
+    args[index]!.type.kind === "TIMESTAMP" ||
+    (each.kind === "column" && ["ROWTIME", "WINDOWSTART", "WINDOWEND"].includes(each.at.name))
+  const hasTime = expression.args.some(isTime)
+  const known = args.filter(({ type }, index) => isKnown(type) && expression.args[index]!.kind !== "literal")
+  const model = known[0]
+  return args.map((each, index) => {
+    const given = expression.args[index]!
+    const text = given.kind === "literal" && typeof given.value === "string" ? given.value : undefined
+    if (hasTime && text !== undefined) {
+      const ms = parseTime(text)
+      if (ms === undefined) throw new SqlError(given.at, "expected a time such as '2026-01-31T10:00:00'")
+      return { type: types.timestamp, run: () => ms }
+    }
+    if (hasTime && family(each) !== "number")
+      return { type: types.timestamp, run: (row) => converted(each.run(row), types.timestamp) ?? null }
+    const isConvertible = given.kind === "literal" && model && converted(given.value, model.type) !== undefined
+    if (model && !hasTime && isKnown(each.type) && family(each) !== family(model) && !isConvertible)
+      throw new SqlError(given.at, `${model.type.kind} cannot be compared with ${each.type.kind}. Use CAST`)
+    return each
+  })
+}
+
+const comparison =
+  (holds: (order: number) => boolean): Operation =>
+  (args, expression) =>
+    binary(types.boolean, comparable(args, expression), (a, b) => holds(compare(a, b)))
+
+/** `decisive` is the value that decides alone: false for AND, true for OR. */
+const connected = (args: readonly Compiled[], decisive: boolean): Compiled => ({
+  type: types.boolean,
+  run: (row) => {
+    let result: boolean | null = !decisive
+    for (const each of args) {
+      const value = truth(each.run(row))
+      if (value === decisive) return decisive
+      if (value === null) result = null
+    }
+    return result
+  },
+})
+
+const logic =
+  (decisive: boolean): Operation =>
+  (args, expression) => {
+    for (const [index, each] of args.entries()) needBoolean(expression.args[index]!, each)
+    return connected(args, decisive)
+  }
+
+/** Evaluates the first argument once, and the test with its value. */
+const withSubject =
+  (test: (subject: Compiled, others: readonly Compiled[]) => Compiled): Operation =>
+  (args, expression) => {
+    const [subject, ...others] = comparable(args, expression) as [Compiled, ...Compiled[]]
+    let value: Value = null
+    const { run } = test({ type: subject.type, run: () => value }, others)
+    return {
+      type: types.boolean,
+      run: (row) => {
+        value = subject.run(row)
+        return run(row)
+      },
+    }
+  }
+
+const ordered = (one: Compiled, other: Compiled, holds: (order: number) => boolean): Compiled =>
+  binary(types.boolean, [one, other], (a, b) => holds(compare(a, b)))
+
+/** Returns the result after the first value that equals the subject, or the last argument. */
+function choice(subject: Compiled, args: readonly Compiled[]): Compiled {
+  const last = args.length - 1
+  return {
+    type: commonType(args.filter((_, index) => index % 2 === 1 || index === last).map(({ type }) => type)),
+    run: (row) => {
+      const wanted = subject.run(row)
+      for (let index = 0; wanted !== null && index < last; index += 2) {
+        const value = args[index]!.run(row)
+        if (value !== null && compare(wanted, value) === 0) return args[index + 1]!.run(row)
+      }
+      return args[last]!.run(row)
+    },
+  }
+}
+
+const operations: Readonly<Record<string, Operation>> = {
+  "+": arithmetic((a, b) => a + b),
+  "-": arithmetic((a, b) => a - b),
+  "*": arithmetic((a, b) => a * b),
+  "/": arithmetic((a, b) => a / b),
+  "%": arithmetic((a, b) => a % b),
+  "||": joinedTexts,
+  "=": comparison((order) => order === 0),
+  "<>": comparison((order) => order !== 0),
+  "<": comparison((order) => order < 0),
+  "<=": comparison((order) => order <= 0),
+  ">": comparison((order) => order > 0),
+  ">=": comparison((order) => order >= 0),
+  AND: logic(false),
+  OR: logic(true),
+  NOT: ([inner], { args }) => {
+    needBoolean(args[0]!, inner!)
+    return {
+      type: types.boolean,
+      run: (row) => {
+        const value = truth(inner!.run(row))
+        return value === null ? null : !value
+      },
+    }
+  },
+  NULL: ([inner]) => ({ type: types.boolean, run: (row) => inner!.run(row) === null }),
+  DISTINCT: (args, expression) => {
+    const [left, right] = comparable(args, expression)
+    return {
+      type: types.boolean,
+      run: (row) => {
+        const [a, b] = [left!.run(row), right!.run(row)]
+        return a === null || b === null ? a !== b : compare(a, b) !== 0
+      },
+    }
+  },
+  BETWEEN: withSubject((subject, [low, high]) =>
+    connected([ordered(subject, low!, (order) => order >= 0), ordered(subject, high!, (order) => order <= 0)], false),
+  ),
+  IN: withSubject((subject, others) =>
+    connected(
+      others.map((each) => ordered(subject, each, (order) => order === 0)),
+      true,
+    ),
+  ),
+  LIKE: (args, expression) =>
+    called({ parameters: "ss?s", type: () => types.boolean, run: isLike, patternsFrom: 1 }, args, expression),
+  CASE: (args, expression) => {
+    for (let index = 0; index < args.length - 1; index += 2) needBoolean(expression.args[index]!, args[index]!)
+    return choice({ type: types.boolean, run: () => true }, args)
+  },
+  "CASE OF": ([subject, ...args]) => choice(subject!, args),
+  "[]": (args, expression) => {
+    need(expression.args[0]!, args[0]!, "an ARRAY or a MAP", (type) => "item" in type)
+    return binary(itemOf(args[0]!.type), args, (whole, index) => {
+      if (!isList(whole)) return fieldOf(whole, textOf(index), true) ?? null
+      return typeof index !== "number" || index === 0 ? null : (whole.at(index > 0 ? index - 1 : index) ?? null)
+    })
+  },
+  ARRAY: (args) => {
+    const { type, values } = alike(args)
+    return { type: arrayOf(type), run: values }
+  },
+  MAP: (args) => {
+    const { type, values } = alike(args.filter((_, index) => index % 2 === 1))
+    const entry = (row: Row, value: Value, index: number): [string, Value][] => {
+      const key = args[2 * index]!.run(row)
+      return key === null ? [] : [[textOf(key), value]]
+    }
+    return {
+      type: { kind: "MAP", item: type },
+      run: (row) => Object.fromEntries(values(row).flatMap((value, index) => entry(row, value, index))),
+    }
+  },
+}
+
+/** Texts among other values are converted to the type of those. */
+function alike(args: readonly Compiled[]): { type: Type; values: (row: Row) => Value[] } {
+  const all = args.map(({ type }) => type)
+  const others = commonType(all.filter(({ kind }) => kind !== "STRING"))
+  const type = isKnown(others) ? others : commonType(all)
+  return {
+    type,
+    values: (row) =>
+      args.map((each) => (each.type.kind === "STRING" ? (converted(each.run(row), type) ?? null) : each.run(row))),
+  }
+}
+
+const parameterTypes: Readonly<Record<string, readonly [string, (type: Type) => boolean]>> = {
+  n: ["a number", isNumeric],
+  a: ["an ARRAY", ({ kind }) => kind === "ARRAY"],
+  m: ["a MAP", ({ kind }) => kind === "MAP"],
+}
+
+const argumentsMax = 1000
+
+function called(scalar: ScalarFunction, args: readonly Compiled[], expression: Expression): Compiled {
+  const { parameters, patternsFrom = args.length } = scalar
+  const all = parameters.replace(/[?*]/g, "")
+  const min = parameters.includes("?") ? parameters.indexOf("?") : all.length
+  const max = parameters.endsWith("*") ? argumentsMax : all.length
+  if (args.length < min || args.length > max) {
+    const count = min === max ? `${min} argument${min === 1 ? "" : "s"}` : `${min} to ${max} arguments`
+    throw new SqlError(expression.at, `${expression.at.name} needs ${count}, not ${args.length}`)
+  }
+  const letters = args.map((_, index) => all[index] ?? all.at(-1)!)
+  const kinds = letters.map((letter) => letter.toLowerCase())
+  for (const [index, each] of args.entries()) {
+    const wanted = parameterTypes[kinds[index]!]
+    if (wanted) need(expression.args[index]!, each, ...wanted)
+  }
+  const isTimes = parameters === "V*" && args.some(({ type }) => type.kind === "TIMESTAMP")
+  if (isTimes) return called({ ...scalar, parameters: "T*", type: () => types.timestamp }, args, expression)
+  const run = scalar.run as (...args: Value[]) => Value | undefined
+  const pattern = expression.args[patternsFrom]
+  if (pattern?.kind === "literal" && pattern.value !== null)
+    try {
+      const example = (each: Expression, index: number): Value =>
+        (each.kind === "literal" ? argumentOf(kinds[index]!, each.value, each.type) : null) ??
+        (kinds[index] !== "s" ? 0 : index === 2 ? "UTC" : "")
+      run(...expression.args.map(example))
+    } catch (error) {
+      throw new SqlError(pattern.at, (error as Error).message, "UNSUPPORTED_SQL")
+    }
+  return {
+    type: scalar.type(args.map(({ type }) => type)),
+    run: (row) => {
+      const values = args.map((each, index) => argumentOf(kinds[index]!, each.run(row), each.type))
+      if (values.some((value, index) => value === null && letters[index] === kinds[index])) return null
+      try {
+        return bounded(run(...values))
+      } catch {
+        return null
+      }
+    },
+  }
+}
+
+function field(inner: Compiled, { at, args }: Expression): Compiled {
+  const { type } = inner
+  need(args[0]!, inner, "a STRUCT before ->", ({ kind }) => kind === "STRUCT")
+  if (type.kind !== "STRUCT")
+    return { type: types.any, run: (row) => fieldOf(inner.run(row), at.text, at.kind === "quoted") ?? null }
+  const found = type.fields.find(({ name }) => name === at.name)
+  const names = type.fields.map(({ name }) => name)
+  if (found === undefined) throw new SqlError(at, `there is no field ${at.text}${advice(at.text, names)}`)
+  return { type: found.type, run: (row) => fieldOf(inner.run(row), at.name, true) ?? null }
+}
+
+/** Errors: SqlError. */
+export function compile(expression: Expression, resolve: Resolver): Compiled {
+  const resolved = resolve(expression)
+  if (resolved !== undefined) return resolved
+  const { at } = expression
+  if (expression.kind === "call" && !scalarFunctions.has(expression.name)) {
+    if (aggregateFunctions.has(expression.name))
+      throw new SqlError(at, "an aggregate is allowed only in SELECT and HAVING, and not inside another one")
+    const hint = advice(at.name, [...scalarFunctions.keys(), ...aggregateFunctions.keys()])
+    throw unsupported(at, `the function ${at.name}`, hint.slice(2) || undefined)
+  }
+  const args = expression.args.map((each) => compile(each, resolve))
+  const [first] = args as [Compiled]
+  switch (expression.kind) {
+    case "literal":
+      return { type: expression.type, run: () => expression.value }
+    case "operator":
+      return operations[expression.name]!(args, expression)
+    case "call":
+      return called(scalarFunctions.get(expression.name)!, args, expression)
+    case "cast":
+      return { type: expression.type, run: (row) => converted(first.run(row), expression.type, first.type) ?? null }
+    case "struct": {
+      const { names } = expression
+      return {
+        type: { kind: "STRUCT", fields: names.map((name, index) => ({ name, type: args[index]!.type })) },
+        run: (row) => Object.fromEntries(names.map((name, index) => [name, args[index]!.run(row)])),
+      }
+    }
+    default:
+      return field(first, expression)
+  }
+}
+
+export function condition(expression: Expression, resolve: Resolver): (row: Row) => boolean {
+  const compiled = compile(expression, resolve)
+  needBoolean(expression, compiled)
+  return (row) => compiled.run(row) === true
+}

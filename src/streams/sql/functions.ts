@@ -1,0 +1,207 @@
+/** Lists the scalar functions of SQL. */
+import { createHash } from "node:crypto"
+import { regularExpression } from "./patterns.js"
+import { timeText } from "./times.js"
+import {
+  arrayOf,
+  commonType,
+  compare,
+  converted,
+  distinct,
+  type Fields,
+  fieldOf,
+  identityOf,
+  isFields,
+  isInteger,
+  isList,
+  itemOf,
+  type Type,
+  textOf,
+  types,
+  type Value,
+} from "./values.js"
+
+export interface ScalarFunction {
+  /**
+   * A letter for each parameter: s text, n number, t time, a array, m map, v any value. NULL for a lower-case letter
+   * makes the result NULL. "?" starts the optional parameters, and "*" repeats the last one.
+   */
+  readonly parameters: string
+  readonly type: (args: readonly Type[]) => Type
+  /** Gets values of the types of its parameters. If it throws, the result is NULL. */
+  readonly run: (...args: never[]) => Value | undefined
+  /** The parameters from this index on are patterns. If they are literals, they are checked before the query runs. */
+  readonly patternsFrom?: number | undefined
+}
+
+/** A longer result is NULL. */
+export const textCharactersMax = 1 << 24
+
+type List = readonly Value[]
+const first = ([type]: readonly Type[]): Type => type!
+const item = ([type]: readonly Type[]): Type => itemOf(type!)
+const { string, int, bigint, double, boolean, timestamp } = types
+const strings = arrayOf(string)
+
+const scalar = (
+  parameters: string,
+  type: Type | ScalarFunction["type"],
+  run: ScalarFunction["run"],
+  patternsFrom?: number,
+): ScalarFunction => ({ parameters, type: typeof type === "function" ? type : () => type, run, patternsFrom })
+
+const present = (values: List): NonNullable<Value>[] => values.filter((value) => value !== null)
+const extreme = (values: List, sign: number): Value =>
+  present(values).reduce<Value>(
+    (best, value) => (best === null || sign * compare(value, best) > 0 ? value : best),
+    null,
+  )
+
+/** Positions start at 1. Negative ones count from the end. */
+function substring(text: string, position: number, length = text.length): string {
+  const start = position < 0 ? Math.max(0, text.length + position) : Math.max(0, position - 1)
+  return text.slice(start, start + Math.max(0, length))
+}
+
+const padding = (pad: "padStart" | "padEnd"): ScalarFunction =>
+  scalar("sns", string, (text: string, length: number, fill: string) =>
+    length < 0 || length > textCharactersMax || fill === "" ? null : text[pad](length, fill).slice(0, length),
+  )
+
+function instr(text: string, part: string, position = 1, occurrence = 1): number {
+  let at = position > 0 ? position - 2 : text.length + position + 1
+  if (position === 0 || occurrence < 1 || part === "") return 0
+  for (let count = 0; count < occurrence; count++) {
+    at = position > 0 ? text.indexOf(part, at + 1) : at > 0 ? text.lastIndexOf(part, at - 1) : -1
+    if (at < 0) break
+  }
+  return at + 1
+}
+
+/** Moves the decimal point in the text of the number, because 1.005 * 100 is less than 100.5. */
+function shifted(value: number, places: number): number {
+  const [digits, exponent] = value.toExponential().split("e")
+  return Number(`${digits}e${Number(exponent) + Math.trunc(places)}`)
+}
+
+const rounding = (round: (value: number) => number): ScalarFunction =>
+  scalar(
+    "n?n",
+    (args) => (args.length === 1 && !isInteger(args[0]!) ? bigint : args[0]!),
+    (value: number, places = 0) => shifted(round(shifted(value, places)), -places) + 0,
+  )
+
+/** Paths such as `$.a.b[0]`. */
+function jsonField(text: string, path: string): Value {
+  let value = JSON.parse(text) as Value
+  for (const step of path.split(/[.[\]]+/).slice(1))
+    if (step !== "") value = (isList(value) ? value[Number(step)] : fieldOf(value, step, true)) ?? null
+  return value === null ? null : textOf(value)
+}
+
+function matches(pattern: string, text: string, group: number, countMax: number): Value[] {
+  const matcher = regularExpression(pattern).matcher(text)
+  const found: Value[] = []
+  while (found.length < countMax && matcher.find()) found.push(matcher.group(group))
+  return found
+}
+
+const coalesce = scalar("V*", commonType, (...values: List) => values.find((value) => value !== null))
+const upper = scalar("s", string, (text: string) => text.toUpperCase())
+const lower = scalar("s", string, (text: string) => text.toLowerCase())
+const length = scalar("s", int, (text: string) => text.length)
+const formatTime = scalar("ts?s", string, timeText, 1)
+
+const table: Record<string, ScalarFunction> = {
+  ABS: scalar("n", first, Math.abs),
+  CEIL: scalar("n", first, (value: number) => Math.ceil(value) + 0),
+  FLOOR: scalar("n", first, Math.floor),
+  ROUND: rounding(Math.round),
+  TRUNC: rounding(Math.trunc),
+  SIGN: scalar("n", int, Math.sign),
+  SQRT: scalar("n", double, Math.sqrt),
+  EXP: scalar("n", double, Math.exp),
+  LN: scalar("n", double, Math.log),
+  POWER: scalar("nn", double, Math.pow),
+  GREATEST: scalar("V*", commonType, (...values: List) => extreme(values, 1)),
+  LEAST: scalar("V*", commonType, (...values: List) => extreme(values, -1)),
+
+  COALESCE: coalesce,
+  IFNULL: { ...coalesce, parameters: "V?V" },
+  NULLIF: scalar("vV", first, (value: NonNullable<Value>, other: Value) =>
+    other !== null && compare(value, other) === 0 ? null : value,
+  ),
+  AS_VALUE: scalar("V", first, (value: Value) => value),
+
+  UCASE: upper,
+  UPPER: upper,
+  LCASE: lower,
+  LOWER: lower,
+  LEN: length,
+  LENGTH: length,
+  TRIM: scalar("s", string, (text: string) => text.trim()),
+  INITCAP: scalar("s", string, (text: string) => text.toLowerCase().replace(/(?<!\S)\S/gu, (c) => c.toUpperCase())),
+  CONCAT: scalar("S*", string, (...texts: List) => texts.join("")),
+  CONCAT_WS: scalar("sS*", string, (separator: string, ...texts: List) => present(texts).join(separator)),
+  SUBSTRING: scalar("sn?n", string, substring),
+  REPLACE: scalar("sss", string, (text: string, old: string, by: string) => text.replaceAll(old, () => by)),
+  INSTR: scalar("Ss?nn", int, (text: string | null, part: string, position?: number, occurrence?: number) =>
+    instr(text ?? "", part, position, occurrence),
+  ),
+  LPAD: padding("padStart"),
+  RPAD: padding("padEnd"),
+  SPLIT: scalar("ss", strings, (text: string, separator: string) => (text === "" ? [""] : text.split(separator))),
+  MD5: scalar("s", string, (text: string) => createHash("md5").update(text).digest("hex")),
+  REGEXP_EXTRACT: scalar(
+    "ss?n",
+    string,
+    (pattern: string, text: string, group = 0) => matches(pattern, text, group, 1)[0],
+    0,
+  ),
+  REGEXP_EXTRACT_ALL: scalar(
+    "ss?n",
+    strings,
+    (pattern: string, text: string, group = 0) => matches(pattern, text, group, textCharactersMax),
+    0,
+  ),
+  REGEXP_REPLACE: scalar(
+    "sss",
+    string,
+    (text: string, pattern: string, by: string) => regularExpression(pattern).matcher(text).replaceAll(by, true),
+    1,
+  ),
+  EXTRACTJSONFIELD: scalar("ss", string, jsonField),
+  TO_JSON_STRING: scalar("V", string, (value: Value) => JSON.stringify(value)),
+
+  ARRAY_LENGTH: scalar("a", int, (list: List) => list.length),
+  ARRAY_CONTAINS: scalar("AV", boolean, (list: List | null, value: Value) =>
+    (list ?? []).map(identityOf).includes(identityOf(value)),
+  ),
+  ARRAY_DISTINCT: scalar("a", first, distinct),
+  ARRAY_MAX: scalar("a", item, (list: List) => extreme(list, 1)),
+  ARRAY_MIN: scalar("a", item, (list: List) => extreme(list, -1)),
+  ARRAY_JOIN: scalar("a?S", string, (list: List, separator: string | null = ",") =>
+    list.map((value) => (value === null ? "null" : textOf(value))).join(separator ?? ""),
+  ),
+  MAP_KEYS: scalar("m", strings, (map: Fields) => Object.keys(map)),
+  MAP_VALUES: scalar(
+    "m",
+    (args) => arrayOf(item(args)),
+    (map: Fields) => Object.values(map),
+  ),
+
+  FROM_UNIXTIME: scalar("n", timestamp, Math.trunc),
+  UNIX_TIMESTAMP: scalar("t", bigint, (ms: number) => ms),
+  FORMAT_TIMESTAMP: formatTime,
+  TIMESTAMPTOSTRING: formatTime,
+}
+
+export const scalarFunctions: ReadonlyMap<string, ScalarFunction> = new Map(Object.entries(table))
+
+/** Returns a value of the type of a parameter, or null. */
+export function argumentOf(letter: string, value: Value, type: Type): Value {
+  if (letter === "a") return isList(value) ? value : null
+  if (letter === "m") return isFields(value) ? value : null
+  if (letter === "v") return value
+  return converted(value, letter === "s" ? string : letter === "t" ? timestamp : double, type) ?? null
+}

@@ -1,0 +1,189 @@
+/** Compiles GROUP BY with its windows, its aggregates and HAVING. */
+import type { Table } from "../dsl/table.js"
+import { hopping, session, tumbling, type Windows } from "../dsl/windows.js"
+import { TopologyError } from "../errors.js"
+import { type Aggregate, aggregateFunctions, collectedMax } from "./aggregates.js"
+import { SqlError } from "./errors.js"
+import { type Compiled, compile, condition, needNumber, type Resolver, type Row } from "./expressions.js"
+import { defaultGraceMs } from "./joins.js"
+import { keyLayout, keyOfValues, namer, type Relation } from "./relation.js"
+import type { Scope, Term } from "./scope.js"
+import { binaryCodec, boundsOf, type Key, type Rows, type Sources } from "./sources.js"
+import type { Expression, Select } from "./syntax.js"
+import { types, type Value } from "./values.js"
+
+/** The values of GROUP BY, the arguments of the aggregates, and the offset of the record. */
+type Input = readonly [group: readonly Value[], args: readonly Value[], order: number]
+type State = readonly [group: readonly Value[], states: readonly unknown[]]
+
+export const hasAggregate = (expression: Expression): boolean =>
+  (expression.kind === "call" && aggregateFunctions.has(expression.name)) || expression.args.some(hasAggregate)
+
+export const isWindowBound = (expression: Expression): boolean =>
+  expression.kind === "column" && ["WINDOWSTART", "WINDOWEND"].includes(expression.at.name)
+
+function windowsOf({ window, emit }: Select): Windows | undefined {
+  if (window === undefined) return undefined
+  const { at, sizeMs, advanceMs, graceMs } = window
+  const isFinal = emit?.name === "FINAL"
+  const options = {
+    grace: graceMs ?? (isFinal ? 0 : defaultGraceMs(sizeMs)),
+    emit: isFinal ? "final" : "changes",
+  } as const
+  try {
+    if (window.isSession) return session(sizeMs, options)
+    return at.name === "HOPPING" ? hopping(sizeMs, advanceMs, options) : tumbling(sizeMs, options)
+  } catch (error) {
+    throw error instanceof TopologyError ? new SqlError(at, error.message) : error
+  }
+}
+
+/** A row of a group has three parts: the values of GROUP BY, the results of the aggregates, and the window. */
+export class Grouping {
+  readonly #keys: readonly Term[]
+  readonly #calls: (Term & { readonly aggregate: Aggregate })[] = []
+
+  constructor(
+    private readonly scope: Scope,
+    private readonly select: Select,
+    private readonly input: Relation,
+  ) {
+    this.#keys = select.groupBy.map((each) => scope.term(each))
+  }
+
+  readonly resolve: Resolver = (expression) => {
+    const part = (part: number, index: number, { type }: Pick<Compiled, "type">): Compiled => ({
+      type,
+      run: (row) => row[part]![index]!,
+    })
+    if (this.select.window !== undefined && isWindowBound(expression))
+      return part(2, expression.at.name === "WINDOWSTART" ? 0 : 1, { type: types.bigint })
+    if (expression.kind === "call" && aggregateFunctions.has(expression.name)) {
+      const id = this.scope.idOf(expression)
+      const known = this.#calls.findIndex((call) => call.id === id)
+      const index = known >= 0 ? known : this.#calls.push({ ...this.#call(expression), id }) - 1
+      return part(1, index, this.#calls[index]!.aggregate)
+    }
+    const index = this.#keyIndex(expression)
+    if (index >= 0) return part(0, index, this.#keys[index]!)
+    if (expression.kind !== "column") return undefined
+    const { text } = expression.at
+    throw new SqlError(
+      expression.at,
+      `${text} must be in GROUP BY, or in an aggregate such as LATEST_BY_OFFSET(${text})`,
+    )
+  }
+
+  #keyIndex(expression: Expression): number {
+    const { groupBy, window } = this.select
+    const hasBound = (each: Expression): boolean => isWindowBound(each) || each.args.some(hasBound)
+    if (!groupBy.some(({ depth }) => depth === expression.depth) || (window && hasBound(expression))) return -1
+    const id = this.scope.idOf(expression)
+    return this.#keys.findIndex((key) => key.id === id)
+  }
+
+  /** The id of an expression of GROUP BY. */
+  keyId(expression: Expression): string | undefined {
+    return this.#keys[this.#keyIndex(expression)]?.id
+  }
+
+  #call({ at, args: [first, ...rest] }: Expression): Compiled & { readonly aggregate: Aggregate } {
+    const { signatures, needsNumbers, create } = aggregateFunctions.get(at.name)!
+    const literals = rest.map((each) => (each.kind === "literal" ? each.value : null))
+    const signature = literals.map((value) => (typeof value)[0]).join("")
+    if ((first === undefined && at.name !== "COUNT") || !signatures.includes(signature)) {
+      const forms = signatures.map((each) => `${at.name}(x${each.replace("b", ", TRUE").replace("n", ", 3")})`)
+      throw new SqlError(at, `expected ${forms.join(" or ")}`)
+    }
+    const count = literals.find((value) => typeof value === "number")
+    if (count !== undefined && !(Number.isInteger(count) && count >= 1 && count <= collectedMax))
+      throw new SqlError(rest[0]!.at, `expected a whole number from 1 to ${collectedMax}`)
+    const argument = first === undefined ? { type: types.int, run: () => 1 } : compile(first, this.scope.resolve)
+    if (needsNumbers) needNumber(first!, argument)
+    const aggregate = create(argument.type, count, !literals.includes(false))
+    if (this.input.isTable && aggregate.subtract === undefined)
+      throw new SqlError(
+        at,
+        `the rows of a table change, and ${at.name} cannot remove one. Use COUNT, SUM, AVG or COLLECT_LIST`,
+      )
+    return { ...argument, aggregate }
+  }
+
+  /** Call it after the expressions of SELECT are compiled. */
+  relation(name: string): Relation {
+    const { scope, select, input } = this
+    if (select.window !== undefined && input.isTable) throw new SqlError(select.window.at, "WINDOW needs a stream")
+    const having = select.having && condition(select.having, this.resolve)
+    const windows = windowsOf(select)
+    const nameOf = namer(scope)
+    const columns = select.groupBy.map((each, index) => ({ name: nameOf(each), type: this.#keys[index]!.type }))
+    const key = keyLayout(input.key.format, columns)
+    const keyIds = this.#keys.map(({ id }) => [id])
+    const keepsKey =
+      key.format === "KAFKA" &&
+      input.key.format === "KAFKA" &&
+      input.window === undefined &&
+      input.keyIds[0]?.[0] === keyIds[0]?.[0] &&
+      select.joins.length === 0
+    const keyOf = ([group]: Input): Key | null =>
+      group.includes(null) ? null : group.length === 0 ? "\0" : keyOfValues(key, group)
+    const build = (sources: Sources): Rows => {
+      const states = this.#aggregated(input.build(sources), sources, name, windows, keepsKey ? undefined : keyOf)
+      const table = (states as Table<Key, State>).mapValues(
+        ([group, all], key): Row => [
+          group,
+          this.#calls.map(({ aggregate }, index) => aggregate.result(all[index])),
+          boundsOf(key),
+        ],
+      )
+      return { table: having === undefined ? table : table.filter(having) }
+    }
+    const window = windows && (windows.kind === "session" ? "session" : windows.sizeMs)
+    return { isTable: true, key, keyIds, window, build }
+  }
+
+  #aggregated(
+    rows: Rows,
+    { storage }: Sources,
+    name: string,
+    windows: Windows | undefined,
+    keyOf: ((input: Input) => Key | null) | undefined,
+  ): unknown {
+    const aggregates = this.#calls.map(({ aggregate }) => aggregate)
+    const inputOf = (row: Row): Input => [
+      this.#keys.map(({ run }) => run(row)),
+      this.#calls.map(({ run }) => run(row)),
+      (row[1]?.[2] ?? 0) as number,
+    ]
+    const initial = (): State => [[], aggregates.map((each) => each.initial)]
+    const add = ([, states]: State, [group, args, order]: Input): State => [
+      group,
+      aggregates.map((each, index) => each.add(states[index], args[index]!, order)),
+    ]
+    const [grouping, options] = [
+      { name, key: binaryCodec as never },
+      { ...storage, name: `${name}-aggregate` },
+    ]
+    if (rows.table !== undefined) {
+      const subtract = ([group, states]: State, [, args]: Input): State => [
+        group,
+        aggregates.map((each, index) => each.subtract!(states[index], args[index]!)),
+      ]
+      const member = (row: Row, key: Key): { key: Key | null; value: Input } => {
+        const value = inputOf(row)
+        return { key: keyOf === undefined ? key : keyOf(value), value }
+      }
+      return rows.table.groupBy(member, grouping).aggregate(initial, add, subtract, options)
+    }
+    const inputs = rows.stream.mapValues(inputOf)
+    const grouped = keyOf === undefined ? inputs.groupByKey(grouping) : inputs.groupBy(keyOf, grouping)
+    if (windows === undefined) return grouped.aggregate(initial, add, options)
+    const merge = ([, one]: State, [group, other]: State): State => [
+      group,
+      aggregates.map((each, index) => each.merge(one[index], other[index])),
+    ]
+    return windows.kind === "session"
+      ? grouped.windowedBy(windows as Windows<"session">).aggregate(initial, add, merge, options)
+      : grouped.windowedBy(windows as Windows<"hopping">).aggregate(initial, add, options)
+  }
+}

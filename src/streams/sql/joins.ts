@@ -1,0 +1,148 @@
+/** Compiles a JOIN. */
+import { byKey } from "../dsl/flow.js"
+import { Stream } from "../dsl/stream.js"
+import { rowKey } from "./definitions.js"
+import { SqlError, unsupported } from "./errors.js"
+import type { Row } from "./expressions.js"
+import { hasSameBytes, type Layout } from "./formats.js"
+import { keyLayout, keyOfTerm, type Relation, transcoded } from "./relation.js"
+import type { Scope, Source, Term } from "./scope.js"
+import { binaryCodec, innerKey, type Key, type RowStream, type Rows, type Sources } from "./sources.js"
+import type { Expression, Join } from "./syntax.js"
+import { commonType, isKnown, isNumeric } from "./values.js"
+
+/** Without GRACE PERIOD, ksqlDB keeps windows for a day. */
+export const defaultGraceMs = (sizeMs: number): number => Math.max(0, 86_400_000 - sizeMs)
+
+interface Side {
+  readonly relation: Relation
+  readonly expression: Expression
+  readonly term: Term
+  readonly isKey: boolean
+}
+
+type Joiner = (left: Row | null, right: Row | null) => Row
+
+function sidesOf(scope: Scope, { on }: Join, left: Relation, right: Relation, source: Source): [Side, Side] {
+  if (on.kind !== "operator" || on.name !== "=")
+    throw unsupported(on.at, "a condition of a join other than a = b", "Put other conditions into WHERE")
+  const isRight = on.args.map((each) => {
+    const sides = new Set(scope.sourcesOf(each).map((used) => used === source))
+    if (sides.size === 1) return sides.has(true)
+    throw new SqlError(each.at, `this must use one side of the join. Name it, as in ${source.alias.text}.id`)
+  })
+  if (isRight[0] === isRight[1]) throw new SqlError(on.at, "this must compare the two sides of the join")
+  const side = (relation: Relation, expression: Expression): Side => {
+    const term = scope.term(expression)
+    const isKey = relation.keyIds.length === 1 && relation.keyIds[0]!.includes(term.id)
+    return { relation, expression, term, isKey }
+  }
+  const index = isRight.indexOf(true)
+  return [side(left, on.args[1 - index]!), side(right, on.args[index]!)]
+}
+
+function check({ at, kind, within, name, on }: Join, left: Side, right: Side): void {
+  const [isLeftTable, isRightTable] = [left.relation.isTable, right.relation.isTable]
+  if (left.relation.window !== undefined || right.relation.window !== undefined)
+    throw unsupported(at, "a join of a source with windows in its keys")
+  if (isLeftTable && !isRightTable) throw new SqlError(name, "a stream cannot follow a table. Name the stream first")
+  if (!isRightTable && within === undefined)
+    throw new SqlError(
+      name,
+      "a join of two streams needs a time, such as WITHIN 1 HOUR. To use a topic as a table, declare it with CREATE TABLE",
+    )
+  if (isRightTable && within !== undefined) throw new SqlError(within.at, "WITHIN is only for a join of two streams")
+  if (isRightTable && !right.isKey) {
+    const { columns } = right.relation.key
+    if (columns.length > 1) throw unsupported(name, "a join of a table whose key has several columns")
+    throw new SqlError(right.expression.at, `a table is joined by its key, which is ${columns[0]!.name}`)
+  }
+  if (isRightTable && kind === "outerJoin" && !(isLeftTable && left.isKey))
+    throw new SqlError(at, "a FULL OUTER JOIN needs two streams, or two tables that are joined by their keys")
+  const [one, other] = [left.term.type, right.term.type]
+  if (isKnown(one) && isKnown(other) && one.kind !== other.kind && !(isNumeric(one) && isNumeric(other)))
+    throw new SqlError(on.at, `${one.kind} cannot be compared with ${other.kind}. Use CAST`)
+}
+
+function keyed(rows: Rows, { relation, term, isKey }: Side, layout: Layout): RowStream {
+  const { stream } = rows as { stream: RowStream }
+  return isKey && hasSameBytes(relation.key, layout) ? stream : stream.selectKey<Key | null>(keyOfTerm(layout, term))
+}
+
+/** Without GRACE PERIOD, ksqlDB sends a record without a partner at once. A partner can still follow. */
+function joinEagerly(join: Join, name: string, streams: RowStream[], joiner: Joiner, options: object): RowStream {
+  const { before, after } = join.within!
+  const [left, right] = streams.map(
+    ({ flow }, index): RowStream =>
+      new Stream(byKey(flow, `${name}-${index}`, { key: binaryCodec as never, keepsNullKeys: true })),
+  ) as [RowStream, RowStream]
+  let matched: readonly Row[] = []
+  const pairs = left.join(
+    right,
+    (one, other) => {
+      matched = [one, other]
+      return joiner(one, other)
+    },
+    { ...options, name, before, after, grace: defaultGraceMs(before + after) },
+  )
+  // A record reaches the join before the nodes that are added later.
+  const alone = (stream: RowStream): RowStream => stream.filter((row) => !matched.includes(row))
+  let result: RowStream = new Stream(pairs.flow)
+  if (join.kind !== "join") result = result.merge(alone(left).mapValues((row) => joiner(row, null)))
+  if (join.kind === "outerJoin") result = result.merge(alone(right).mapValues((row) => joiner(null, row)))
+  return new Stream({ ...result.flow, key: binaryCodec as never, path: name })
+}
+
+/** `source` is the right side, and is in the scope. Errors: SqlError. */
+export function joined(
+  scope: Scope,
+  join: Join,
+  name: string,
+  one: Relation,
+  other: Relation,
+  source: Source,
+): Relation {
+  const [left, right] = sidesOf(scope, join, one, other, source)
+  check(join, left, right)
+  const { kind, within } = join
+  const isByForeignKey = one.isTable && !left.isKey
+  const type = commonType([left.term.type, right.term.type])
+  const columnIds = [left, right].filter(({ expression }) => expression.kind === "column").map(({ term }) => term.id)
+  const hasOwnKey = !isByForeignKey && (kind === "outerJoin" || (columnIds.length === 0 && !left.isKey))
+  const ids = hasOwnKey ? ["0.0"] : [...columnIds, ...(left.isKey ? one.keyIds[0]! : []), left.term.id, right.term.id]
+  if (!isByForeignKey) scope.joinKey = hasOwnKey ? type : undefined
+  const keyName = hasOwnKey ? rowKey.name : (left.expression.kind === "column" ? left : right).expression.at.name
+  const model = one.isTable ? one.key : other.isTable ? other.key : keyLayout(one.key.format, [{ name: keyName, type }])
+  const key = isByForeignKey ? one.key : { ...model, columns: [{ name: keyName, type: model.columns[0]!.type }] }
+
+  const none: Row = Array.from({ length: source.index }, () => null)
+  const joiner: Joiner = (a, b) => [
+    isByForeignKey ? a![0]! : [a === null ? right.term.run(b!) : left.term.run(a)],
+    ...(a ?? none).slice(1),
+    b?.[source.index] ?? null,
+  ]
+  const build = (sources: Sources): Rows => {
+    const [a, b] = [one.build(sources), other.build(sources)]
+    const options = { ...sources.storage, name, key: binaryCodec as never }
+    const method = kind as "leftJoin"
+    if (b.table === undefined) {
+      const streams = [keyed(a, left, key), keyed(b, right, key)]
+      const { before, after, grace } = within!
+      if (grace === undefined) return { stream: joinEagerly(join, name, streams, joiner, options) }
+      return { stream: streams[0]![method](streams[1]!, joiner, { ...options, before, after, grace }) }
+    }
+    if (a.table === undefined) return { stream: keyed(a, left, key)[method](b.table, joiner, options) }
+    if (isByForeignKey) {
+      const on = keyOfTerm(other.key, left.term)
+      return { table: a.table[method]<Key, Row, Row>(b.table, joiner, { ...options, on }) }
+    }
+    const table = hasSameBytes(one.key, other.key)
+      ? b.table
+      : b.table
+          .toStream()
+          .selectKey<Key | null>((_, each) => transcoded(innerKey(each), other.key, one.key))
+          .toTable({ ...options, name: `${name}-right` })
+    return { table: a.table[method](table, joiner, options) }
+  }
+  return { isTable: one.isTable, key, keyIds: isByForeignKey ? one.keyIds : [ids], window: undefined, build }
+}

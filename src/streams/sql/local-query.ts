@@ -1,0 +1,137 @@
+/**
+ * Runs a SELECT in the process, without a group and without internal topics.
+ *
+ * Each sub-topology has one task, which gets the records of all partitions. Repartition topics are a list in memory,
+ * and changelogs are not written.
+ */
+import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { Env } from "../../env/env.js"
+import { Topology } from "../dsl/topology.js"
+import type { OutputRecord, TaskHost, TaskOptions } from "../engine/contract.js"
+import { OperatorCounts } from "../engine/counts.js"
+import { Task } from "../engine/task.js"
+import { type ErrorPolicy, StreamsError } from "../errors.js"
+import { MemoryStore } from "../state/memory-store.js"
+import type { ShownQuery, SqlRow } from "./queries.js"
+import { type SchemaDecoder, Sources } from "./sources.js"
+
+export interface LocalOptions {
+  readonly onError: ErrorPolicy
+  readonly decodeSchema: SchemaDecoder | undefined
+  /** For the stores, and the result of a pull query. */
+  readonly memoryBytesMax: number
+}
+
+/** As for applications. A record that is further ahead of the clock would close all windows. */
+const futureMsMax = 3_600_000
+const decodeTimeoutMs = 30_000
+/** An estimate of the memory of a row, in addition to twice the length of its JSON. */
+const rowOverheadBytes = 200
+
+const bufferOf = (bytes: OutputRecord["key"]): Buffer | null => (bytes === null ? null : Buffer.from(bytes))
+
+export class LocalQuery {
+  readonly #tasks = new Map<string, Task>()
+  readonly #stores = new Map<string, MemoryStore>()
+  readonly #counts = new OperatorCounts()
+  /** The present rows of a pull query whose result is a table. */
+  readonly #table: Map<string, { readonly row: SqlRow; readonly bytes: number }> | undefined
+  #tableBytes = 0
+  #rows: SqlRow[] = []
+  #left: number
+  #repartitioned: ConsumerRecord[] = []
+  /** The record of a source that is in work, also while its results pass through repartition topics. */
+  #record: ConsumerRecord | undefined
+  #wake = (): void => {}
+
+  constructor(
+    { clock, timers }: Pick<Env, "clock" | "timers">,
+    query: ShownQuery,
+    private readonly options: LocalOptions,
+  ) {
+    const { emit, limit, window, joins } = query.select
+    this.#left = Number(limit?.text ?? Number.POSITIVE_INFINITY)
+    this.#table = emit === undefined && query.isTable ? new Map() : undefined
+    const topology = new Topology()
+    query.build(new Sources(topology, { logged: false }, options.decodeSchema), (row) => this.#add(row))
+    const host: TaskHost = {
+      send: ({ topic, key, value, timestamp }) => {
+        const record = { topic, partition: 0, offset: 0n, timestamp, headers: [] }
+        this.#repartitioned.push({ ...record, key: bufferOf(key), value: bufferOf(value) })
+      },
+      partitionCount: () => 1,
+      bytes: (name) => this.#stores.get(name)!,
+      wallMs: () => clock.wallMs(),
+      after: (delayMs, run) => timers.after(delayMs, run),
+      pause: async () => {},
+      wake: () => this.#wake(),
+      counts: () => this.#counts,
+    }
+    const { onError } = options
+    const taskOptions: TaskOptions = {
+      cacheBytes: () => 0,
+      onError: typeof onError === "string" ? onError : (failure) => onError({ ...failure, record: this.#record }),
+      deadLetterTopic: undefined,
+      functionTimeoutMs: decodeTimeoutMs,
+      idleTimeoutMs: undefined,
+      futureMsMax: window || joins.some(({ within }) => within) ? futureMsMax : Number.POSITIVE_INFINITY,
+    }
+    const plan = topology.plan("query")
+    for (const subtopology of plan.subtopologies) {
+      for (const { name } of subtopology.stores) this.#stores.set(name, new MemoryStore())
+      const task = new Task(plan, subtopology, 0, host, taskOptions, [])
+      for (const topic of task.topics) this.#tasks.set(topic, task)
+    }
+  }
+
+  /** LIMIT is reached. */
+  get isComplete(): boolean {
+    return this.#left <= 0
+  }
+
+  /** The number of times that a closed window has refused a record. */
+  get lateCount(): number {
+    return this.#counts.dropped.get("late") ?? 0
+  }
+
+  #add(row: SqlRow): void {
+    if (this.#table === undefined) {
+      if (this.#left-- > 0) this.#rows.push(row)
+      return
+    }
+    const bytes = row.isDeleted ? 0 : 2 * JSON.stringify(row).length + rowOverheadBytes
+    this.#tableBytes += bytes - (this.#table.get(row.id!)?.bytes ?? 0)
+    if (row.isDeleted) this.#table.delete(row.id!)
+    else this.#table.set(row.id!, { row, bytes })
+  }
+
+  /** Returns the new rows. Errors: StreamsError. */
+  async process(records: readonly ConsumerRecord[]): Promise<SqlRow[]> {
+    for (const source of records) {
+      if (this.isComplete) break
+      this.#record = source
+      this.#repartitioned = [source]
+      for (const record of this.#repartitioned) {
+        const task = this.#tasks.get(record.topic)!
+        task.add(record.topic, [record])
+        for (task.process(1, () => false); task.buffered(record.topic) > 0; task.process(1, () => false))
+          await new Promise<void>((resolve) => {
+            this.#wake = resolve
+          })
+      }
+    }
+    for (const task of this.#tasks.values()) await task.flush()
+    const bytes = [...this.#stores.values()].reduce((sum, store) => sum + store.bytes, this.#tableBytes)
+    if (bytes > this.options.memoryBytesMax)
+      throw new StreamsError(
+        "STATE_TOO_LARGE",
+        `the query needs more than ${this.options.memoryBytesMax} bytes of memory. Narrow it with WHERE, or raise the limit with NODE_OPTIONS=--max-old-space-size`,
+      )
+    return this.#rows.splice(0)
+  }
+
+  /** Returns the rows of a pull query whose result is a table. */
+  finish(): SqlRow[] {
+    return [...(this.#table?.values() ?? [])].slice(0, this.#left).map(({ row }) => row)
+  }
+}

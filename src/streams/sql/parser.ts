@@ -1,0 +1,251 @@
+/** Parses the statements of a SQL text. */
+import { advice, SqlError, unsupported } from "./errors.js"
+import { ExpressionParser } from "./expression-parser.js"
+import type { Create, Expression, From, Join, Select, SelectItem, Statement, Window } from "./syntax.js"
+import { type Token, Tokens } from "./tokens.js"
+
+const joinsMax = 16
+/** Of a SELECT, a GROUP BY or a declaration. */
+const columnsMax = 1000
+
+const unitsMs = { MILLISECOND: 1, SECOND: 1000, MINUTE: 60_000, HOUR: 3_600_000, DAY: 86_400_000 }
+const clauses = ["FROM", "WHERE", "GROUP", "WINDOW", "HAVING", "PARTITION", "EMIT", "LIMIT", "JOIN", "WITHIN"]
+// biome-ignore format: one list
+const propertyNames = [
+  "KAFKA_TOPIC", "VALUE_FORMAT", "KEY_FORMAT", "FORMAT", "TIMESTAMP", "PARTITIONS", "REPLICAS", "WINDOW_TYPE",
+  "WINDOW_SIZE",
+]
+const otherStatements = ["INSERT", "SET", "UNSET", "SHOW", "LIST", "DESCRIBE", "EXPLAIN", "PRINT", "TERMINATE", "ALTER"]
+
+/** Reads a number and a unit, such as `5 MINUTES`. Returns milliseconds. */
+export function duration(tokens: Tokens): number {
+  if (!/^\d+$/.test(tokens.peek().text) || tokens.peek().kind !== "number") tokens.fail("a time such as 5 MINUTES")
+  const count = tokens.take()
+  const names = Object.keys(unitsMs)
+  const unit = tokens.skip(...names) ?? tokens.expect(...names.map((name) => `${name}S`))
+  const ms = Number(count.text) * unitsMs[unit.name.replace(/S$/, "") as keyof typeof unitsMs]
+  if (ms > 2 ** 48) throw new SqlError(count, "this time is too long")
+  return ms
+}
+
+class Parser {
+  readonly #expressions: ExpressionParser
+
+  constructor(private readonly tokens: Tokens) {
+    this.#expressions = new ExpressionParser(tokens)
+  }
+
+  statements(): Statement[] {
+    const { tokens } = this
+    const statements: Statement[] = []
+    do {
+      while (tokens.skip(";"));
+      if (tokens.peek().kind === "end" && statements.length > 0) break
+      statements.push(this.#statement())
+    } while (tokens.peek().kind !== "end" && tokens.expect(";"))
+    return statements
+  }
+
+  #statement(): Statement {
+    const { tokens } = this
+    const other = tokens.skip(...otherStatements)
+    if (other) throw unsupported(other, other.name, "The statements are SELECT, CREATE and DROP")
+    const at = tokens.expect("SELECT", "CREATE", "DROP")
+    if (at.name === "SELECT") return { kind: "select", select: this.#select(at) }
+    if (at.name === "CREATE") return this.#create()
+    tokens.expect("STREAM", "TABLE")
+    const ifExists = this.#phrase("IF", "EXISTS")
+    const name = this.#sourceName()
+    if (tokens.is("DELETE")) throw unsupported(tokens.peek(), "DELETE TOPIC", "Use ottla topic delete")
+    return { kind: "drop", name, ifExists }
+  }
+
+  #phrase(first: string, ...rest: readonly string[]): boolean {
+    if (!this.tokens.accept(first)) return false
+    for (const word of rest) this.tokens.expect(word)
+    return true
+  }
+
+  #columns<T>(item: () => T): T[] {
+    const at = this.tokens.peek()
+    const items = this.tokens.list(item)
+    if (items.length > columnsMax) throw new SqlError(at, `this list has more than ${columnsMax} columns`)
+    return items
+  }
+
+  /** Like the name of a topic, it may contain "-" and "." without quotes. */
+  #sourceName(): Token {
+    const { tokens } = this
+    const first = tokens.name("the name of a topic, a stream or a table")
+    if (first.kind === "quoted") return first
+    let { end } = first
+    const continues = ({ start, kind, text }: Token): boolean =>
+      start === end && (kind === "word" || kind === "number" || (kind === "symbol" && "-.".includes(text)))
+    while (continues(tokens.peek())) end = tokens.take().end
+    const text = first.source.slice(first.start, end)
+    return { ...first, end, text, name: text.toUpperCase() }
+  }
+
+  #create(): Create {
+    const { tokens } = this
+    if (tokens.skip("OR")) tokens.expect("REPLACE")
+    tokens.skip("SOURCE")
+    if (tokens.is("TYPE") || tokens.is("SINK")) throw unsupported(tokens.peek(), `CREATE ${tokens.peek().name}`)
+    const what = tokens.expect("STREAM", "TABLE")
+    if (tokens.is("IF")) this.#phrase("IF", "NOT", "EXISTS")
+    const name = this.#sourceName()
+    const columns = tokens.accept("(") ? this.#columns(() => this.#column()) : []
+    if (columns.length > 0) tokens.expect(")")
+    const properties = this.#phrase("WITH", "(") ? this.#properties() : new Map<string, Token>()
+    const start = tokens.index
+    const select = columns.length === 0 && tokens.accept("AS") ? this.#select(tokens.expect("SELECT")) : undefined
+    const words = tokens.all.slice(start, tokens.index)
+    const query = words.map(({ kind, name }) => (kind === "string" || kind === "quoted" ? JSON.stringify(name) : name))
+    return { kind: "create", what, name, columns, properties, select, query: query.join(" ") }
+  }
+
+  #column(): Create["columns"][number] {
+    const { tokens } = this
+    const at = tokens.name("the name of a column")
+    const type = this.#expressions.type()
+    if (tokens.is("HEADER") || tokens.is("HEADERS")) throw unsupported(tokens.peek(), "a column of headers")
+    return { at, name: at.name, type, isKey: this.#phrase("PRIMARY", "KEY") || this.#phrase("KEY") }
+  }
+
+  #properties(): Map<string, Token> {
+    const { tokens } = this
+    const properties = new Map<string, Token>()
+    tokens.list(() => {
+      const at = tokens.peek().kind === "string" ? tokens.take() : tokens.anyName("the name of a property")
+      const name = at.name.toUpperCase()
+      if (!propertyNames.includes(name))
+        throw new SqlError(at, `this property is not supported${advice(name, propertyNames)}`, "UNSUPPORTED_SQL")
+      if (properties.has(name)) throw new SqlError(at, "this property is given twice")
+      tokens.expect("=")
+      if (!["string", "number"].includes(tokens.peek().kind)) tokens.fail("a number, or a text in single quotes")
+      properties.set(name, tokens.take())
+    })
+    tokens.expect(")")
+    return properties
+  }
+
+  #select(at: Token): Select {
+    const { tokens } = this
+    const { expression } = this.#expressions
+    const items = this.#columns(() => this.#item())
+    tokens.expect("FROM")
+    const from = this.#from()
+    const joins: Join[] = []
+    for (let join = this.#join(); join !== undefined; join = this.#join())
+      if (joins.push(join) > joinsMax) throw new SqlError(join.at, `a query can have ${joinsMax} joins`)
+    const window = tokens.accept("WINDOW") && this.#window()
+    const where = tokens.accept("WHERE") && expression()
+    const groupBy = this.#phrase("GROUP", "BY") ? this.#keys() : []
+    const partitionBy = groupBy.length === 0 && this.#phrase("PARTITION", "BY") ? this.#keys() : []
+    const having = tokens.accept("HAVING") && expression()
+    if (tokens.is("ORDER") || tokens.is("UNION")) throw unsupported(tokens.peek(), tokens.peek().name)
+    let limit = this.#limit()
+    const emit = tokens.accept("EMIT") && tokens.expect("CHANGES", "FINAL")
+    limit ??= this.#limit()
+    return { at, items, from, joins, window, where, groupBy, partitionBy, having, emit, limit }
+  }
+
+  #limit(): Token | undefined {
+    const { tokens } = this
+    if (!tokens.accept("LIMIT")) return undefined
+    return tokens.peek().kind === "number" && /^\d+$/.test(tokens.peek().text) ? tokens.take() : tokens.fail("a number")
+  }
+
+  #keys(): Expression[] {
+    const { tokens } = this
+    const isEnclosed = this.#isAtList() && tokens.skip("(")
+    const keys = this.#columns(this.#expressions.expression)
+    if (isEnclosed) tokens.expect(")")
+    return keys
+  }
+
+  /** True for `(a, b)`, and false for `(a + b) * 2`. */
+  #isAtList(): boolean {
+    const { tokens } = this
+    if (!tokens.is("(")) return false
+    for (let [ahead, depth] = [1, 1]; depth > 0 && tokens.peek(ahead).kind !== "end"; ahead++) {
+      if (depth === 1 && tokens.is(",", ahead)) return true
+      if (tokens.is("(", ahead) || tokens.is("[", ahead)) depth++
+      if (tokens.is(")", ahead) || tokens.is("]", ahead)) depth--
+    }
+    return false
+  }
+
+  #item(): SelectItem {
+    const { tokens } = this
+    if (tokens.is("*")) return { star: tokens.take(), qualifier: undefined }
+    if (tokens.is(".", 1) && tokens.is("*", 2))
+      return { qualifier: tokens.take(), star: tokens.take() && tokens.take() }
+    return { expression: this.#expressions.expression(), alias: this.#alias(["FROM"], [",", "FROM"]) }
+  }
+
+  /** A word without AS that is similar to a keyword is an alias only if a keyword or a symbol of `next` follows it. */
+  #alias(keywords: readonly string[], next: readonly string[]): Token | undefined {
+    const { tokens } = this
+    if (tokens.skip("AS")) return tokens.name("an alias")
+    if (!tokens.isAtName) return undefined
+    const isFollowed = tokens.peek(1).kind === "end" || next.some((word) => tokens.is(word, 1))
+    return isFollowed || advice(tokens.peek().name, keywords, 0) === "" ? tokens.take() : undefined
+  }
+
+  #from(): From {
+    const name = this.#sourceName()
+    const next = [...clauses, "ON", "INNER", "LEFT", "RIGHT", "FULL", ";"]
+    return { name, alias: this.#alias(clauses, next) ?? name }
+  }
+
+  #join(): Join | undefined {
+    const { tokens } = this
+    if (tokens.is("RIGHT")) throw unsupported(tokens.peek(), "RIGHT JOIN", "Exchange the sides, and use LEFT JOIN")
+    const side = tokens.skip("INNER", "LEFT", "FULL")
+    if (side && side.name !== "INNER") tokens.accept("OUTER")
+    const at = side ? tokens.expect("JOIN") : tokens.accept("JOIN")
+    if (at === undefined) return undefined
+    const kind = side?.name === "LEFT" ? "leftJoin" : side?.name === "FULL" ? "outerJoin" : "join"
+    const from = this.#from()
+    const within = this.#within()
+    tokens.expect("ON")
+    return { ...from, at, kind, within, on: this.#expressions.expression() }
+  }
+
+  #within(): Join["within"] {
+    const { tokens } = this
+    const at = tokens.accept("WITHIN")
+    if (at === undefined) return undefined
+    const isPair = tokens.skip("(")
+    const before = duration(tokens)
+    const after = isPair && tokens.accept(",") ? duration(tokens) : before
+    if (isPair) tokens.expect(")")
+    return { at, before, after, grace: this.#phrase("GRACE", "PERIOD") ? duration(tokens) : undefined }
+  }
+
+  #window(): Window {
+    const { tokens } = this
+    const at = tokens.expect("TUMBLING", "HOPPING", "SESSION")
+    tokens.expect("(")
+    tokens.skip("SIZE")
+    const sizeMs = duration(tokens)
+    let advanceMs = sizeMs
+    if (at.name === "HOPPING") {
+      tokens.expect(",")
+      this.#phrase("ADVANCE", "BY")
+      advanceMs = duration(tokens)
+    }
+    let graceMs: number | undefined
+    while (tokens.accept(",")) {
+      // Pull queries read the topic of a table, so the retention of its store changes no result.
+      if (tokens.expect("GRACE", "RETENTION").name === "RETENTION") duration(tokens)
+      else graceMs = tokens.expect("PERIOD") && duration(tokens)
+    }
+    tokens.expect(")")
+    return { at, isSession: at.name === "SESSION", sizeMs, advanceMs, graceMs }
+  }
+}
+
+/** Errors: SqlError. */
+export const parse = (text: string): Statement[] => new Parser(new Tokens(text.replace(/^\ufeff/, ""))).statements()

@@ -1,0 +1,144 @@
+/** Compiles the statements of a SQL text, and builds the topology of their queries. */
+import { checkOptions } from "../dsl/options.js"
+import { Topology } from "../dsl/topology.js"
+import { countProperty, type Definition, declared, topicName, undeclared } from "./definitions.js"
+import { advice, SqlError, unsupported } from "./errors.js"
+import { parse } from "./parser.js"
+import { type ShownQuery, type SqlRow, shownQuery, type WrittenQuery, writtenQuery } from "./queries.js"
+import { type SchemaDecoder, Sources } from "./sources.js"
+import type { Create, Statement } from "./syntax.js"
+import type { Token } from "./tokens.js"
+
+export interface Surroundings {
+  /** The topics of the cluster. Default: each name is a topic, as it is written. */
+  readonly topics?: readonly string[] | undefined
+  /** What earlier texts have defined. */
+  readonly definitions?: readonly Definition[] | undefined
+  readonly decodeSchema?: SchemaDecoder | undefined
+}
+
+export interface Created {
+  readonly statement: Create
+  readonly definition: Definition
+  readonly partitions: number | undefined
+  readonly replicas: number | undefined
+  readonly query: WrittenQuery | undefined
+}
+
+export interface Program {
+  /** In the order of the text. A later statement that drops or replaces a definition removes it from here. */
+  readonly created: readonly Created[]
+  readonly dropped: readonly string[]
+  readonly shown: readonly ShownQuery[]
+}
+
+/** The name of a query as a part of the name of a topic. */
+export const safeName = (name: string): string => name.replace(/[^\w-]/g, "_").slice(0, 60)
+
+class Compiler implements Program {
+  created: Created[] = []
+  readonly dropped: string[] = []
+  readonly shown: ShownQuery[] = []
+  readonly #definitions: Map<string, Definition>
+  readonly #undeclared = new Map<string, Definition>()
+
+  constructor(private readonly surroundings: Surroundings) {
+    this.#definitions = new Map(surroundings.definitions?.map((each) => [each.name, each]))
+  }
+
+  /** A name without quotes also finds a topic that differs only in case. */
+  #topicOf(at: Token): string {
+    const { topics } = this.surroundings
+    if (topics === undefined || topics.includes(at.text)) return topicName(at, at.text)
+    const similar = at.kind === "word" ? topics.filter((topic) => topic.toUpperCase() === at.name) : []
+    if (similar.length === 1) return similar[0]!
+    const hint = advice(at.text, [...topics.filter((topic) => !topic.startsWith("_")), ...this.#definitions.keys()], 0)
+    const what = at.kind === "string" ? "topic" : "topic, stream or table"
+    throw new SqlError(at, `there is no ${what} ${at.text}${hint}`, "UNKNOWN_SOURCE")
+  }
+
+  readonly definitionOf = (at: Token): Definition => {
+    const byTopic = (topic: string): Definition | undefined =>
+      [...this.#definitions.values()].find((each) => each.query !== undefined && each.topic === topic)
+    const known = this.#definitions.get(at.name) ?? byTopic(at.text)
+    if (known?.hasSchema && this.surroundings.decodeSchema === undefined)
+      throw new SqlError(
+        at,
+        "its values have the format of the schema registry. Use --schema, or decodeSchema in a program",
+      )
+    if (known !== undefined) return known
+    const topic = this.#topicOf(at)
+    if (!this.#undeclared.has(topic)) this.#undeclared.set(topic, undeclared(topic.toUpperCase(), topic))
+    return byTopic(topic) ?? this.#undeclared.get(topic)!
+  }
+
+  add(statement: Statement): void {
+    const { definitionOf } = this
+    if (statement.kind === "create") this.#create(statement)
+    else if (statement.kind === "select")
+      this.shown.push(shownQuery(statement.select, { name: `select-${this.shown.length + 1}`, definitionOf }))
+    else {
+      const { name, ifExists } = statement
+      if (!this.#definitions.delete(name.name) && !ifExists) {
+        const hint = advice(name.name, [...this.#definitions.keys()])
+        throw new SqlError(name, `there is no stream or table ${name.text}${hint}`, "UNKNOWN_SOURCE")
+      }
+      this.created = this.created.filter(({ definition }) => definition.name !== name.name)
+      this.dropped.push(name.name)
+    }
+  }
+
+  #create(statement: Create): void {
+    const { name, what, select, properties } = statement
+    const [partitions, replicas] = [countProperty(statement, "PARTITIONS"), countProperty(statement, "REPLICAS")]
+    const query = select && writtenQuery(statement, { name: safeName(name.name), definitionOf: this.definitionOf })
+    const topicAt = properties.get("KAFKA_TOPIC") ?? name
+    const definition =
+      query?.definition ??
+      declared(statement, partitions === undefined ? this.#topicOf(topicAt) : topicName(topicAt, topicAt.text))
+    const earlier = this.#definitions.get(name.name)
+    if (this.created.some((each) => each.definition === earlier)) throw new SqlError(name, "this name is created twice")
+    if (earlier?.query !== undefined && (earlier.query !== definition.query || earlier.topic !== definition.topic))
+      throw new SqlError(
+        name,
+        `another query has created this name. To replace it, use DROP ${what.name} ${name.text} first`,
+      )
+    this.#definitions.set(name.name, definition)
+    this.created.push({ statement, definition, partitions, replicas, query })
+  }
+}
+
+/** Errors: SqlError. */
+export function compileProgram(statements: readonly Statement[], surroundings: Surroundings): Program {
+  const compiler = new Compiler(surroundings)
+  for (const statement of statements) compiler.add(statement)
+  return compiler
+}
+
+export interface SqlOptions {
+  /** Gets the rows of a SELECT without CREATE. It may be asynchronous. */
+  readonly onRow?: ((row: SqlRow) => unknown) | undefined
+  /** Returns the JSON of a value that starts with a zero byte, as those of the schema registry do. */
+  readonly decodeSchema?: SchemaDecoder | undefined
+}
+
+/**
+ * Compiles SQL in the syntax of ksqlDB to one topology with all its queries. It creates no topics. Errors: SqlError;
+ * TopologyError.
+ */
+export function sql(text: string, options: SqlOptions = {}): Topology {
+  checkOptions("sql", options, ["onRow", "decodeSchema"])
+  const { onRow, decodeSchema } = options
+  const { created, shown } = compileProgram(parse(text), { decodeSchema })
+  const topology = new Topology()
+  const sources = new Sources(topology, {}, decodeSchema)
+  for (const { query } of created) query?.build(sources)
+  for (const { select, build } of shown) {
+    if (onRow === undefined) throw new SqlError(select.at, "a SELECT without CREATE needs the option onRow")
+    if (select.emit === undefined)
+      throw unsupported(select.at, "a SELECT without EMIT in a topology", "Add EMIT CHANGES, or use ottla query")
+    let left = Number(select.limit?.text ?? Number.POSITIVE_INFINITY)
+    build(sources, (row) => left-- > 0 && onRow(row))
+  }
+  return topology
+}

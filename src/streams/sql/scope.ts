@@ -1,0 +1,169 @@
+/** Finds the columns of the sources of a query by their names. */
+import { type Definition, isRowKey, pseudoColumns, rowKey } from "./definitions.js"
+import { advice, SqlError } from "./errors.js"
+import { type Compiled, compile, type Resolver, type Row } from "./expressions.js"
+import { firstKeySlot } from "./sources.js"
+import type { Expression } from "./syntax.js"
+import type { Token } from "./tokens.js"
+import { type Column, type Fields, fieldOf, isFields, type Type, types, type Value } from "./values.js"
+
+export interface Source {
+  readonly definition: Definition
+  readonly alias: Token
+  /** Of its part in a row. Part 0 holds the key of the last join. */
+  readonly index: number
+}
+
+export interface Term extends Compiled {
+  /** The same for expressions that mean the same. */
+  readonly id: string
+}
+
+export interface ColumnTerm extends Term {
+  readonly name: string
+  /** Empty for the key of a join. Several if a name without its source can be a field of several topics. */
+  readonly sources: readonly Source[]
+}
+
+/** What the records have shown about a field that is not declared. */
+interface Sighting {
+  readonly at: Token
+  isFound: boolean
+  example: Fields | undefined
+}
+
+export const isOpen = ({ definition }: Source): boolean => definition.value.columns.length === 0
+const declaredColumns = ({ definition }: Source): Column[] => [...definition.key.columns, ...definition.value.columns]
+
+function slot(source: Source, position: number, { name, type }: Column): ColumnTerm {
+  const { index } = source
+  return { name, type, id: `${index}.${position}`, sources: [source], run: (row) => row[index]?.[position] ?? null }
+}
+
+export const keyColumns = (source: Source): ColumnTerm[] =>
+  source.definition.key.columns.map((column, index) => slot(source, firstKeySlot + index, column))
+
+export function valueColumns(source: Source): ColumnTerm[] {
+  const { key, value } = source.definition
+  return value.columns.map((column, index) => slot(source, firstKeySlot + key.columns.length + index, column))
+}
+
+const pseudoOf = (source: Source): ColumnTerm[] =>
+  pseudoColumns
+    .map((name, index) => slot(source, index, { name, type: name === "ROWPARTITION" ? types.int : types.bigint }))
+    .slice(0, source.definition.window === undefined ? 3 : 5)
+
+export const windowColumns = (source: Source): ColumnTerm[] => pseudoOf(source).slice(3)
+
+/** The whole value of a source without declared columns. */
+export const jsonOf = ({ definition, index }: Source, row: Row): Value =>
+  row[index]?.[firstKeySlot + definition.key.columns.length] ?? null
+
+export class Scope {
+  readonly sources: Source[] = []
+  /** The type of the key that a join has made, if it is no column of a source. */
+  joinKey: Type | undefined
+  readonly #named = new Map<Source, Map<string, ColumnTerm>>()
+  readonly #sightings = new Map<string, Sighting>()
+
+  add(definition: Definition, alias: Token): Source {
+    if (this.sources.some((each) => each.alias.name === alias.name))
+      throw new SqlError(alias, "two sources have this name. Give one of them an alias")
+    const source = { definition, alias, index: this.sources.length + 1 }
+    this.sources.push(source)
+    const columns = [...keyColumns(source), ...valueColumns(source), ...pseudoOf(source)]
+    this.#named.set(source, new Map(columns.map((column) => [column.name, column])))
+    return source
+  }
+
+  source(qualifier: Token): Source {
+    const found =
+      this.sources.find(({ alias }) => alias.name === qualifier.name) ??
+      this.sources.find(({ definition }) => definition.name === qualifier.name)
+    if (found !== undefined) return found
+    const names = this.sources.map(({ alias }) => alias.text)
+    const hint = `${advice(qualifier.text, names)}`.replace(/[^?]$/, "$&.")
+    throw new SqlError(qualifier, `the query has no source ${qualifier.text}${hint} For a nested field, write a->b`)
+  }
+
+  get joinKeyColumn(): ColumnTerm | undefined {
+    const { joinKey: type } = this
+    return type && { name: rowKey.name, type, id: "0.0", sources: [], run: (row) => row[0]?.[0] ?? null }
+  }
+
+  /** Whether several sources declare the name, so that the name of a result needs that of its source. */
+  isShared(name: string): boolean {
+    return this.sources.filter((source) => this.#named.get(source)!.has(name)).length > 1
+  }
+
+  column(at: Token, qualifier: Token | undefined): ColumnTerm {
+    const sources = qualifier === undefined ? this.sources : [this.source(qualifier)]
+    const found = sources.flatMap((source) => this.#named.get(source)!.get(at.name) ?? [])
+    if (at.name === rowKey.name && qualifier === undefined && this.joinKey && found.every(isRowKey))
+      return this.joinKeyColumn!
+    if (found.length === 0 && at.name === rowKey.name)
+      found.push(...sources.map(keyColumns).flatMap((keys) => (keys.length === 1 ? keys : [])))
+    if (found.length === 1) return found[0]!
+    if (found.length > 1) {
+      const names = found.map((each) => `${each.sources[0]!.alias.text}.${at.text}`)
+      throw new SqlError(at, `several sources have this column. Write ${names.join(" or ")}`)
+    }
+    if (pseudoColumns.includes(at.name))
+      throw new SqlError(at, `${at.name} needs a source with windows. With WINDOW, use it in SELECT or HAVING`)
+    const open = sources.filter(isOpen)
+    if (open.length > 0) return this.#field(at, open)
+    const names = sources.flatMap(declaredColumns).map(({ name }) => name)
+    throw new SqlError(at, `there is no column ${at.text}${advice(at.text, names)}${quoteAdvice(at)}`)
+  }
+
+  #field(at: Token, sources: readonly Source[]): ColumnTerm {
+    const id = `${sources.map(({ index }) => index).join()}:${at.kind}:${at.name}`
+    const sighting = this.#sightings.get(id) ?? { at, isFound: false, example: undefined }
+    this.#sightings.set(id, sighting)
+    // All spellings of one column must find the same field.
+    const { text, kind } = sighting.at
+    const run = (row: Row): Value => {
+      for (const source of sources) {
+        const json = jsonOf(source, row)
+        const value = fieldOf(json, text, kind === "quoted")
+        if (value !== undefined) {
+          sighting.isFound = true
+          return value
+        }
+        if (isFields(json)) sighting.example ??= json
+      }
+      return null
+    }
+    return { name: at.name, type: types.any, id, sources, run }
+  }
+
+  /** A message for each field that was looked for in records and was in none of them. */
+  missingFields(): string[] {
+    return [...this.#sightings.values()].flatMap(({ at, isFound, example }) => {
+      if (isFound || example === undefined) return []
+      const hint = advice(at.text, Object.keys(example)) + quoteAdvice(at)
+      return [new SqlError(at, `no record so far has the field ${at.text}, so it is NULL${hint}`).message]
+    })
+  }
+
+  readonly resolve: Resolver = (expression) =>
+    expression.kind === "column" ? this.column(expression.at, expression.qualifier) : undefined
+
+  idOf(expression: Expression): string {
+    if (expression.kind === "column") return this.column(expression.at, expression.qualifier).id
+    const { at, args, depth: _, ...rest } = expression
+    const name = expression.kind === "field" ? at.name : ""
+    return `${JSON.stringify([rest, name])}(${args.map((each) => this.idOf(each)).join()})`
+  }
+
+  term(expression: Expression): Term {
+    return { ...compile(expression, this.resolve), id: this.idOf(expression) }
+  }
+
+  sourcesOf(expression: Expression): Source[] {
+    if (expression.kind === "column") return [...this.column(expression.at, expression.qualifier).sources]
+    return expression.args.flatMap((each) => this.sourcesOf(each))
+  }
+}
+
+const quoteAdvice = ({ source, start }: Token): string => (source[start] === '"' ? " (a text needs single quotes)" : "")

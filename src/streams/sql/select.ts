@@ -1,0 +1,180 @@
+/** Compiles a SELECT to its rows and the columns of its result. */
+import { type Definition, isRowKey } from "./definitions.js"
+import { type Place, SqlError } from "./errors.js"
+import { type Compiled, compile, condition, type Row } from "./expressions.js"
+import { Grouping, hasAggregate, isWindowBound } from "./grouping.js"
+import { joined } from "./joins.js"
+import { keyLayout, keyOfValues, namer, type Relation } from "./relation.js"
+import {
+  type ColumnTerm,
+  isOpen,
+  jsonOf,
+  keyColumns,
+  Scope,
+  type Source,
+  valueColumns,
+  windowColumns,
+} from "./scope.js"
+import { emptySlot, type Key, type Sources } from "./sources.js"
+import type { Expression, From, Select } from "./syntax.js"
+import type { Token } from "./tokens.js"
+import { isFields, type Value } from "./values.js"
+
+export interface ResultColumn extends Compiled {
+  readonly name: string
+  /** The column of the key that it shows. */
+  readonly keyIndex: number | undefined
+  /** 0 for WINDOWSTART and 1 for WINDOWEND of the key. */
+  readonly boundIndex: number | undefined
+}
+
+/** The fields of a source without declared columns, for `*`. */
+export interface ResultFields {
+  entries(row: Row): (readonly [string, Value])[]
+}
+
+export interface Selection {
+  readonly relation: Relation
+  readonly items: readonly (ResultColumn | ResultFields)[]
+  readonly scope: Scope
+}
+
+export interface SelectContext {
+  /** The start of the names of operators, stores and internal topics. */
+  readonly name: string
+  /** The result is written to a topic. */
+  readonly isWritten: boolean
+  definitionOf(name: Token): Definition
+}
+
+interface Item extends Compiled {
+  readonly at: Place
+  readonly name: string
+  /** The name if another column has `name` too. */
+  readonly longName?: string | undefined
+  readonly id: string | undefined
+  readonly boundIndex?: number | undefined
+}
+
+const boundIndexOf = (name: string): number => (name === "WINDOWSTART" ? 0 : 1)
+
+function filtered(relation: Relation, matches: (row: Row) => boolean): Relation {
+  const build: Relation["build"] = (sources) => {
+    const rows = relation.build(sources)
+    return rows.table === undefined ? { stream: rows.stream.filter(matches) } : { table: rows.table.filter(matches) }
+  }
+  return { ...relation, build }
+}
+
+function partitioned(scope: Scope, { partitionBy }: Select, relation: Relation): Relation {
+  if (relation.isTable) throw new SqlError(partitionBy[0]!.at, "PARTITION BY needs a stream")
+  const given = partitionBy.filter((each) => each.kind !== "literal" || each.value !== null)
+  const [terms, nameOf] = [given.map((each) => scope.term(each)), namer(scope)]
+  const columns = given.map((each, index) => ({ name: nameOf(each), type: terms[index]!.type }))
+  const key = keyLayout(relation.key.format, columns)
+  const oldKeys = relation.keyIds.flat()
+  const usesOnlyKey = (each: Expression): boolean =>
+    each.kind === "column" ? oldKeys.includes(scope.idOf(each)) : each.args.every(usesOnlyKey)
+  const needsValue = given.map((each) => !usesOnlyKey(each))
+  const keyOf = (row: Row, old: Key | null): Key | null => {
+    const isEmpty = row[1]?.[emptySlot] === true
+    const values = terms.map(({ run }, index) => (isEmpty && needsValue[index] ? null : run(row)))
+    const inner = keyOfValues(key, values)
+    return inner === null || old === null || typeof old === "string" ? inner : { ...old, key: inner }
+  }
+  const build = (sources: Sources) => {
+    const rows = relation.build(sources)
+    const { stream } = rows as Extract<typeof rows, { stream: unknown }>
+    return { stream: stream.selectKey(keyOf) }
+  }
+  return { ...relation, key, keyIds: terms.map(({ id }) => [id]), build }
+}
+
+function starItems(scope: Scope, select: Select, star: Token, only: Source | undefined, isWritten: boolean) {
+  const isJoin = scope.sources.length > 1
+  const item = (column: ColumnTerm, prefix: string): Item => ({ ...column, at: star, name: prefix + column.name })
+  const items = (only === undefined ? scope.sources : [only]).flatMap((source): (Item | ResultFields)[] => {
+    const prefix = isJoin ? `${source.alias.name}_` : ""
+    const keys = keyColumns(source).filter((column) => source.definition.isTable || !isRowKey(column))
+    const bounds = isWritten ? [] : windowColumns(source)
+    const entries = (row: Row): (readonly [string, Value])[] => {
+      const json = jsonOf(source, row)
+      return Object.entries(isFields(json) ? json : {}).map(([name, value]) => [prefix + name, value])
+    }
+    const first = [
+      ...keys.map((each) => item(each, prefix)),
+      ...bounds.map((each, boundIndex) => ({ ...item(each, prefix), boundIndex })),
+    ]
+    const values = isOpen(source) ? [{ entries }] : valueColumns(source).map((each) => item(each, prefix))
+    return isWritten && select.partitionBy.length > 0 && !isJoin ? [...values, ...first] : [...first, ...values]
+  })
+  const joinKey = only === undefined ? scope.joinKeyColumn : undefined
+  return joinKey === undefined ? items : [item(joinKey, ""), ...items]
+}
+
+function itemsOf(scope: Scope, select: Select, grouping: Grouping | undefined, isWritten: boolean) {
+  const nameOf = namer(scope)
+  return select.items.flatMap((item): (Item | ResultFields)[] => {
+    if ("star" in item) {
+      if (grouping) throw new SqlError(item.star, "with GROUP BY, name the columns instead of *")
+      return starItems(scope, select, item.star, item.qualifier && scope.source(item.qualifier), isWritten)
+    }
+    const { expression, alias } = item
+    const { at } = expression
+    const compiled = compile(expression, grouping?.resolve ?? scope.resolve)
+    const isBound = isWindowBound(expression) && (grouping === undefined || select.window !== undefined)
+    const name = alias?.name ?? (isBound ? at.name : nameOf(expression))
+    const qualifier = expression.kind === "column" && alias === undefined ? expression.qualifier : undefined
+    const id = grouping ? grouping.keyId(expression) : scope.idOf(expression)
+    const longName = qualifier && `${qualifier.name}_${at.name}`
+    return [
+      { ...compiled, at: alias ?? at, name, longName, id, boundIndex: isBound ? boundIndexOf(at.name) : undefined },
+    ]
+  })
+}
+
+/** Gives each column its own name, and finds the columns that show the key. */
+function resultItems(items: readonly (Item | ResultFields)[], { keyIds }: Relation): Selection["items"] {
+  const columns = items.filter((item) => "name" in item)
+  const keys = keyIds.map((ids) => ids.map((id) => columns.find((item) => item.id === id)).find(Boolean))
+  const names = new Set<string>()
+  return items.map((item) => {
+    if (!("name" in item)) return item
+    const { at, type, run, longName, boundIndex } = item
+    const name = longName && columns.some((each) => each !== item && each.name === item.name) ? longName : item.name
+    if (names.has(name)) throw new SqlError(at, `two columns have the name ${name}. Give one of them another with AS`)
+    names.add(name)
+    return { name, type, run, boundIndex, keyIndex: keys.includes(item) ? keys.indexOf(item) : undefined }
+  })
+}
+
+/** Errors: SqlError. */
+export function compileSelect(select: Select, { name, isWritten, definitionOf }: SelectContext): Selection {
+  const { joins, where, groupBy, partitionBy, having, window, emit } = select
+  const isGrouped =
+    groupBy.length > 0 || select.items.some((item) => "expression" in item && hasAggregate(item.expression))
+  if (!isGrouped && (window ?? having)) throw new SqlError((window ?? having)!.at, "this needs GROUP BY")
+  if (isGrouped && partitionBy.length > 0) throw new SqlError(partitionBy[0]!.at, "an aggregate needs GROUP BY")
+  if (isGrouped && isWritten && groupBy.length === 0)
+    throw new SqlError(select.at, "a table needs a key. Add GROUP BY, for example GROUP BY 1")
+  if (emit?.name === "FINAL" && window === undefined) throw new SqlError(emit, "EMIT FINAL needs a WINDOW")
+
+  const scope = new Scope()
+  const keepsEmpty = isWritten && !isGrouped && joins.length === 0 && where === undefined
+  const read = (from: From): [Relation, Source] => {
+    const definition = definitionOf(from.name)
+    const source = scope.add(definition, from.alias)
+    const { isTable, key, window } = definition
+    const build = (sources: Sources) => sources.rows(definition, source.index, `${name}-${source.index}`, keepsEmpty)
+    return [{ isTable, key, window, keyIds: keyColumns(source).map(({ id }) => [id]), build }, source]
+  }
+  let [relation] = read(select.from)
+  for (const [index, join] of joins.entries())
+    relation = joined(scope, join, `${name}-join-${index + 1}`, relation, ...read(join))
+  if (where !== undefined) relation = filtered(relation, condition(where, scope.resolve))
+  if (partitionBy.length > 0) relation = partitioned(scope, select, relation)
+  const grouping = isGrouped ? new Grouping(scope, select, relation) : undefined
+  const items = itemsOf(scope, select, grouping, isWritten)
+  relation = grouping?.relation(`${name}-group`) ?? relation
+  return { relation, items: resultItems(items, relation), scope }
+}

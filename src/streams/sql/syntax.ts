@@ -1,0 +1,78 @@
+/** Declares the statements and expressions that the parser returns. */
+import type { Token } from "./tokens.js"
+import type { Column, Type, Value } from "./values.js"
+
+export type Expression = {
+  readonly at: Token
+  readonly args: readonly Expression[]
+  /** Levels of expressions, with this one. */
+  readonly depth: number
+} & ExpressionKind
+
+export type ExpressionKind =
+  | { readonly kind: "literal"; readonly value: Value; readonly type: Type }
+  /** `at` is the name of the column, or of the field after `->`. */
+  | { readonly kind: "column"; readonly qualifier: Token | undefined }
+  | { readonly kind: "field" }
+  | { readonly kind: "call" | "operator"; readonly name: string }
+  | { readonly kind: "cast"; readonly type: Type }
+  | { readonly kind: "struct"; readonly names: readonly string[] }
+
+export type SelectItem =
+  | { readonly expression: Expression; readonly alias: Token | undefined }
+  | { readonly star: Token; readonly qualifier: Token | undefined }
+
+export interface From {
+  readonly name: Token
+  readonly alias: Token
+}
+
+export interface Join extends From {
+  readonly at: Token
+  readonly kind: "join" | "leftJoin" | "outerJoin"
+  readonly within:
+    | { readonly at: Token; readonly before: number; readonly after: number; readonly grace: number | undefined }
+    | undefined
+  readonly on: Expression
+}
+
+export interface Window {
+  readonly at: Token
+  readonly isSession: boolean
+  /** For sessions: the gap. */
+  readonly sizeMs: number
+  readonly advanceMs: number
+  readonly graceMs: number | undefined
+}
+
+export interface Select {
+  readonly at: Token
+  readonly items: readonly SelectItem[]
+  readonly from: From
+  readonly joins: readonly Join[]
+  readonly window: Window | undefined
+  readonly where: Expression | undefined
+  readonly groupBy: readonly Expression[]
+  readonly partitionBy: readonly Expression[]
+  readonly having: Expression | undefined
+  /** CHANGES or FINAL. */
+  readonly emit: Token | undefined
+  readonly limit: Token | undefined
+}
+
+export interface Create {
+  readonly kind: "create"
+  /** STREAM or TABLE. */
+  readonly what: Token
+  readonly name: Token
+  readonly columns: readonly (Column & { readonly at: Token; readonly isKey: boolean })[]
+  readonly properties: ReadonlyMap<string, Token>
+  readonly select: Select | undefined
+  /** The query without comments, and with uniform spaces and case. */
+  readonly query: string
+}
+
+export type Statement =
+  | Create
+  | { readonly kind: "select"; readonly select: Select }
+  | { readonly kind: "drop"; readonly name: Token; readonly ifExists: boolean }
