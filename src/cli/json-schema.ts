@@ -119,6 +119,13 @@ export const jsonKeys = {
     "members",
     "partitions",
   ],
+  "streams list": ["applicationId", "state", "protocol", "members", "tasks"],
+  /** One object. */
+  "streams describe": ["applicationId", "state", "protocol", "members", "sources", "internalTopics"],
+  /** Rows of `members` in `streams describe`. */
+  "streams describe member": ["memberId", "clientId", "clientHost", "endpoint", "activeTasks", "standbyTasks"],
+  /** `action` is "seek" for a partition, or "delete" for a topic. */
+  "streams reset": ["name", "action", "topic", "partition", "before", "after", "dryRun", "error", "message"],
   /** One object. */
   bench: ["records", "bytes", "tookMs", "recordsPerSecond", "bytesPerSecond", "p50Ms", "p99Ms"],
   "config get": ["resource", "name", "value", "source", "isDefault", "isSensitive", "isReadOnly", "type"],

@@ -23,6 +23,7 @@ import { profileRoutes } from "./profile/commands.js"
 import { catCommand, consumeCommand, produceCommand, tailCommand } from "./records/commands.js"
 import { schemaRoutes } from "./schema/commands.js"
 import { securityRoutes } from "./secure/commands.js"
+import { streamsRoutes } from "./streams/commands.js"
 import { tapCommand } from "./tap/commands.js"
 import { queryCommand } from "./query/commands.js"
 import { quotaRoutes } from "./quota/commands.js"
@@ -175,6 +176,7 @@ const routes = buildRouteMap({
     query: queryCommand,
     schema: schemaRoutes,
     group: groupRoutes,
+    streams: streamsRoutes,
     transaction: transactionRoutes,
     quota: quotaRoutes,
     config: configRoutes,

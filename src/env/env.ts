@@ -298,3 +298,12 @@ export interface Connection {
   /** Closes the connection immediately and discards the queued data. */
   destroy(): void
 }
+
+/** One end of the connection between two threads. Messages are copied, so they cannot contain functions. */
+export interface ThreadPort {
+  send(message: unknown): void
+  receive(listener: (message: never) => void): void
+}
+
+/** Starts a thread that imports `module`, a file URL or an absolute path. `ended` is called once, however it ends. */
+export type StartThread = (module: string, ended: (reason: unknown) => void) => ThreadPort & { terminate(): void }

@@ -27,6 +27,8 @@ type AnyMount = Mount<MountedAnswer>
 
 export interface HttpApiOptions extends OriginRules {
   readonly version: string
+  /** For the OpenAPI document. Default: those of the gateway. */
+  readonly about?: { readonly title: string; readonly description: string }
   readonly bodyBytesMax: number
   readonly occupancy: Occupancy
   /** It gets the requests that it owns. With a gate, that of the sender answers them. */
@@ -171,7 +173,8 @@ export class HttpApi {
         ),
       )
     }
-    const document = openApiDocument(this.routes, this.options.version, this.options.gate !== undefined)
+    const { version, gate, about } = this.options
+    const document = openApiDocument(this.routes, version, gate !== undefined, about)
     const documentText = JSON.stringify(document, null, 2)
     const page = docsPage(document)
     const styleHash = createHash("sha256").update(docsStyle).digest("base64")

@@ -15,7 +15,12 @@ const securityProblems = ({ problems }: Route): Record<number, string> => ({
   403: ["the ACLs do not allow it", problems?.[403] ?? []].flat().join(", or "),
 })
 
-export function openApiDocument(routes: readonly Route[], version: string, hasSecurity = false): JsonSchema {
+export function openApiDocument(
+  routes: readonly Route[],
+  version: string,
+  hasSecurity = false,
+  about = {},
+): JsonSchema {
   const paths: Record<string, Record<string, JsonSchema>> = {}
   for (const each of routes)
     (paths[each.path] ??= {})[each.method.toLowerCase()] = operation(each, hasSecurity && each.isOpen !== true)
@@ -26,6 +31,7 @@ export function openApiDocument(routes: readonly Route[], version: string, hasSe
       version,
       description:
         "Produce and consume records of Kafka topics by HTTP. Every path also works with the prefix /v1. Offsets and timestamps (milliseconds since 1970) are JSON numbers below 2^53. Errors are application/problem+json (RFC 9457) with `field` (the part of the request), `remedy` (what to do), `stored` (for requests that store records: no, maybe or yes) and `kafka_error`. Every request gets status 403 if its host name or the origin of its page is not allowed; `remedy` names the value for ottla.http.allowed.hosts or ottla.http.allowed.origins. Allowed origins get CORS headers.",
+      ...about,
     },
     servers: [{ url: "/v1" }, { url: "/" }, { url: ".", description: "Behind a proxy with a path prefix" }],
     paths,

@@ -16,6 +16,8 @@ export interface OriginRules {
   /** Only this machine can reach the listener. */
   readonly isOnLoopback: boolean
   readonly allowed: HttpAllowed
+  /** For messages, if `allowed` does not come from the settings of a broker or a gateway. */
+  readonly settingNames?: { readonly hosts: string; readonly origins: string }
 }
 
 const ipAddress = /^(?:[\d.]+|\[[\da-f:.]+\])(?::\d+)?$/i
@@ -29,19 +31,19 @@ export const acceptsHost = ({ isOnLoopback, allowed }: OriginRules, host: string
 const refused = (field: string, detail: string, remedy: string, status = 403): Problem =>
   new Problem({ status, slug: "refused-origin", title: "The request is refused", field, detail, remedy })
 
-function foreignHost(host: string): Problem {
+function foreignHost(host: string, setting: string | undefined): Problem {
   const name = hostNameOf(host)
   const remedy =
     name === undefined
-      ? "use localhost, 127.0.0.1 or a name in ottla.http.allowed.hosts"
-      : `if the name is yours, add ${name} to ottla.http.allowed.hosts (ottla gateway: --allowed-hosts); otherwise use localhost or 127.0.0.1`
+      ? `use localhost, 127.0.0.1 or a name in ${setting ?? "ottla.http.allowed.hosts"}`
+      : `if the name is yours, add ${name} to ${setting ?? "ottla.http.allowed.hosts (ottla gateway: --allowed-hosts)"}; otherwise use localhost or 127.0.0.1`
   return refused("header Host", `${host} is not an allowed name of this server`, remedy)
 }
 
-function foreignOrigin(origin: string): Problem {
+function foreignOrigin(origin: string, setting: string | undefined): Problem {
   const remedy = isWebOrigin(origin)
-    ? `if the page is yours, add ${origin} to ottla.http.allowed.origins (ottla gateway: --allowed-origins)`
-    : "serve the page by HTTP or HTTPS from an origin in ottla.http.allowed.origins"
+    ? `if the page is yours, add ${origin} to ${setting ?? "ottla.http.allowed.origins (ottla gateway: --allowed-origins)"}`
+    : `serve the page by HTTP or HTTPS from an origin in ${setting ?? "ottla.http.allowed.origins"}`
   return refused("header Origin", `pages of ${origin} must not use this API`, remedy)
 }
 
@@ -55,16 +57,17 @@ export function checkPath(path: string): void {
 export function checkOrigin(request: Request, rules: OriginRules, isPage: () => boolean): void {
   const { headers } = request
   const host = headers.get("host")
-  if (host !== null && !acceptsHost(rules, host)) throw foreignHost(host)
+  if (host !== null && !acceptsHost(rules, host)) throw foreignHost(host, rules.settingNames?.hosts)
   const origin = headers.get("origin")
   if (origin !== null && isAllowedOrigin(rules.allowed, origin)) return
-  if (origin !== null && origin !== `http://${host}` && origin !== `https://${host}`) throw foreignOrigin(origin)
+  if (origin !== null && origin !== `http://${host}` && origin !== `https://${host}`)
+    throw foreignOrigin(origin, rules.settingNames?.origins)
   const site = headers.get("sec-fetch-site")
   if ((site === "cross-site" || site === "same-site") && !(isNavigation(request) && isPage()))
     throw refused(
       "header Sec-Fetch-Site",
       "pages of other sites must not use this API",
-      "call it from a program, or with fetch or EventSource from an origin in ottla.http.allowed.origins",
+      `call it from a program, or with fetch or EventSource from an origin in ${rules.settingNames?.origins ?? "ottla.http.allowed.origins"}`,
     )
 }
 

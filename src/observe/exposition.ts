@@ -7,13 +7,13 @@
  */
 import { Buffer } from "node:buffer"
 import { type LatencyCounts, latencyBoundsMs } from "./latency.js"
-import { type MetricName, metrics } from "./metrics.js"
+import { type Metric, type MetricName, metrics } from "./metrics.js"
 
 export type Labels = Readonly<Record<string, string | number>>
 
 /** All samples of one metric from one source. A plain value, so that threads can send it. */
-export interface Series {
-  readonly name: MetricName
+export interface Series<Name extends string = MetricName> {
+  readonly name: Name | "ottla_series_dropped"
   /** Lines in UTF-8. */
   readonly text: readonly Uint8Array[]
 }
@@ -30,8 +30,8 @@ interface Gathered {
   readonly text: Uint8Array[]
 }
 
-export class Samples {
-  readonly #metrics = new Map<MetricName, Gathered>()
+export class Samples<Name extends string = MetricName> {
+  readonly #metrics = new Map<Series<Name>["name"], Gathered>()
   readonly #common: string
 
   /** `common`: labels for all samples. */
@@ -39,7 +39,7 @@ export class Samples {
     this.#common = pairsOf(common, "")
   }
 
-  add(name: MetricName, value: number | LatencyCounts, labels: Labels = {}): void {
+  add(name: Series<Name>["name"], value: number | LatencyCounts, labels: Labels = {}): void {
     const gathered = this.#of(name)
     if (gathered.count === seriesMax) {
       gathered.leftOut++
@@ -53,11 +53,11 @@ export class Samples {
   }
 
   /** Counts a series that is omitted. */
-  leaveOut(name: MetricName): void {
+  leaveOut(name: Name): void {
     this.#of(name).leftOut++
   }
 
-  #of(name: MetricName): Gathered {
+  #of(name: Series<Name>["name"]): Gathered {
     let gathered = this.#metrics.get(name)
     if (gathered === undefined) {
       gathered = { count: 0, leftOut: 0, latest: "", text: [] }
@@ -67,7 +67,7 @@ export class Samples {
   }
 
   /** Returns all samples, and the number of omitted series. */
-  finish(): readonly Series[] {
+  finish(): readonly Series<Name>[] {
     for (const [metric, { leftOut }] of [...this.#metrics])
       if (leftOut > 0) this.add("ottla_series_dropped", leftOut, { metric })
     for (const gathered of this.#metrics.values()) if (gathered.latest !== "") endPiece(gathered)
@@ -81,10 +81,16 @@ function endPiece(gathered: Gathered): void {
 }
 
 /** Combines the samples of all sources. */
-export function exposition(all: readonly Series[]): Buffer {
-  const byName = new Map<MetricName, Uint8Array[]>()
+export const exposition = (all: readonly Series[]): Buffer => expositionOf(metrics, all)
+
+/** For a program with other metrics than a broker. */
+export function expositionOf<Name extends string>(
+  declared: Readonly<Record<Name, Metric>>,
+  all: readonly Series<Name>[],
+): Buffer {
+  const byName = new Map<string, Uint8Array[]>()
   for (const { name, text } of all) {
-    const { kind, help } = metrics[name]
+    const { kind, help } = declared[name as Name] ?? metrics.ottla_series_dropped
     const known = byName.get(name)
     if (known === undefined)
       byName.set(name, [Buffer.from(`# HELP ${name} ${help}\n# TYPE ${name} ${kind}\n`), ...text])

@@ -11,7 +11,7 @@ export interface Metric {
   readonly help: string
 }
 
-const metric = (kind: MetricKind, labels: readonly string[], help: string): Metric => ({ kind, labels, help })
+export const metric = (kind: MetricKind, labels: readonly string[], help: string): Metric => ({ kind, labels, help })
 
 export const metrics = {
   ottla_requests_total: metric("counter", ["node", "api"], "Answered requests of Kafka's protocol."),

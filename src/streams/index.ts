@@ -1,19 +1,30 @@
 /** `ottla/streams`: stream processing with the results of Kafka Streams, for Ottla and every other Kafka. */
+import { ConfigError } from "../client/errors.js"
 import type { LogLevel } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { loadLmdb } from "../env/node/lmdb.js"
+import { isStartedThread, serveThread, startThread } from "../env/node/threads.js"
 import { TestDriver, type TestDriverOptions } from "./driver/test-driver.js"
 import type { Topology } from "./dsl/topology.js"
 import { StreamsCore } from "./runtime/core.js"
 import type { StreamsOptions } from "./runtime/options.js"
+import { runWorker } from "./threads/worker.js"
+
+serveThread((port, loaded) =>
+  runWorker(createNodeEnv({ native: false, timersKeepAlive: true }), port, loaded, loadLmdb),
+)
 
 /** An application that runs a topology with the brokers. Errors: ConfigError; TopologyError. */
 export class Streams extends StreamsCore {
   constructor(topology: Topology, options: StreamsOptions) {
+    if (isStartedThread) throw new ConfigError("the module creates an application in a worker thread")
     const env = createNodeEnv({ native: false, timersKeepAlive: true })
     const to = (level: LogLevel) => (message: string, fields?: object) => env.log.log(level, message, { ...fields })
     const logger = options.logger ?? { info: to("info"), warn: to("warn"), error: to("error") }
-    super(env, topology, { ...options, logger }, loadLmdb)
+    super(env, topology, { ...options, logger }, loadLmdb, {
+      startThread,
+      serve: async (parts) => (await import("./http/server.js")).serve(parts),
+    })
   }
 }
 
@@ -44,8 +55,13 @@ export {
 } from "./dsl/windows.js"
 export type { DropReason, OperatorCounts } from "./engine/counts.js"
 export { type ErrorDecision, type ErrorPolicy, type Failure, StreamsError, TopologyError } from "./errors.js"
+export type { HttpOptions } from "./http/options.js"
+export type { OperatorMetrics, StreamsMetrics, TaskMetrics } from "./observe/metrics.js"
 export type { Output, ProcessorContext, Punctuation, StreamRecord } from "./operators/processor.js"
 export type { TopologyDescription } from "./plan/describe.js"
+export type { QueryOf } from "./queries/app-reader.js"
+export { QueryError } from "./queries/local-stores.js"
+export type { QueryOptions } from "./queries/router.js"
 export type { TaskId, TaskOwner } from "./runtime/group-protocol.js"
 export type { RestoreEvent, StreamsOptions, StreamsState } from "./runtime/options.js"
 export type { KeyRange, KeyValueReader, KeyValueStore } from "./stores/key-value-store.js"

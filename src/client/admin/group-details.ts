@@ -20,6 +20,11 @@ import {
 } from "./routing.js"
 import { askForStreamsGroups, inputsOf, partitionsOfTasks, streamsGroupOf } from "./streams-groups.js"
 
+export interface MemberBytes {
+  readonly subscription: Buffer
+  readonly assignment: Buffer
+}
+
 export interface DetailedGroup extends GroupDescription {
   /** They are not part of the public API. */
   readonly details: {
@@ -28,6 +33,8 @@ export interface DetailedGroup extends GroupDescription {
     readonly subscribedTopics: readonly string[] | undefined
     /** Kafka's bit set. Negative without `withOperations`. */
     readonly authorizedOperations: number
+    /** Of a classic group, by member id. */
+    readonly memberBytes?: ReadonlyMap<string, MemberBytes>
   }
 }
 
@@ -145,7 +152,13 @@ async function describeClassicGroups(
       const subscribedTopics = subscriptions.includes(undefined)
         ? undefined
         : [...new Set(subscriptions.flatMap((topics) => topics ?? []))]
-      const details = { protocolType, subscribedTopics, authorizedOperations }
+      const memberBytes = new Map(
+        group.members.map((each) => [
+          each.memberId,
+          { subscription: each.memberMetadata, assignment: each.memberAssignment },
+        ]),
+      )
+      const details = { protocolType, subscribedTopics, authorizedOperations, memberBytes }
       return outcome<DetailedGroup>(
         group.errorCode,
         what(item),
@@ -213,7 +226,7 @@ interface Format<T> {
 }
 
 /** Undefined: the bytes are not in the format of consumers. */
-function decoded<T>(format: Format<T>, bytes: Buffer): T | undefined {
+export function decoded<T>(format: Format<T>, bytes: Buffer): T | undefined {
   if (bytes.length < 2 || bytes.readInt16BE(0) < 0) return undefined
   try {
     return format.read(new Reader(bytes.subarray(2)), Math.min(bytes.readInt16BE(0), format.versions.max))

@@ -5,9 +5,13 @@ import { answerPlain } from "./answer-plain.js"
 import { malformed, problemType } from "./refusals.js"
 import type { HttpListenerFunction } from "./server.js"
 
-export function httpListener(api: Pick<HttpApi, "fetch" | "answerPlain">): HttpListenerFunction {
+/** `keepsGlobals`: the global Request and Response are not replaced by faster ones, because other code uses them. */
+export function httpListener(
+  api: Pick<HttpApi, "fetch" | "answerPlain">,
+  { keepsGlobals = false } = {},
+): HttpListenerFunction {
   const listener = getRequestListener((request, { incoming }) => api.fetch(request, incoming.socket), {
-    overrideGlobalObjects: true,
+    overrideGlobalObjects: !keepsGlobals,
     // HTTP/1.0 requests have no host name. Health checks of load balancers use it, browsers do not.
     hostname: "localhost",
     errorHandler: () =>

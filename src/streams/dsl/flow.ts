@@ -71,7 +71,7 @@ export function through(
   topic: Omit<TopicUse, "isInternal">,
   partitionOf?: SinkSettings["partitionOf"],
 ): GraphNode {
-  const use = { ...topic, isInternal: true }
+  const use = { ...topic, isInternal: true, hasPartitioner: partitionOf !== undefined }
   addSink(graph, parent, `${topic.name}-sink`, use, { topicOf: () => use, partitionOf })
   return graph.add(sourceNode(`${topic.name}-source`, [use]))
 }

@@ -1,4 +1,5 @@
 /** Counts the records of one operator. */
+import type { Failure } from "../errors.js"
 
 export type DropReason =
   | "null key"
@@ -20,7 +21,7 @@ export class OperatorCounts {
   /** For windows: the largest distance by which a record was older than an earlier one. */
   latenessMsMax = 0
 
-  drop(reason: DropReason): void {
+  drop(reason: DropReason, _failure?: Failure): void {
     this.dropped.set(reason, (this.dropped.get(reason) ?? 0) + 1)
   }
 }

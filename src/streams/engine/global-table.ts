@@ -41,8 +41,9 @@ export class GlobalTableWriter {
       const value = decoded.value === null ? null : store.values.encode(decoded.value)
       store.write(store.idOf(decoded.key), value, Math.max(0, record.timestamp))
     } catch (error) {
-      decide(onError, { kind: "decode", operator: this.plan.source.name, record, error })
-      counts.drop("skipped after an error")
+      const failure = { kind: "decode", operator: this.plan.source.name, record, error } as const
+      decide(onError, failure)
+      counts.drop("skipped after an error", failure)
     }
   }
 }

@@ -92,8 +92,8 @@ export class TaskContext {
     policy: ErrorPolicy = this.options.onError,
     deadLetterTopic = this.options.deadLetterTopic,
   ): void {
-    if (decide(policy, failure) === "skip") return void counts.drop("skipped after an error")
+    if (decide(policy, failure) === "skip") return void counts.drop("skipped after an error", failure)
     this.host.send(deadLetter(deadLetterTopic, failure, this.host.wallMs()))
-    counts.drop("dead letter")
+    counts.drop("dead letter", failure)
   }
 }

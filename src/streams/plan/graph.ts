@@ -35,6 +35,8 @@ export interface TopicUse {
   readonly value: AnyCodec
   /** Only for internal topics. Undefined: as many as the topics that feed it. */
   readonly partitions?: number | undefined
+  /** Only for internal topics: a function chooses the partitions. */
+  readonly hasPartitioner?: boolean
 }
 
 export interface SourceRecord<K, V> {

@@ -26,14 +26,14 @@ import type { Endpoint } from "./options.js"
 
 export const classicProtocolType = "ottla-streams"
 
-interface Subscription {
+export interface Subscription {
   readonly processId: string
   readonly endpoint: Endpoint | undefined
   readonly generationId: number
   readonly tasks: readonly AssignedTask[]
 }
 
-interface Assigned {
+export interface Assigned {
   readonly tasks: readonly AssignedTask[]
   readonly owners: readonly TaskOwner[]
   /** Why no member gets tasks. "retry": the leader could not reach the brokers, and starts another rebalance. */
@@ -49,7 +49,7 @@ const fencingMemoryMs = 600_000
 
 const encoded = (value: Subscription | Assigned): Buffer => Buffer.from(JSON.stringify(value))
 
-function decoded<T extends Subscription | Assigned>(bytes: Buffer): T | undefined {
+export function decoded<T extends Subscription | Assigned>(bytes: Buffer): T | undefined {
   try {
     const value = JSON.parse(bytes.toString()) as T | null
     return Array.isArray(value?.tasks) ? value : undefined

@@ -1,23 +1,46 @@
 /** A stream application: runs a topology with the brokers until it is closed. All I/O goes through `env`. */
 import type { Abortable } from "../../client/abort.js"
 import { deferred } from "../../client/consumer/group/waiting.js"
-import { ClosedError } from "../../client/errors.js"
+import { ClosedError, ConfigError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
-import type { Env } from "../../env/env.js"
+import type { Env, StartThread } from "../../env/env.js"
 import type { Topology } from "../dsl/topology.js"
 import type { OperatorCounts } from "../engine/counts.js"
+import type { Served, ServerParts } from "../http/server.js"
+import { addUp, Meter, type StreamsMetrics } from "../observe/metrics.js"
+import { prometheusText } from "../observe/prometheus.js"
 import type { Plan } from "../plan/plan.js"
+import { appReader, type QueryOf } from "../queries/app-reader.js"
+import { localReader, QueryError } from "../queries/local-stores.js"
+import { addressOf, type QueryOptions, Router } from "../queries/router.js"
 import type { LocalState } from "../state/contract.js"
+import { findStore, type Queryable, type ReaderOf } from "../stores/queries.js"
+import { Workers } from "../threads/workers.js"
 import type { TaskOwner } from "./group-protocol.js"
-import { type StreamsOptions, type StreamsState, settingsOf } from "./options.js"
+import { type Settings, type StreamsOptions, type StreamsState, settingsOf } from "./options.js"
 import type { LocalTask } from "./task-slot.js"
-import { StreamThread } from "./thread.js"
+import { StreamThread, type ThreadEvents } from "./thread.js"
+
+/** What only a real process has. */
+export interface Platform {
+  readonly startThread?: StartThread
+  readonly serve?: (parts: ServerParts) => Promise<Served>
+}
 
 export class StreamsCore implements AsyncDisposable {
   /** @internal */
   readonly plan: Plan
   readonly #thread: StreamThread
+  readonly #workers: Workers
+  readonly #meter: Meter
+  /** @internal */
+  readonly router: Router
   readonly #options: StreamsOptions
+  readonly #settings: Settings
+  readonly #platform: Platform
+  #served: Served | undefined
+  /** Opens the HTTP port and loads the workers. Does not reject. */
+  #preparing: Promise<void> | undefined
   #state: StreamsState = "created"
   #failure: { readonly error: unknown } | undefined
   /** The first assignment has arrived, or the application has ended. */
@@ -28,21 +51,31 @@ export class StreamsCore implements AsyncDisposable {
   #runs = 0
 
   /** Errors: ConfigError; TopologyError. */
-  constructor(env: Env, topology: Topology, options: StreamsOptions, loadLmdb?: () => unknown) {
+  constructor(
+    env: Env,
+    topology: Topology,
+    options: StreamsOptions,
+    loadLmdb?: () => unknown,
+    platform: Platform = {},
+  ) {
     const settings = settingsOf(options)
     this.#options = options
+    this.#settings = settings
+    this.#platform = platform
     this.plan = topology.plan(settings.applicationId)
-    this.#thread = new StreamThread(
-      env,
-      this.plan,
-      settings,
-      { index: 0, loadLmdb },
-      {
-        changed: () => this.#follow(),
-        restoring: (event) => this.#notify("onRestore", () => options.onRestore?.(event)),
-        failed: (error) => this.#failed(error),
-      },
-    )
+    const events: ThreadEvents = {
+      changed: () => this.#follow(),
+      restoring: (event) => this.#notify("onRestore", () => options.onRestore?.(event)),
+      identified: (process) => this.#isEnding || this.#workers.start(process, settings.endpoint),
+      failed: (error) => this.#failed(error),
+    }
+    this.#thread = new StreamThread(env, this.plan, settings, { index: 0, loadLmdb }, events)
+    this.#workers = new Workers(this.#thread.env, this.plan, options, events)
+    this.#meter = new Meter(this.#thread, 0, this.plan)
+    this.router = new Router({
+      ...{ plan: this.plan, thread: this.#thread, isEnding: () => this.#isEnding },
+      askWorkers: (request) => this.#workers.read(request),
+    })
   }
 
   get state(): StreamsState {
@@ -99,6 +132,38 @@ export class StreamsCore implements AsyncDisposable {
     return this.#thread.topics.partitionCount(topic)
   }
 
+  /** Such as "http://127.0.0.1:8080". Undefined: the option `http` is not set, or the port is not open yet. */
+  get httpUrl(): string | undefined {
+    return this.#served && `http://${addressOf(this.#served.endpoint)}`
+  }
+
+  /** Of this process. The numbers of worker threads are up to a second old. */
+  metrics(): StreamsMetrics {
+    const threads = [this.#meter.take(), ...this.#workers.all.flatMap(({ metrics }) => metrics ?? [])]
+    return { applicationId: this.plan.applicationId, state: this.#state, ...addUp(threads) }
+  }
+
+  /** `metrics` in the text format of Prometheus. */
+  metricsText(): string {
+    return prometheusText(this.metrics())
+  }
+
+  /** Reads the partitions of a store that this process has. Errors: TopologyError; QueryError, also from each read. */
+  store<T extends Queryable>(table: T): ReaderOf<T> {
+    const found = findStore(this.plan, table)
+    if (this.#settings.threads > 1 && found.subtopology !== undefined)
+      throw new QueryError(
+        "STORE_ELSEWHERE",
+        `worker threads have parts of the store ${found.store.name}. Use app.query`,
+      )
+    return localReader(this.#thread, found, () => this.#state) as ReaderOf<T>
+  }
+
+  /** Reads a store in all threads and processes. Errors: TopologyError; from each read QueryError and ClosedError. */
+  query<T extends Queryable>(table: T, options: QueryOptions = {}): QueryOf<T> {
+    return appReader(this.router, findStore(this.plan, table), options) as QueryOf<T>
+  }
+
   /**
    * Resolves when the first assignment is running or being restored. A later failure is logged and sets `state` and
    * `error`. Errors: StreamsError; ConfigError; ConnectionError; AuthenticationError; BrokerError; ClosedError.
@@ -130,8 +195,9 @@ export class StreamsCore implements AsyncDisposable {
       this.#become("closing")
       // A function of the topology may have called this, and must return first.
       void Promise.resolve()
-        .then(() => this.#thread.close())
-        .catch((error: unknown) => this.#failed(error))
+        .then(() => Promise.all([this.#thread.close().catch((error) => this.#failed(error)), this.#workers.close()]))
+        .then(() => this.#preparing)
+        .then(() => this.#served?.close())
         .then(() => this.#end())
     }
     return this.#ended.promise
@@ -144,11 +210,28 @@ export class StreamsCore implements AsyncDisposable {
   #begin(): void {
     if (this.#state !== "created") return
     this.#become("starting")
+    if (this.#isEnding) return
+    this.#meter.start()
+    if (this.#settings.http === undefined && this.#settings.threads === 1) this.#thread.start()
+    else this.#preparing = this.#prepare().catch((error: unknown) => void (this.#isEnding || this.#failed(error)))
+  }
+
+  async #prepare(): Promise<void> {
+    const settings = this.#settings
+    const { http, threads, endpoint: advertised } = settings
+    const { serve, startThread } = this.#platform
+    if (http !== undefined) {
+      if (serve === undefined) throw new ConfigError("http: this environment has no HTTP server")
+      this.#served = await serve({ env: this.#thread.env, app: this, router: this.router, http, advertised })
+      settings.endpoint ??= this.#served.endpoint
+    }
+    if (threads > 1 && !this.#isEnding) await this.#workers.prepare(startThread)
     if (!this.#isEnding) this.#thread.start()
   }
 
   #follow(): void {
-    const { state } = this.#thread
+    const states = [this.#thread, ...this.#workers.all].map(({ state }) => state)
+    const state = (["starting", "rebalancing", "restoring"] as const).find((each) => states.includes(each)) ?? "running"
     if (this.#isEnding || state === "starting") return
     this.#hasStarted = true
     this.#assigned.resolve()
@@ -161,6 +244,7 @@ export class StreamsCore implements AsyncDisposable {
   }
 
   #end(): void {
+    this.#meter.stop()
     const failure = this.#failure
     // Otherwise `start` or `run` throws the error.
     if (failure !== undefined && this.#hasStarted && this.#runs === 0)

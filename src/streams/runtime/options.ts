@@ -10,6 +10,7 @@ import {
   type TransactionalProducerConfig,
 } from "../../client/options.js"
 import type { ErrorPolicy } from "../errors.js"
+import { type HttpOptions, httpSettingsOf } from "../http/options.js"
 import type { RestoreProgress } from "../state/contract.js"
 
 /**
@@ -85,6 +86,12 @@ export interface StreamsOptions extends ClientOptions {
   readonly futureMsMax?: number
   /** "host:port" at which this process answers queries. The other processes learn it. */
   readonly applicationServer?: string
+  /** Serves queries, metrics and health, and lets `query` reach the other processes. */
+  readonly http?: HttpOptions
+  /** Members in this process. All but the first are worker threads, which import `threadModule`. Default: 1. */
+  readonly threads?: number
+  /** File URL or absolute path of a compiled module that exports the topology. */
+  readonly threadModule?: string | URL
   readonly producer?: StreamsProducerConfig
   readonly onStateChange?: (state: StreamsState, previous: StreamsState) => void
   /** Called each second while stores are restored, and when they are complete. */
@@ -115,6 +122,9 @@ const ownNames: Readonly<Record<Exclude<keyof StreamsOptions, keyof ClientOption
   idleTimeoutMs: true,
   futureMsMax: true,
   applicationServer: true,
+  http: true,
+  threads: true,
+  threadModule: true,
   producer: true,
   onStateChange: true,
   onRestore: true,
@@ -163,6 +173,8 @@ export function settingsOf(options: StreamsOptions) {
     // Kafka's brokers refuse results that are further ahead (`message.timestamp.after.max.ms`).
     futureMsMax: optional("futureMsMax", 0, Number.POSITIVE_INFINITY) ?? 3_600_000,
     endpoint: endpointOf(options.applicationServer),
+    http: options.http === undefined ? undefined : httpSettingsOf(options.http, options.applicationServer),
+    threads: threadsOf(options),
     state: {
       directory: stateDir,
       storage: choice("state", options.state, ["memory", "disk"]),
@@ -171,6 +183,17 @@ export function settingsOf(options: StreamsOptions) {
       cleanupDelayMs: optional("stateCleanupDelayMs", 0),
     },
   }
+}
+
+const threadsMax = 256
+
+function threadsOf({ threads: given, threadModule }: StreamsOptions): number {
+  const threads = numberOption("threads", given, 1, 1, threadsMax)
+  if (threads === 1 || /^(file:|\/|[a-z]:[\\/]|\\\\)/i.test(String(threadModule))) return threads
+  throw new ConfigError(
+    "threadModule: worker threads need the file URL or the absolute path of a module that exports the topology, " +
+      'such as new URL("./topology.js", import.meta.url)',
+  )
 }
 
 function refuseUnknown(options: StreamsOptions): void {

@@ -40,7 +40,7 @@ export function handleRefusal(
   if (isAborted) throw stopped(`${remedy}. With exactly_once, onError cannot skip a record that a broker has refused`)
   if (onError === "stop") throw stopped(`${remedy}, or set onError to "skip" or "deadLetter"`)
   const isSkipped = decide(onError, failure) === "skip"
-  counts(origin.operator).drop(isSkipped ? "skipped after an error" : "dead letter")
+  counts(origin.operator).drop(isSkipped ? "skipped after an error" : "dead letter", failure)
   if (isSkipped) return
   const letter = deadLetter(deadLetterTopic, failure, wallMs)
   output.send(error.code === "INVALID_TIMESTAMP" ? { ...letter, timestamp: wallMs } : letter)

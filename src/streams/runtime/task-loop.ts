@@ -26,6 +26,7 @@ const pollMs = 5
 const wallCheckMs = 10_000
 
 export class TaskLoop {
+  readonly commits = { succeeded: 0, failed: 0, totalMs: 0 }
   /** The active tasks, in the order of their next turns. */
   readonly #slots = new Set<TaskSlot>()
   #queue: Promise<void> = Promise.resolve()
@@ -279,6 +280,7 @@ export class TaskLoop {
     try {
       if (all.length > 0) await output.commit(group, all)
     } catch (error) {
+      this.commits.failed++
       this.#problem ??= error
       return
     }
@@ -286,6 +288,8 @@ export class TaskLoop {
     for (const [index, { slot }] of running.entries()) slot.committed(offsets[index]!)
     if (all.length === 0) return
     this.#retries.succeeded()
+    this.commits.succeeded++
+    this.commits.totalMs += env.clock.monotonicMs() - startMs
     // At least half of the interval is left for work, however long a commit takes.
     this.#committedMs = Math.max(startMs, env.clock.monotonicMs() - this.commitIntervalMs / 2)
   }

@@ -33,6 +33,10 @@ export class TaskSet {
     return [...this.#slots.values()]
   }
 
+  get hasGlobalTables(): boolean {
+    return !this.#loadsGlobalTables && !this.#isClosed
+  }
+
   get state(): "starting" | "restoring" | "running" | "rebalancing" {
     if (this.#membership !== "assigned") return this.#membership
     const waits = this.all.some(({ role, task }) => role === "active" && task === undefined)

@@ -10,8 +10,9 @@ import { within } from "../../client/consumer/group/waiting.js"
 import { ClientCore } from "../../client/core.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env, Timer } from "../../env/env.js"
-import { OperatorCounts } from "../engine/counts.js"
+import type { OperatorCounts } from "../engine/counts.js"
 import { StreamsError } from "../errors.js"
+import { WarningCounts } from "../observe/warning-counts.js"
 import type { Plan } from "../plan/plan.js"
 import type { LocalState } from "../state/contract.js"
 import { openLocalState } from "../state/local-state.js"
@@ -39,6 +40,8 @@ export interface ThreadEvents {
   /** `state` may have changed. */
   changed(): void
   restoring(event: RestoreEvent): void
+  /** The thread has locked its folder and knows the id of the process. */
+  identified?(process: ProcessId): void
   /** The application must stop. The receiver calls `close`. */
   failed(error: unknown): void
 }
@@ -94,13 +97,17 @@ export class StreamThread {
     return this.tasks?.state ?? "starting"
   }
 
+  get commits(): TaskLoop["commits"] {
+    return this.#loop?.commits ?? { succeeded: 0, failed: 0, totalMs: 0 }
+  }
+
   start(): void {
     this.#starting = this.#start().catch((error: unknown) => this.#fail(error))
   }
 
   readonly #countsOf = (operator: string): OperatorCounts => {
     let counts = this.counts.get(operator)
-    if (counts === undefined) this.counts.set(operator, (counts = new OperatorCounts()))
+    if (counts === undefined) this.counts.set(operator, (counts = new WarningCounts(this.env)))
     return counts
   }
 
@@ -126,6 +133,7 @@ export class StreamThread {
     this.#local = local
     const process = options.process ?? (await processIdIn(env, settings.state.directory, settings.applicationId))
     if (this.#isClosed) return
+    this.events.identified?.(process)
     const { loop, tasks, parts } = this.#assemble(features, local, process)
     loop.begin()
     local.loadGlobalTables().then(() => tasks.globalTablesLoaded(), this.#fail)

@@ -95,6 +95,8 @@ export interface LocalState {
   readonly backlog: Promise<void> | undefined
   /** Size of all stores in memory. */
   readonly memoryBytes: number
+  /** Size of the files in the state folder of this thread. Does not reject. */
+  diskBytes(): Promise<number>
   /** Closes all tasks with `keep`, and releases the state folder. Does not reject. */
   close(): Promise<void>
 }

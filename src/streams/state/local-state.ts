@@ -125,6 +125,10 @@ class ThreadState implements LocalState {
     return this.budget.bytes
   }
 
+  async diskBytes(): Promise<number> {
+    return (await this.folder?.bytes()) ?? 0
+  }
+
   close(): Promise<void> {
     this.#closing ??= (async () => {
       const closing = [...this.#open].map((each) => each.close({ keep: true }))

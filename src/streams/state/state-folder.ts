@@ -73,6 +73,16 @@ export class StateFolder {
     return this.#queue(task, closing, keeps)
   }
 
+  /** Size of the files of the tasks that are here. Files that are being replaced or deleted may be left out. */
+  async bytes(): Promise<number> {
+    const { disk } = this.env
+    let bytes = 0
+    for (const task of [...this.#users.keys()])
+      for (const name of await disk.list(`${this.path}/${task}`).catch(() => []))
+        bytes += (await disk.stat(`${this.path}/${task}/${name}`).catch(() => undefined))?.size ?? 0
+    return bytes
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true
     this.#timer?.cancel()

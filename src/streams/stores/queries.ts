@@ -21,15 +21,19 @@ export type ReaderOf<T> = T extends { readonly types?: { readonly key: infer K; 
     ? Omit<Store, "put" | "delete">
     : KeyValueReader<unknown, unknown> & WindowReader<unknown, unknown>
 
-/** `subtopology` is undefined for a global table. Errors: TopologyError. */
+/** `subtopology` is undefined for a global table. */
+export const queryableStores = (plan: Plan) =>
+  [
+    ...plan.subtopologies.flatMap((subtopology) => subtopology.stores.map((store) => ({ store, subtopology }))),
+    ...plan.globalTables.map(({ store }) => ({ store, subtopology: undefined })),
+  ].filter(({ store }) => store.spec.kind !== "internal")
+
+/** Errors: TopologyError. */
 export function findStore(
   plan: Plan,
   what: Queryable,
 ): { readonly store: StorePlan; readonly subtopology: Subtopology | undefined } {
-  const all = [
-    ...plan.subtopologies.flatMap((subtopology) => subtopology.stores.map((store) => ({ store, subtopology }))),
-    ...plan.globalTables.map(({ store }) => ({ store, subtopology: undefined })),
-  ].filter(({ store }) => store.spec.kind !== "internal")
+  const all = queryableStores(plan)
   const spec =
     what instanceof Table ? what.table.store : what instanceof GlobalTable ? what.store : (what as StoreSpec | string)
   if (spec === undefined)
@@ -47,7 +51,7 @@ export function findStore(
 type Entry = StoreEntry<unknown, unknown>
 
 /** Merges the sorted entries of several stores. */
-function* merged(
+export function* merged(
   stores: readonly (KeyValues | WindowedValues)[],
   entriesOf: (store: never) => Iterable<Entry>,
   isReversed: boolean | undefined,

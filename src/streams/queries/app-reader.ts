@@ -1,0 +1,75 @@
+/** The typed reader of `app.query`: the reads of a store, for all processes of the application. */
+import { limitOption } from "../../client/options.js"
+import type { Windowed } from "../codecs.js"
+import { TopologyError } from "../errors.js"
+import type { StorePlan } from "../plan/plan.js"
+import type { KeyRange, KeyValueReader } from "../stores/key-value-store.js"
+import type { ReaderOf } from "../stores/queries.js"
+import type { TimeRange, WindowReader } from "../stores/window-store.js"
+import { type FoundStore, hasWindows } from "./local-stores.js"
+import { pageCodec, pageEntriesMax, type Read } from "./pages.js"
+import type { QueryOptions, Router } from "./router.js"
+
+type Asynchronous<Reader> = {
+  [Call in keyof Reader]: Reader[Call] extends (...args: infer Args) => infer Result
+    ? (
+        ...args: Args
+      ) => Call extends "get" | "entry"
+        ? Promise<Result>
+        : Result extends Iterable<infer Entry>
+          ? AsyncIterable<Entry>
+          : never
+    : never
+}
+
+/** Like the reader of `app.store`, but with promises and asynchronous iterators. */
+export type QueryOf<T> = T extends string
+  ? Asynchronous<KeyValueReader<unknown, unknown>> & Asynchronous<WindowReader<unknown, unknown>>
+  : Asynchronous<ReaderOf<T>>
+
+/** Errors: TopologyError if this kind of store does not have the read. */
+export function checkRead(store: StorePlan, read: Read): void {
+  const isWindowed = hasWindows(store)
+  if (isWindowed !== read.kind.startsWith("window"))
+    throw new TopologyError(
+      `the store ${store.name} has ${isWindowed ? "windows. Use fetch or fetchAll" : "no windows. Use get or range"}`,
+    )
+  if (read.kind === "entry" && read.asOf !== undefined && store.spec.kind !== "versioned")
+    throw new TopologyError(`asOf needs a store with the option \`versioned\`, and ${store.name} is not one`)
+}
+
+/** Errors: ConfigError. */
+export function appReader(router: Router, found: FoundStore, options: QueryOptions): QueryOf<string> {
+  for (const name of ["timeoutMs", "maxLag"] as const) limitOption(name, options[name], 0, 0)
+  const { keys, decode } = pageCodec(found.store)
+  const encoded = (key: unknown) => (key === undefined ? undefined : keys.encode(key))
+  async function* entries(read: Read, reverse?: boolean) {
+    checkRead(found.store, read)
+    for (let after: string | undefined; ; ) {
+      const page = await router.read(found, read, { limit: pageEntriesMax, reverse, after }, options)
+      for (const entry of page.entries) yield decode(entry)
+      if (!page.hasMore) return
+      after = page.entries.at(-1)![0]
+    }
+  }
+  const first = async (read: Read) => (await entries(read).next()).value
+  const entry = async (key: unknown, asOf?: number) => first({ kind: "entry", key: keys.encode(key), asOf })
+  const window = ({ key, start, end }: Windowed<unknown>) =>
+    first({ kind: "window", key: keys.encode(key), start, end })
+  const windows = (key: string | undefined, { from, to, reverse }: TimeRange = {}) =>
+    entries({ kind: "windows", key, from: finite(from), to: finite(to) }, reverse)
+  const reader = {
+    get: async (key: unknown) =>
+      (await (hasWindows(found.store) ? window(key as Windowed<unknown>) : entry(key)))?.value,
+    entry,
+    range: ({ from, to, prefix, reverse }: KeyRange<unknown> = {}) =>
+      entries({ kind: "range", from: encoded(from), to: encoded(to), prefix: encoded(prefix) }, reverse),
+    fetch: (key: unknown, range?: TimeRange) => windows(keys.encode(key), range),
+    fetchAll: (range?: TimeRange) => windows(undefined, range),
+  }
+  return reader as QueryOf<string>
+}
+
+/** JSON has no infinite numbers. */
+const finite = (time: number | undefined): number | undefined =>
+  time === undefined ? undefined : Math.max(-1, Math.min(time, Number.MAX_SAFE_INTEGER))
