@@ -14,7 +14,15 @@ import { transformSync } from "esbuild"
 const run = promisify(execFile)
 const page = (name: string): string => readFileSync(name === "README" ? "README.md" : `docs/${name}.md`, "utf8")
 /** The order matters: later programs read records that earlier ones have stored. */
-const pagesWithPrograms = ["getting-started", "client", "kafkajs", "testing", "schema-registry", "streams"]
+const pagesWithPrograms = [
+  "getting-started",
+  "client",
+  "kafkajs",
+  "testing",
+  "schema-registry",
+  "streams",
+  "streams-sql",
+]
 const data = mkdtempSync(join(tmpdir(), "ottla-manual-"))
 /** Inside the checkout, where the package can be imported by its own name. */
 const programs = join("build", "manual")

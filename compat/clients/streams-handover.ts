@@ -95,7 +95,7 @@ async function handOver(bootstrap: string, classPath: string): Promise<string> {
   const admin = client.admin()
   await admin.createTopics([...inputs, ...outputs].map((name) => ({ name, partitions })))
   const reference = testTopology(handoverTopology(), { partitions })
-  const random = new SeededRandom(1)
+  const random = new SeededRandom("handover")
   const startMs = Math.floor(Date.now() / 70_000) * 70_000
 
   /** The offsets of all inputs and internal topics are at their last records, or after them. */

@@ -319,7 +319,7 @@ export class Stream<K, V> {
 
   /** Records without a value are dropped. A stream or a table needs the same number of partitions as this stream. */
   join<W, R>(
-    other: StreamOf<K | null, W>,
+    other: StreamOf<K | null, W | null>,
     joiner: (left: Present<V>, right: Present<W>, key: Present<K>) => R,
     options: StreamJoinOptions<K, V, W>,
   ): Stream<Present<K>, Defined<R>>
@@ -338,7 +338,7 @@ export class Stream<K, V> {
   }
 
   leftJoin<W, R>(
-    other: StreamOf<K | null, W>,
+    other: StreamOf<K | null, W | null>,
     joiner: (left: Present<V>, right: W | null, key: K) => R,
     options: StreamJoinOptions<K, V, W>,
   ): Stream<K, Defined<R>>
@@ -357,7 +357,7 @@ export class Stream<K, V> {
   }
 
   outerJoin<W, R>(
-    other: StreamOf<K | null, W>,
+    other: StreamOf<K | null, W | null>,
     joiner: (left: V | null, right: W | null, key: K | null) => R,
     options: StreamJoinOptions<K, V, W>,
   ): Stream<K | null, Defined<R>> {
