@@ -21,9 +21,9 @@ export const groupMutants: readonly Mutant[] = [
   ),
   one(
     "takes commits of any member epoch",
-    "group/consumer/consumer-protocol.js",
-    "if (epoch !== member.memberEpoch && !(epoch < member.memberEpoch && this.#hasSince(member, epoch, commit.topics)))",
-    "if (false)",
+    "group/consumer/member-commits.js",
+    "if (epoch === member.memberEpoch) return Errors.NONE;",
+    "return Errors.NONE;",
   ),
   one(
     "takes commits from outside while members are there",
