@@ -24,7 +24,7 @@ export interface Mutant {
   readonly edits: readonly MutantEdit[]
   /** The workload that finds the fault fastest. Default: `broker`. */
   readonly workload?: "broker" | "log" | "groups" | "reading" | "cluster" | "operations" | "transactions" | "streams"
-  /** Runs only seeds with this story of the operations workload. */
+  /** Runs only seeds whose options contain these words, such as a story of the operations workload. */
   readonly story?: string
 }
 

@@ -43,6 +43,15 @@ export const streamsMutants: readonly Mutant[] = [
     "this.committed.times.get(name) ?? -1",
     "-1",
   ),
+  {
+    ...one(
+      "writes changelogs before results with at-least-once",
+      "streams/runtime/output.js",
+      "output.followsResults === true",
+      "false",
+    ),
+    story: "at_least_once",
+  },
   one(
     "joins tables with rows that wait in the cache",
     "streams/dsl/table-node.js",

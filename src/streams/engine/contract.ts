@@ -14,6 +14,8 @@ export interface OutputRecord {
   readonly value: string | Uint8Array | null
   readonly timestamp: number
   readonly headers: readonly Header[]
+  /** A change of a store. Without a transaction, it may be stored only after the results of its input record. */
+  readonly followsResults?: boolean
 }
 
 export interface TaskHost {

@@ -41,6 +41,8 @@ export class TaskContext {
   readonly idleListeners: { readonly step: Step; advance(time: number): void }[] = []
   readonly times = new Map<string, SavedTime>()
   readonly stores = new Map<StoreSpec, LoggedStore>()
+  /** Names of stores whose operator sends a result for a record also if the store already contains that record. */
+  readonly repeatingStores = new Set<string>()
   /** Called when an asynchronous call has finished. */
   settled: () => void = () => {}
 
@@ -80,7 +82,8 @@ export class TaskContext {
       log: (key, value, timestamp, headers) => {
         if (topic === undefined) return
         const bytes = value === null ? null : bytesOf(value)
-        host.send({ topic, partition, key: bytesOf(key), value: bytes, timestamp, headers })
+        const followsResults = !this.repeatingStores.has(name)
+        host.send({ topic, partition, key: bytesOf(key), value: bytes, timestamp, headers, followsResults })
       },
     }
   }

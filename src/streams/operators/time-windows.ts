@@ -15,6 +15,7 @@ export function aggregateTimeWindows(
   aggregation: Aggregation,
 ): Processor[] {
   const { store } = writer
+  step.task.repeatingStores.add(closing.storeName)
   return windowedProcessors(step, store, closing, aggregation, (record, add, closeTime) => {
     const { key, value, timestamp } = record
     const keyBytes = store.keys.encode(key)

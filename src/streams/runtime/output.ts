@@ -16,6 +16,7 @@ import type { OpenTransaction } from "../../client/producer/transaction.js"
 import type { TransactionalProducer } from "../../client/producer/transactional-producer.js"
 import type { Env } from "../../env/env.js"
 import type { OutputRecord } from "../engine/contract.js"
+import { DeferredChanges } from "./deferred-changes.js"
 import type { Group } from "./group.js"
 import type { Settings } from "./options.js"
 import type { Topics } from "./topics.js"
@@ -98,6 +99,7 @@ export class Output {
   /** Records that wait for the producer's memory or for their topic. While there are any, nothing is processed. */
   #held: (readonly [ProducerRecord, Sent])[] = []
   #heldHead = 0
+  readonly #deferred: DeferredChanges
   #lookUp: Promise<void> | undefined
   #transactionTimeoutMs: number
   #firstSentMs: number | undefined
@@ -114,6 +116,7 @@ export class Output {
     private readonly events: OutputEvents,
   ) {
     this.#transactionTimeoutMs = Math.min(commitIntervalMs + transactionSlackMs, transactionTimeoutMsMax)
+    this.#deferred = new DeferredChanges(topics.changelogs)
   }
 
   /** Replaces the producer. When it resolves, the transaction of the previous one is committed or aborted. */
@@ -150,6 +153,15 @@ export class Output {
   }
 
   send(output: OutputRecord, origin?: Origin): void {
+    if (output.followsResults === true && this.transactionalId === undefined) this.#deferred.add(output)
+    else this.#send(output, origin)
+  }
+
+  get needsCommit(): boolean {
+    return this.#deferred.isFull
+  }
+
+  #send(output: OutputRecord, origin?: Origin): void {
     const session = this.#session
     if (session?.producer === undefined || session.problem !== undefined) return
     const { topic, partition, key, value, timestamp, headers } = output
@@ -242,6 +254,10 @@ export class Output {
     const { transaction } = session
     if (transaction === undefined) {
       await this.#flush(session)
+      for (const records of this.#deferred.take()) {
+        for (const record of records) this.#send(record)
+        await this.#flush(session)
+      }
       return group.commit(offsets)
     }
     if (session.problem !== undefined) throw session.problem
@@ -268,6 +284,7 @@ export class Output {
   async #closeProducer(): Promise<void> {
     const owner = this.#session?.owner
     this.#session = undefined
+    this.#deferred.take()
     this.#dropHeld()
     if (owner !== undefined) await ("deliver" in owner ? owner.close({ timeoutMs: 0 }) : owner.close())
   }

@@ -70,6 +70,27 @@ test("a join of cached tables is counted once if both rows are new between two c
     assert.equal((await resultsOf(t, app, [["left a", "right b"], [], []])).at(-1), "1")
   }))
 
+test("with at-least-once, a record is not a duplicate of itself after a crash", () =>
+  inAppWorld({ topics: { lines: 1, copies: 1 }, options: { processingGuarantee: "at_least_once" } }, async (t) => {
+    const unique = (call: (line: string | null) => Promise<string | null>) => {
+      const app = topology()
+      app.stream(texts("lines")).deduplicate("1h").mapValues(call).to(texts("copies"))
+      return app
+    }
+    await t.send({ topic: "lines", key: "k", value: "once" })
+    const a = await t.start(
+      "a",
+      unique(() => new Promise(() => {})),
+    )
+    await t.broker.passTime(1_000)
+    a.node.crash("kill")
+    await t.start(
+      "b",
+      unique(async (line) => line),
+    )
+    await t.until("it is copied", async () => (await t.values("copies")).length === 1)
+  }))
+
 const withStateDir = { topics: { lines: 1, counts: 1 }, options: { groupProtocol: "classic", stateDir: "/s" } } as const
 
 async function startWithCopy(t: AppWorld) {

@@ -178,7 +178,7 @@ export class TaskLoop {
     }
     const commitInMs = this.#committedMs + this.commitIntervalMs - env.clock.monotonicMs()
     if (!this.#isDirty) return
-    if (commitInMs <= 0 || local.needsCommit) void this.#alone(() => this.#commit())
+    if (commitInMs <= 0 || local.needsCommit || output.needsCommit) void this.#alone(() => this.#commit())
     else this.#wakeIn(commitInMs)
   }
 
@@ -207,7 +207,7 @@ export class TaskLoop {
         this.#isDirty = true
         records += count
         turns.push(slot)
-        const mustPause = output.isFull || local.needsCommit || local.backlog !== undefined
+        const mustPause = output.isFull || output.needsCommit || local.needsCommit || local.backlog !== undefined
         if (!mustPause && records < sliceRecords && env.clock.monotonicMs() < endMs) continue
         this.#continueAfter(slot)
         turns = []

@@ -101,6 +101,8 @@ export class Model {
     switch (part) {
       case "copies":
         return new Map(events.map(({ id, user }) => [`${id}`, user]))
+      case "unique":
+        return new Map(events.toReversed().map(({ id, user, page }) => [`${user}/${page}`, `${id}`]))
       case "counts":
         return counted(events.map(({ page }) => page))
       case "windows":

@@ -1,7 +1,7 @@
 /** Draws the options of a seed of the streams workload. */
 import type { SeededRandom } from "../../../src/sim/random.js"
 
-const parts = ["counts", "windows", "pairs", "matches", "orders", "customers", "addresses"] as const
+const parts = ["unique", "counts", "windows", "pairs", "matches", "orders", "customers", "addresses"] as const
 /** A part of the topology. Its results have keys that begin with its name. */
 export type Part = (typeof parts)[number] | "copies"
 
@@ -33,11 +33,11 @@ export interface StreamsRunOptions {
 }
 
 export const drawStreamsOptions = (random: SeededRandom): StreamsRunOptions => ({
-  brokers: random.chance(0.3) ? 3 : 1,
+  brokers: random.chance(0.25) ? 3 : 1,
   partitions: random.between(1, 3),
   processes: random.pick([1, 2, 2, 3]),
-  parts: ["copies", ...parts.filter(() => random.chance(0.6))],
-  guarantee: random.chance(0.8) ? "exactly_once" : "at_least_once",
+  parts: ["copies", ...parts.filter(() => random.chance(0.5))],
+  guarantee: random.chance(0.75) ? "exactly_once" : "at_least_once",
   protocol: random.pick(["classic", "streams"] as const),
   standbyReplicas: random.between(0, 1),
   hasStateDir: random.chance(0.5),
@@ -49,6 +49,6 @@ export const drawStreamsOptions = (random: SeededRandom): StreamsRunOptions => (
   bursts: random.between(15, 35),
   callMs: random.magnitude(1, 200),
   hasBrokerFaults: random.chance(0.5),
-  hasZombies: random.chance(0.7),
+  hasZombies: random.chance(0.65),
   transactionVersion: random.chance(0.25) ? 1 : 2,
 })

@@ -28,6 +28,10 @@ export function topologyOf({ parts, final }: StreamsRunOptions, call: () => Prom
     .dropNullValues()
     .mapValues(async (event) => call().then(() => event), { concurrency: 4 })
   write("copies", events, ({ id, user }) => [id, user])
+  if (parts.includes("unique")) {
+    const first = events.deduplicate("1h", { by: ({ page }) => page }).mapValues((event) => call().then(() => event))
+    write("unique", first, ({ id, user, page }) => [`${user}/${page}`, id])
+  }
   if (parts.includes("counts")) {
     const pages = events.groupBy(({ page }) => page, { name: "pages" })
     write("counts", pages.count({ store: "counts" }).toStream(), row)
