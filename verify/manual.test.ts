@@ -21,6 +21,7 @@ const pagesWithPrograms = [
   "testing",
   "schema-registry",
   "streams",
+  "streams-monitoring",
   "streams-sql",
 ]
 const data = mkdtempSync(join(tmpdir(), "ottla-manual-"))
