@@ -72,7 +72,7 @@ public class Application {
     settings.put("application.id", id);
     settings.put("bootstrap.servers", bootstrap);
     settings.put("state.dir", directory);
-    settings.put("group.protocol", "streams");
+    settings.put("group.protocol", args[9]);
     settings.put("default.key.serde", Serdes.StringSerde.class);
     settings.put("default.value.serde", Serdes.StringSerde.class);
     settings.put("processing.guarantee", guarantee.equals("exactly_once") ? "exactly_once_v2" : guarantee);

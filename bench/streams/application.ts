@@ -1,6 +1,6 @@
 /**
  * Runs one topology of the benchmark with the published module: `application.js WORK BOOTSTRAP ID GUARANTEE STATE
- * DIRECTORY WARMING RECORDS INPUT`.
+ * DIRECTORY WARMING RECORDS INPUT PROTOCOL`.
  *
  * Prints "restoring" when a restore begins, "warm" after WARMING records and "done" after RECORDS. Closes when its
  * stdin ends. `Application.java` does the same with Kafka Streams.
@@ -23,6 +23,7 @@ const [work, bootstrap, applicationId, guarantee, state, directory, ...rest] = p
   ...string[],
 ]
 const [warming, records] = [Number(rest[0]), Number(rest[1])]
+const groupProtocol = rest[3] as "classic" | "streams"
 const texts = { key: string, value: string }
 const output = topic(`${applicationId}-output`, texts)
 
@@ -60,7 +61,7 @@ else {
 }
 
 const streams = new Streams(app, {
-  ...{ applicationId, bootstrap, processingGuarantee: guarantee, groupProtocol: "streams", state },
+  ...{ applicationId, bootstrap, processingGuarantee: guarantee, groupProtocol, state },
   ...(state === "disk" && { stateDir: directory }),
   onStateChange: (now) => now === "restoring" && console.log("restoring"),
 })

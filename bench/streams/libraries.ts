@@ -27,6 +27,7 @@ export interface Launch {
   readonly warming: number
   readonly records: number
   readonly input: string
+  readonly protocol: "classic" | "streams"
 }
 
 /** The figures of the process when it has printed a line. NaN without /proc. */
@@ -39,6 +40,9 @@ export interface Mark {
 export type MarkName = "restoring" | "warm" | "done"
 
 const runMsMax = 300_000
+/** Without a limit, the heap grows to gigabytes of garbage, and the comparison of memory says nothing. */
+export const javaHeapMebibytes = 256
+const javaOptions = [`-Xmx${javaHeapMebibytes}m`, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
 
 export const ottlaLibrary = (nodeOptions: readonly string[]): Library => ({
   name: "Ottla",
@@ -58,8 +62,7 @@ export async function javaLibrary(processes: Processes, root: string, work: stri
   mkdirSync(classes, { recursive: true })
   const source = join(root, "bench", "streams", "Application.java")
   await processes.run("javac", ["-proc:none", "-cp", jars, "-d", classes, source])
-  const log = "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"
-  return { name: "Java", command: ["java", log, "-cp", [classes, jars].join(delimiter), "Application"] }
+  return { name: "Java", command: ["java", ...javaOptions, "-cp", [classes, jars].join(delimiter), "Application"] }
 }
 
 /**
@@ -69,10 +72,10 @@ export async function javaLibrary(processes: Processes, root: string, work: stri
 export async function runApplication(
   processes: Processes,
   { name, command: [program, ...args] }: Library,
-  { work, bootstrap, id, guarantee, state, directory, warming, records, input }: Launch,
+  { work, bootstrap, id, guarantee, state, directory, warming, records, input, protocol }: Launch,
   meanwhile: (startMs: number) => Promise<void> = async () => {},
 ): Promise<Record<MarkName, Mark>> {
-  const own = [work, bootstrap, id, guarantee, state, directory, `${warming}`, `${records}`, input]
+  const own = [work, bootstrap, id, guarantee, state, directory, `${warming}`, `${records}`, input, protocol]
   const startMs = performance.now()
   const child = processes.start(program, [...args, ...own], { stdio: "pipe", timeout: runMsMax, killSignal: "SIGKILL" })
   const output = collect(child)

@@ -16,7 +16,7 @@ import { writeSection } from "../page.js"
 import { Processes } from "../processes.js"
 import { median } from "../statistics.js"
 import { deletesSoon, host, ottla } from "../systems.js"
-import { javaLibrary, type Library, ottlaLibrary } from "./libraries.js"
+import { javaHeapMebibytes, javaLibrary, type Library, ottlaLibrary } from "./libraries.js"
 import { partitions } from "./records.js"
 import { inputsOf, type Result, type Row, rowsOf, warmingShare } from "./rows.js"
 
@@ -96,12 +96,12 @@ function section(runs: number, share: number, lines: readonly string[]): string 
   const { events, visits, orders, rows, changelog } = inputsOf(share)
   return `\`npm run bench:streams\` runs the same topologies with \`ottla/streams\` and with Java's Kafka Streams ${kafkaVersion}. They run alternately, each in a new process, with one Ottla broker on the same machine. Figures are medians of ${runs} runs. All results are read and checked.
 
-Both have one thread, ${partitions} partitions, a cache of 10 MiB, the streams group protocol and no initial rebalance delay. They commit every 100 ms with exactly-once, and otherwise every 30 s. Stores have changelogs and the default storage: RocksDB in Java, memory in Ottla. Both heaps have their default limits. Java's \`batch.size\` is raised to Ottla's 256 KiB.
+Both have one thread, ${partitions} partitions, a cache of 10 MiB, the classic group protocol (Java's default) and no initial rebalance delay. They commit every 100 ms with exactly-once, and otherwise every 30 s. Stores have changelogs and the default storage: RocksDB in Java, memory in Ottla. Java's heap is limited to ${javaHeapMebibytes} MiB, as in Kafka's scripts, and its \`batch.size\` is raised to Ottla's 256 KiB.
 
 - Records have 100 bytes. The first ${warmingShare * 100} % warm the process up and are not measured. CPU and memory are those of the application's process.
 - Map and filter reads ${whole(events.records)} records and keeps 90 %. The count reads ${whole(visits.records)} records with ${whole(visits.keys)} keys in windows of one minute. The join reads ${whole(orders.records)} records, and its table has ${whole(rows.records)} rows.
-- The first result counts from the start of the process until a consumer has a committed record. The application is new, so it creates its changelog.
-- The restore reads ${whole(changelog.records)} entries of 1 KB in scattered order, in a process that is not warm. It ends when 1,000 of them have been looked up.
+- The first result counts from the start of the process until a consumer has a committed record. The application is new, so it creates its changelog. Both use the streams group protocol (Ottla's default).
+- The restore reads ${whole(changelog.records)} entries of 1 KB in scattered order, in a process that is not warm. It ends when 1,000 of them have been looked up. With lmdb, the memory includes the mapped file, whose pages can count several times.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.
 
@@ -122,6 +122,7 @@ async function main(): Promise<void> {
 
   const settings = [
     `ottla.http.listeners=http://${host}:${await freePort()}`,
+    "group.initial.rebalance.delay.ms=0",
     "group.streams.initial.rebalance.delay.ms=0",
     deletesSoon,
   ]

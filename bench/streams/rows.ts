@@ -83,7 +83,7 @@ export function rowsOf({ processes, client, bootstrap, work }: Bench, share: num
   /** Runs a new application, checks its results and deletes what it has written. */
   async function checked(
     library: Library,
-    given: Pick<Launch, "work" | "guarantee" | "state">,
+    given: Pick<Launch, "work" | "guarantee" | "state"> & Partial<Pick<Launch, "protocol">>,
     { topic: input, records }: Input,
     check: Check,
     meanwhile?: (output: string) => Promise<(startMs: number) => Promise<void>>,
@@ -93,7 +93,8 @@ export function rowsOf({ processes, client, bootstrap, work }: Bench, share: num
     await admin.createTopics([{ name: output, partitions }])
     settleDisk()
     const warming = Math.round(records * warmingShare)
-    const launch = { ...given, bootstrap, id, directory: join(work, "state"), warming, records, input }
+    const directory = join(work, "state")
+    const launch: Launch = { protocol: "classic", ...given, bootstrap, id, directory, warming, records, input }
     const marks = await runApplication(processes, library, launch, await meanwhile?.(output))
     await verify(client, output, check)
     const [deleted] = await admin.deleteGroups([id])
@@ -137,7 +138,7 @@ export function rowsOf({ processes, client, bootstrap, work }: Bench, share: num
           await consumer.close()
         }
       }
-      const launch = { work: "count", guarantee: "exactly_once", state } as const
+      const launch = { work: "count", guarantee: "exactly_once", state, protocol: "streams" } as const
       const { done } = await checked(library, launch, few, checkCounts(few), watch)
       return { ...done, seconds, records: Number.NaN }
     },
