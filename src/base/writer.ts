@@ -19,7 +19,7 @@ function sextet(text: string, index: number): number {
 }
 
 /** Up to this length, a loop over ASCII characters is faster than a call of the runtime. */
-const shortTextLength = 64
+export const shortTextLength = 64
 /** The same limit for copying bytes. */
 const shortCopyBytes = 64
 

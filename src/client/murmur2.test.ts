@@ -16,3 +16,8 @@ test("keys have the same hash as in Kafka's Java client", () => {
   for (const [key, hash] of golden) assert.equal(murmur2(Buffer.from(key)), hash, key)
   assert.equal(partitionOfKey(Buffer.from("21"), 7), (-973932308 & 0x7fffffff) % 7)
 })
+
+test("a text has the partition of its bytes in UTF-8", () => {
+  for (const key of ["", "foobar", "21", "grün", "€", "x".repeat(64), "x".repeat(65)])
+    assert.equal(partitionOfKey(key, 1_000_003), partitionOfKey(Buffer.from(key), 1_000_003), key)
+})

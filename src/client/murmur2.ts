@@ -8,8 +8,7 @@ const m = 0x5bd1e995
 const r = 24
 
 /** Returns a signed 32-bit number, as in Java. */
-export function murmur2(bytes: Uint8Array): number {
-  const length = bytes.length
+export function murmur2(bytes: Uint8Array, length = bytes.length): number {
   let h = seed ^ length
   const whole = length & ~3
   for (let at = 0; at < whole; at += 4) {
@@ -27,5 +26,19 @@ export function murmur2(bytes: Uint8Array): number {
   return h ^ (h >>> 15)
 }
 
-/** Java's `toPositive(murmur2(key)) % partitions`. */
-export const partitionOfKey = (key: Uint8Array, partitions: number): number => (murmur2(key) & 0x7fffffff) % partitions
+const asciiKey = Buffer.alloc(64)
+
+/** Short keys in ASCII need no new Buffer, which would cost more than the hash. */
+function murmur2OfText(text: string): number {
+  if (text.length > asciiKey.length) return murmur2(Buffer.from(text))
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code > 0x7f) return murmur2(Buffer.from(text))
+    asciiKey[at] = code
+  }
+  return murmur2(asciiKey, text.length)
+}
+
+/** Java's `toPositive(murmur2(key)) % partitions`. Text is encoded as UTF-8. */
+export const partitionOfKey = (key: Uint8Array | string, partitions: number): number =>
+  ((typeof key === "string" ? murmur2OfText(key) : murmur2(key)) & 0x7fffffff) % partitions

@@ -17,7 +17,20 @@ export function binaryOf(value: string | Uint8Array): Binary {
   return beyondAscii.test(value) ? Buffer.from(value, "utf8").toString("latin1") : value
 }
 
-export const bytesOf = (binary: Binary): Buffer => Buffer.from(binary, "latin1")
+/** Shorter strings are copied faster by a loop than by a call of native code. */
+const nativeCopyBytesMin = 48
+
+export function copyBinary(binary: Binary, target: Buffer, at: number): void {
+  const { length } = binary
+  if (length >= nativeCopyBytesMin) target.write(binary, at, "latin1")
+  else for (let index = 0; index < length; index++) target[at + index] = binary.charCodeAt(index)
+}
+
+export function bytesOf(binary: Binary): Buffer {
+  const bytes = Buffer.allocUnsafe(binary.length)
+  copyBinary(binary, bytes, 0)
+  return bytes
+}
 
 export const textOf = (binary: Binary): string => (beyondAscii.test(binary) ? bytesOf(binary).toString("utf8") : binary)
 

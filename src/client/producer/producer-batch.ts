@@ -4,7 +4,7 @@
  * Invariant: space for the batch header is reserved, and the header is written when the batch is sealed. Afterwards
  * only `number` changes the batch.
  */
-import { utf8Bytes, varintBytes } from "../../base/writer.js"
+import { shortTextLength, utf8Bytes, varintBytes } from "../../base/writer.js"
 import { batchHeaderBytes, type CompressionType } from "../../protocol/batch-header.js"
 import { compress } from "../../protocol/compression/compression.js"
 import { recordsOf, sealBatch, setHeader } from "../../protocol/record-batch.js"
@@ -306,8 +306,9 @@ function putVarlong(memory: Buffer, at: number, value: number): number {
 function putData(memory: Buffer, at: number, data: Bytes, bytes: number): number {
   at = putVarint(memory, at, bytes)
   if (bytes <= 0) return at
-  if (typeof data === "string") memory.write(data, at, bytes, "utf8")
-  else memory.set(data!, at)
+  if (typeof data !== "string") memory.set(data!, at)
+  else if (bytes > shortTextLength || bytes !== data.length) memory.write(data, at, bytes, "utf8")
+  else for (let index = 0; index < bytes; index++) memory[at + index] = data.charCodeAt(index)
   return at + bytes
 }
 

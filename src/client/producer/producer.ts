@@ -333,8 +333,7 @@ export class Producer implements AsyncDisposable {
   #partitionFor(record: ProducerRecord, topic: TopicView): number {
     if (record.partition !== undefined) return record.partition
     const { key } = record
-    if (key !== null && key !== undefined)
-      return partitionOfKey(typeof key === "string" ? Buffer.from(key) : key, topic.partitions.length)
+    if (key !== null && key !== undefined) return partitionOfKey(key, topic.partitions.length)
     const known = this.#sticky.get(record.topic)
     if (known !== undefined && known.partition < topic.partitions.length) return known.partition
     const led = topic.partitions.flatMap(({ leaderId }, index) => (leaderId < 0 ? [] : [index]))

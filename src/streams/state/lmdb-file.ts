@@ -5,10 +5,10 @@
  */
 import { thrownText } from "../../client/thrown-text.js"
 import { type Disk, DiskError } from "../../env/env.js"
-import type { Binary } from "../binary.js"
+import { type Binary, copyBinary } from "../binary.js"
 import { StreamsError } from "../errors.js"
 import type { Entry } from "./byte-store.js"
-import { copyBinary, type Page } from "./page.js"
+import type { Page } from "./page.js"
 import { UnusableFile } from "./snapshot-file.js"
 
 export const diskKeyBytesMax = 1977

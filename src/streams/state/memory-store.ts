@@ -4,9 +4,9 @@
  * It copies keys and values, so it keeps no string of its callers, and the garbage collector has no work per entry.
  * The index has two levels: groups, and their pages. Only the single page of an empty store has no entries.
  */
-import type { Binary } from "../binary.js"
+import { type Binary, copyBinary } from "../binary.js"
 import type { ByteStore, Entry } from "./byte-store.js"
-import { copyBinary, entryOverheadBytes, Page, pageBytes, pageOverheadBytes, sharedPageBytesMax } from "./page.js"
+import { entryOverheadBytes, Page, pageBytes, pageOverheadBytes, sharedPageBytesMax } from "./page.js"
 
 /** `bytes` of a store without entries. */
 export const emptyBytes = pageBytes + pageOverheadBytes

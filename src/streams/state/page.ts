@@ -3,7 +3,7 @@
  *
  * Keys and values follow each other from the start of the block. Their end positions are stored backwards from its end.
  */
-import type { Binary } from "../binary.js"
+import { type Binary, copyBinary } from "../binary.js"
 
 export const pageBytes = 4096
 /** Pages of few entries grow to this size, because each full garbage collection visits the objects of every page. */
@@ -12,14 +12,6 @@ export const sharedPageBytesMax = 4 * pageBytes
 export const entryOverheadBytes = 8
 /** The objects of a page and its place in the index, as measured. */
 export const pageOverheadBytes = 400
-/** Shorter strings are copied faster by a loop than by a call of native code. */
-const nativeCopyBytesMin = 48
-
-export function copyBinary(binary: Binary, target: Buffer, at: number): void {
-  const { length } = binary
-  if (length >= nativeCopyBytesMin) target.write(binary, at, "latin1")
-  else for (let index = 0; index < length; index++) target[at + index] = binary.charCodeAt(index)
-}
 
 function capacityFor(bytes: number): number {
   if (bytes + 4 <= pageBytes) return pageBytes

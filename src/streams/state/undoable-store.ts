@@ -1,8 +1,7 @@
 /** Remembers the previous values of the writes to a memory store, so that it can be set back to the last commit. */
-import type { Binary } from "../binary.js"
+import { type Binary, copyBinary } from "../binary.js"
 import type { ByteStore, Entry } from "./byte-store.js"
 import type { MemoryStore } from "./memory-store.js"
-import { copyBinary } from "./page.js"
 
 const logBytesMin = 1024
 const noLog = Buffer.alloc(0)
