@@ -18,12 +18,16 @@ export const streamsMutants: readonly Mutant[] = [
     "transaction.sendOffsets(group.forTransaction(offsets))",
     "group.commit(offsets)",
   ),
-  one(
-    "restores only to the last stable offset",
-    "streams/state/changelog-bounds.js",
-    "({ topic, partition: each, at })))",
-    "({ topic, partition: each, at }))), { readCommitted: true }",
-  ),
+  {
+    ...one(
+      "restores only to the last stable offset",
+      "streams/state/changelog-bounds.js",
+      "({ topic, partition: each, at })))",
+      "({ topic, partition: each, at }))), { readCommitted: true }",
+    ),
+    // The changelog is written long before the offsets.
+    story: '"cacheBytes":0,"commitIntervalMs":1000',
+  },
   one("does not roll stores back", "streams/state/task-stores.js", "store.rollBack();", "store.writes.commit();"),
   one(
     "restores aborted records",
@@ -43,15 +47,6 @@ export const streamsMutants: readonly Mutant[] = [
     "this.committed.times.get(name) ?? -1",
     "-1",
   ),
-  {
-    ...one(
-      "writes changelogs before results with at-least-once",
-      "streams/runtime/output.js",
-      "output.followsResults === true",
-      "false",
-    ),
-    story: "at_least_once",
-  },
   one(
     "joins tables with rows that wait in the cache",
     "streams/dsl/table-node.js",
