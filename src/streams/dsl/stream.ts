@@ -233,7 +233,8 @@ export class Stream<K, V> {
       path,
       key: one.key === two.key ? one.key : undefined,
       value: one.value === two.value ? one.value : undefined,
-      isRekeyed: one.isRekeyed || two.isRekeyed,
+      // With different codecs, equal keys may be in different partitions.
+      isRekeyed: one.isRekeyed || two.isRekeyed || one.key !== two.key,
     })
   }
 
@@ -396,6 +397,11 @@ export class Stream<K, V> {
   #process<NewK, NewV>(kind: string, factory: unknown, options: ProcessOptions, changes: Changes): Stream<NewK, NewV> {
     checkOptions(kind, options, [...callOptionNames, "stores"])
     if (typeof factory !== "function") throw new TopologyError(`${kind} needs a function that returns { process }`)
+    if (options.retry !== undefined && (options.stores?.length ?? 0) > 0)
+      throw new TopologyError(
+        `${kind} cannot have both \`retry\` and \`stores\`: each attempt would change the stores again. ` +
+          "Move the call that can fail to mapValues",
+      )
     const { flow } = this
     const settings = { ...callSettings(options, 1), stores: options.stores ?? [], keepsKey: kind === "processValues" }
     const node = flow.graph.add({

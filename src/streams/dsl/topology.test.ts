@@ -146,6 +146,10 @@ const refused: Record<string, readonly [(app: Topology) => unknown, RegExp]> = {
         .join(app.table(topic("ids", { key: long, value: string })), () => 1),
     /would not find equal keys.*option `key`/,
   ],
+  "retries of a processor with stores": [
+    (app) => app.stream(texts).process(() => ({ process() {} }), { retry: {}, stores: [keyValueStore("seen")] }),
+    /Move the call that can fail to mapValues/,
+  ],
   "streams of two topologies": [(app) => app.stream(texts).merge(topology().stream(texts)), /different topologies/],
   "a store that the processor does not list": [
     (app) => app.stream(texts).process((context) => context.store(keyValueStore("seen")) && { process() {} }),
@@ -248,4 +252,28 @@ test("the description names operators, stores and topics, and the diagram keeps 
   assert.match(mermaid, /^flowchart TD\n/)
   assert.match(mermaid, /\("a#34;#93;#60;b#62;"\)/)
   assert.equal(mermaid.match(/-->/g)?.length, 6)
+})
+
+test("topics with their own codecs for keys can be merged and then joined", async () => {
+  const [one, other] = ["one", "other"].map((name) => topic(name, { key: json<number>(), value: string }))
+  const ids = Array.from({ length: 20 }, (_, id) => id)
+  for (const merged of [
+    (app: Topology) => app.stream([one!, other!]),
+    (app: Topology) => app.stream(one!).merge(app.stream(other!)),
+  ]) {
+    const app = topology()
+    app
+      .stream(numbers)
+      .selectKey((id) => id)
+      .join(merged(app).toTable(), (_, name) => name)
+      .selectKey(() => "")
+      .to(texts)
+    const driver = testTopology(app, { partitions: 4 })
+    for (const key of ids) await driver.send(key % 2 ? one! : other!, { key, value: "row" })
+    await driver.send(
+      numbers,
+      ids.map((value) => ({ value })),
+    )
+    assert.equal((await driver.read(texts)).length, ids.length)
+  }
 })

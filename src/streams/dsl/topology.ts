@@ -45,13 +45,14 @@ export class Topology {
       source?.topics.every(({ key, value }, index) => key === topics[index]?.key && value === topics[index].value)
     )
       return { ...known!, path }
+    const hasOneKeyCodec = topics.every(({ key }) => key === first.key)
     const flow = {
       graph: this.#graph,
       node: this.#graph.add(sourceNode(pathOf(path, "source"), topics, timestamp)),
       path,
-      key: topics.every(({ key }) => key === first.key) ? first.key : undefined,
+      key: hasOneKeyCodec ? first.key : undefined,
       value: topics.every(({ value }) => value === first.value) ? first.value : undefined,
-      isRekeyed: false,
+      isRekeyed: !hasOneKeyCodec,
     }
     this.#sources.set(names, flow)
     return flow

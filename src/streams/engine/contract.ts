@@ -29,6 +29,8 @@ export interface TaskHost {
   /** The restored bytes of a store of this task, or of a global table. */
   bytes(store: string): ByteStore
   wallMs(): number
+  /** With it, the task limits the time of `process` and of a flush. */
+  monotonicMs?(): number
   /** For the time limit of asynchronous functions. */
   after(delayMs: number, run: () => void): Timer
   /** Resolves after the pause before a function is called again. */
@@ -77,8 +79,9 @@ export interface RunningTask {
   /** Records that were added and not processed. */
   buffered(topic: string): number
   /**
-   * Processes up to `max` records in the order of their times, and returns their number. It stops early if
-   * asynchronous functions are at their limit, or if a topic has no buffered record and `waitsFor(topic)` is true.
+   * Processes up to `max` records in the order of their times, and returns their number. It stops early after some
+   * milliseconds, if asynchronous functions are at their limit, or if a topic has no buffered record and
+   * `waitsFor(topic)` is true.
    */
   process(max: number, waitsFor: (topic: string) => boolean): number
   /** Runs the work that is due by the wall clock. Returns the wall time of the next such work, or Infinity. */
@@ -86,9 +89,9 @@ export interface RunningTask {
   /**
    * Waits for asynchronous functions and sends all cached updates. Returns no promise if nothing had to be waited for.
    * `process` and `punctuate` must not be called until it has finished. Then the stores and the sent records are the
-   * result of exactly the records before `offsets()`.
+   * result of exactly the records before `offsets()`. `limited` runs the operators that continue after a wait.
    */
-  flush(): void | Promise<void>
+  flush(limited?: (run: () => void) => void): void | Promise<void>
   /**
    * Offsets of the topics from which a record was processed, now or before the restart. `position(topic)`: the next
    * offset of the consumer, which is committed if nothing is buffered, so that transaction markers do not count as lag.

@@ -7,6 +7,7 @@
  */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Timer } from "../../env/env.js"
+import { failureText, StreamsError } from "../errors.js"
 import { isThenable } from "../stores/store-codec.js"
 import type { Message, Step } from "./step.js"
 
@@ -39,6 +40,8 @@ export class OrderedCalls {
   /** The first call that has not started. */
   #waiting: Call | undefined
   #started = 0
+  /** Calls whose pause after a failure is over, each with the number of its next attempt. */
+  readonly #retries: (readonly [Call, number])[] = []
   #isClosed = false
 
   constructor(
@@ -52,6 +55,11 @@ export class OrderedCalls {
 
   get isEmpty(): boolean {
     return this.#first === undefined
+  }
+
+  /** Some calls have not started. */
+  get hasWaiting(): boolean {
+    return this.#waiting !== undefined
   }
 
   get isFull(): boolean {
@@ -94,7 +102,6 @@ export class OrderedCalls {
   }
 
   #attempt(call: Call, attempt: number): void {
-    this.step.task.timestamp = call.message.timestamp
     this.#watch(call, new Promise((resolve) => resolve(this.call(call.message))), attempt)
   }
 
@@ -108,25 +115,36 @@ export class OrderedCalls {
       call.timer?.cancel()
       if ("error" in outcome && retry !== undefined && attempt < retry.attempts) {
         const pause = task.host.pause(Math.min(retry.delayMs * 2 ** (attempt - 1), retry.delayMsMax))
-        void pause.then(() => this.#isClosed || this.#attempt(call, attempt + 1))
+        void pause.then(() => {
+          this.#retries.push([call, attempt + 1])
+          if (!this.#isClosed) task.settled()
+        })
         return
       }
       call.outcome = outcome
       if (call === this.#first) task.settled()
     }
     if (Number.isFinite(timeoutMs))
-      call.timer = task.host.after(timeoutMs, () =>
-        end({ error: new Error(`the function has not finished within ${timeoutMs} ms, its option \`timeout\``) }),
-      )
+      call.timer = task.host.after(timeoutMs, () => end({ error: this.#timedOut(call, timeoutMs) }))
     running.then(
       (result) => end({ result }),
       (error: unknown) => end({ error }),
     )
   }
 
+  #timedOut({ record }: Call, timeoutMs: number): Error {
+    const { node } = this.step
+    const error = new Error(`the function has not finished within ${timeoutMs} ms, its option \`timeout\``)
+    if ((node.stores?.().length ?? 0) === 0) return error
+    const failure = { kind: "process", operator: node.name, record, error } as const
+    const reason = "The record cannot be skipped, because the function may still change its stores"
+    return new StreamsError("FUNCTION_TIMED_OUT", `${failureText(failure)}. ${reason}`, error, failure)
+  }
+
   /** Passes on the results that are next in order, and starts waiting calls. Errors: StreamsError. */
   advance(): void {
     const { step } = this
+    for (const [call, attempt] of this.#retries.splice(0)) step.resume(call.record, () => this.#attempt(call, attempt))
     while (this.#first?.outcome !== undefined) {
       const { message, record, outcome, next } = this.#first
       this.#first = next

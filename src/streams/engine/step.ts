@@ -52,7 +52,6 @@ export class Step {
       step.counts.received++
       step.counts.lastTimestamp = sent.timestamp
       task.step = step
-      task.timestamp = sent.timestamp
       try {
         process(sent)
       } catch (error) {

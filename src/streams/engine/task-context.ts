@@ -1,7 +1,8 @@
 /** What the operators of one task share: stores, times, caches, timers, and the record in work. */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
+import { murmur2 } from "../../client/murmur2.js"
 import { bytesOf } from "../binary.js"
-import type { ErrorPolicy, Failure } from "../errors.js"
+import { type ErrorPolicy, type Failure, TopologyError } from "../errors.js"
 import type { StoreSpec } from "../plan/graph.js"
 import type { Subtopology } from "../plan/plan.js"
 import { accessWithoutTask, type LoggedStore, type StoreAccess } from "../stores/logged-store.js"
@@ -23,11 +24,16 @@ export interface Schedule {
   run(time: number): void
 }
 
+/** As many as fit into the metadata of an offset. */
+const ownTimesMax = 140
+const isOwn = (name: string): boolean => name.startsWith("#")
+
 export class TaskContext {
-  /** The record of the source topic, the operator and the time of the message that are in work. */
+  /** The record of the source topic and the operator that are in work. */
   record: ConsumerRecord | undefined
   step: Step | undefined
-  timestamp = -1
+  /** By store: the time of the record that a processor with this store works on. */
+  readonly writeTimes = new Map<string, number>()
   streamTime: number
   /** False between a flush and the next work, and after the task is closed. */
   isWritable = true
@@ -39,7 +45,7 @@ export class TaskContext {
   readonly schedules = { stream: [] as Schedule[], wall: [] as Schedule[] }
   /** Called with the stream time when it advances without records. */
   readonly idleListeners: { readonly step: Step; advance(time: number): void }[] = []
-  readonly times = new Map<string, SavedTime>()
+  readonly #times = new Map<string, SavedTime>()
   readonly stores = new Map<StoreSpec, LoggedStore>()
   /** Names of stores whose operator sends a result for a record also if the store already contains that record. */
   readonly repeatingStores = new Set<string>()
@@ -57,9 +63,25 @@ export class TaskContext {
     this.streamTime = committed.streamTime
   }
 
+  /** It is saved under a hash of its name, because the metadata of an offset is small. Errors: TopologyError. */
   time(name: string): SavedTime {
-    if (!this.times.has(name)) this.times.set(name, { value: this.committed.times.get(name) ?? -1 })
-    return this.times.get(name)!
+    const time = this.javaTime(`#${(murmur2(Buffer.from(name)) >>> 0).toString(36)}`)
+    if ([...this.#times.keys()].filter(isOwn).length <= ownTimesMax) return time
+    throw new TopologyError(
+      `a sub-topology has more than ${ownTimesMax} windows, joins, buffers and schedules. Divide it with repartition()`,
+    )
+  }
+
+  /** A time that Kafka Streams saves under this name. It is left out if there is no room. */
+  javaTime(name: string): SavedTime {
+    if (!this.#times.has(name)) this.#times.set(name, { value: this.committed.times.get(name) ?? -1 })
+    return this.#times.get(name)!
+  }
+
+  /** The times for a commit, the most important first. */
+  get savedTimes(): Map<string, number> {
+    const times = [...this.#times].flatMap(([name, { value }]) => (value < 0 ? [] : [[name, value] as const]))
+    return new Map([...times.filter(([name]) => isOwn(name)), ...times.filter(([name]) => !isOwn(name))])
   }
 
   store<Store>(spec: StoreSpec<Store>): Store {
@@ -77,7 +99,7 @@ export class TaskContext {
       committedTime: this.committed.streamTime,
       writeTime: () => {
         if (!this.isWritable) throw new Error(`the store ${name} can change only until its processor has finished`)
-        return this.timestamp < 0 ? host.wallMs() : this.timestamp
+        return this.writeTimes.get(name) ?? host.wallMs()
       },
       log: (key, value, timestamp, headers) => {
         if (topic === undefined) return

@@ -17,7 +17,7 @@ import {
   tumbling,
 } from "../index.js"
 import { MemoryStore } from "../state/memory-store.js"
-import type { OutputRecord, TaskOffset } from "./contract.js"
+import type { OutputRecord } from "./contract.js"
 import { OperatorCounts } from "./counts.js"
 import { Task } from "./task.js"
 
@@ -27,7 +27,7 @@ const output = topic("out", { key: string, value: string })
 const turn = () => new Promise((resolve) => setImmediate(resolve))
 
 /** A task whose records are added without a commit in between. */
-function taskOf(app: Topology, cacheBytes = 0, committed: TaskOffset[] = []) {
+function taskOf(app: Topology, cacheBytes = 0, clock?: { ms: number }) {
   const plan = app.plan("app")
   const sent: OutputRecord[] = []
   const stores = new Map(plan.subtopologies[0]!.stores.map(({ name }) => [name, new MemoryStore()]))
@@ -35,7 +35,8 @@ function taskOf(app: Topology, cacheBytes = 0, committed: TaskOffset[] = []) {
     send: (record: OutputRecord) => void sent.push(record),
     partitionCount: () => 1,
     bytes: (name: string) => stores.get(name)!,
-    wallMs: () => 0,
+    wallMs: () => clock?.ms ?? 0,
+    ...(clock && { monotonicMs: () => clock.ms }),
     after: () => ({ cancel() {} }),
     pause: async () => {},
     wake() {},
@@ -49,7 +50,7 @@ function taskOf(app: Topology, cacheBytes = 0, committed: TaskOffset[] = []) {
     idleTimeoutMs: undefined,
     futureMsMax: Number.POSITIVE_INFINITY,
   } as const
-  const task = new Task(plan, plan.subtopologies[0]!, 0, host, options, committed)
+  const task = new Task(plan, plan.subtopologies[0]!, 0, host, options, [])
   const offsets = new Map<string, bigint>()
   const add = (name: string, ...records: (readonly [key: string, value: string, timestamp: number])[]) =>
     task.add(
@@ -213,6 +214,92 @@ test("an outer join whose sides wait for different times reads each held record 
   process()
   assert.equal(values().length, 999)
   assert.ok(reads <= 4000, `${reads} reads`)
+})
+
+for (const [emit, retention, windows] of [
+  ["changes", undefined, 20],
+  ["final", "1d", 19],
+] as const)
+  test(`a join of cached windowed tables that emit ${emit} has a result for each window of a backlog`, () => {
+    const app = topology()
+    const counts = (source: typeof input) =>
+      app.stream(source).groupByKey().windowedBy(tumbling(10, { emit })).count({ retention })
+    counts(input)
+      .join(counts(rows), (left, right) => `${left}/${right}`)
+      .toStream()
+      .selectKey(() => "")
+      .to(output)
+    const { task, add, values, process } = taskOf(app, 1 << 20)
+    for (const name of ["in", "rows"])
+      add(name, ...Array.from({ length: 20 }, (_, index) => ["k", "", 10 * index] as const))
+    process()
+    task.flush()
+    assert.ok(values().length >= windows && values().every((value) => value === "1/1"), String(values()))
+  })
+
+test("with slow functions, a task processes few records at a time, and its cache holds few updates", () => {
+  const clock = { ms: 0 }
+  const slowly = () => String((clock.ms += 50))
+  const direct = topology()
+  direct.stream(input).mapValues(slowly)
+  const cached = topology()
+  cached.stream(input).groupByKey().count().toStream().mapValues(slowly)
+  for (const app of [direct, cached]) {
+    const { task, add, process } = taskOf(app, 10 << 20, clock)
+    add("in", ...Array.from({ length: 2000 }, (_, index) => [`k${index}`, "", 1] as const))
+    while (task.buffered("in") > 0) {
+      const startMs = clock.ms
+      process()
+      task.flush()
+      assert.ok(clock.ms - startMs <= 2000, `${clock.ms - startMs} ms until a commit`)
+    }
+  }
+})
+
+test("with fast functions, the cache grows to its size", () => {
+  const app = topology()
+  app.stream(input).groupByKey().count().mapValues(String).to(output)
+  const { add, values, process } = taskOf(app, 10 << 20, { ms: 0 })
+  add("in", ...Array.from({ length: 50_000 }, (_, index) => [`k${index % 1000}`, "", 1] as const))
+  process()
+  assert.ok(values().length < 2000, `${values().length} updates`)
+})
+
+test("a schedule of the wall clock runs during a backlog of asynchronous calls", async () => {
+  const clock = { ms: 0 }
+  const app = topology()
+  app
+    .stream(input)
+    .mapValues(async (value) => value)
+    .processValues(() => ({ process() {}, schedules: [{ every: 100, clock: "wall", run: () => ({ value: "tick" }) }] }))
+    .to(output)
+  const { task, add, values, process } = taskOf(app, 0, clock)
+  add("in", ...Array.from({ length: 1000 }, () => ["k", "", 1] as const))
+  for (; clock.ms <= 300; clock.ms += 50) {
+    process()
+    task.punctuate()
+    await turn()
+  }
+  assert.deepEqual([values().length, task.buffered("in") > 0], [3, true])
+})
+
+test("operators that continue after an asynchronous function, and its retries, run within the time limit of a flush", async () => {
+  let isLimited = false
+  const seen: boolean[] = []
+  const app = topology()
+  app
+    .stream(input)
+    .mapValues(async () => (seen.push(isLimited) === 1 ? fail() : ""), { retry: {} })
+    .forEach(() => void seen.push(isLimited))
+  const { task, add, process } = taskOf(app)
+  add("in", ["k", "", 1])
+  process()
+  await task.flush((run) => {
+    isLimited = true
+    run()
+    isLimited = false
+  })
+  assert.deepEqual(seen, [false, true, true])
 })
 
 type Texts = Stream<string | null, string | null>
@@ -432,4 +519,66 @@ test("a join with grace meets the version of the table that arrives after the re
     (await driver.read(output)).map(({ value }) => value),
     ["xlate"],
   )
+})
+
+test("a processor with stores that does not finish stops the application, whatever onError says", async () => {
+  const options = { stores: [keyValueStore("kept")], timeout: 1 }
+  const hanging = (stream: Texts) =>
+    stream.processValues<string>(() => ({ process: () => new Promise(() => {}) }), options)
+  await assert.rejects(driverOf(hanging, { onError: "skip" }).send("k", "v"), /may still change its stores/)
+})
+
+test("a write after an await has the time of its own record", async () => {
+  const store = keyValueStore<string, string>("kept")
+  const app = topology()
+  app
+    .stream(input)
+    .process(() => ({ process: () => [10, 20].map((timestamp) => ({ key: `at ${timestamp}`, value: "", timestamp })) }))
+    .process(
+      (context) => ({
+        async process({ key }) {
+          await turn()
+          context.store(store).put(key, "")
+        },
+      }),
+      { stores: [store] },
+    )
+  const driver = testTopology(app)
+  await driver.send(input, { value: "" })
+  assert.deepEqual(
+    [...driver.store(store).range()].map(({ timestamp }) => timestamp),
+    [10, 20],
+  )
+})
+
+test("no final result is sent again after a restart, also with many operators that have long names", async () => {
+  const app = topology()
+  const grouped = app.stream(input).groupByKey()
+  for (let index = 0; index < 100; index++)
+    grouped
+      .windowedBy(tumbling(10, { emit: "final" }))
+      .count({ retention: "1h", store: `${"long-".repeat(20)}${index}` })
+      .toStream()
+      .map((_, { key }) => ({ key, value: "" }))
+      .to(output)
+  const driver = testTopology(app)
+  await driver.send(
+    input,
+    [1, 15].map((timestamp) => ({ key: "k", value: "", timestamp })),
+  )
+  await driver.restart()
+  await driver.send(input, { key: "k", value: "", timestamp: 16 })
+  assert.equal((await driver.read(output)).length, 100)
+})
+
+test("a foreign-key join of rows whose bytes differ at each read comes to an end", async () => {
+  let reads = 0
+  const app = topology()
+  const left = app.table(input).mapValues((key) => ({ key, read: reads++ }))
+  left.join(app.table(rows), () => "", { on: ({ key }) => key }).to(output)
+  const driver = testTopology(app)
+  await driver.send(rows, { key: "right", value: "" })
+  await driver.send(input, { key: "left", value: "right" })
+  await driver.send(rows, { key: "right", value: null })
+  assert.ok(reads < 20, `${reads} reads`)
 })

@@ -6,6 +6,7 @@
  */
 import { type GraphNode, internalName } from "../plan/graph.js"
 import type { Plan, Subtopology } from "../plan/plan.js"
+import { CacheLimit } from "./cache-limit.js"
 import { decodeCommitMetadata, encodeCommitMetadata } from "./commit-metadata.js"
 import type { RunningTask, TaskHost, TaskOffset, TaskOptions } from "./contract.js"
 import type { OrderedCalls } from "./ordered-calls.js"
@@ -16,6 +17,8 @@ import { type Schedule, TaskContext } from "./task-context.js"
 
 /** While a task is idle, its stream time advances at least this often. */
 const idleStepMsMax = 1000
+/** `process` takes no further record after this time. */
+const processMsMax = 10
 
 /** Whether the order of this operator's results and other records matters. */
 const meetsOthers = (step: Step, seen = new Set<Step>()): boolean =>
@@ -29,6 +32,7 @@ export class Task implements RunningTask {
   readonly #context: TaskContext
   readonly #queues: SourceQueue[] = []
   readonly #orderedCalls: readonly OrderedCalls[]
+  readonly #cacheLimit = new CacheLimit()
   #lastSource: Step | undefined
   /** Wall time and stream time when the task last had records. */
   #busy: { readonly wallMs: number; readonly streamTime: number }
@@ -103,11 +107,12 @@ export class Task implements RunningTask {
   process(max: number, waitsFor: (topic: string) => boolean): number {
     const context = this.#context
     const wallMs = this.host.wallMs()
-    const cacheBytes = this.options.cacheBytes()
+    const endMs = this.#nowMs() + processMsMax
     context.isWritable = true
     let count = 0
     this.#advanceCalls()
-    while (count < max && this.#punctuateStreamTime()) {
+    const mayStart = this.#runDue(context.schedules.wall, wallMs)
+    while (mayStart && count < max && this.#punctuateStreamTime()) {
       const queue = this.#nextQueue(wallMs + this.options.futureMsMax, waitsFor)
       if (queue === undefined || !this.#accepts(queue.step)) break
       const next = queue.head(0)!
@@ -116,14 +121,26 @@ export class Task implements RunningTask {
       this.#lastSource = queue.step
       queue.step.counts.lastTimestamp = next.timestamp
       queue.step.forward(next)
-      if (context.cachedBytes > cacheBytes) this.#flushCaches()
+      this.#flushIfFull()
       count++
+      if (this.#nowMs() >= endMs) break
     }
     this.#punctuateStreamTime()
     if (count > 0 || (this.options.idleTimeoutMs !== undefined && this.#hasInput(waitsFor)))
       this.#busy = { wallMs, streamTime: context.streamTime }
     this.#endWork()
     return count
+  }
+
+  #nowMs(): number {
+    return this.host.monotonicMs?.() ?? 0
+  }
+
+  #flushIfFull(): void {
+    const { cachedBytes } = this.#context
+    if (cachedBytes === 0) return
+    const isTooSlow = this.host.monotonicMs !== undefined && cachedBytes > this.#cacheLimit.bytes
+    if (isTooSlow || cachedBytes > this.options.cacheBytes()) this.#flushCaches()
   }
 
   #hasInput(waitsFor: (topic: string) => boolean): boolean {
@@ -164,6 +181,11 @@ export class Task implements RunningTask {
 
   #advanceCalls(): void {
     for (const calls of this.#context.calls) calls.advance()
+    this.#measureFlush()
+  }
+
+  #measureFlush(): void {
+    if (!this.#context.calls.some((calls) => calls.hasWaiting)) this.#cacheLimit.finished(this.#nowMs())
   }
 
   /** Returns false if a schedule is due, but must wait for asynchronous functions. */
@@ -173,7 +195,6 @@ export class Task implements RunningTask {
       if (this.#hasCalls()) return false
       const due = Math.max(0, next.value)
       next.value = due + (Math.floor((time - due) / intervalMs) + 1) * intervalMs
-      this.#context.timestamp = time
       step.resume(undefined, () => run(time))
     }
     return true
@@ -190,7 +211,7 @@ export class Task implements RunningTask {
     context.isWritable = true
     const isDone = this.#runDue(context.schedules.wall, wallMs)
     const idleAt = this.#advanceIfIdle(wallMs)
-    if (context.cachedBytes > this.options.cacheBytes()) this.#flushCaches()
+    this.#flushIfFull()
     this.#endWork()
     // The end of the running functions wakes the host.
     if (!isDone) return Number.POSITIVE_INFINITY
@@ -215,11 +236,15 @@ export class Task implements RunningTask {
   }
 
   #flushCaches(): void {
-    for (const flush of this.#context.caches) flush()
-    this.#context.cachedBytes = 0
+    const context = this.#context
+    this.#cacheLimit.started(context.cachedBytes, this.#nowMs())
+    for (const flush of context.caches) flush()
+    context.cachedBytes = 0
+    for (const store of context.stores.values()) store.flushed()
+    this.#measureFlush()
   }
 
-  flush(): void | Promise<void> {
+  flush(limited = (run: () => void): void => run()): void | Promise<void> {
     const context = this.#context
     context.isWritable = true
     this.#advanceCalls()
@@ -230,15 +255,16 @@ export class Task implements RunningTask {
         this.#resume = resolve
       }).then(() => {
         this.#resume = undefined
-        return context.isWritable ? this.flush() : undefined
+        let rest: void | Promise<void> | undefined
+        if (context.isWritable) limited(() => (rest = this.flush(limited)))
+        return rest
       })
     for (const store of context.stores.values()) store.expire()
     context.isWritable = false
   }
 
   offsets(position: (topic: string) => bigint | undefined): TaskOffset[] {
-    const saved = [...this.#context.times].filter(([, { value }]) => value >= 0)
-    const times = new Map(saved.map(([name, { value }]) => [name, value]))
+    const times = this.#context.savedTimes
     return this.#queues.flatMap(({ topic, time, offsetAfterLast, firstBufferedOffset }) => {
       if (offsetAfterLast === undefined) return []
       const offset = firstBufferedOffset ?? position(topic) ?? offsetAfterLast

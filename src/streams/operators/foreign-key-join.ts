@@ -23,8 +23,15 @@ export interface ForeignKeyJoin {
   readonly isLeft: boolean
   readonly left: { readonly keys: BinaryCodec; readonly values: BinaryCodec }
   readonly right: { readonly keys: BinaryCodec; readonly values: BinaryCodec }
-  /** By left task: sends a subscription that is always answered. Returns false if the row has no foreign key. */
-  readonly askAgain: WeakMap<TaskContext, (row: Message) => boolean>
+  /** By left task. */
+  readonly askAgain: WeakMap<TaskContext, SecondQuestions>
+}
+
+interface SecondQuestions {
+  /** Left keys that were asked for since their last update. A row whose bytes differ each time is asked for once. */
+  readonly asked: Set<Binary>
+  /** Sends a subscription that is always answered. Returns false if the row has no foreign key. */
+  ask(row: Message): boolean
 }
 
 /** The value of a message to the response topic. */
@@ -64,14 +71,19 @@ export function subscribe(step: Step, { foreignKey, isLeft, left, right, askAgai
       step.forward(message(to, head + hash + left.keys.encode(key) + int32(step.task.partition), timestamp, headers))
     }
   }
-  askAgain.set(step.task, (row) => {
-    const to = foreignKeyOf(row.value, row.key)
-    if (to !== null) step.resume(step.task.record, () => sender(row)(to, Instruction.subscribeAndAnswer))
-    return to !== null
+  const asked = new Set<Binary>()
+  askAgain.set(step.task, {
+    asked,
+    ask: (row) => {
+      const to = foreignKeyOf(row.value, row.key)
+      if (to !== null) step.resume(step.task.record, () => sender(row)(to, Instruction.subscribeAndAnswer))
+      return to !== null
+    },
   })
   return (update) => {
     const { key, value, old, isLatest } = update
     if (!isLatest) return step.counts.drop("older version")
+    if (asked.size > 0) asked.delete(left.keys.encode(key))
     if (value === null && old === null) return
     const [before, after] = [foreignKeyOf(old, key), foreignKeyOf(value, key)]
     const send = sender(update)
@@ -123,12 +135,15 @@ export function resolve(step: Step, join: ForeignKeyJoin, lookup: Lookup): Proce
     const valueAt = bytes.charCodeAt(0) & withoutHash ? 1 : 1 + hashBytes
     const row = lookup(key)
     const hash = row === undefined ? "" : murmur3(left.values.encode(row.value))
+    const { asked, ask } = askAgain.get(step.task)!
     if (hash !== bytes.slice(1, valueAt)) {
       step.counts.drop("outdated answer")
-      if (isLeft || bytes.length > valueAt) return
-      const isAsked = row !== undefined && askAgain.get(step.task)!(message(key, row.value, row.timestamp, headers))
-      return isAsked ? undefined : step.forward(message(key, null, timestamp, headers))
+      if (isLeft || bytes.length > valueAt || asked.has(keyBytes as Binary)) return
+      if (row !== undefined && ask(message(key, row.value, row.timestamp, headers))) asked.add(keyBytes as Binary)
+      else step.forward(message(key, null, timestamp, headers))
+      return
     }
+    asked.delete(keyBytes as Binary)
     const other = bytes.length === valueAt ? null : right.values.decode(bytes.slice(valueAt))
     const exists = row !== undefined && (other !== null || isLeft)
     step.forward(message(key, exists ? joiner(row.value, other, key) : null, timestamp, headers))

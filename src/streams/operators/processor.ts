@@ -78,7 +78,11 @@ export function runProcessor(
     },
   })
   const runs = new WeakMap<Message, Punctuation<unknown>>()
+  const workOn = ({ timestamp }: Message): void => {
+    for (const store of settings.stores) task.writeTimes.set(store.name, timestamp)
+  }
   const call = (cause: Message): unknown => {
+    workOn(cause)
     const punctuation = runs.get(cause)
     return punctuation === undefined ? processor.process(cause) : punctuation.run(cause.timestamp)
   }
@@ -86,10 +90,10 @@ export function runProcessor(
     if (result === undefined || result === null) return
     if (typeof result !== "object") throw new TypeError(`a processor returns records, not a ${typeof result}`)
     const outputs = (Symbol.iterator in result ? result : [result]) as Iterable<Partial<Output<unknown, unknown>>>
-    task.timestamp = cause.timestamp
+    workOn(cause)
     for (const { key, value, timestamp = cause.timestamp, headers = cause.headers } of outputs) {
       step.forward(message(settings.keepsKey ? cause.key : key, value, checkedTime(timestamp), headers))
-      task.timestamp = cause.timestamp
+      workOn(cause)
     }
   }
   const calls = new OrderedCalls(step, settings, call, emit)

@@ -59,7 +59,8 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     this.#logsRecordTime = spec.kind === "session"
     if (spec.kind === "versioned" || step.task.options.cacheBytes() === 0) return
     this.#cache = new Map()
-    this.store.cached = this.#cache
+    // Final results are sent from the store, not from the cache.
+    this.store.cached = output.isSilent ? new Map() : this.#cache
     step.task.caches.push(() => this.#flush())
   }
 

@@ -26,7 +26,7 @@ export function windowedProcessors(
 ): Processor[] {
   const { task, counts } = step
   // Java saves the close time under the name of the store.
-  const sentUntil = isFinal ? task.time(storeName) : undefined
+  const sentUntil = isFinal ? task.javaTime(storeName) : undefined
   const sendClosed = (closeTime: number, headers: Message["headers"]): void => {
     if (sentUntil === undefined || closeTime <= sentUntil.value) return
     const from = sentUntil.value < 0 ? 0 : sentUntil.value - closedAfterMs + 1
@@ -38,6 +38,7 @@ export function windowedProcessors(
   }
   return adders.map((add, index) => {
     const time = task.time(`${storeName}#${isFinal ? 0 : index}`)
+    if (sentUntil !== undefined && time.value >= 0) sentUntil.value = Math.max(sentUntil.value, time.value - graceMs)
     const advance = (to: number, headers: Message["headers"]): void => {
       time.value = Math.max(time.value, to)
       sendClosed(time.value - graceMs, headers)

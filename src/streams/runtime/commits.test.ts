@@ -3,6 +3,7 @@ import { test } from "node:test"
 import { endTxn } from "../../protocol/messages/end-txn.js"
 import { produce } from "../../protocol/messages/produce.js"
 import { txnOffsetCommit } from "../../protocol/messages/txn-offset-commit.js"
+import { string, topic, topology } from "../index.js"
 import { StreamsCore } from "./core.js"
 import { inAppWorld } from "./fixtures/app-world.js"
 import { copy, wordCount } from "./fixtures/topologies.js"
@@ -130,4 +131,19 @@ test("closing commits the work of the last interval", () =>
     await ran
     assert.deepEqual(await committed(), [2n])
     await assert.rejects(app.start(), { code: "CLOSED" })
+  }))
+
+test("a transaction that has timed out because of a slow function gets enough time in its second attempt", () =>
+  inAppWorld({ topics }, async (t) => {
+    const app = topology()
+    const slowly = (line: string | null) =>
+      new Promise<string | null>((resolve) =>
+        t.broker.world.at(line === "slow" ? 100_000 : 0, "call", () => resolve(line)),
+      )
+    const codecs = { key: string, value: string }
+    app.stream(topic("lines", codecs)).mapValues(slowly, { timeout: "2m" }).to(topic("copies", codecs))
+    await t.send(...["quick", "slow"].map((value) => ({ topic: "lines", partition: 0, value })))
+    await t.start("a", app)
+    await t.broker.passTime(210_000)
+    assert.deepEqual(await t.values("copies"), ["quick", "slow"])
   }))

@@ -124,7 +124,7 @@ export class Output {
     const openMs = this.env.clock.monotonicMs() - (this.#firstSentMs ?? Number.POSITIVE_INFINITY)
     // Slow functions need longer transactions.
     if (openMs > this.#transactionTimeoutMs)
-      this.#transactionTimeoutMs = Math.min(2 * this.#transactionTimeoutMs, transactionTimeoutMsMax)
+      this.#transactionTimeoutMs = Math.min(Math.ceil(2 * openMs), transactionTimeoutMsMax)
     const { client, transactionalId, topics } = this
     await this.#closeProducer()
     if (this.#isEnded) throw new ClosedError("the application")

@@ -7,6 +7,7 @@ import { inBackground } from "../../client/background.js"
 import { ClientError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Timer } from "../../env/env.js"
+import type { RunningTask } from "../engine/contract.js"
 import { recordText, StreamsError } from "../errors.js"
 import { isFinal, Retries } from "./retries.js"
 import type { SlotParts, TaskSlot } from "./task-slot.js"
@@ -244,7 +245,7 @@ export class TaskLoop {
   #limited(run: () => void): void {
     const { env, settings } = this.parts
     if (env.runWithin === undefined) run()
-    if (env.runWithin?.(settings.functionTimeoutMs + sliceMs, run) !== false) return
+    if (env.runWithin?.(settings.functionTimeoutMs + 2 * sliceMs, run) !== false) return
     const { operator = `of task ${this.#working?.name}`, record } = this.#working?.task?.activity ?? {}
     // The work may have ended in the middle of a write, so these stores must not be saved.
     void this.#working?.state.close({ keep: false })
@@ -257,21 +258,33 @@ export class TaskLoop {
     )
   }
 
+  /** The time limit of functions starts again after each slice. */
+  async #flush(running: readonly { readonly slot: TaskSlot; readonly task: RunningTask }[]): Promise<void> {
+    const { clock } = this.parts.env
+    const flushes: (void | Promise<void>)[] = []
+    while (flushes.length < running.length)
+      this.#limited(() => {
+        const endMs = clock.monotonicMs() + sliceMs
+        do {
+          const { slot, task } = running[flushes.length]!
+          this.#working = slot
+          const flushed = task.flush((run) => {
+            this.#working = slot
+            this.#limited(run)
+          })
+          // A later task may throw before this one is awaited.
+          flushed?.catch(() => {})
+          flushes.push(flushed)
+        } while (flushes.length < running.length && clock.monotonicMs() < endMs)
+      })
+    await Promise.all(flushes)
+  }
+
   async #commit(): Promise<void> {
     const { env, output, group } = this.parts
     if (this.#problem !== undefined) return
     const running = [...this.#slots].flatMap((slot) => (slot.task === undefined ? [] : { slot, task: slot.task }))
-    const flushes: (void | Promise<void>)[] = []
-    this.#limited(() => {
-      for (const { slot, task } of running) {
-        this.#working = slot
-        const flushed = task.flush()
-        // A later task may throw before this one is awaited.
-        flushed?.catch(() => {})
-        flushes.push(flushed)
-      }
-    })
-    await Promise.all(flushes)
+    await this.#flush(running)
     if (this.#isEnded) return
     this.#isDirty = false
     const offsets = running.map(({ slot, task }) => slot.offsets(task))

@@ -183,6 +183,7 @@ export class StreamThread {
       host: {
         partitionCount: (topic) => topics.partitionCount(topic),
         wallMs: () => env.clock.wallMs(),
+        monotonicMs: () => env.clock.monotonicMs(),
         after: (delayMs, run) => env.timers.after(delayMs, run),
         pause: (delayMs) => new Promise((resolve) => env.timers.after(delayMs, resolve)),
         wake: () => loop.woken(),

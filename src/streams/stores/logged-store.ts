@@ -108,6 +108,9 @@ export abstract class LoggedStore {
     this.write(this.idOfLogKey(binaryOfBytes(key)), value === null ? null : binaryOfBytes(value), timestamp)
   }
 
+  /** All caches of the task are empty. */
+  flushed(): void {}
+
   /** Removes a bounded number of entries whose retention is over. It is called at each commit. */
   expire(): void {}
 

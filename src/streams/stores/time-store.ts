@@ -36,6 +36,7 @@ export const layoutForRestore = (layout: TimeLayout): TimeLayout => ({
 
 export abstract class TimeStore extends LoggedStore {
   #newest = -1
+  #keptAtFlush: number
   #writes = 0
 
   constructor(
@@ -49,11 +50,21 @@ export abstract class TimeStore extends LoggedStore {
       this.#newest = Math.min(int64At(id, 1), access.committedTime)
       break
     }
+    this.#keptAtFlush = this.keptFrom
   }
 
   /** The oldest time whose entries are complete. */
   get keptFrom(): number {
     return Math.max(0, this.#newest - this.layout.keptMs + 1)
+  }
+
+  /** Entries before this time may be removed. A cached update of another table may still be joined with later ones. */
+  get expiredBefore(): number {
+    return this.cached === undefined ? this.keptFrom : this.#keptAtFlush
+  }
+
+  override flushed(): void {
+    this.#keptAtFlush = this.keptFrom
   }
 
   protected idAt(time: number, key: Binary, suffix: Binary): Binary {
@@ -93,7 +104,7 @@ export abstract class TimeStore extends LoggedStore {
   override expire(): void {
     const { bytes } = this.access
     let left = 4 * writesPerExpiry
-    for (const [id] of bytes.range("D", `D${int64(this.keptFrom)}`)) {
+    for (const [id] of bytes.range("D", `D${int64(this.expiredBefore)}`)) {
       bytes.delete(id)
       if (this.layout.hasIndex) bytes.delete(this.#indexOf(id))
       if (--left === 0) return

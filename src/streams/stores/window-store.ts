@@ -53,7 +53,7 @@ export abstract class WindowedValues extends TimeStore implements WindowReader<u
 
   protected override rowAt(id: Binary, row: Binary | undefined): Row | undefined {
     const time = int64At(id, 1)
-    return row === undefined || time < this.keptFrom
+    return row === undefined || time < this.expiredBefore
       ? undefined
       : { value: this.values.decode(rowValue(row)), timestamp: this.timestampOf({ id, time, row }) }
   }
