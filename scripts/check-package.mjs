@@ -49,6 +49,17 @@ const driver = testTopology(app)
 await driver.send(visits, [{ value: "/" }, { value: "/" }])
 const count: number | undefined = driver.store(counts).get({ key: "/", start: 0, end: 60_000 })
 assert.equal(count, 2)
+export function joins(): void {
+  const [stream, table, global] = [app.stream(visits), app.table(visits), app.globalTable(visits)]
+  const both = (left: string | null, right: string | null) => \`\${left}\${right}\`
+  table.join(table, both).leftJoin(table, both, { on: (value) => value }).outerJoin(table, both)
+  stream.join(stream, both, { within: 1 }).leftJoin(table, both).join(global, both).outerJoin(stream, both, { within: 1 })
+  stream.groupByKey().cogroup(() => 0, (sum) => sum + 1).cogroup(stream.groupByKey(), (sum) => sum + 1).aggregate()
+  // @ts-expect-error: a join of streams needs a window.
+  stream.join(stream, both)
+  // @ts-expect-error: the keys have different types.
+  stream.join(app.table(topic("ids", { key: long, value: string })), both)
+}
 export const run = (): Promise<void> => new Streams(app, { applicationId: "visits" }).run()
 `
 

@@ -176,6 +176,17 @@ test("mistakes in the text and in records have their messages and exit codes", a
   })
 })
 
+test("a CREATE whose joined topics have different numbers of partitions creates nothing", async () => {
+  await client.admin().createTopics([
+    { name: "narrow", partitions: 1 },
+    { name: "wide", partitions: 2 },
+  ])
+  const join = "CREATE STREAM pairs AS SELECT * FROM narrow a JOIN wide b WITHIN 1 MINUTE ON a.ROWKEY = b.ROWKEY"
+  const { code, err } = await broker.run(["query", join])
+  assert.deepEqual([code, /PARTITIONS = n/.test(err)], [2, true], err)
+  assert.ok(!(await client.admin().listTopics()).some(({ name }) => name === "PAIRS"))
+})
+
 test("--schema reads values in the format of the schema registry", async () => {
   const file = join(broker.directory, "order.avsc")
   writeFileSync(file, JSON.stringify({ type: "record", name: "Order", fields: [{ name: "total", type: "int" }] }))

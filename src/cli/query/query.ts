@@ -1,6 +1,7 @@
 /** `ottla query`: runs the statements of a SQL text. */
 import { createHash } from "node:crypto"
 import { getHeapStatistics } from "node:v8"
+import { configureTopics } from "../../assignment/streams-topology.js"
 import type { Position } from "../../client/admin/positions.js"
 import type { ListedTopic } from "../../client/admin/topics.js"
 import { thrownText } from "../../client/thrown-text.js"
@@ -8,6 +9,7 @@ import { prepareCompression } from "../../protocol/compression/compression.js"
 import { Topology } from "../../streams/dsl/topology.js"
 import { type ErrorDecision, type Failure, recordText } from "../../streams/errors.js"
 import { StreamsCore } from "../../streams/runtime/core.js"
+import type { Definition } from "../../streams/sql/definitions.js"
 import { SqlError } from "../../streams/sql/errors.js"
 import { LocalQuery } from "../../streams/sql/local-query.js"
 import { parse } from "../../streams/sql/parser.js"
@@ -61,6 +63,17 @@ function checkOrder({ created, shown }: Program, flags: QueryFlags): void {
   if (flags.from !== undefined && shown.length === 0) throw new UsageError("--from needs a SELECT without CREATE")
 }
 
+function checkPartitions(
+  statement: Program["created"][number]["statement"],
+  topology: Topology,
+  partitionsOf: (topic: string) => number | undefined,
+): void {
+  const topics = configureTopics(topology.plan("query").subtopologies, partitionsOf)
+  if (topics.status !== "incorrectlyPartitioned") return
+  const remedy = "Copy one source with CREATE ... WITH (PARTITIONS = n) AS SELECT, and join the copy"
+  throw new SqlError(statement.name, `${topics.detail.replace(/\.$/, "")}. ${remedy}`)
+}
+
 class Run {
   printed = 0
   skipped = 0
@@ -79,14 +92,26 @@ class Run {
   }
 
   /** Creates topics and saves definitions. Returns the applications of the queries that write topics. */
-  async create({ created, dropped, shown }: Program, topics: readonly ListedTopic[]): Promise<StreamsCore[]> {
+  async create(
+    { created, dropped, shown }: Program,
+    topics: readonly ListedTopic[],
+    saved: readonly Definition[],
+  ): Promise<StreamsCore[]> {
     const { session } = this
     const known = new Map<string, Pick<ListedTopic, "topicId" | "partitions">>(topics.map((each) => [each.name, each]))
     const isSaved = shown.length === 0 || created.some(({ query }) => query)
     const entries = new Map<string, Entry | null>(dropped.map((name) => [name, null]))
     const applications: StreamsCore[] = []
+    const continued = new Set(saved.map(({ name }) => name).filter((name) => !dropped.includes(name)))
     for (const { statement, definition, query, replicas, partitions: given } of created) {
       const { name, topic, isTable, window } = definition
+      const topology = new Topology()
+      query?.build(new Sources(topology, {}, this.decodeSchema))
+      if (query !== undefined) checkPartitions(statement, topology, (source) => known.get(source)?.partitions)
+      if (query !== undefined && known.has(topic) && !continued.has(name))
+        session.say(
+          `note: the topic ${topic} exists. Its records stay, and are wrong if another query has written them`,
+        )
       if (!known.has(topic)) {
         const partitions = given ?? known.get(query!.sources[0]!.topic)!.partitions
         const configs = isTable ? { "cleanup.policy": window === undefined ? "compact" : "compact,delete" } : {}
@@ -99,8 +124,6 @@ class Run {
         throw new SqlError(statement.properties.get("PARTITIONS")!, `the topic ${topic} has ${partitions} partitions`)
       if (isSaved) entries.set(name, { definition, topicId })
       if (query === undefined) continue
-      const topology = new Topology()
-      query.build(new Sources(topology, {}, this.decodeSchema))
       // Offsets and state belong to one query and one topic.
       const hash = createHash("sha256").update(`${topicId} ${definition.query}`).digest("hex").slice(0, 8)
       const applicationId = `ottla-sql-${safeName(name)}-${hash}`
@@ -168,7 +191,7 @@ async function runText(session: Session, flags: QueryFlags, sql: string | undefi
   const definitions = await savedDefinitions(session, topics, signal)
   const program = compileProgram(statements, { topics: topics.map(({ name }) => name), definitions, decodeSchema })
   checkOrder(program, flags)
-  const applications = await run.create(program, topics)
+  const applications = await run.create(program, topics, definitions)
   const stop = (): void => run.stopping.abort()
   whenAskedToStop(stop)
   const showAll = async (): Promise<void> => {

@@ -92,6 +92,8 @@ export class TestDriver {
       idleTimeoutMs,
       futureMsMax,
     }
+    if (onError === "deadLetter" && deadLetterTopic === undefined)
+      throw new ConfigError('onError: "deadLetter" needs the option deadLetterTopic')
     this.#now = Number(options.now ?? 0)
     this.#plan = topology.plan(options.applicationId ?? "app")
     const given = (topic: string): number =>
@@ -159,6 +161,17 @@ export class TestDriver {
     return (
       this.#running.some(({ task }) => task.topics.includes(topic)) ||
       this.#globalWriters.some((each) => each.topic === topic)
+    )
+  }
+
+  #mayWrite(topic: string): boolean {
+    const { subtopologies, deadLetterTopics } = this.#plan
+    if (topic === this.#options.deadLetterTopic || deadLetterTopics.includes(topic)) return true
+    return subtopologies.some(
+      ({ sinkTopics, stores, nodes }) =>
+        sinkTopics.includes(topic) ||
+        stores.some(({ changelog }) => changelog === topic) ||
+        nodes.some(({ sink }) => sink !== undefined && sink.topic === undefined),
     )
   }
 
@@ -266,7 +279,10 @@ export class TestDriver {
   read(topic: string): Promise<ConsumerRecord[]>
   async read(topic: Topic<unknown, unknown> | string): Promise<TypedRecord<unknown, unknown>[]> {
     await this.#last.catch(() => {})
-    const log = this.#topics.get(typeof topic === "string" ? topic : topic.name)
+    const name = typeof topic === "string" ? topic : topic.name
+    if (!this.#mayWrite(name) && !this.#isRead(name))
+      throw new ConfigError(`the topology does not write the topic ${name}`)
+    const log = this.#topics.get(name)
     if (log === undefined) return []
     const records = log.records.slice(log.read)
     log.read = log.records.length

@@ -61,7 +61,7 @@ function checkedWindows(windows: Windows): Windows {
  * windows.
  */
 export class GroupedStream<K, V> {
-  constructor(/** @internal */ readonly grouping: Grouping) {}
+  constructor(readonly grouping: Grouping) {}
 
   count(options: TableOptions<K, number> = {}): Table<K, number, never> {
     return new Table(aggregateGroups([this.grouping], undefined, countCall(options)))

@@ -1,7 +1,7 @@
 /** A stream of records, and the operators on it. */
 import type { Codec } from "../../client/codecs.js"
 import type { Duration } from "../../client/duration.js"
-import { OrderedCalls } from "../engine/ordered-calls.js"
+import { type CallSettings, OrderedCalls } from "../engine/ordered-calls.js"
 import { type Message, message, type Step } from "../engine/step.js"
 import { TopologyError } from "../errors.js"
 import { type Joiner, type Mapper, synchronous } from "../operators/functions.js"
@@ -123,7 +123,14 @@ export class Stream<K, V> {
   /** Only for the type checker. */
   declare readonly types?: { readonly key: K; readonly value: V }
 
-  constructor(/** @internal */ readonly flow: Flow) {}
+  constructor(readonly flow: Flow) {}
+
+  #callSettings(options: CallOptions, concurrency: number): CallSettings {
+    const settings = callSettings(options, concurrency)
+    const topic = settings.retry?.deadLetterTopic
+    if (topic !== undefined) this.flow.graph.deadLetterTopics.add(topic)
+    return settings
+  }
 
   #each<NewK, NewV>(
     kind: string,
@@ -134,7 +141,7 @@ export class Stream<K, V> {
   ): Stream<NewK, NewV> {
     checkOptions(kind, options, callOptionNames)
     if (typeof call !== "function") throw new TopologyError(`${kind} needs a function`)
-    const settings = callSettings(options, defaultConcurrency)
+    const settings = this.#callSettings(options, defaultConcurrency)
     const run = (record: Message): unknown => call(record.value as V, record.key as K, record as StreamRecord<K, V>)
     const node = addNode(
       this.flow,
@@ -403,7 +410,11 @@ export class Stream<K, V> {
           "Move the call that can fail to mapValues",
       )
     const { flow } = this
-    const settings = { ...callSettings(options, 1), stores: options.stores ?? [], keepsKey: kind === "processValues" }
+    const settings = {
+      ...this.#callSettings(options, 1),
+      stores: options.stores ?? [],
+      keepsKey: kind === "processValues",
+    }
     const node = flow.graph.add({
       name: options.name ?? pathOf(flow.path, kind),
       kind,

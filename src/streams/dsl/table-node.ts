@@ -89,7 +89,7 @@ export function tableOfRecords(from: Upstream, name: string, options: AnyTableOp
     create: (step) => {
       const writer = isStored ? new TableWriter(step, spec, output) : undefined
       return (record) => {
-        if (record.key === null) step.counts.drop("null key")
+        if (record.key === null) step.drop("null key")
         else if (writer === undefined) step.forward(record)
         else writer.put(record, record.value)
       }

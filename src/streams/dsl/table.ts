@@ -37,7 +37,7 @@ export class Table<K, V, Deleted = null> {
   /** Only for the type checker. */
   declare readonly types?: { readonly key: K; readonly value: V; readonly deleted: Deleted }
 
-  constructor(/** @internal */ readonly table: TableNode) {}
+  constructor(readonly table: TableNode) {}
 
   /** A row that does not match is deleted in the result. */
   filter<Narrow extends V>(
@@ -165,7 +165,7 @@ export class GlobalTable<K, V> {
   declare readonly types?: { readonly key: K; readonly value: V }
 
   constructor(
-    /** @internal */ readonly graph: Graph,
-    /** @internal */ readonly store: StoreSpec<LoggedStore>,
+    readonly graph: Graph,
+    readonly store: StoreSpec<LoggedStore>,
   ) {}
 }

@@ -277,3 +277,16 @@ test("topics with their own codecs for keys can be merged and then joined", asyn
     assert.equal((await driver.read(texts)).length, ids.length)
   }
 })
+
+test("the test driver refuses a topic that the topology does not use, and dead letters without a topic", async () => {
+  const app = topology()
+  app
+    .stream(texts)
+    .mapValues(() => 1, { retry: { deadLetterTopic: "dead" } })
+    .to(numbers)
+  const driver = testTopology(app)
+  assert.deepEqual([await driver.read("numbers"), await driver.read("dead")], [[], []])
+  await assert.rejects(driver.read("nubmers"), /does not write the topic nubmers/)
+  await assert.rejects(driver.send(orders, { value: null }), /does not read the topic orders/)
+  assert.throws(() => testTopology(app, { onError: "deadLetter" }), /needs the option deadLetterTopic/)
+})

@@ -12,6 +12,8 @@ export type DropReason =
   | "skipped after an error"
   | "dead letter"
 
+export type DropCause = Failure | Pick<Failure, "operator" | "record">
+
 export class OperatorCounts {
   received = 0
   sent = 0
@@ -21,7 +23,8 @@ export class OperatorCounts {
   /** For windows: the largest distance by which a record was older than an earlier one. */
   latenessMsMax = 0
 
-  drop(reason: DropReason, _failure?: Failure): void {
+  /** With `_cause`, an application may write a warning. */
+  drop(reason: DropReason, _cause?: DropCause): void {
     this.dropped.set(reason, (this.dropped.get(reason) ?? 0) + 1)
   }
 }

@@ -66,7 +66,7 @@ export class SourceQueue {
       if (decoded instanceof Promise) return void this.#decodeAhead(decoded)
       const timed = decoded instanceof Refused ? decoded : this.decoder.timed(record, decoded, this.time, timeMax)
       step.counts.received++
-      if (timed === undefined) step.counts.drop("negative timestamp")
+      if (timed === undefined) step.drop("negative timestamp")
       else if (timed instanceof Refused) step.task.failed({ ...timed, operator: step.node.name, record }, step.counts)
       else return (this.#head = timed)
       this.#remove()

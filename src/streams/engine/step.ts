@@ -3,7 +3,7 @@ import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Header } from "../../client/producer/producer-batch.js"
 import type { Failure } from "../errors.js"
 import type { GraphNode } from "../plan/graph.js"
-import type { OperatorCounts } from "./counts.js"
+import type { DropReason, OperatorCounts } from "./counts.js"
 import type { TaskContext } from "./task-context.js"
 
 /** A record of a stream, or an update of a table. */
@@ -74,6 +74,11 @@ export class Step {
     }
     task.record = outerRecord
     task.step = outerStep
+  }
+
+  /** The operator does not use the record in work. */
+  drop(reason: DropReason): void {
+    this.counts.drop(reason, { operator: this.node.name, record: this.task.record })
   }
 
   /** Returns if the application continues without the record in work. */

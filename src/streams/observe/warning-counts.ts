@@ -1,28 +1,38 @@
-/** Counts the records of an operator, and warns about those that are skipped or become dead letters. */
+/** Counts the records of an operator, and warns about those that it drops. */
 import type { Env } from "../../env/env.js"
-import { type DropReason, OperatorCounts } from "../engine/counts.js"
-import { type Failure, failureText } from "../errors.js"
+import { type DropCause, type DropReason, OperatorCounts } from "../engine/counts.js"
+import { failureText, recordText } from "../errors.js"
 
-/** An operator writes at most one warning in this time. */
+/** An operator writes at most one warning per reason in this time. */
 export const warningIntervalMs = 10_000
 /** The message of an error may repeat a whole record. */
 const warningCharactersMax = 1_000
 
+/** Other records without an error are dropped on purpose. */
+const remedies: Partial<Record<DropReason, string>> = {
+  "null key": "it has no key. Produce it with one, or use selectKey or groupBy",
+  late: "its time is too old. A longer `grace` of the window, or a longer `versioned`, accepts it",
+  "negative timestamp": "the option `timestamp` has returned a negative time",
+}
+
 export class WarningCounts extends OperatorCounts {
-  #warnedMs = Number.NEGATIVE_INFINITY
+  readonly #warnedMs = new Map<DropReason, number>()
 
   constructor(private readonly env: Env) {
     super()
   }
 
-  override drop(reason: DropReason, failure?: Failure): void {
+  override drop(reason: DropReason, cause?: DropCause): void {
     super.drop(reason)
-    if (failure === undefined) return
+    if (cause === undefined || !("error" in cause || reason in remedies)) return
     const nowMs = this.env.clock.monotonicMs()
-    if (nowMs - this.#warnedMs < warningIntervalMs) return
-    this.#warnedMs = nowMs
+    if (nowMs - (this.#warnedMs.get(reason) ?? Number.NEGATIVE_INFINITY) < warningIntervalMs) return
+    this.#warnedMs.set(reason, nowMs)
     const outcome = reason === "dead letter" ? "becomes a dead letter" : "is skipped"
-    const message = `a record ${outcome}: ${failureText(failure)}`.slice(0, warningCharactersMax)
-    this.env.log.log("warn", message, { soFar: this.dropped.get(reason)! })
+    const message =
+      "error" in cause
+        ? `a record ${outcome}: ${failureText(cause)}`
+        : `the operator ${cause.operator} drops ${recordText(cause.record)}: ${remedies[reason]}`
+    this.env.log.log("warn", message.slice(0, warningCharactersMax), { soFar: this.dropped.get(reason)! })
   }
 }

@@ -8,7 +8,7 @@ export function aggregateStreams(step: Step, writer: TableWriter, aggregation: A
   const { store } = writer
   return aggregation.adders.map((add) => (record) => {
     const { key, value, timestamp } = record
-    if (key === null || value === null) return step.counts.drop(key === null ? "null key" : "null value")
+    if (key === null || value === null) return step.drop(key === null ? "null key" : "null value")
     const id = store.idOf(key)
     const row = store.read(id)
     const aggregate = added(aggregation, add, row === undefined ? null : store.values.decode(rowValue(row)), value, key)

@@ -43,7 +43,7 @@ class SlidingUpdate {
 
   /** `base`: the row with the other records of the window. It is that of a neighbour if the window is new. */
   #addTo(start: number, base: Binary | undefined, isNew: boolean): void {
-    if (start + this.sizeMs < this.closeTime || start < this.#store.keptFrom) return void this.step.counts.drop("late")
+    if (start + this.sizeMs < this.closeTime || start < this.#store.keptFrom) return void this.step.drop("late")
     const { timestamp } = this.record
     const value = this.add(base === undefined ? null : this.#store.values.decode(rowValue(base)))
     this.#write(start, isNew ? undefined : base, value, isNew ? timestamp : Math.max(timestamp, rowTime(base!)))
@@ -111,13 +111,11 @@ export function aggregateSlidingWindows(
   aggregation: Aggregation,
 ): Processor[] {
   const processors = windowedProcessors(step, writer.store, closing, aggregation, (record, add, closeTime) => {
-    if (record.timestamp + sizeMs < closeTime) return step.counts.drop("late")
+    if (record.timestamp + sizeMs < closeTime) return step.drop("late")
     const addRecord = (aggregate: unknown): unknown => added(aggregation, add, aggregate, record.value, record.key)
     const update = new SlidingUpdate(step, writer, sizeMs, record, closeTime, addRecord)
     if (record.timestamp < sizeMs) update.applyEarly()
     else update.apply()
   })
-  return processors.map(
-    (process) => (record) => (record.value === null ? step.counts.drop("null value") : process(record)),
-  )
+  return processors.map((process) => (record) => (record.value === null ? step.drop("null value") : process(record)))
 }

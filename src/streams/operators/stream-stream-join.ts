@@ -90,11 +90,11 @@ export function joinStreams(step: Step, { left, right, graceMs, held: heldSpec, 
     const [own, other] = [task.store(side.store), task.store(otherSide.store)]
     return ({ key, value, timestamp, headers }) => {
       time.value = Math.max(time.value, timestamp)
-      if (value === null) return counts.drop("null value")
+      if (value === null) return step.drop("null value")
       if (key === null)
         return side.isKept
           ? step.forward(message(key, join(isLeft, value, null, key), timestamp, headers))
-          : counts.drop("null key")
+          : step.drop("null key")
       const keyBytes = own.keys.encode(key)
       const valueBytes = own.values.encode(value)
       own.append(keyBytes, valueBytes, timestamp, headers)

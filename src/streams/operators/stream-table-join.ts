@@ -34,9 +34,9 @@ export function joinTable(step: Step, lookup: Lookup, { keyOf, joiner, isLeft, g
   const delayed = grace && delay(step, grace, (record) => join(record, record.key))
   return (record) => {
     delayed?.observe(record.timestamp)
-    if (record.value === null) return step.counts.drop("null value")
+    if (record.value === null) return step.drop("null value")
     const tableKey = keyOf(record.value, record.key)
-    if (tableKey === null && !isLeft) return step.counts.drop("null key")
+    if (tableKey === null && !isLeft) return step.drop("null key")
     if (delayed === undefined || tableKey === null) join(record, tableKey)
     else delayed.hold(record)
   }

@@ -37,8 +37,8 @@ export function joinTables(
   send: (update: Message) => void,
 ): Processor[] {
   return [true, false].map((isLeft) => ({ key, value, old, timestamp, headers, isLatest }) => {
-    if (key === null) return step.counts.drop("null key")
-    if (!isLatest) return step.counts.drop("older version")
+    if (key === null) return step.drop("null key")
+    if (!isLatest) return step.drop("older version")
     const row = (isLeft ? right : left)(key)
     const isKept = isLeft ? join.keepsLeft : join.keepsRight
     if (row === undefined && (!isKept || (value === null && old === null))) {

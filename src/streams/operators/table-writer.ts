@@ -83,7 +83,7 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     const { store, step } = this
     const encoded = value === null || value === undefined ? null : store.values.encode(value)
     const written = store.write(id, encoded, timestamp)
-    if (written === "refused") return void step.counts.drop("late")
+    if (written === "refused") return void step.drop("late")
     if (this.#cache !== undefined) return void this.#hold(this.#cache, cause, key, id, before, encoded, timestamp)
     store.log(id, encoded, encoded === null || this.#logsRecordTime ? cause.timestamp : timestamp)
     if (this.output.isSilent) return

@@ -24,7 +24,7 @@ export function aggregateTimeWindows(
     for (let start = first; start <= timestamp; start += advanceMs) {
       const end = start + sizeMs
       if (end <= closeTime || start < store.keptFrom) {
-        step.counts.drop("late")
+        step.drop("late")
         continue
       }
       const id = store.idIn(keyBytes, start)

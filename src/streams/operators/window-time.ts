@@ -45,7 +45,7 @@ export function windowedProcessors(
     }
     task.idleListeners.push({ step, advance: (to) => advance(to, noHeaders) })
     return (record) => {
-      if (record.key === null) return counts.drop("null key")
+      if (record.key === null) return step.drop("null key")
       // Closed windows are sent first: the record cannot change them, but its write may remove them.
       if (record.timestamp > time.value) advance(record.timestamp, record.headers)
       else counts.latenessMsMax = Math.max(counts.latenessMsMax, time.value - record.timestamp)

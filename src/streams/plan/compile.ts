@@ -113,5 +113,5 @@ export function compile(graph: Graph, applicationId: string): Plan {
     source,
     store: storePlan(store),
   }))
-  return { applicationId, subtopologies, globalTables }
+  return { applicationId, subtopologies, globalTables, deadLetterTopics: [...graph.deadLetterTopics] }
 }

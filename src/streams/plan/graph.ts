@@ -75,6 +75,8 @@ export class Graph {
   readonly globalTables: { readonly source: GraphNode; readonly store: StoreSpec }[] = []
   /** Nodes whose records with the same key must be in the same task. */
   readonly copartitioned: (readonly GraphNode[])[] = []
+  /** Of the option `retry`. */
+  readonly deadLetterTopics = new Set<string>()
   readonly #names = new Set<string>()
 
   /** A name that is in use gets a number. No state depends on the name of a node. */

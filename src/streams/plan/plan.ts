@@ -41,4 +41,6 @@ export interface Plan {
   readonly applicationId: string
   readonly subtopologies: readonly Subtopology[]
   readonly globalTables: readonly GlobalTablePlan[]
+  /** Of the option `retry` of operators. */
+  readonly deadLetterTopics: readonly string[]
 }

@@ -23,6 +23,7 @@ test("each mistake is reported at its word, with what was expected or the closes
   const cases: Record<string, RegExp> = {
     "SELECT ^pgae FROM s": /no column pgae. Did you mean PAGE\?/,
     "SELECT ^CUONT(*) FROM s": /Did you mean COUNT\?/,
+    "SELECT page, COUNT(*) AS c FROM visits GROUP BY page HAVING ^c > 1": /Repeat its expression/,
     "SELECT * FROM s ^WHER id = 1": /Did you mean WHERE\?/,
     "SELECT * FROM s WHERE^": /expected an expression, but the text ends/,
     "SELECT * FROM s WHERE page = ^'a": /not closed/,

@@ -49,7 +49,9 @@ function anyJson(text: string): Value {
     return JSON.parse(text) as Value
   } catch {
     throw new Error(
-      text.startsWith("\0") ? "it is not JSON. For the format of the schema registry, use --schema" : "it is not JSON",
+      text.startsWith("\0")
+        ? "it is not JSON. For the format of the schema registry use --schema, and for Java's numbers VALUE_FORMAT = 'KAFKA'"
+        : "it is not JSON",
     )
   }
 }

@@ -68,6 +68,8 @@ export class Grouping {
     if (index >= 0) return part(0, index, this.#keys[index]!)
     if (expression.kind !== "column") return undefined
     const { text } = expression.at
+    if (this.select.items.some((item) => "alias" in item && item.alias?.text.toUpperCase() === text.toUpperCase()))
+      throw new SqlError(expression.at, `${text} is the name of a result. Repeat its expression here`)
     throw new SqlError(
       expression.at,
       `${text} must be in GROUP BY, or in an aggregate such as LATEST_BY_OFFSET(${text})`,
