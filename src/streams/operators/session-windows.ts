@@ -20,7 +20,7 @@ export function aggregateSessions(
     const from = Math.max(timestamp - gapMs, store.keptFrom)
     const near = []
     for (const entry of store.ofKey(keyBytes, from, Number.POSITIVE_INFINITY)) {
-      const window = store.windowOf(entry.id, key)
+      const window = store.keyOf(entry.id, key)
       // The sessions of a key do not overlap, so all later ones start later.
       if (window.start > timestamp + gapMs) break
       near.push({ ...entry, window })

@@ -17,23 +17,19 @@ export interface TableOutput {
   readonly isSilent?: boolean
 }
 
+/** It keeps neither the record nor its key, because both may refer to the memory of a whole fetch response. */
 interface CachedUpdate {
-  readonly key: unknown
   /** The row at the last flush. */
   readonly before: Binary | undefined
   readonly value: Binary | null
   readonly timestamp: number
-  readonly cause: Cause
-  /** The flush that is in progress has reached it. */
-  isSent: boolean
-}
-
-/** A cache must not keep a record itself, because it refers to the memory of a whole fetch response. */
-interface Cause {
+  /** Of the record that has caused the update. */
+  readonly causeTime: number
   readonly topic: string | undefined
   readonly offset: bigint | undefined
-  readonly timestamp: number
   readonly headers: readonly Header[]
+  /** The flush that is in progress has reached it. */
+  isSent: boolean
 }
 
 /** Memory of a cached update beside its bytes. */
@@ -84,7 +80,7 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     const encoded = value === null || value === undefined ? null : store.values.encode(value)
     const written = store.write(id, encoded, timestamp)
     if (written === "refused") return void step.drop("late")
-    if (this.#cache !== undefined) return void this.#hold(this.#cache, cause, key, id, before, encoded, timestamp)
+    if (this.#cache !== undefined) return void this.#hold(this.#cache, cause, id, before, encoded, timestamp)
     store.log(id, encoded, encoded === null || this.#logsRecordTime ? cause.timestamp : timestamp)
     if (this.output.isSilent) return
     step.forward(message(key, value, timestamp, cause.headers, this.#old(before), written === "latest"))
@@ -98,7 +94,6 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
   #hold(
     cache: Map<Binary, CachedUpdate>,
     { timestamp: causeTime, headers }: Message,
-    key: unknown,
     id: Binary,
     before: Binary | undefined,
     value: Binary | null,
@@ -112,17 +107,14 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     task.cachedBytes += (value?.length ?? 0) - (earlier?.value?.length ?? 0)
     for (const header of headers) task.cachedBytes += updateBytes + (header.value?.length ?? 0)
     cache.set(id, {
-      key,
       before: earlier === undefined ? before : earlier.before,
       value,
       timestamp,
       isSent: false,
-      cause: {
-        topic: task.record?.topic,
-        offset: task.record?.offset,
-        timestamp: causeTime,
-        headers: headers.length === 0 ? noHeaders : headers.map(copied),
-      },
+      causeTime,
+      topic: task.record?.topic,
+      offset: task.record?.offset,
+      headers: headers.length === 0 ? noHeaders : headers.map(copied),
     })
   }
 
@@ -132,18 +124,17 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     const cache = this.#cache!
     if (cache.size === 0) return
     for (const [id, update] of cache) {
-      const { key, before, value, timestamp, cause } = update
+      const { before, value, timestamp, causeTime, topic, offset, headers } = update
       update.isSent = true
       if (before === undefined && value === null) continue
-      store.log(id, value, value === null || this.#logsRecordTime ? cause.timestamp : timestamp)
+      store.log(id, value, value === null || this.#logsRecordTime ? causeTime : timestamp)
       if (this.output.isSilent || step.edges.length === 0) continue
-      const { topic, offset } = cause
       const record =
         topic === undefined || offset === undefined
           ? undefined
-          : { topic, partition, offset, timestamp: cause.timestamp, key: null, value: null, headers: noHeaders }
+          : { topic, partition, offset, timestamp: causeTime, key: null, value: null, headers: noHeaders }
       const decoded = value === null ? null : store.values.decode(value)
-      step.resume(record, () => step.forward(message(key, decoded, timestamp, cause.headers, this.#old(before))))
+      step.resume(record, () => step.forward(message(store.keyOf(id), decoded, timestamp, headers, this.#old(before))))
     }
     cache.clear()
   }

@@ -33,7 +33,7 @@ export function windowedProcessors(
     sentUntil.value = closeTime
     for (const entry of store.between(from, closeTime - closedAfterMs)) {
       const value = store.values.decode(rowValue(entry.row))
-      step.forward(message(store.windowOf(entry.id), value, store.timestampOf(entry), headers))
+      step.forward(message(store.keyOf(entry.id), value, store.timestampOf(entry), headers))
     }
   }
   return adders.map((add, index) => {

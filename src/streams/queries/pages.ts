@@ -68,7 +68,7 @@ export function pageCodec(store: StorePlan) {
     keys,
     encode: ({ key, value, timestamp }: Entry): PageEntry => [empty.idOf(key), empty.values.encode(value), timestamp],
     decode: ([id, value, timestamp]: PageEntry): Entry => ({
-      key: hasWindows(store) ? empty.windowOf(id) : keys.decode(id.slice(1)),
+      key: hasWindows(store) ? empty.keyOf(id) : keys.decode(id.slice(1)),
       value: empty.values.decode(value),
       timestamp,
     }),

@@ -52,6 +52,10 @@ export class KeyValues<K = unknown, V = unknown> extends LoggedStore implements 
     return rows + this.keys.encode(key)
   }
 
+  keyOf(id: Binary): K {
+    return this.keys.decode(id.slice(1)) as K
+  }
+
   protected logKeyOf(id: Binary): Binary {
     return id.slice(1)
   }
@@ -82,7 +86,7 @@ export class KeyValues<K = unknown, V = unknown> extends LoggedStore implements 
     if (start >= end) return
     for (const [id, row] of this.access.bytes.range(start, end, reverse))
       yield {
-        key: this.keys.decode(id.slice(1)) as K,
+        key: this.keyOf(id),
         value: this.values.decode(rowValue(row)) as V,
         timestamp: rowTime(row),
       }

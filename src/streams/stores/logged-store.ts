@@ -59,6 +59,8 @@ export abstract class LoggedStore {
 
   abstract idOf(key: unknown): Binary
 
+  abstract keyOf(id: Binary): unknown
+
   protected abstract logKeyOf(id: Binary): Binary
 
   protected abstract idOfLogKey(logKey: Binary): Binary

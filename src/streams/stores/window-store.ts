@@ -43,7 +43,7 @@ export interface SessionStore<K, V> extends WindowReader<K, V> {
 }
 
 export abstract class WindowedValues extends TimeStore implements WindowReader<unknown, unknown> {
-  abstract windowOf(id: Binary, key?: unknown): Windowed<unknown>
+  abstract override keyOf(id: Binary, key?: unknown): Windowed<unknown>
 
   protected abstract matching(key: Binary | undefined, from: number, to: number, reverse: boolean): Iterable<TimeEntry>
 
@@ -76,7 +76,7 @@ export abstract class WindowedValues extends TimeStore implements WindowReader<u
   ): Iterable<StoreEntry<Windowed<unknown>, unknown>> {
     for (const entry of this.matching(key, Math.max(from, this.keptFrom), to, reverse))
       yield {
-        key: this.windowOf(entry.id),
+        key: this.keyOf(entry.id),
         value: this.values.decode(rowValue(entry.row)),
         timestamp: this.timestampOf(entry),
       }
@@ -104,7 +104,7 @@ export class Windows extends WindowedValues implements WindowStore<unknown, unkn
     return this.idAt(start, key, "\0\0\0\0")
   }
 
-  windowOf(id: Binary, key: unknown = this.keys.decode(this.keyIn(id))): Windowed<unknown> {
+  keyOf(id: Binary, key: unknown = this.keys.decode(this.keyIn(id))): Windowed<unknown> {
     const start = int64At(id, 1)
     return { key, start, end: Math.min(start + this.sizeMs, endOfTime) }
   }
@@ -140,7 +140,7 @@ export class Sessions extends WindowedValues implements SessionStore<unknown, un
     return this.idAt(end, key, int64(start))
   }
 
-  windowOf(id: Binary, key: unknown = this.keys.decode(this.keyIn(id))): Windowed<unknown> {
+  keyOf(id: Binary, key: unknown = this.keys.decode(this.keyIn(id))): Windowed<unknown> {
     return { key, start: int64At(id, id.length - 8), end: int64At(id, 1) }
   }
 
