@@ -1,8 +1,12 @@
 /** `ottla/streams`: stream processing with the results of Kafka Streams, for Ottla and every other Kafka. */
+import type { Abortable } from "../client/abort.js"
 import { ConfigError } from "../client/errors.js"
+import type { ClientLogger } from "../client/options.js"
+import { thrownText } from "../client/thrown-text.js"
 import type { LogLevel } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { loadLmdb } from "../env/node/lmdb.js"
+import { untilStopSignal } from "../env/node/stop-signals.js"
 import { isStartedThread, serveThread, startThread } from "../env/node/threads.js"
 import { TestDriver, type TestDriverOptions } from "./driver/test-driver.js"
 import type { Topology } from "./dsl/topology.js"
@@ -16,6 +20,8 @@ serveThread((port, loaded) =>
 
 /** An application that runs a topology with the brokers. Errors: ConfigError; TopologyError. */
 export class Streams extends StreamsCore {
+  readonly #logger: ClientLogger
+
   constructor(topology: Topology, options: StreamsOptions) {
     if (isStartedThread) throw new ConfigError("the module creates an application in a worker thread")
     const env = createNodeEnv({ native: false, timersKeepAlive: true })
@@ -25,6 +31,19 @@ export class Streams extends StreamsCore {
       startThread,
       serve: async (parts) => (await import("./http/server.js")).serve(parts),
     })
+    this.#logger = logger
+  }
+
+  /**
+   * Starts, and resolves when the application is closed. `signal` closes it. Without one, SIGINT and SIGTERM close it,
+   * and then end the process unless it has its own listener. Errors: whatever has stopped it.
+   */
+  override run(options: Abortable = {}): Promise<void> {
+    if (options.signal !== undefined) return super.run(options)
+    return untilStopSignal(
+      (signal) => super.run({ signal }),
+      (error) => this.#logger.error?.(`the application has stopped: ${thrownText(error)}`),
+    )
   }
 }
 

@@ -3,7 +3,7 @@ import type { Abortable } from "../../client/abort.js"
 import { deferred } from "../../client/consumer/group/waiting.js"
 import { ClosedError, ConfigError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
-import type { Env, StartThread } from "../../env/env.js"
+import type { Env, StartThread, Timer } from "../../env/env.js"
 import type { Topology } from "../dsl/topology.js"
 import type { OperatorCounts } from "../engine/counts.js"
 import type { Served, ServerParts } from "../http/server.js"
@@ -27,6 +27,9 @@ export interface Platform {
   readonly serve?: (parts: ServerParts) => Promise<Served>
 }
 
+/** The first assignment of a new member is often empty, and the next one follows soon. */
+const withoutTasksMs = 3_000
+
 export class StreamsCore implements AsyncDisposable {
   /** @internal */
   readonly plan: Plan
@@ -49,6 +52,7 @@ export class StreamsCore implements AsyncDisposable {
   readonly #ended = deferred()
   #isEnding = false
   #runs = 0
+  #tasksTimer: Timer | undefined
 
   /** Errors: ConfigError; TopologyError. */
   constructor(
@@ -192,6 +196,7 @@ export class StreamsCore implements AsyncDisposable {
   close(): Promise<void> {
     if (!this.#isEnding) {
       this.#isEnding = true
+      this.#tasksTimer?.cancel()
       this.#become("closing")
       // A function of the topology may have called this, and must return first.
       void Promise.resolve()
@@ -233,9 +238,22 @@ export class StreamsCore implements AsyncDisposable {
     const states = [this.#thread, ...this.#workers.all].map(({ state }) => state)
     const state = (["starting", "rebalancing", "restoring"] as const).find((each) => states.includes(each)) ?? "running"
     if (this.#isEnding || state === "starting") return
+    this.#tasksTimer ??= this.#thread.env.timers.after(withoutTasksMs, () => this.#explainNoTasks())
     this.#hasStarted = true
     this.#assigned.resolve()
     this.#become(state)
+  }
+
+  #explainNoTasks(): void {
+    const hasActive =
+      this.tasks.some(({ role }) => role === "active") ||
+      this.#workers.all.some(({ metrics }) => metrics?.tasks.some(({ state }) => state !== "standby"))
+    if (hasActive || this.plan.subtopologies.length === 0) return
+    this.#thread.env.log.log(
+      "info",
+      `this process has no active task yet, because other members of the group ${this.plan.applicationId} have them. ` +
+        "A process that was killed keeps its tasks until its session ends (sessionTimeoutMs)",
+    )
   }
 
   #failed(error: unknown): void {

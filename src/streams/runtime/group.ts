@@ -26,7 +26,7 @@ import { configureStreamsGroup } from "./group-settings.js"
 import type { Settings } from "./options.js"
 import type { ProcessId } from "./process-id.js"
 import { streamsMembership } from "./streams-protocol.js"
-import type { Topics } from "./topics.js"
+import { notAuthorized, type Topics } from "./topics.js"
 
 export interface GroupEvents {
   /** The member has its first assignment, which may be empty. It is called again for later ones. */
@@ -145,6 +145,10 @@ export class Group {
     if (code === "FENCED_INSTANCE_ID") {
       const copied = "another process of the application has a copy of this stateDir. Give each process its own folder"
       return this.events.failed(new StreamsError(code, copied, error))
+    }
+    if (code === "TOPIC_AUTHORIZATION_FAILED") {
+      const what = `one of the topics ${this.topics.all.join(", ")}`
+      return this.events.failed(notAuthorized(this.settings.applicationId, what, error))
     }
     const isStreams = this.protocol === "streams"
     const hasOtherProtocol = isStreams && (code === "GROUP_ID_NOT_FOUND" || code === "UNSUPPORTED_VERSION")

@@ -147,6 +147,7 @@ export function settingsOf(options: StreamsOptions) {
   refuseUnknownOptions("transactional producer", producer)
   for (const name of ["transactionalId", "acks", "idempotent"])
     if (name in producer) throw new ConfigError(`producer: ${name} follows from processingGuarantee. Omit it`)
+  for (const each of [options, producer]) refuseDurationTexts(each)
   const optional = (name: keyof StreamsOptions, min: number, max?: number): number | undefined =>
     options[name] === undefined ? undefined : limitOption(name, options[name] as number, 0, min, max)
   const client: ClientOptions = Object.fromEntries(
@@ -204,6 +205,15 @@ function refuseUnknown(options: StreamsOptions): void {
     const advice = closest === undefined ? `Its options are ${names.join(", ")}` : `Did you mean ${closest}?`
     throw new ConfigError(`${name}: a stream application has no such option. ${advice}`)
   }
+}
+
+/** Operators take texts such as "1s", so users try them here too. */
+function refuseDurationTexts(options: object): void {
+  for (const [name, value] of Object.entries(options))
+    if (typeof value === "string" && /Ms(Max)?$/.test(name))
+      throw new ConfigError(
+        `${name}: this option takes a number of milliseconds, not the text ${JSON.stringify(value)}`,
+      )
 }
 
 function choice<const T extends string>(name: string, value: T | undefined, allowed: readonly T[]): T | undefined {

@@ -1,5 +1,6 @@
 /** Decides whether and when work that could not be committed is tried again. */
 import { AuthenticationError, ClientError } from "../../client/errors.js"
+import { SchemaRegistryError } from "../../client/schema/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env } from "../../env/env.js"
 import { StreamsError } from "../errors.js"
@@ -9,10 +10,13 @@ const pauseMsMax = 1_000
 /** Longer than one attempt with the default time limits of the producer. */
 const attemptMsMax = 300_000
 
+export const isRegistryOutage = (error: unknown): error is StreamsError =>
+  error instanceof StreamsError && error.cause instanceof SchemaRegistryError && error.cause.retriable
+
 /** A repetition would end with the same error. */
 export const isFinal = (error: unknown): boolean =>
   !(error instanceof ClientError) ||
-  error instanceof StreamsError ||
+  (error instanceof StreamsError && !isRegistryOutage(error)) ||
   error instanceof AuthenticationError ||
   /AUTH|^TLS|^UNSUPPORTED|^INVALID_(CONFIG|TRANSACTION_TIMEOUT)|METADATA_TOO_LARGE/.test(error.code)
 
@@ -27,6 +31,7 @@ export class Retries {
   constructor(
     private readonly env: Env,
     private readonly taskTimeoutMs: number,
+    private readonly problem = "nothing could be committed",
   ) {}
 
   succeeded(): void {
@@ -41,7 +46,7 @@ export class Retries {
     if (this.#count++ === 0 || nowMs - this.#lastMs > Math.max(taskTimeoutMs, attemptMsMax)) this.#firstMs = nowMs
     this.#lastMs = nowMs
     if (nowMs - this.#firstMs >= taskTimeoutMs) {
-      const message = `nothing could be committed within taskTimeoutMs = ${taskTimeoutMs}`
+      const message = `${this.problem} within taskTimeoutMs = ${taskTimeoutMs}`
       throw new StreamsError("TIMED_OUT", `${message}: ${thrownText(error)}`, error)
     }
     if (this.#count === 1 || this.#isEnded) return
@@ -52,6 +57,23 @@ export class Retries {
         resolve()
       }
     })
+  }
+
+  /** Repeats work that has failed with this error, while the schema registry is not available. Errors: as `failed`. */
+  async untilRegistryAnswers(first: unknown, attempt: () => void | Promise<void>): Promise<void> {
+    this.succeeded()
+    for (let error = first; ; ) {
+      if (!isRegistryOutage(error)) throw error
+      if (error === first)
+        this.env.log.log("warn", `${this.problem}, and waits for the schema registry`, { error: thrownText(error) })
+      await this.failed(error)
+      if (this.#isEnded) throw error
+      try {
+        return await attempt()
+      } catch (next) {
+        error = next
+      }
+    }
   }
 
   end(): void {

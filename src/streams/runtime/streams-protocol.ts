@@ -7,12 +7,14 @@ import type { ResponseOf } from "../../protocol/message.js"
 import { StreamsStatus, streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.js"
 import { StreamsError } from "../errors.js"
 import { type AssignedTask, type ProtocolParts, roleOfTopic, type TaskId, topicOfRole } from "./group-protocol.js"
-import { missingSources, wrongPartitions } from "./topics.js"
+import { creationAdvice, missingSources, wrongPartitions } from "./topics.js"
 
 type Answer = ResponseOf<typeof streamsGroupHeartbeat>
 
 /** How long the group may report a problem with topics. The coordinator may be behind, or be creating them. */
 const problemMsMax = 30_000
+/** A problem that lasts for this time causes a warning. */
+const problemMsQuiet = 5_000
 /** A member that waits for its first tasks sends heartbeats after a fifth of the time that it has waited. */
 const waitingShare = 5
 const waitingIntervalMsMin = 10
@@ -57,6 +59,7 @@ class Heartbeats {
   /** When the member has joined. Undefined: it has got tasks since. */
   #waitsSinceMs: number | undefined
   #problemSinceMs: number | undefined
+  #hasWarned = false
   #status: NonNullable<Answer["status"]> = []
   #taskCount = 0
 
@@ -126,12 +129,19 @@ class Heartbeats {
     const problem = this.#status.find(({ statusCode }) => statusCode < StreamsStatus.ASSIGNMENT_DELAYED)
     if (problem === undefined) {
       this.#problemSinceMs = undefined
+      this.#hasWarned = false
       return
     }
     const { statusCode, statusDetail } = problem
     this.#problemSinceMs ??= nowMs
     const isFinal = statusCode === StreamsStatus.SHUTDOWN_APPLICATION || statusCode === StreamsStatus.STALE_TOPOLOGY
-    if (isFinal || nowMs - this.#problemSinceMs >= problemMsMax) this.parts.failed(errorOf(statusCode, statusDetail))
+    const lastedMs = nowMs - this.#problemSinceMs
+    if (isFinal || lastedMs >= problemMsMax) this.parts.failed(errorOf(statusCode, statusDetail))
+    else if (!this.#hasWarned && (lastedMs >= problemMsQuiet || statusDetail.includes("Unauthorized to CREATE"))) {
+      this.#hasWarned = true
+      const { message } = errorOf(statusCode, statusDetail)
+      this.parts.env.log.log("warn", `${message}. The application waits for at most ${problemMsMax} ms`)
+    }
   }
 }
 
@@ -144,7 +154,7 @@ function errorOf(statusCode: number, detail: string): StreamsError {
     case StreamsStatus.MISSING_INTERNAL_TOPICS:
       return new StreamsError(
         "MISSING_INTERNAL_TOPICS",
-        `internal topics were not created: ${detail} Check replicationFactor and the right to create topics`,
+        `internal topics were not created: ${detail} ${creationAdvice}`,
       )
     case StreamsStatus.STALE_TOPOLOGY:
       return new StreamsError("TOPOLOGY_CHANGED", `the group runs a newer topology: ${detail}`)

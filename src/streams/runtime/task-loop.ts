@@ -4,12 +4,13 @@
  * Invariant: no operator runs while a commit, a recovery or a change of tasks is in progress.
  */
 import { inBackground } from "../../client/background.js"
+import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { ClientError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Timer } from "../../env/env.js"
 import type { RunningTask } from "../engine/contract.js"
 import { recordText, StreamsError } from "../errors.js"
-import { isFinal, Retries } from "./retries.js"
+import { isFinal, isRegistryOutage, Retries } from "./retries.js"
 import type { SlotParts, TaskSlot } from "./task-slot.js"
 
 export interface LoopEvents {
@@ -42,6 +43,8 @@ export class TaskLoop {
   #hasGlobalTables = false
   /** Why the work since the last commit must be repeated. */
   #problem: unknown
+  /** The record that waits for the schema registry. Commits of other records do not end that wait. */
+  #waiting: ConsumerRecord | undefined
   /** The task whose operators are running. */
   #working: TaskSlot | undefined
   #isPaused = false
@@ -89,6 +92,7 @@ export class TaskLoop {
       else if (this.#isDirty) this.#problem ??= new ClientError("REMOVED", "the group has removed this member", true)
       for (const slot of slots) {
         this.#slots.delete(slot)
+        if (slot.partition === this.#waiting?.partition) this.#waiting = undefined
         slot.stop()
       }
     })
@@ -139,7 +143,8 @@ export class TaskLoop {
       try {
         this.#step()
       } catch (error) {
-        this.events.failed(error)
+        if (isRegistryOutage(error)) this.broken(error)
+        else this.events.failed(error)
       }
     })
   }
@@ -284,7 +289,13 @@ export class TaskLoop {
     const { env, output, group } = this.parts
     if (this.#problem !== undefined) return
     const running = [...this.#slots].flatMap((slot) => (slot.task === undefined ? [] : { slot, task: slot.task }))
-    await this.#flush(running)
+    try {
+      await this.#flush(running)
+    } catch (error) {
+      if (!isRegistryOutage(error)) throw error
+      this.#problem ??= error
+      return
+    }
     if (this.#isEnded) return
     this.#isDirty = false
     const offsets = running.map(({ slot, task }) => slot.offsets(task))
@@ -300,7 +311,11 @@ export class TaskLoop {
     if (this.#isEnded) return
     for (const [index, { slot }] of running.entries()) slot.committed(offsets[index]!)
     if (all.length === 0) return
-    this.#retries.succeeded()
+    const waiting = this.#waiting
+    const isPassed = ({ topic, partition, offset }: (typeof all)[number]) =>
+      topic === waiting?.topic && partition === waiting.partition && offset > waiting.offset
+    if (all.some(isPassed)) this.#waiting = undefined
+    if (this.#waiting === undefined) this.#retries.succeeded()
     this.commits.succeeded++
     this.commits.totalMs += env.clock.monotonicMs() - startMs
     // At least half of the interval is left for work, however long a commit takes.
@@ -315,7 +330,10 @@ export class TaskLoop {
     const problem = this.#problem
     if (isFinal(problem)) throw problem
     const message = "the work since the last commit is dropped, and the tasks continue at their committed offsets"
-    this.parts.env.log.log("warn", message, { error: thrownText(problem) })
+    const isOutage = isRegistryOutage(problem)
+    if (isOutage) this.#waiting = problem.failure?.record
+    const reason = isOutage ? "the schema registry is not available, so " : ""
+    this.parts.env.log.log("warn", reason + message, { error: thrownText(problem) })
     for (const slot of this.#slots) slot.stop()
     this.events.changed()
     await this.#retries.failed(problem)

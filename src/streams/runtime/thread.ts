@@ -22,6 +22,7 @@ import type { RestoreEvent, Settings, StreamsState } from "./options.js"
 import { Output } from "./output.js"
 import { type ProcessId, processIdIn } from "./process-id.js"
 import { handleRefusal } from "./refused-records.js"
+import { Retries } from "./retries.js"
 import { TaskLoop } from "./task-loop.js"
 import { TaskSet } from "./task-set.js"
 import type { SlotParts } from "./task-slot.js"
@@ -56,8 +57,11 @@ const partitionBytesMax = 1 << 20
 const fetchWaitMs = 250
 /** How often records of repartition topics are deleted, and new partitions are looked for. */
 const housekeepingMs = 30_000
-/** Time limit of the last commit. */
-const closingMs = 30_000
+/**
+ * Time limit of the last commit. Aborting and leaving take up to 5 seconds each, and Kubernetes kills a process 30
+ * seconds after SIGTERM.
+ */
+const closingMs = 12_000
 
 export class StreamThread {
   readonly counts = new Map<string, OperatorCounts>()
@@ -75,6 +79,8 @@ export class StreamThread {
   #starting: Promise<unknown> | undefined
   #housekeeping: Timer | undefined
   #unreachableSinceMs: number | undefined
+  #hasWarnedOfGrowth = false
+  readonly #globalRetries: Retries
   #hasFailed = false
   #isClosed = false
 
@@ -90,6 +96,7 @@ export class StreamThread {
     this.#client = new ClientCore(env, { ...client, allowAutoTopicCreation: false })
     this.env = this.#client.cluster.env
     this.#admin = this.#client.admin({ timeoutMs: Math.min(settings.taskTimeoutMs, 60_000) })
+    this.#globalRetries = new Retries(this.env, settings.taskTimeoutMs, "a global table could not be updated")
     this.topics = new Topics(this.env, this.#client.cluster, this.#admin, plan, settings)
   }
 
@@ -122,13 +129,14 @@ export class StreamThread {
   async #start(): Promise<void> {
     const { env, plan, settings, options } = this
     const { cluster } = this.#client
-    await this.topics.check()
+    await this.topics.check(options.index === 0)
     const features = await chooseFeatures(cluster, settings)
     if (this.#isClosed) return
     this.features = features
     const local = await openLocalState(env, cluster, plan, {
       ...{ ...settings.state, thread: options.index, isTransactional: features.isTransactional },
       ...{ loadLmdb: options.loadLmdb, onError: settings.onError, counts: this.#countsOf, failed: this.#fail },
+      retry: (error, attempt) => this.#globalRetries.untilRegistryAnswers(error, attempt),
     })
     this.#local = local
     const process = options.process ?? (await processIdIn(env, settings.state.directory, settings.applicationId))
@@ -202,10 +210,7 @@ export class StreamThread {
     const { env } = this
     const { cluster } = this.#client
     this.#housekeeping = env.timers.after(housekeepingMs, () => this.#keepHouse(parts, tasks))
-    const processed = tasks.processed
-    const notDeleted = (error: unknown) =>
-      env.log.log("debug", "processed records of repartition topics are not deleted yet", { error: thrownText(error) })
-    if (processed.length > 0) this.#admin.deleteRecords(processed).catch(notDeleted)
+    this.#deleteProcessed(tasks.processed)
     cluster.onRefreshed(() => {
       if (this.#isClosed) return
       this.#watchBrokers(cluster.failure)
@@ -214,6 +219,23 @@ export class StreamThread {
       tasks.keepHouse()
     })
     cluster.refresh()
+  }
+
+  #deleteProcessed(processed: TaskSet["processed"]): void {
+    if (processed.length === 0) return
+    const { log } = this.env
+    this.#admin.deleteRecords(processed).then(
+      (results) => {
+        const refused = results.find(({ error }) => error?.retriable === false)
+        if (refused === undefined || this.#hasWarnedOfGrowth || this.#isClosed) return
+        this.#hasWarnedOfGrowth = true
+        const problem = `processed records of ${refused.topic} cannot be deleted, so it grows without limit`
+        const advice = `Check that an ACL allows Delete on ${this.settings.applicationId}-*`
+        log.log("warn", `${problem}. ${advice}`, { error: thrownText(refused.error) })
+      },
+      (error: unknown) =>
+        log.log("debug", "processed records of repartition topics are not deleted yet", { error: thrownText(error) }),
+    )
   }
 
   #watchBrokers(failure: unknown): void {
@@ -244,6 +266,7 @@ export class StreamThread {
     this.#isClosed = true
     this.#housekeeping?.cancel()
     this.#loop?.end()
+    this.#globalRetries.end()
     this.topics.close()
     this.tasks?.close()
     const { parts } = this

@@ -16,6 +16,7 @@ import { Errors, errorByCode } from "../../protocol/errors.js"
 import { metadata } from "../../protocol/messages/metadata.js"
 import { StreamsError } from "../errors.js"
 import type { Plan } from "../plan/plan.js"
+import { checkChangelogs } from "./changelog-settings.js"
 import type { Settings } from "./options.js"
 import { refuseOrphans } from "./orphans.js"
 
@@ -25,6 +26,16 @@ const creationPauseMs = 50
 
 export const missingSources = (detail: string): StreamsError =>
   new StreamsError("MISSING_SOURCE_TOPICS", `${detail} Create them (ottla topic create NAME), or correct their names`)
+
+export const notAuthorized = (applicationId: string, what: string, cause?: unknown): StreamsError =>
+  new StreamsError(
+    "TOPIC_AUTHORIZATION_FAILED",
+    `the user is not authorized for ${what}. It needs ACLs that allow Read on source topics, Write on result ` +
+      `topics, and Read, Write, Create and Delete on ${applicationId}-*`,
+    cause,
+  )
+
+export const creationAdvice = "Check replicationFactor and the right to create topics"
 
 export const wrongPartitions = (detail: string): StreamsError =>
   new StreamsError(
@@ -87,12 +98,17 @@ export class Topics {
   }
 
   /** Errors: StreamsError if the application cannot run with the topics that exist; those of the admin client. */
-  async check(): Promise<void> {
+  async check(isFirstThread: boolean): Promise<void> {
     const existing = await this.#list()
+    await this.#refuseHidden(this.all.filter((topic) => !existing.has(topic)))
     const global = this.plan.globalTables.map(({ topic }) => topic).filter((topic) => !existing.has(topic))
     if (global.length > 0) throw missingSources(`Source topics ${global.join(", ")} are missing.`)
     this.#configure(existing)
     await refuseOrphans(this.admin, this.settings, [...existing.keys()], new Set(this.all))
+    const changelogs = this.subtopologies
+      .flatMap((each) => each.changelogTopics)
+      .filter(({ name }) => existing.has(name))
+    if (isFirstThread) await checkChangelogs(this.env, this.admin, this.settings.applicationId, changelogs)
     const absent = this.#sinks.filter((topic) => !existing.has(topic))
     const [missing] = absent.length === 0 ? [] : await this.missingOf(absent)
     if (missing !== undefined)
@@ -102,6 +118,25 @@ export class Topics {
       )
     // Only topics that exist: a missing one makes the cluster wait before its next request.
     for (const topic of this.all) if (existing.has(topic) || absent.includes(topic)) this.cluster.topic(topic)
+  }
+
+  #ask(topics: readonly string[], allowAutoTopicCreation: boolean) {
+    return this.cluster.askAny(metadata, {
+      topics: topics.map((name) => ({ topicId: zeroUuid, name })),
+      allowAutoTopicCreation,
+      includeClusterAuthorizedOperations: false,
+      includeTopicAuthorizedOperations: false,
+    })
+  }
+
+  /** A list omits the topics that the user may not describe. Only a request by name tells them from missing ones. */
+  async #refuseHidden(unlisted: readonly string[]): Promise<void> {
+    if (unlisted.length === 0) return
+    const { topics } = await this.#ask(unlisted, false)
+    const denied = topics.filter(({ errorCode }) => errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
+    if (denied.length === 0) return
+    const names = denied.map(({ name }) => name).join(", ")
+    throw notAuthorized(this.settings.applicationId, `the topics ${names}, which may also be missing`)
   }
 
   #configure(existing: ReadonlyMap<string, number>): Extract<ConfiguredTopics, { taskCounts: unknown }> {
@@ -118,7 +153,8 @@ export class Topics {
     for (const { name, error } of wanted.length === 0 ? [] : await this.admin.createTopics(wanted, limit)) {
       if (error === undefined || error.code === "TOPIC_ALREADY_EXISTS") continue
       if (error.retriable) throw error
-      throw new StreamsError("MISSING_INTERNAL_TOPICS", `the topic ${name} cannot be created: ${error.message}`, error)
+      const problem = `the topic ${name} cannot be created: ${error.message.replace(/\.$/, "")}`
+      throw new StreamsError("MISSING_INTERNAL_TOPICS", `${problem}. ${creationAdvice}`, error)
     }
     return taskCounts
   }
@@ -129,12 +165,7 @@ export class Topics {
     const { allowAutoTopicCreation = true } = this.settings.client
     const endMs = clock.monotonicMs() + (allowAutoTopicCreation ? creationMs : 0)
     for (;;) {
-      const answer = await this.cluster.askAny(metadata, {
-        topics: topics.map((name) => ({ topicId: zeroUuid, name })),
-        allowAutoTopicCreation,
-        includeClusterAuthorizedOperations: false,
-        includeTopicAuthorizedOperations: false,
-      })
+      const answer = await this.#ask(topics, allowAutoTopicCreation)
       const missing = answer.topics.filter(({ partitions }) => partitions.length === 0)
       const denied = missing.find(({ errorCode }) => errorCode === Errors.TOPIC_AUTHORIZATION_FAILED)
       if (denied !== undefined) throw new BrokerError(denied.errorCode, `topic ${denied.name}`)

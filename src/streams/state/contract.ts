@@ -24,6 +24,8 @@ export interface StateConfig {
 }
 
 export interface StateOptions extends StateConfig {
+  /** A record of a global table has failed. Resolves when a later attempt has applied it. Default: it rejects. */
+  readonly retry?: (error: unknown, attempt: () => void | Promise<void>) => Promise<void>
   /** Number of the thread in its process, from 0. Each thread has its own folder. */
   readonly thread: number
   /** Changelogs are written in transactions. */

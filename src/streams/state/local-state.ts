@@ -87,7 +87,8 @@ class ThreadState implements LocalState {
             onError: options.onError,
             counts: options.counts(table.source.name),
           })
-          return (record) => writer.apply(record)
+          const { retry = (error) => Promise.reject(error) } = options
+          return (record) => writer.apply(record)?.catch((error) => retry(error, () => writer.apply(record)))
         },
       })),
     )

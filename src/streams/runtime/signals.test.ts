@@ -1,0 +1,59 @@
+import assert from "node:assert/strict"
+import { spawn } from "node:child_process"
+import { once } from "node:events"
+import { test } from "node:test"
+import { Streams } from "../index.js"
+import { realBroker, until } from "../threads/fixtures/real-broker.js"
+import { copy } from "./fixtures/topologies.js"
+
+const urlOf = (path: string) => JSON.stringify(new URL(path, import.meta.url))
+
+/** Runs two applications in a process, and sends it the signal when both run. */
+async function stopped(bootstrap: string, signal: NodeJS.Signals, more = "") {
+  const program = `
+    import { Streams } from ${urlOf("../index.js")}
+    import { copy } from ${urlOf("./fixtures/topologies.js")}
+    let changed = () => {}
+    ${more}
+    const built = () => copy((line) => line, { lines: "visits", copies: "copies" })
+    const options = (applicationId) => ({
+      applicationId,
+      bootstrap: "${bootstrap}",
+      onStateChange: (state) => (console.log(applicationId, state), changed(state)),
+    })
+    await Promise.all(["a", "b"].map((id) => new Streams(built(), options(id)).run()))`
+  const child = spawn(process.execPath, ["--input-type=module", "-e", program], { timeout: 60_000, killSignal: 9 })
+  const ended = once(child, "close")
+  let out = ""
+  child.stdout.on("data", (text) => (out += text))
+  await until("both have started", () => out.includes("a running") && out.includes("b running"))
+  child.kill(signal)
+  return { end: await ended, closed: out.match(/closed/g)?.length ?? 0 }
+}
+
+test("a signal closes all applications, and then ends the process unless it has another listener", async () => {
+  await using broker = await realBroker()
+  const { bootstrap } = broker
+  assert.deepEqual(await stopped(bootstrap, "SIGINT"), { end: [null, "SIGINT"], closed: 2 })
+  const listener = 'process.once("SIGTERM", () => {})'
+  assert.deepEqual(await stopped(bootstrap, "SIGTERM", listener), { end: [0, null], closed: 2 })
+})
+
+test("a second signal ends the process at once", async () => {
+  await using broker = await realBroker()
+  const again = 'changed = (state) => state === "closing" && process.kill(process.pid, "SIGTERM")'
+  assert.deepEqual(await stopped(broker.bootstrap, "SIGINT", again), { end: [null, "SIGTERM"], closed: 0 })
+})
+
+test("run listens for signals only without a signal of its own, and only until its end", async () => {
+  await using broker = await realBroker()
+  const counts = () => ["SIGINT", "SIGTERM"].map((name) => process.listenerCount(name))
+  const before = counts()
+  for (const signal of [undefined, new AbortController().signal]) {
+    const app = new Streams(copy(String), { bootstrap: broker.bootstrap, applicationId: "app" })
+    const running = app.run(signal && { signal })
+    assert.deepEqual(counts(), signal ? before : before.map((count) => count + 1))
+    await Promise.all([app.close(), running])
+    assert.deepEqual(counts(), before)
+  }
+})
