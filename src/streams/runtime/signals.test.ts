@@ -8,25 +8,26 @@ import { copy } from "./fixtures/topologies.js"
 
 const urlOf = (path: string) => JSON.stringify(new URL(path, import.meta.url))
 
-/** Runs two applications in a process, and sends it the signal when both run. */
-async function stopped(bootstrap: string, signal: NodeJS.Signals, more = "") {
+/** Runs two applications in a process, and sends it the signal when both have printed `ready`. */
+async function stopped(bootstrap: string, signal: NodeJS.Signals, more = "", ready = "running") {
   const program = `
     import { Streams } from ${urlOf("../index.js")}
     import { copy } from ${urlOf("./fixtures/topologies.js")}
     let changed = () => {}
+    let map = (line) => line
     ${more}
-    const built = () => copy((line) => line, { lines: "visits", copies: "copies" })
+    const built = (id) => copy((line) => map(line, id), { lines: "visits", copies: "copies" })
     const options = (applicationId) => ({
       applicationId,
       bootstrap: "${bootstrap}",
       onStateChange: (state) => (console.log(applicationId, state), changed(state)),
     })
-    await Promise.all(["a", "b"].map((id) => new Streams(built(), options(id)).run()))`
+    await Promise.all(["a", "b"].map((id) => new Streams(built(id), options(id)).run()))`
   const child = spawn(process.execPath, ["--input-type=module", "-e", program], { timeout: 60_000, killSignal: 9 })
   const ended = once(child, "close")
   let out = ""
   child.stdout.on("data", (text) => (out += text))
-  await until("both have started", () => out.includes("a running") && out.includes("b running"))
+  await until("both have started", () => out.includes(`a ${ready}`) && out.includes(`b ${ready}`))
   child.kill(signal)
   return { end: await ended, closed: out.match(/closed/g)?.length ?? 0 }
 }
@@ -41,8 +42,12 @@ test("a signal closes all applications, and then ends the process unless it has 
 
 test("a second signal ends the process at once", async () => {
   await using broker = await realBroker()
-  const again = 'changed = (state) => state === "closing" && process.kill(process.pid, "SIGTERM")'
-  assert.deepEqual(await stopped(broker.bootstrap, "SIGINT", again), { end: [null, "SIGTERM"], closed: 0 })
+  await broker.produce("visits", { value: "one" })
+  // A close waits for the function, so it cannot end before the second signal arrives.
+  const again = `
+    map = (_, id) => new Promise(() => console.log(id, "waits"))
+    changed = (state) => state === "closing" && process.kill(process.pid, "SIGTERM")`
+  assert.deepEqual(await stopped(broker.bootstrap, "SIGINT", again, "waits"), { end: [null, "SIGTERM"], closed: 0 })
 })
 
 test("run listens for signals only without a signal of its own, and only until its end", async () => {
