@@ -8,6 +8,7 @@
  */
 import type { X509Certificate } from "node:crypto"
 import type { Uuid } from "../base/ids.js"
+import type { Objects } from "./objects.js"
 import type { Tls, TlsMaterial } from "./tls.js"
 
 export interface Env {
@@ -17,6 +18,8 @@ export interface Env {
   readonly network: Network
   readonly random: Random
   readonly log: Logger
+  /** Undefined in environments that run no broker. */
+  readonly objects?: Objects
   /** Undefined in the simulator. */
   readonly tls?: Tls
   /** Undefined in the simulator. */

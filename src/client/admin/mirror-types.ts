@@ -1,0 +1,104 @@
+/**
+ * Defines what can be done with mirrors, and what they report. Exact and translated mirrors have the same operations.
+ *
+ * A mirror belongs to its destination cluster. States and terms are those of Kafka's KIP-1279.
+ */
+export type MirrorMode = "exact" | "translated"
+
+/** The index is the number of the state in Kafka's protocol. */
+export const mirrorStates = [
+  "LOG_ALIGNMENT",
+  "EPOCH_FENCING",
+  "ULE_RECOVERY",
+  "MIRRORING",
+  "PAUSING",
+  "PAUSED",
+  "STOPPING",
+  "STOPPED",
+  "FAILED",
+] as const
+export type MirrorState = (typeof mirrorStates)[number]
+
+export interface MirrorDefinition {
+  readonly name: string
+  /** `bootstrap.servers` and the security settings of a Kafka client for the source, and the `mirror.*` settings. */
+  readonly settings: Readonly<Record<string, string>>
+}
+
+export interface MirrorSummary {
+  readonly name: string
+  readonly mode: MirrorMode
+  /** `bootstrap.servers` of the source. */
+  readonly source: string
+  readonly topics: number
+  readonly partitionsByState: Readonly<Partial<Record<MirrorState, number>>>
+}
+
+export interface MirroredPartition {
+  readonly partition: number
+  readonly state: MirrorState
+  /** The source's high watermark when it last answered. Null: unknown. */
+  readonly sourceOffset: number | null
+  /** The source's records below it are committed in the destination. Null: unknown. */
+  readonly mirroredOffset: number | null
+  /** What is lost if the source fails now. Null: unknown. */
+  readonly lagRecords: number | null
+  /** Time since the destination last had all records that the source had. Null: unknown. */
+  readonly lagMs: number | null
+  /** Why the partition has failed, does not advance, or lacks records. */
+  readonly problem: string | null
+}
+
+export interface MirroredTopic {
+  /** In the destination. */
+  readonly name: string
+  readonly sourceName: string
+  readonly partitions: readonly MirroredPartition[]
+}
+
+/** The copying of one kind of metadata. */
+export interface MirrorTask {
+  readonly task: "topics" | "settings" | "groups" | "acls"
+  /** Time since it last succeeded. Null: never. */
+  readonly sinceSuccessMs: number | null
+  readonly problem: string | null
+}
+
+export interface MirrorDescription extends MirrorSummary {
+  /** Without secrets. */
+  readonly settings: Readonly<Record<string, string>>
+  readonly mirroredTopics: readonly MirroredTopic[]
+  readonly tasks: readonly MirrorTask[]
+  /** Topics and groups that match and are not copied, or not up to date. */
+  readonly skipped: readonly { readonly kind: "topic" | "group"; readonly name: string; readonly reason: string }[]
+}
+
+export interface MirrorSelection {
+  /** Regular expressions that match whole names of the source's topics. Default: all topics of the mirror. */
+  readonly topics?: readonly string[] | undefined
+  /** How long to wait until all partitions have reached the new state. */
+  readonly timeoutMs?: number | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/** A change resolves when it has taken effect, with the state of the mirror then. It can be repeated. */
+export interface Mirrors {
+  /** Stores the definition. Nothing is copied before `start`. */
+  create(definition: MirrorDefinition): Promise<void>
+  /** Changes settings, such as a password. Null removes a setting. */
+  alter(name: string, settings: Readonly<Record<string, string | null>>): Promise<void>
+  /** Copies the topics that match, also those that are created later. Default: all that are not internal. */
+  start(name: string, selection?: MirrorSelection): Promise<MirrorDescription>
+  pause(name: string, selection?: MirrorSelection): Promise<MirrorDescription>
+  resume(name: string, selection?: MirrorSelection): Promise<MirrorDescription>
+  /** A planned move: waits until nothing is missing, copies the groups' offsets, and stops. It needs the source. */
+  promote(name: string, selection?: MirrorSelection): Promise<MirrorDescription>
+  /** Makes the topics ordinary ones with the records that they have. It works without the source. */
+  stop(name: string, selection?: MirrorSelection): Promise<MirrorDescription>
+  /** Tries failed partitions again. */
+  recover(name: string, selection?: MirrorSelection): Promise<MirrorDescription>
+  /** Removes a mirror whose topics are all stopped. The topics stay. */
+  delete(name: string): Promise<void>
+  list(): Promise<readonly MirrorSummary[]>
+  describe(name: string): Promise<MirrorDescription>
+}
