@@ -8,7 +8,7 @@
 export const layers: readonly (readonly string[])[] = [
   ["cli", "testing"],
   ["gateway", "node"],
-  ["console", "registry", "streams"],
+  ["console", "mirror", "registry", "streams"],
   ["http", "broker", "kafkajs"],
   ["coordinator", "client", "controller"],
   ["replication"],
