@@ -1,5 +1,5 @@
 /** ListTransactions: returns the transactional ids that this broker coordinates, with optional filters (KIP-664). */
-import { compileRegex } from "../../coordinator/group/consumer/regular-expressions.js"
+import { compileRegex } from "../../base/bounded-regex.js"
 import { statusNames } from "../../coordinator/transaction/transaction.js"
 import { Errors } from "../../protocol/errors.js"
 import { listTransactions } from "../../protocol/messages/list-transactions.js"

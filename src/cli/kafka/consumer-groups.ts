@@ -4,7 +4,7 @@
  * The tables are in `group-tables.ts`, the reset of offsets in `reset-offsets.ts`.
  */
 import type { Admin, ListedGroup, TopicPartition } from "../../client/index.js"
-import { compileRegex } from "../../coordinator/group/consumer/regular-expressions.js"
+import { compileRegex } from "../../base/bounded-regex.js"
 import { exitCodes } from "../errors.js"
 import { type LagRow, lagRows } from "../group/lag.js"
 import type { Session } from "../session.js"

@@ -32,7 +32,8 @@ import {
   refused,
 } from "./heartbeat-request.js"
 import { nothingOwned, ownsSame, topicPartitionsOf } from "./owned-partitions.js"
-import { compileRegex, RegexResolution } from "./regular-expressions.js"
+import { compileRegex } from "../../../base/bounded-regex.js"
+import { RegexResolution } from "./regular-expressions.js"
 
 /** A group that a member can join, with the records that create or convert it. */
 export interface Joinable {

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { emptyImage, type MetadataImage, type TopicImage } from "../../../metadata/image.js"
-import { compileRegex, RegexResolution, regexLengthMax } from "./regular-expressions.js"
+import { compileRegex, regexLengthMax } from "../../../base/bounded-regex.js"
+import { RegexResolution } from "./regular-expressions.js"
 
 const image = (names: readonly string[]): MetadataImage => ({
   ...emptyImage,

@@ -1,0 +1,120 @@
+/** Decides which topics, groups and topic settings a mirror copies. Exact and translated mirrors use the same rules. */
+import { compileRegex } from "../../base/bounded-regex.js"
+import { ConfigError } from "../errors.js"
+import type { ConfigChange, ConfigEntry } from "./configs.js"
+
+export type NameFilter = (name: string) => boolean
+
+export const patternsMax = 1000
+/** A filter remembers its results, because a mirror asks about the same names every few seconds. */
+const rememberedNamesMax = 100_000
+/** Groups that belong to tools of one cluster, as in MirrorMaker 2. */
+export const defaultExcludedGroups = "console-consumer-.*,connect-.*,__.*"
+
+/** Splits a list of patterns at its commas. The comma of a count such as `{1,3}` stays. */
+export const patternsOf = (list = ""): string[] =>
+  list
+    .split(/,(?!\d{0,9}\})/)
+    .map((pattern) => pattern.trim())
+    .filter((pattern) => pattern !== "")
+
+/** Accepts the names that one of these regular expressions matches as a whole. Errors: ConfigError. */
+export function matching(patterns: readonly string[]): NameFilter {
+  if (patterns.length > patternsMax) throw new ConfigError(`a mirror can have at most ${patternsMax} patterns in a list`)
+  const isName = (pattern: string): boolean => /^[\w-]+$/.test(pattern)
+  const names = new Set(patterns.filter(isName))
+  const expressions = patterns
+    .filter((pattern) => !isName(pattern))
+    .map((pattern) => {
+      const compiled = compileRegex(pattern)
+      if (typeof compiled !== "string") return compiled
+      const advice = pattern.startsWith("*") ? ". Write .* for any text" : ""
+      throw new ConfigError(`the pattern ${pattern.slice(0, 200)} is not valid: ${compiled}${advice}`)
+    })
+  const known = new Map<string, boolean>()
+  return (name) => {
+    const matches = known.get(name) ?? (names.has(name) || expressions.some((each) => each.matches(name)))
+    if (known.size < rememberedNamesMax) known.set(name, matches)
+    return matches
+  }
+}
+
+/** The topics of brokers and of MirrorMaker 2. `_schemas` is not among them, because records need their schemas. */
+export const isNeverMirrored = (topic: string): boolean =>
+  /^(?:__|\.)/.test(topic) ||
+  topic.endsWith(".checkpoints.internal") ||
+  (topic.startsWith("mm2") && topic.endsWith(".internal"))
+
+/** They describe one cluster of another vendor. */
+const isOfVendor = (topic: string): boolean => /^_(?:confluent|redpanda)[-_.]/.test(topic) || topic.endsWith(".replica")
+
+/** Topics of vendors are accepted only if `include` has their exact name. Errors: ConfigError. */
+export function topicFilter(include: readonly string[], exclude: readonly string[] = []): NameFilter {
+  const [isIncluded, isExcluded] = [matching(include), matching(exclude)]
+  return (topic) =>
+    !isNeverMirrored(topic) &&
+    isIncluded(topic) &&
+    !isExcluded(topic) &&
+    (!isOfVendor(topic) || include.includes(topic))
+}
+
+/** The arguments are the values of `mirror.groups.include` and `mirror.groups.exclude`. Errors: ConfigError. */
+export function groupFilter(include = ".*", exclude = defaultExcludedGroups): NameFilter {
+  const [isIncluded, isExcluded] = [matching(patternsOf(include)), matching(patternsOf(exclude))]
+  return (groupId) => isIncluded(groupId) && !isExcluded(groupId)
+}
+
+/** They decide which records a topic keeps. The destination's defaults could lose records, so defaults are copied too. */
+const settingsOfContent = [
+  "cleanup.policy",
+  "delete.retention.ms",
+  "max.compaction.lag.ms",
+  "max.message.bytes",
+  "min.compaction.lag.ms",
+  "retention.bytes",
+  "retention.ms",
+]
+/** They are copied if the source's topic sets them. */
+const settingsOfStorage = [
+  "compression.gzip.level",
+  "compression.lz4.level",
+  "compression.type",
+  "compression.zstd.level",
+  "min.cleanable.dirty.ratio",
+  "segment.bytes",
+  "segment.jitter.ms",
+  "segment.ms",
+]
+
+/**
+ * A mirror overwrites local changes of these topic settings. All others belong to the destination, such as those of
+ * replication, flushing, timestamps and tiered storage.
+ */
+export const ownedSettings = (isExcluded: NameFilter = () => false): string[] =>
+  [...settingsOfContent, ...settingsOfStorage].filter((name) => !isExcluded(name)).sort()
+
+type Entry = Pick<ConfigEntry, "name" | "value" | "source">
+
+/** Returns the settings that the copy of a topic must have. `source`: what the source says about the topic. */
+export function copiedSettings(source: readonly Entry[], owned = ownedSettings()): Record<string, string> {
+  return Object.fromEntries(
+    source.flatMap(({ name, value, source: origin }) =>
+      value !== null && owned.includes(name) && (origin === "topic" || settingsOfContent.includes(name))
+        ? [[name, value]]
+        : [],
+    ),
+  )
+}
+
+/** Returns the changes that give a topic the `wanted` settings. `current`: the settings that the topic itself sets. */
+export function settingChanges(
+  wanted: Readonly<Record<string, string>>,
+  current: ReadonlyMap<string, string>,
+  owned = ownedSettings(),
+): ConfigChange[] {
+  return owned.flatMap((name): ConfigChange[] => {
+    const value = wanted[name]
+    if (value === current.get(name)) return []
+    return [value === undefined ? { name, operation: "delete" } : { name, value }]
+  })
+}
