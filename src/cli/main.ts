@@ -19,6 +19,7 @@ import type { DevFlags } from "./dev.js"
 import { CommandError, exitCodes, UsageError } from "./errors.js"
 import { consoleCommand, gatewayCommand, registryCommand } from "./gateway-commands.js"
 import { groupRoutes } from "./group/commands.js"
+import { mirrorRoutes } from "./mirror/commands.js"
 import { profileRoutes } from "./profile/commands.js"
 import { catCommand, consumeCommand, produceCommand, tailCommand } from "./records/commands.js"
 import { schemaRoutes } from "./schema/commands.js"
@@ -177,6 +178,7 @@ const routes = buildRouteMap({
     schema: schemaRoutes,
     group: groupRoutes,
     streams: streamsRoutes,
+    mirror: mirrorRoutes,
     transaction: transactionRoutes,
     quota: quotaRoutes,
     config: configRoutes,
