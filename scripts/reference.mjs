@@ -18,7 +18,7 @@ const table = (head, rows) =>
 const code = (text) => `\`${text}\``
 
 /** Topic settings without a broker's default that have no effect yet. */
-const unsupportedTopicConfigs = /^(remote\.|preallocate)/
+const unsupportedTopicConfigs = /^preallocate/
 const isSupported = {
   broker: ({ name }) => supportedConfigs.has(name) || name.includes(".throttled.rate"),
   topic: ({ name, serverDefault }) =>

@@ -430,6 +430,27 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "ottla.console.password":
       "Password of the console, for a cluster without SASL. If it is set, the console needs a login on this machine too.",
     "ottla.console.read.only": "The console refuses all changes. The HTTP API still accepts them.",
+    "ottla.remote.delete.delay.ms":
+      "Time before an object of tiered storage that is no longer needed is deleted. Running reads and uploads must end in it.",
+    "rlmm.config.remote.log.metadata.topic.min.isr": "`min.insync.replicas` of the topic `__remote_log_metadata`.",
+    "rlmm.config.remote.log.metadata.topic.num.partitions":
+      "Number of partitions of the topic `__remote_log_metadata`.",
+    "rlmm.config.remote.log.metadata.topic.replication.factor":
+      "Replication factor of the topic `__remote_log_metadata`.",
+    "rsm.config.encryption.enabled": "Must be false: use the encryption of the bucket.",
+    "rsm.config.fetch.chunk.cache.path": "Directory of the cache of remote data.",
+    "rsm.config.fetch.chunk.cache.size": "Disk space for the cache of remote data.",
+    "rsm.config.key.prefix": "Start of the keys of all objects, such as `production/`.",
+    "rsm.config.storage.aws.access.key.id": "Access key for S3. Default: the credentials of the environment.",
+    "rsm.config.storage.aws.secret.access.key": "Secret of the access key for S3.",
+    "rsm.config.storage.backend.class":
+      "`S3Storage` or `FileSystemStorage`. Needed only if both a bucket and a directory are set.",
+    "rsm.config.storage.root": "Directory for tiered storage without S3. All brokers must share it.",
+    "rsm.config.storage.s3.bucket.name": "Bucket for tiered storage. It must exist.",
+    "rsm.config.storage.s3.endpoint.url": "Address of a service that is compatible with S3. Default: Amazon S3.",
+    "rsm.config.storage.s3.path.style.access.enabled":
+      "Puts the bucket into the path instead of the host name. Default: true with an endpoint.",
+    "rsm.config.storage.s3.region": "Region of the bucket. Default: the region of the environment, or `us-east-1`.",
     "ottla.registry.topic": "Topic in which the schema registry stores its schemas.",
     "ottla.http.listeners":
       "Addresses of the HTTP API, as `http://host:port` or `https://host:port`, separated by commas; empty disables it.",

@@ -37,6 +37,14 @@ export interface LogConfig {
   readonly retentionMs: number
   /** Per partition; -1: no limit. `retention.bytes` */
   readonly retentionBytes: number
+  /** `remote.storage.enable`. It has an effect only on a broker with tiered storage. */
+  readonly remoteStorage: boolean
+  /** `remote.log.copy.disable` */
+  readonly remoteCopyDisabled: boolean
+  /** -1: no limit. Never more than `retentionMs`. `local.retention.ms` */
+  readonly localRetentionMs: number
+  /** -1: no limit. Never more than `retentionBytes`. `local.retention.bytes` */
+  readonly localRetentionBytes: number
   /** Time between renaming a file to `.deleted` and deleting it. `file.delete.delay.ms` */
   readonly fileDeleteDelayMs: number
   /** Largest batch as sent, header included. `max.message.bytes` */
@@ -83,6 +91,10 @@ export const defaultLogConfig: LogConfig = {
   indexIntervalBytes: 4096,
   retentionMs: 604800000,
   retentionBytes: -1,
+  remoteStorage: false,
+  remoteCopyDisabled: false,
+  localRetentionMs: 604800000,
+  localRetentionBytes: -1,
   fileDeleteDelayMs: 60000,
   maxMessageBytes: 1048588,
   cleanupPolicy: { delete: true, compact: false },
@@ -120,6 +132,12 @@ export function topicConfigConflict(layers: BrokerLayers, overrides: ConfigValue
     : `conflict topic config setting ${min!.name} (${min!.value}) > ${max!.name} (${max!.value})`
 }
 
+/** A change of the broker's defaults can put a local limit above the total one. */
+function localLimit(local: number, total: number): number {
+  if (local < 0) return Math.max(total, -1)
+  return total < 0 ? local : Math.min(local, total)
+}
+
 /**
  * The settings of a topic's logs. `overrides` are the validated settings of the topic; all others come from the broker.
  */
@@ -138,6 +156,10 @@ export function logConfigOf(layers: BrokerLayers, overrides: ConfigValues): LogC
     indexIntervalBytes: number("index.interval.bytes"),
     retentionMs: Math.max(number("retention.ms"), -1),
     retentionBytes: number("retention.bytes"),
+    remoteStorage: flag("remote.storage.enable"),
+    remoteCopyDisabled: flag("remote.log.copy.disable"),
+    localRetentionMs: localLimit(number("local.retention.ms"), number("retention.ms")),
+    localRetentionBytes: localLimit(number("local.retention.bytes"), number("retention.bytes")),
     fileDeleteDelayMs: number("file.delete.delay.ms"),
     maxMessageBytes: number("max.message.bytes"),
     cleanupPolicy: { delete: policies.includes("delete"), compact: policies.includes("compact") },

@@ -16,6 +16,7 @@ import { type Listeners, resolveListeners } from "./listeners.js"
 import { parseConfig } from "./parse.js"
 import { parseProperties } from "./properties.js"
 import { type QuorumConfig, resolveQuorum } from "./quorum.js"
+import { resolveTieredStorage } from "./tiered-storage.js"
 import { timingErrors } from "./timing-checks.js"
 import { isSupported } from "./supported-configs.js"
 import { resolveSecurity, type SecurityConfig } from "./security.js"
@@ -123,6 +124,7 @@ export function loadServerConfig(input: {
 
   const config = new Values(values)
   errors.push(...groupLimitErrors(config), ...timingErrors(config))
+  if (errors.length === 0) resolveTieredStorage(config, errors)
   const nodeId = resolveNodeId(values, config, errors)
   const roles = config.list("process.roles")
   const listeners = resolveListeners(

@@ -117,6 +117,7 @@ export class SimulatedNode implements Machine {
       timers: new SimulatedTimers(this.clock, incarnation),
       disk: new IncarnationDisk(this.disk, incarnation),
       network: world.network.of(this, incarnation),
+      objects: world.objects.of(incarnation),
       random,
       log: {
         log: (level: LogLevel, message: string, fields?: Readonly<Record<string, unknown>>) => {

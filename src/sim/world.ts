@@ -7,6 +7,7 @@
 import type { LogLevel } from "../env/env.js"
 import { SimulatedNetwork, type NetworkOptions } from "./network.js"
 import { type NodeOptions, SimulatedNode } from "./node.js"
+import { SimulatedObjects } from "./objects.js"
 import { SeededRandom } from "./random.js"
 import { type RunLimits, Scheduler } from "./scheduler.js"
 import { Trace } from "./trace.js"
@@ -41,6 +42,7 @@ export class World {
   readonly trace: Trace
   readonly scheduler: Scheduler
   readonly network: SimulatedNetwork
+  readonly objects: SimulatedObjects
   readonly options: { interleaveChance: number; interleaveNsMax: number; buggifyArmChance: number }
   readonly nodes = new Map<string, SimulatedNode>()
   /** The latest log lines of all nodes. */
@@ -60,6 +62,7 @@ export class World {
     this.trace = new Trace({ text: options.traceText ?? false })
     this.scheduler = new Scheduler(this.random.fork("scheduler"), this.trace)
     this.network = new SimulatedNetwork(this.scheduler, this.random.fork("network"), options.network)
+    this.objects = new SimulatedObjects(this.scheduler, this.random.fork("objects"), this.network.wires)
     this.options = {
       interleaveChance: options.interleaveChance ?? 0.25,
       interleaveNsMax: options.interleaveNsMax ?? 1_000_000,

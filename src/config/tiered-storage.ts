@@ -1,0 +1,113 @@
+/**
+ * Checks the settings of tiered storage, and returns them as a `TieredStorageConfig`.
+ *
+ * The names that begin with `rsm.config.` are those of Aiven's plugin for Apache Kafka, so that its settings files work.
+ */
+import type { ObjectStoreSettings, S3Settings } from "../env/objects.js"
+import type { ServerConfig } from "./server-config.js"
+
+export interface TieredStorageConfig {
+  readonly store: ObjectStoreSettings
+  /** The start of every key, as written. It may be empty, and need not end with a slash. */
+  readonly keyPrefix: string
+  readonly cacheBytes: number
+  readonly cachePath: string | undefined
+  /** Time between the decision to delete an object and its deletion. */
+  readonly deleteDelayMs: number
+  readonly metadataTopic: {
+    readonly partitions: number
+    readonly replicationFactor: number
+    readonly replicationFactorIsDefault: boolean
+    readonly minIsr: number
+  }
+}
+
+type Settings = Pick<ServerConfig, "values" | "string" | "int" | "long" | "bool" | "list">
+
+const storage = "rsm.config.storage."
+const metadataTopic = "rlmm.config.remote.log.metadata.topic."
+
+/** Undefined: tiered storage is disabled, or the node is not a broker. */
+export const tieredStorageOf = (config: ServerConfig): TieredStorageConfig | undefined =>
+  resolveTieredStorage(config, [])
+
+export function resolveTieredStorage(config: Settings, errors: string[]): TieredStorageConfig | undefined {
+  if (!config.bool("remote.log.storage.system.enable") || !config.list("process.roles").includes("broker"))
+    return undefined
+  if (config.bool("rsm.config.encryption.enabled"))
+    errors.push(
+      "rsm.config.encryption.enabled: Ottla does not encrypt objects itself; enable the encryption of the bucket, and remove this setting",
+    )
+  const keyPrefix = config.string("rsm.config.key.prefix") ?? ""
+  if (!/^[\w./=+@-]{0,512}$/.test(keyPrefix) || /(^|\/)[./]/.test(keyPrefix))
+    errors.push(
+      "rsm.config.key.prefix: use at most 512 letters, digits and _-.=+@, in parts that end with one slash and do not begin with a dot, such as production/",
+    )
+  if (config.long("rsm.config.fetch.chunk.cache.size") < 1)
+    errors.push("rsm.config.fetch.chunk.cache.size: the cache needs a limit; set a number of bytes, such as 1073741824")
+  const store = resolveStore(config, errors)
+  return (
+    store && {
+      store,
+      keyPrefix,
+      cacheBytes: config.long("rsm.config.fetch.chunk.cache.size"),
+      cachePath: config.string("rsm.config.fetch.chunk.cache.path") || undefined,
+      deleteDelayMs: config.long("ottla.remote.delete.delay.ms"),
+      metadataTopic: {
+        partitions: config.int(`${metadataTopic}num.partitions`),
+        replicationFactor: config.int(`${metadataTopic}replication.factor`),
+        replicationFactorIsDefault: !config.values.has(`${metadataTopic}replication.factor`),
+        minIsr: config.int(`${metadataTopic}min.isr`),
+      },
+    }
+  )
+}
+
+function resolveStore(config: Settings, errors: string[]): ObjectStoreSettings | undefined {
+  const text = (name: string): string | undefined => config.string(storage + name) || undefined
+  const [bucket, path] = [text("s3.bucket.name"), text("root")]
+  const backend = text("backend.class")?.split(".").at(-1)
+  if (backend !== undefined && backend !== "S3Storage" && backend !== "FileSystemStorage")
+    errors.push(
+      `${storage}backend.class: ${backend} is not available; use S3Storage for S3 and compatible services, or FileSystemStorage for a directory`,
+    )
+  else if (backend === undefined && bucket !== undefined && path !== undefined)
+    errors.push(`${storage}s3.bucket.name and ${storage}root are both set; remove one of them`)
+  else if (bucket !== undefined && backend !== "FileSystemStorage") return resolveS3(config, bucket, errors)
+  else if (path !== undefined && backend !== "S3Storage") return { kind: "directory", path }
+  else {
+    const remedies = [
+      ...(backend === "FileSystemStorage" ? [] : [`${storage}s3.bucket.name to a bucket`]),
+      ...(backend === "S3Storage" ? [] : [`${storage}root to a directory`]),
+    ]
+    errors.push(`remote.log.storage.system.enable is true, but there is no store; set ${remedies.join(", or ")}`)
+  }
+  return undefined
+}
+
+function resolveS3(config: Settings, bucket: string, errors: string[]): S3Settings {
+  const text = (name: string): string | undefined => config.string(storage + name) || undefined
+  if (!/^[a-z\d][\w.-]{1,254}$/i.test(bucket))
+    errors.push(`${storage}s3.bucket.name: write only the name of the bucket, such as events, without s3:// or a path`)
+  const region = text("s3.region")
+  if (region !== undefined && !/^[\w-]+$/.test(region))
+    errors.push(`${storage}s3.region: ${region} is not the name of a region, such as eu-west-1`)
+  const endpoint = text("s3.endpoint.url")
+  // The message does not repeat the address, because it may contain a password.
+  if (endpoint !== undefined && !(/^https?:\/\/[^@?#]+$/.test(endpoint) && URL.canParse(endpoint)))
+    errors.push(`${storage}s3.endpoint.url: write it as https://host or http://host:port, without a user or a query`)
+  const [accessKeyId, secretAccessKey] = [text("aws.access.key.id"), text("aws.secret.access.key")]
+  if ((accessKeyId === undefined) !== (secretAccessKey === undefined))
+    errors.push(
+      `${storage}aws.access.key.id and ${storage}aws.secret.access.key: set both, or neither to use the credentials of the environment`,
+    )
+  const pathStyle = text("s3.path.style.access.enabled")
+  return {
+    kind: "s3",
+    bucket,
+    region,
+    endpoint,
+    isPathStyle: pathStyle === undefined ? undefined : pathStyle === "true",
+    credentials: accessKeyId && secretAccessKey ? { accessKeyId, secretAccessKey } : undefined,
+  }
+}
