@@ -21,6 +21,7 @@ import { groupOverrideProblem } from "../config/group-limits.js"
 import { type LogConfig, logConfigOf, topicConfigConflict } from "../config/log-config.js"
 import { overruledSettings, overruledText } from "../config/overruled.js"
 import { parseConfig } from "../config/parse.js"
+import { tieredTopicConflict } from "../config/tiered-topics.js"
 import type { ConfigRules } from "../controller/rules/configs.js"
 import type { TopicSettingsOf } from "../controller/rules/controller-view.js"
 import { invalidTopicName } from "../controller/rules/topics.js"
@@ -155,8 +156,10 @@ export class ConfigView {
       (resourceType === resourceTypes.group
         ? groupOverrideProblem(name, Number(value), (limit) => this.brokerNumber(limit))
         : undefined),
-    conflict: (resourceType, values) =>
-      resourceType === resourceTypes.topic ? topicConfigConflict(this.#layers(), values) : undefined,
+    conflict: (resourceType, values, previous) =>
+      resourceType === resourceTypes.topic
+        ? (topicConfigConflict(this.#layers(), values) ?? tieredTopicConflict(this.#layers(), values, previous))
+        : undefined,
     isPerBroker: (name) => entryOf(resourceTypes.broker, name)?.updateMode === "per-broker",
     isList: (resourceType, name) => entryOf(resourceType, name)?.type === "list",
     inherited: (resourceType, name) =>
@@ -191,8 +194,6 @@ export function configProblem(resourceType: number, name: string, value: string)
   if (isKeySetting(name))
     return `These security configs can be dynamically updated only per-listener using the listener prefix: [${name}]`
   const parsed = parseConfig(entry, value)
-  if (parsed.ok && resourceType === resourceTypes.topic && name === "remote.storage.enable" && parsed.text === "true")
-    return "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."
   if (parsed.ok && resourceType === resourceTypes.clientMetrics && name === "interval.ms") {
     const intervalMs = Number(parsed.text)
     if (intervalMs < 100 || intervalMs > 3_600_000)

@@ -144,7 +144,7 @@ function localLimit(local: number, total: number): number {
 export function logConfigOf(layers: BrokerLayers, overrides: ConfigValues): LogConfig {
   const text = (name: string): string => topicConfigText(layers, overrides, name) ?? ""
   const number = (name: string): number => Number(text(name))
-  const flag = (name: string): boolean => text(name) === "true"
+  const flag = (name: string): boolean => text(name).trim().toLowerCase() === "true"
   const policies = text("cleanup.policy").split(",")
   const compressionType = text("compression.type")
   return {

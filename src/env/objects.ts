@@ -35,6 +35,7 @@ export interface ObjectSource {
   /**
    * Writes the next bytes to the start of `target`, which is not empty, and resolves with their number. 0: the end. It
    * may take long, because of a quota. If it rejects, `put` rejects with the same error and creates no object.
+   * `put` does not end during a read, not even by its signal or by `close`.
    */
   read(target: Buffer): Promise<number>
 }
@@ -51,8 +52,8 @@ export interface ObjectStore {
   /** For messages, such as `s3://events`. */
   readonly name: string
   /**
-   * Creates an object. When it resolves, the store has all bytes durably. After an error the object may exist, or appear
-   * within `lateWriteMsMax`. Calls wait for memory, so their number is not limited.
+   * Creates an object. When it resolves, the store has all bytes durably. After an error the object may exist, or
+   * appear within `lateWriteMsMax`. Calls wait for memory, so their number is not limited.
    */
   put(key: string, source: ObjectSource, signal?: AbortSignal): Promise<void>
   /**

@@ -100,7 +100,7 @@ export class ControllerRole {
         numPartitions: node.configs.brokerNumber("num.partitions"),
         replicationFactor: node.configs.brokerNumber("default.replication.factor"),
         configProblem: (name, value) => configProblem(resourceTypes.topic, name, value ?? ""),
-        configConflict: (configs) => node.configs.rules.conflict(resourceTypes.topic, configs),
+        configConflict: (configs) => node.configs.rules.conflict(resourceTypes.topic, configs, new Map()),
         newUuid: () => env.random.uuid(),
         randomInt: (below) => env.random.int(below),
       }),

@@ -27,10 +27,14 @@ export interface ConfigRules {
   /** Undefined: the value is valid. Otherwise the reason why it is not. */
   problem(resourceType: number, name: string, value: string): string | undefined
   /**
-   * Undefined: `values`, all settings of the resource itself, are valid together. Otherwise the reason why they are
-   *            not.
+   * Undefined: `values`, all settings of the resource itself, are valid together and may follow `previous`.
+   * Otherwise the reason why not.
    */
-  conflict(resourceType: number, values: ReadonlyMap<string, string>): string | undefined
+  conflict(
+    resourceType: number,
+    values: ReadonlyMap<string, string>,
+    previous: ReadonlyMap<string, string>,
+  ): string | undefined
   isList(resourceType: number, name: string): boolean
   /** The value of a list setting that the resource itself does not set. APPEND and SUBTRACT start from it. */
   inherited(resourceType: number, name: string): string
@@ -255,7 +259,7 @@ function each<Resource extends ConfigResource>(
       const problem = rules.problem(resource.resourceType, name, value)
       if (problem !== undefined) return failure(invalidValueError(resource.resourceType), problem)
     }
-    const conflict = rules.conflict(resource.resourceType, values)
+    const conflict = rules.conflict(resource.resourceType, values, overrides)
     if (conflict !== undefined) return failure(Errors.INVALID_CONFIG, conflict)
     for (const [name, value] of changes.ok) {
       if ((overrides.get(name) ?? null) === value) continue
