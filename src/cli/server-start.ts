@@ -10,6 +10,7 @@ import { startError } from "../node/start-checks.js"
 import { loadServerConfig, type ServerConfig } from "../config/server-config.js"
 import type { Env, LogLevel } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
+import { withObjects } from "../env/node/objects/index.js"
 import { prepareCompression } from "../protocol/compression/compression.js"
 import { outliveReaders } from "./broken-pipe.js"
 import { UsageError } from "./errors.js"
@@ -53,7 +54,7 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
   keepFilesPrivate(config)
   // Keeps the process alive while the node waits for other nodes.
   setInterval(() => {}, 2 ** 30)
-  const env = createNodeEnv({ json: options.log === "json", level: options.logLevel ?? "info" })
+  const env = withObjects(createNodeEnv({ json: options.log === "json", level: options.logLevel ?? "info" }))
   for (const warning of warnings) env.log.log("warn", warning)
   let count = 1
   try {

@@ -4,6 +4,7 @@ import { parentPort, workerData } from "node:worker_threads"
 import { Node, StartError } from "../node/node.js"
 import { loadServerConfig } from "../config/server-config.js"
 import { createNodeEnv } from "../env/node/index.js"
+import { withObjects } from "../env/node/objects/index.js"
 import { prepareCompression } from "../protocol/compression/compression.js"
 import type { FromWorker, ToWorker, WorkerTask } from "./server-machine.js"
 
@@ -22,7 +23,7 @@ async function run(task: WorkerTask): Promise<void> {
     ...(task.properties !== undefined && { properties: task.properties }),
     overrides: task.overrides,
   })
-  const env = createNodeEnv({ json: task.json })
+  const env = withObjects(createNodeEnv({ json: task.json }))
   const textOf = (error: unknown) => (error instanceof Error ? (error.stack ?? error.message) : String(error))
   try {
     const compression = prepareCompression()

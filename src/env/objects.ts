@@ -5,7 +5,7 @@
  * call repeats its requests while this can help, for a limited time, and then rejects with an `ObjectStoreError`.
  */
 export interface Objects {
-  /** Sends no request. Throws an `ObjectStoreError` if the settings cannot work. */
+  /** Sends no request. Settings that cannot work are reported by the calls. */
   open(settings: ObjectStoreSettings): ObjectStore
 }
 

@@ -52,6 +52,10 @@ const rules: readonly Rule[] = [
     reason: "clients do not log in; add the option users of createBroker",
     allows: (_, { hasUsers }) => hasUsers,
   },
+  {
+    names: /^rsm\.config\.storage\.(s3|aws)\./,
+    reason: "the test broker does not use S3; set rsm.config.storage.root, whose objects it keeps in memory",
+  },
   { names: /^config\.providers/, reason: "only the command ottla replaces variables; write the values themselves" },
   {
     names: /^ottla\.http\./,
