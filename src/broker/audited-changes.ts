@@ -5,6 +5,7 @@
  * table selects its fields, so that no secret is written.
  */
 import { configEntry } from "../config/config-tables.js"
+import { isMirrorSecret } from "../config/mirror-configs.js"
 import { quotaKey, resourceTypes } from "../metadata/image.js"
 import { WorkSlices } from "../observe/work-slices.js"
 import { Errors } from "../protocol/errors.js"
@@ -12,6 +13,7 @@ import type { Api, RequestOf, ResponseInputOf } from "../protocol/message.js"
 import { addRaftVoter } from "../protocol/messages/add-raft-voter.js"
 import { alterClientQuotas } from "../protocol/messages/alter-client-quotas.js"
 import { alterConfigs } from "../protocol/messages/alter-configs.js"
+import { alterMirror, mirrorActions } from "../protocol/messages/alter-mirror.js"
 import { alterPartitionReassignments } from "../protocol/messages/alter-partition-reassignments.js"
 import { alterUserScramCredentials } from "../protocol/messages/alter-user-scram-credentials.js"
 import { createAcls } from "../protocol/messages/create-acls.js"
@@ -134,6 +136,16 @@ const table: ReadonlyMap<Api, ChangesOf> = new Map([
       partitions.filter(isDone).map(({ partitionIndex }) => ({ topic: name, partition: partitionIndex })),
     ),
   ),
+  changes(alterMirror, ({ mirror, action: code, settings }, { topics }) => {
+    const action = nameIn(mirrorActions, code)
+    if (code >= mirrorActions.addTopics)
+      return topics.filter(isDone).map(({ name }) => ({ mirror, action, topic: name }))
+    const shown = settings.map(({ name, value }) => ({
+      name,
+      value: value && isMirrorSecret(name) ? "[hidden]" : value,
+    }))
+    return [{ mirror, action, settings: shown }]
+  }),
   changes(deleteGroups, (_, { results }) => results.filter(isDone).map(({ groupId }) => ({ group: groupId }))),
   changes(updateFeatures, ({ featureUpdates }) =>
     featureUpdates.map(({ feature, maxVersionLevel }) => ({ feature, level: maxVersionLevel })),

@@ -15,6 +15,7 @@ import {
   describeClientMetrics,
   describeClusterDefault,
   describeGroup,
+  describeMirrorName,
   describeTopic,
 } from "../config/describe.js"
 import { groupOverrideProblem } from "../config/group-limits.js"
@@ -26,6 +27,7 @@ import type { ConfigRules } from "../controller/rules/configs.js"
 import type { TopicSettingsOf } from "../controller/rules/controller-view.js"
 import { invalidTopicName } from "../controller/rules/topics.js"
 import { configOverrides, type MetadataImage, resourceTypes } from "../metadata/image.js"
+import { activeMirrorOf } from "../metadata/mirrors.js"
 import { Errors, type ErrorCode } from "../protocol/errors.js"
 
 /** Topics whose effective settings are cached. */
@@ -104,7 +106,7 @@ export class ConfigView {
     const overrides = options.topicOverrides ?? configOverrides(this.image(), resourceType, resourceName)
     switch (resourceType) {
       case resourceTypes.topic:
-        return describeTopic(layers, overrides)
+        return [...describeTopic(layers, overrides), ...this.#mirrorOf(resourceName)]
       case resourceTypes.broker:
         return resourceName === "" ? describeClusterDefault(layers) : describeBroker(layers)
       case resourceTypes.group:
@@ -114,6 +116,12 @@ export class ConfigView {
       default:
         return []
     }
+  }
+
+  #mirrorOf(name: string): DescribedConfig[] {
+    const topic = this.image().topics.get(name)
+    const mirror = topic && activeMirrorOf(this.image(), topic.topicId)
+    return mirror === undefined ? [] : [describeMirrorName(mirror)]
   }
 
   /** Why the settings of a resource cannot be described here. Undefined if they can. */

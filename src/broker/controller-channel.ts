@@ -10,6 +10,7 @@ import type { Env, Timer } from "../env/env.js"
 import { type ConnectPeer, type Peer, type PeerAddress, PeerError } from "../net/peer.js"
 import { Errors } from "../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
+import { alterMirror } from "../protocol/messages/alter-mirror.js"
 import { brokerHeartbeat } from "../protocol/messages/broker-heartbeat.js"
 import { brokerRegistration } from "../protocol/messages/broker-registration.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
@@ -46,7 +47,7 @@ type Lane = "life" | "clients" | "partitions"
 
 function laneOf({ key }: Api): Lane {
   if (key === brokerHeartbeat.key || key === brokerRegistration.key) return "life"
-  return key === envelope.key || key === createTopics.key ? "clients" : "partitions"
+  return key === envelope.key || key === createTopics.key || key === alterMirror.key ? "clients" : "partitions"
 }
 
 export class ControllerChannel {

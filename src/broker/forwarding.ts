@@ -12,6 +12,7 @@ import { Errors } from "../protocol/errors.js"
 import { addRaftVoter } from "../protocol/messages/add-raft-voter.js"
 import { alterClientQuotas } from "../protocol/messages/alter-client-quotas.js"
 import { alterConfigs } from "../protocol/messages/alter-configs.js"
+import { alterMirror } from "../protocol/messages/alter-mirror.js"
 import { alterPartitionReassignments } from "../protocol/messages/alter-partition-reassignments.js"
 import { createAcls } from "../protocol/messages/create-acls.js"
 import { createPartitions } from "../protocol/messages/create-partitions.js"
@@ -59,6 +60,7 @@ export const forwardedApis = [
   unregisterBroker,
   addRaftVoter,
   removeRaftVoter,
+  alterMirror,
 ] as const
 
 export interface ForwardingOptions {

@@ -5,6 +5,7 @@
  * The handlers are in `api/`.
  */
 import type { BrokerId, Uuid } from "../base/ids.js"
+import type { MirrorProgress } from "../replication/mirror/progress.js"
 import type { GroupCoordinator } from "../coordinator/group/group-coordinator.js"
 import type { TransactionCoordinator } from "../coordinator/transaction/transaction-coordinator.js"
 import type { Env } from "../env/env.js"
@@ -86,8 +87,23 @@ export interface Services extends NodeServices {
   readonly largeBatches: LargeBatches
   readonly schemaChecks: SchemaChecks
   readonly facts: NodeFacts
+  /** Undefined: this broker does not copy the partition. */
+  mirrorProgress(topic: string, partition: number): MirrorProgress | undefined
+  /** Undefined: this broker does not copy the metadata of the mirror. */
+  mirrorTasks(mirror: string): MirrorTasks | undefined
   /** Whether other brokers may lead this broker's partitions already. */
   isCutOff(): boolean
+}
+
+/** How the copying of a mirror's topics, settings, groups and ACLs goes. */
+export interface MirrorTasks {
+  readonly tasks: readonly {
+    readonly task: string
+    /** Null: it has never succeeded. */
+    readonly sinceSuccessMs: number | null
+    readonly problem: string | null
+  }[]
+  readonly skipped: readonly { readonly kind: string; readonly name: string; readonly reason: string }[]
 }
 
 /** What DescribeLoad reports about the process. */

@@ -84,6 +84,18 @@ export function describeTopic(
     })
 }
 
+/** Shown for a topic while it is mirrored (KIP-1279). It is not stored as a setting and cannot be changed. */
+export const describeMirrorName = (mirror: string): DescribedConfig => ({
+  name: "mirror.name",
+  value: mirror,
+  readOnly: true,
+  isSensitive: false,
+  source: configSources.topic,
+  type: configTypeCodes.string,
+  documentation: "The mirror that copies this topic from another cluster.",
+  synonyms: [{ name: "mirror.name", value: mirror, source: configSources.topic }],
+})
+
 /** All settings of one broker. */
 export function describeBroker(layers: BrokerLayers, names: readonly string[] | null = null): DescribedConfig[] {
   const isSet = (name: string) =>

@@ -494,6 +494,8 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "segment.bytes": "Size at which a new segment is started.",
     "segment.index.bytes": "Largest size of an index file.",
     "segment.jitter.ms": "Largest random reduction of `segment.ms`.",
+    "mirror.support.unclean.leader.election":
+      "Lets a mirror save and remove the records that its source has lost, instead of failing.",
     "confluent.key.schema.validation": "Refuses records whose key has no id of a registered schema.",
     "confluent.key.subject.name.strategy": "Names the subject in which the schema of a key must be.",
     "confluent.value.schema.validation": "Refuses records whose value has no id of a registered schema.",

@@ -100,6 +100,7 @@ export const topicConfigs: readonly ConfigEntry[] = [
     importance: "high",
     serverDefault: "ottla.flush.policy",
   }),
+  define("mirror.support.unclean.leader.election", "boolean", "false", { internal: true }),
   // Apache Kafka does not have these settings of Confluent's broker, so they are listed only if they are set.
   ...["key", "value"].flatMap((part) => [
     define(`confluent.${part}.schema.validation`, "boolean", "false", { internal: true }),

@@ -26,6 +26,7 @@ import {
 } from "./rules/elections.js"
 import { type FeatureRules, updateFeatures } from "./rules/features.js"
 import { type HeartbeatRequest, staleEpoch } from "./rules/heartbeat.js"
+import { changeMirroredPartitions } from "./rules/mirrors-partitions.js"
 import type { Failure, Outcome } from "./rules/outcome.js"
 import { allocateProducerIds } from "./rules/producer-ids.js"
 import { alterPartitionReassignments, listPartitionReassignments } from "./rules/reassignment.js"
@@ -47,6 +48,8 @@ import { Errors, type ErrorCode } from "../protocol/errors.js"
 import type { MetadataLog } from "../raft/metadata-log.js"
 import type { Api, RequestOf, ResponseInputOf } from "../protocol/message.js"
 import type { allocateProducerIds as allocateProducerIdsApi } from "../protocol/messages/allocate-producer-ids.js"
+import type { alterMirror } from "../protocol/messages/alter-mirror.js"
+import type { alterMirrorPartitions } from "../protocol/messages/alter-mirror-partitions.js"
 import type { alterPartition as alterPartitionApi } from "../protocol/messages/alter-partition.js"
 import type { alterPartitionReassignments as alterReassignmentsApi } from "../protocol/messages/alter-partition-reassignments.js"
 import type { assignReplicasToDirs as assignReplicasToDirsApi } from "../protocol/messages/assign-replicas-to-dirs.js"
@@ -61,6 +64,7 @@ import type { StateMachine } from "../rsm/state-machine.js"
 import { AnsweredRequests } from "./answered-requests.js"
 import { BrokerLife, type BrokerLifeTiming, type ProbeResult } from "./broker-life.js"
 import { Decisions, isRefused } from "./decisions.js"
+import { carryOutAlterMirror } from "./mirror-requests.js"
 import { type PeriodicTiming, PeriodicDecisions } from "./periodic-decisions.js"
 
 type Answer<A extends Api> = Promise<ResponseInputOf<A>>
@@ -299,6 +303,21 @@ export class MetadataController {
   async alterPartition(request: RequestOf<typeof alterPartitionApi>): Answer<typeof alterPartitionApi> {
     const done = await this.#decisions.submitParts((view) => alterPartition(view, request))
     return isRefused(done) ? { throttleTimeMs: 0, errorCode: done.refused.errorCode, topics: [] } : done
+  }
+
+  alterMirror(request: RequestOf<typeof alterMirror>): Answer<typeof alterMirror> {
+    const { clusterId, configRules } = this.options
+    return carryOutAlterMirror(request, {
+      clusterId,
+      decisions: this.#decisions,
+      rules: (image) => ({ clusterId, configRules, defaults: this.#topicDefaults(image, undefined) }),
+      submitSteps: (count, decide) => this.submitSteps(count, decide),
+    })
+  }
+
+  async alterMirrorPartitions(request: RequestOf<typeof alterMirrorPartitions>): Answer<typeof alterMirrorPartitions> {
+    const done = await this.#decisions.submit((image) => changeMirroredPartitions(image, request))
+    return isRefused(done) ? { errorCode: done.refused.errorCode, partitions: [] } : done
   }
 
   async assignReplicasToDirs(

@@ -6,6 +6,7 @@
  */
 import { zeroUuid, type BrokerId, type LeaderEpoch, type Offset, type ProducerId, type Uuid } from "../base/ids.js"
 import { PersistentMap } from "../base/persistent-map.js"
+import { type MirrorsImage, noMirrors } from "./mirrors.js"
 import type { MetadataRecord, ValueOf } from "./records.js"
 
 export interface Endpoint {
@@ -97,6 +98,7 @@ export interface MetadataImage {
   readonly credentials: PersistentMap<ValueOf<"UserScramCredentialRecord">>
   /** Delegation tokens by id. */
   readonly tokens: PersistentMap<ValueOf<"DelegationTokenRecord">>
+  readonly mirrors: MirrorsImage
   /** Records since BeginTransactionRecord. They take effect at EndTransactionRecord. */
   readonly openTransaction: readonly MetadataRecord[] | undefined
 }
@@ -115,6 +117,7 @@ export const emptyImage: MetadataImage = {
   quotas: PersistentMap.empty(),
   credentials: PersistentMap.empty(),
   tokens: PersistentMap.empty(),
+  mirrors: noMirrors,
   openTransaction: undefined,
 }
 

@@ -17,6 +17,7 @@ import {
   type TopicImage,
   topicById,
 } from "./image.js"
+import { isMirrorRecord, replayMirrorRecord, withoutTopic } from "./mirrors.js"
 import type { MetadataRecord, ValueOf } from "./records.js"
 
 /**
@@ -109,12 +110,14 @@ function apply(image: MetadataImage, record: MetadataRecord): MetadataImage {
         topics: image.topics.delete(topic.name),
         topicNames: image.topicNames.delete(topic.topicId),
         configs: image.configs.delete(configKey(2, topic.name)),
+        mirrors: withoutTopic(image.mirrors, topic.topicId),
       }
     }
     case "PartitionRecord":
     case "PartitionChangeRecord":
       return changePartitions(image, [record])
     case "ConfigRecord": {
+      if (isMirrorRecord(record.value)) return { ...image, mirrors: replayMirrorRecord(image, record.value) }
       const { resourceType, resourceName, name, value } = record.value
       const overrides = new Map(configOverrides(image, resourceType, resourceName))
       if (value === null) overrides.delete(name)

@@ -3,7 +3,9 @@
  *
  * The features come first.
  */
-import type { MetadataImage } from "./image.js"
+import type { Uuid } from "../base/ids.js"
+import type { MetadataImage, PartitionImage } from "./image.js"
+import { mirrorRecords } from "./mirrors.js"
 import type { MetadataRecord } from "./records.js"
 
 export function* snapshotRecords(image: MetadataImage): IterableIterator<MetadataRecord> {
@@ -25,26 +27,7 @@ export function* snapshotRecords(image: MetadataImage): IterableIterator<Metadat
   }
   for (const { name, topicId, partitions } of image.topics.values()) {
     yield { type: "TopicRecord", value: { name, topicId } }
-    for (const [partitionId, partition] of partitions.entries()) {
-      yield {
-        type: "PartitionRecord",
-        value: {
-          partitionId,
-          topicId,
-          replicas: [...partition.replicas],
-          isr: [...partition.isr],
-          removingReplicas: [...partition.removingReplicas],
-          addingReplicas: [...partition.addingReplicas],
-          leader: partition.leader,
-          leaderRecoveryState: partition.leaderRecoveryState,
-          leaderEpoch: partition.leaderEpoch,
-          partitionEpoch: partition.partitionEpoch,
-          directories: [...partition.directories],
-          eligibleLeaderReplicas: partition.elr.length === 0 ? null : [...partition.elr],
-          lastKnownElr: partition.lastKnownElr.length === 0 ? null : [...partition.lastKnownElr],
-        },
-      }
-    }
+    for (const [partitionId, partition] of partitions.entries()) yield partitionRecord(topicId, partitionId, partition)
   }
   for (const [key, overrides] of image.configs) {
     const separator = key.indexOf(":")
@@ -53,6 +36,7 @@ export function* snapshotRecords(image: MetadataImage): IterableIterator<Metadat
     for (const [name, value] of overrides)
       yield { type: "ConfigRecord", value: { resourceType, resourceName, name, value } }
   }
+  yield* mirrorRecords(image.mirrors)
   if (image.nextProducerId > 0) {
     yield { type: "ProducerIdsRecord", value: { brokerId: -1, brokerEpoch: -1, nextProducerId: image.nextProducerId } }
   }
@@ -61,6 +45,27 @@ export function* snapshotRecords(image: MetadataImage): IterableIterator<Metadat
   for (const value of image.quotas.values()) yield { type: "ClientQuotaRecord", value }
   for (const value of image.credentials.values()) yield { type: "UserScramCredentialRecord", value }
   for (const value of image.tokens.values()) yield { type: "DelegationTokenRecord", value }
+}
+
+export function partitionRecord(topicId: Uuid, partitionId: number, partition: PartitionImage): MetadataRecord {
+  return {
+    type: "PartitionRecord",
+    value: {
+      partitionId,
+      topicId,
+      replicas: [...partition.replicas],
+      isr: [...partition.isr],
+      removingReplicas: [...partition.removingReplicas],
+      addingReplicas: [...partition.addingReplicas],
+      leader: partition.leader,
+      leaderRecoveryState: partition.leaderRecoveryState,
+      leaderEpoch: partition.leaderEpoch,
+      partitionEpoch: partition.partitionEpoch,
+      directories: [...partition.directories],
+      eligibleLeaderReplicas: partition.elr.length === 0 ? null : [...partition.elr],
+      lastKnownElr: partition.lastKnownElr.length === 0 ? null : [...partition.lastKnownElr],
+    },
+  }
 }
 
 /** metadata.version comes first, because it determines how the later records are read. */

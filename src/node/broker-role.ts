@@ -236,6 +236,8 @@ export class BrokerRole {
       isCutOff: () => this.#lifecycle.isCutOff || majoritySilenceMs() > config.int("broker.session.timeout.ms"),
       largeBatches: new LargeBatches(env.timers),
       schemaChecks: this.#schemaChecks,
+      mirrorProgress: () => undefined,
+      mirrorTasks: () => undefined,
       facts: options,
       doubtfulLeaders: new DoubtfulLeaders({
         env,

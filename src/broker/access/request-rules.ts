@@ -14,6 +14,8 @@ import { addRaftVoter } from "../../protocol/messages/add-raft-voter.js"
 import { allocateProducerIds } from "../../protocol/messages/allocate-producer-ids.js"
 import { alterClientQuotas } from "../../protocol/messages/alter-client-quotas.js"
 import { alterConfigs } from "../../protocol/messages/alter-configs.js"
+import { alterMirror } from "../../protocol/messages/alter-mirror.js"
+import { alterMirrorPartitions } from "../../protocol/messages/alter-mirror-partitions.js"
 import { alterPartitionReassignments } from "../../protocol/messages/alter-partition-reassignments.js"
 import { alterPartition } from "../../protocol/messages/alter-partition.js"
 import { alterReplicaLogDirs } from "../../protocol/messages/alter-replica-log-dirs.js"
@@ -42,6 +44,7 @@ import { describeDelegationToken } from "../../protocol/messages/describe-delega
 import { describeGroups } from "../../protocol/messages/describe-groups.js"
 import { describeLoad } from "../../protocol/messages/describe-load.js"
 import { describeLogDirs } from "../../protocol/messages/describe-log-dirs.js"
+import { describeMirrors } from "../../protocol/messages/describe-mirrors.js"
 import { describeProducers } from "../../protocol/messages/describe-producers.js"
 import { describeQuorum } from "../../protocol/messages/describe-quorum.js"
 import { describeReplicaLogs } from "../../protocol/messages/describe-replica-logs.js"
@@ -317,6 +320,7 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
     }),
   ),
 
+  rule(describeMirrors, nodeOr(cluster("describe")), onlyCode),
   rule(describeLogDirs, cluster("describe")),
   rule(alterReplicaLogDirs, cluster("alter"), ({ dirs }, { errorCode }) => ({
     results: dirs
@@ -348,6 +352,8 @@ export const controllerRules: ReadonlyMap<Api, RequestRule> = new Map([
   // The response has no error code.
   rule(introduceNode, clusterAction, () => "close"),
   ...rules([addRaftVoter, removeRaftVoter], nodeOr(cluster("alter"))),
+  rule(alterMirror, nodeOr(cluster("alter"))),
+  rule(alterMirrorPartitions, clusterAction, onlyCode),
   rule(describeQuorum, nodeOr(cluster("describe"))),
 
   ...rules([describeCluster, unregisterBroker, updateFeatures], cluster("alter")),

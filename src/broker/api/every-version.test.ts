@@ -296,6 +296,14 @@ function requests(name: string, topicId: string): Request[] {
     case "ListThrottledClients":
     case "DescribeLoad":
       return [{}]
+    case "DescribeMirrors":
+      return [{}, { mirrors: ["m", "nope"], topics: ["t", "nope"] }]
+    case "AlterMirror":
+      return Array.from({ length: 14 }, (_, action) => ({
+        mirror: "m",
+        action,
+        topics: places.map((each) => ({ name: each.topic, topicId: each.topicId })),
+      }))
     case "ListTransactions":
       return [
         {},

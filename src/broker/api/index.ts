@@ -20,6 +20,7 @@ import { addPartitionsToTxnHandler } from "./add-partitions-to-txn.js"
 import { allocateProducerIdsHandler } from "./allocate-producer-ids.js"
 import { alterClientQuotasHandler } from "./alter-client-quotas.js"
 import { alterConfigsHandler, incrementalAlterConfigsHandler } from "./alter-configs.js"
+import { alterMirrorHandlers } from "./alter-mirror.js"
 import { alterPartitionHandler } from "./alter-partition.js"
 import { alterPartitionReassignmentsHandler } from "./alter-partition-reassignments.js"
 import { alterReplicaLogDirsHandler } from "./alter-replica-log-dirs.js"
@@ -44,6 +45,7 @@ import { describeConfigsHandler } from "./describe-configs.js"
 import { describeGroupsHandler } from "./describe-groups.js"
 import { describeLoadHandler } from "./describe-load.js"
 import { describeLogDirsHandler } from "./describe-log-dirs.js"
+import { describeMirrorsHandler } from "./describe-mirrors.js"
 import { describeProducersHandler } from "./describe-producers.js"
 import { describeReplicaLogsHandler } from "./describe-replica-logs.js"
 import { describeTopicPartitionsHandler } from "./describe-topic-partitions.js"
@@ -99,7 +101,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     syncGroupHandler,
     describeGroupsHandler,
     listGroupsHandler,
-    apiVersionsHandler(() => [...handlers.map(({ api }) => api).filter((api) => apis.includes(api)), ...forwardedApis]),
+    apiVersionsHandler(() => [...handlers.map(({ api }) => api), ...forwardedApis].filter((api) => apis.includes(api))),
     ...saslHandlers,
     describeUserScramCredentialsHandler,
     describeDelegationTokenHandler,
@@ -130,6 +132,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     writeTxnMarkersHandler,
     describeTransactionsHandler,
     listTransactionsHandler,
+    describeMirrorsHandler,
     explainGroupHandler,
     readClusterMetadataHandler,
     describeReplicaLogsHandler,
@@ -167,6 +170,7 @@ export function controllerHandlers(): readonly ApiHandler<Api, ControllerService
     envelopeHandler,
     brokerRegistrationHandler,
     brokerHeartbeatHandler,
+    ...alterMirrorHandlers,
     alterPartitionHandler,
     allocateProducerIdsHandler,
     assignReplicasToDirsHandler,

@@ -20,7 +20,8 @@ export const patternsOf = (list = ""): string[] =>
 
 /** Accepts the names that one of these regular expressions matches as a whole. Errors: ConfigError. */
 export function matching(patterns: readonly string[]): NameFilter {
-  if (patterns.length > patternsMax) throw new ConfigError(`a mirror can have at most ${patternsMax} patterns in a list`)
+  if (patterns.length > patternsMax)
+    throw new ConfigError(`a mirror can have at most ${patternsMax} patterns in a list`)
   const isName = (pattern: string): boolean => /^[\w-]+$/.test(pattern)
   const names = new Set(patterns.filter(isName))
   const expressions = patterns

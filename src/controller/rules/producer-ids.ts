@@ -7,6 +7,7 @@
  * invented the id. So the next block starts at a number that is computed from the wall clock and is larger than every
  * id that can have been assigned until now. If the clock is not set, the block follows the reported id.
  */
+import { crc32c } from "../../base/crc32c.js"
 import type { BrokerId, ProducerId } from "../../base/ids.js"
 import type { MetadataImage } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
@@ -40,4 +41,14 @@ export function allocateProducerIds(
     ],
     response: { firstProducerId, count: producerIdBlockSize },
   }
+}
+
+/**
+ * Moves the next ids of a cluster with a mirror to a range that follows from its cluster id, so that they differ from
+ * the ids in mirrored records. All ranges are below the ids that follow from the clock.
+ */
+export function mirroringProducerIds({ nextProducerId }: MetadataImage, clusterId: string): MetadataRecord[] {
+  const first = (1 + (crc32c(Buffer.from(clusterId)) % 2 ** 14)) * 2 ** 32
+  if (nextProducerId >= first) return []
+  return [{ type: "ProducerIdsRecord", value: { brokerId: -1, brokerEpoch: -1, nextProducerId: first } }]
 }

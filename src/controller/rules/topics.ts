@@ -6,6 +6,7 @@
  */
 import { type BrokerId, isValidTopicName, type Uuid } from "../../base/ids.js"
 import { collisionName, type MetadataImage, resourceTypes, type TopicImage, topicById } from "../../metadata/image.js"
+import { activeMirrorOf } from "../../metadata/mirrors.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors } from "../../protocol/errors.js"
 import { failure, type Outcome } from "./outcome.js"
@@ -239,6 +240,7 @@ export function createPartitions(
   image: MetadataImage,
   topics: readonly PartitionsToCreate[],
   defaults: TopicDefaults,
+  isForMirror = false,
 ): { records: MetadataRecord[]; results: Outcome<void>[] } {
   const records: MetadataRecord[] = []
   const counts = new Map<string, number>()
@@ -248,6 +250,9 @@ export function createPartitions(
     if (counts.get(wanted.name)! > 1) return failure(Errors.INVALID_REQUEST, "Duplicate topic name.")
     const topic = image.topics.get(wanted.name)
     if (topic === undefined) return failure(Errors.UNKNOWN_TOPIC_OR_PARTITION)
+    const mirror = isForMirror ? undefined : activeMirrorOf(image, topic.topicId)
+    if (mirror !== undefined)
+      return failure(Errors.INVALID_REQUEST, `The mirror ${mirror} copies ${topic.name}. Add partitions at the source.`)
     const present = topic.partitions.length
     if (wanted.count === present)
       return failure(Errors.INVALID_PARTITIONS, `Topic already has ${present} partition(s).`)

@@ -8,6 +8,8 @@ import type { Api } from "../message.js"
 import { allocateProducerIds } from "./allocate-producer-ids.js"
 import { addRaftVoter } from "./add-raft-voter.js"
 import { alterConfigs } from "./alter-configs.js"
+import { alterMirror } from "./alter-mirror.js"
+import { alterMirrorPartitions } from "./alter-mirror-partitions.js"
 import { alterPartition } from "./alter-partition.js"
 import { alterPartitionReassignments } from "./alter-partition-reassignments.js"
 import { alterReplicaLogDirs } from "./alter-replica-log-dirs.js"
@@ -29,6 +31,7 @@ import { describeConfigs } from "./describe-configs.js"
 import { describeGroups } from "./describe-groups.js"
 import { describeLoad } from "./describe-load.js"
 import { describeLogDirs } from "./describe-log-dirs.js"
+import { describeMirrors } from "./describe-mirrors.js"
 import { describeProducers } from "./describe-producers.js"
 import { describeReplicaLogs } from "./describe-replica-logs.js"
 import { describeQuorum } from "./describe-quorum.js"
@@ -176,6 +179,9 @@ export const foreignApis: readonly Api[] = [shareFetch, shareAcknowledge]
 
 /** APIs that only Ottla has. ApiVersions does not return them to Kafka's clients. */
 export const ottlaApis: readonly Api[] = [
+  alterMirror,
+  alterMirrorPartitions,
+  describeMirrors,
   explainGroup,
   introduceNode,
   readClusterMetadata,
