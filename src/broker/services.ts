@@ -12,6 +12,7 @@ import type { Env } from "../env/env.js"
 import type { Endpoint, MetadataImage } from "../metadata/image.js"
 import type { InboundFrame, ServerConnection } from "../net/server-connection.js"
 import type { Api, RequestOf, ResponseInputOf } from "../protocol/message.js"
+import type { syncMirror } from "../protocol/messages/sync-mirror.js"
 import type { MetadataLog } from "../raft/metadata-log.js"
 import type { ReplicaManager } from "../replication/replica-manager.js"
 import type { Authorizer } from "./access/authorizer.js"
@@ -91,6 +92,7 @@ export interface Services extends NodeServices {
   mirrorProgress(topic: string, partition: number): MirrorProgress | undefined
   /** Undefined: this broker does not copy the metadata of the mirror. */
   mirrorTasks(mirror: string): MirrorTasks | undefined
+  syncMirror(request: RequestOf<typeof syncMirror>): Promise<ResponseInputOf<typeof syncMirror>>
   /** Whether other brokers may lead this broker's partitions already. */
   isCutOff(): boolean
 }

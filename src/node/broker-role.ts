@@ -50,6 +50,7 @@ import { TransactionConfirmations } from "../broker/transaction-confirmations.js
 import { accessOf } from "../broker/access/access.js"
 import { alterConfigs } from "../protocol/messages/alter-configs.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
+import { MirrorLinks } from "./mirror/links.js"
 import { LazySchemaChecks } from "./schema-checks.js"
 import type { ListenerCertificates } from "./security/listener-certificates.js"
 
@@ -93,6 +94,7 @@ export class BrokerRole {
   readonly #confirmations: TransactionConfirmations
   readonly #producerIds: ProducerIds
   readonly #schemaChecks: LazySchemaChecks
+  readonly #links: MirrorLinks
   /** The newest image, whether or not it is applied. */
   #newest: MetadataImage | undefined
   #isServing = false
@@ -210,6 +212,14 @@ export class BrokerRole {
       const bootstrap = `${host.includes(":") ? `[${host}]` : host}:${port}`
       return { bootstrap, security: options.brokerSecurity, topic: config.string("ottla.registry.topic") ?? undefined }
     })
+    this.#links = new MirrorLinks({
+      env,
+      nodeId,
+      metadata: this.#metadata,
+      address: () => this.#endpointOf(nodeId)!,
+      security: options.brokerSecurity,
+      isCutOff: () => services.isCutOff(),
+    })
     const applied = () => atMost(env.timers, appliedWaitMs, this.replicas.applied())
     const topics = new TopicCreation({ channel: this.channel, metadata: this.#metadata, applied })
     const services: Services = {
@@ -237,7 +247,8 @@ export class BrokerRole {
       largeBatches: new LargeBatches(env.timers),
       schemaChecks: this.#schemaChecks,
       mirrorProgress: () => undefined,
-      mirrorTasks: () => undefined,
+      mirrorTasks: (mirror) => this.#links.tasks(mirror),
+      syncMirror: (request) => this.#links.sync(request),
       facts: options,
       doubtfulLeaders: new DoubtfulLeaders({
         env,
@@ -299,6 +310,7 @@ export class BrokerRole {
     if (image.nextProducerId < this.#metadata.image.nextProducerId)
       void this.#producerIds.onMetadata(image.nextProducerId)
     this.#metadata.publish(image)
+    this.#links.onMetadata()
     // Groups are loaded when the log exists, and after this start has given the partition its leader epoch. Otherwise
     // they would be loaded twice.
     void this.replicas.applied().then(() => {
@@ -369,6 +381,7 @@ export class BrokerRole {
   /** When it resolves, nothing of this role runs any more. */
   async stop(): Promise<void> {
     this.#lifecycle.stop()
+    this.#links.stop()
     this.#groups.stop()
     this.#transactions.stop()
     this.#markers.stop()

@@ -87,6 +87,7 @@ import { saslHandshake } from "../../protocol/messages/sasl-handshake.js"
 import { streamsGroupDescribe } from "../../protocol/messages/streams-group-describe.js"
 import { streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.js"
 import { syncGroup } from "../../protocol/messages/sync-group.js"
+import { syncMirror } from "../../protocol/messages/sync-mirror.js"
 import { txnOffsetCommit } from "../../protocol/messages/txn-offset-commit.js"
 import { unregisterBroker } from "../../protocol/messages/unregister-broker.js"
 import { updateFeatures } from "../../protocol/messages/update-features.js"
@@ -320,6 +321,7 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
     }),
   ),
 
+  rule(syncMirror, cluster("alter"), onlyCode),
   rule(describeMirrors, nodeOr(cluster("describe")), onlyCode),
   rule(describeLogDirs, cluster("describe")),
   rule(alterReplicaLogDirs, cluster("alter"), ({ dirs }, { errorCode }) => ({

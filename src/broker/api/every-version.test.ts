@@ -296,6 +296,8 @@ function requests(name: string, topicId: string): Request[] {
     case "ListThrottledClients":
     case "DescribeLoad":
       return [{}]
+    case "SyncMirror":
+      return [{ mirror: "nope" }]
     case "DescribeMirrors":
       return [{}, { mirrors: ["m", "nope"], topics: ["t", "nope"] }]
     case "AlterMirror":

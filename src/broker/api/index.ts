@@ -77,6 +77,7 @@ import { streamsGroupDescribeHandler } from "./streams-group-describe.js"
 import { streamsGroupHeartbeatHandler } from "./streams-group-heartbeat.js"
 import { syncGroupHandler } from "./sync-group.js"
 import { unregisterBrokerHandler } from "./unregister-broker.js"
+import { syncMirrorHandler } from "./sync-mirror.js"
 import { txnOffsetCommitHandler } from "./txn-offset-commit.js"
 import { updateFeaturesHandler } from "./update-features.js"
 import { writeTxnMarkersHandler } from "./write-txn-markers.js"
@@ -133,6 +134,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     describeTransactionsHandler,
     listTransactionsHandler,
     describeMirrorsHandler,
+    syncMirrorHandler,
     explainGroupHandler,
     readClusterMetadataHandler,
     describeReplicaLogsHandler,

@@ -12,6 +12,7 @@ import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { offsetCommit } from "../../protocol/messages/offset-commit.js"
 import { accessOf } from "../access/access.js"
+import { isLateCopy } from "../mirror-client.js"
 import { handler } from "../services.js"
 
 type Topic = RequestOf<typeof offsetCommit>["topics"][number]
@@ -30,6 +31,10 @@ export const offsetCommitHandler = handler(offsetCommit, (services, request, con
     const name = version >= topicIdsSince ? found?.name : topic.name
     if (name !== undefined && !access.may("read", "topic", name)) {
       refused.push(refusal(topic, topic.partitions, Errors.TOPIC_AUTHORIZATION_FAILED))
+      continue
+    }
+    if (found !== undefined && isLateCopy(image, context.clientId, found.topicId)) {
+      refused.push(refusal(topic, topic.partitions, Errors.INVALID_REQUEST))
       continue
     }
     const missing = partitionsMissing(topic, found)

@@ -1,20 +1,47 @@
-/** `ottla mirror list`. */
-import { translatedMirrors } from "../../mirror/index.js"
+/** `ottla mirror list` and `describe`. */
 import type { OutputForm } from "../forms.js"
-import { printListing } from "../output.js"
+import { jsonText, printLines, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
+import { allMirrors, mirrorsWith } from "./modes.js"
+import { describeLines, lossOf, statesText } from "./report.js"
 
 export interface ShowFlags extends SessionFlags {
   readonly output: OutputForm
 }
 
+export interface DescribeFlags extends ShowFlags {
+  readonly partitions: boolean
+}
+
+export function printResult(form: OutputForm, data: object, names: readonly string[], lines: readonly string[]): void {
+  printLines(form === "table" ? lines : form === "name" ? names : [jsonText(data, form === "json" ? 2 : undefined)])
+}
+
 export const list = (flags: ShowFlags): Promise<void> =>
-  runSession(flags, async ({ client }) => {
-    const rows = await translatedMirrors(client).list()
-    const columns = (["name", "mode", "source"] as const).map((key) => ({
-      head: key.toUpperCase(),
-      of: (row: (typeof rows)[number]) => row[key],
-    }))
-    printListing({ rows, columns, nameOf: ({ name }) => name, none: "no mirrors" }, flags.output)
+  runSession(flags, async (session) => {
+    printListing(
+      {
+        rows: await allMirrors(session),
+        columns: [
+          { head: "MIRROR", of: ({ name }) => name },
+          { head: "MODE", of: ({ mode }) => mode },
+          { head: "SOURCE", of: ({ source }) => source },
+          { head: "TOPICS", of: ({ topics }) => String(topics) },
+          { head: "PARTITIONS", of: ({ partitionsByState }) => statesText(partitionsByState) },
+        ],
+        nameOf: ({ name }) => name,
+        none: "no mirrors",
+      },
+      flags.output,
+    )
+    return undefined
+  })
+
+export const describe = (flags: DescribeFlags, name: string): Promise<void> =>
+  runSession(flags, async (session) => {
+    const mirror = await (await mirrorsWith(session, name)).describe(name)
+    const { partitions: _, ...loss } = lossOf(mirror)
+    const names = mirror.mirroredTopics.map((topic) => topic.name)
+    printResult(flags.output, { loss, ...mirror }, names, describeLines(mirror, flags.partitions))
     return undefined
   })

@@ -22,6 +22,7 @@ import { describeGroupDetails } from "./group-details.js"
 import { groupLag } from "./group-lag.js"
 import * as groupOffsets from "./group-offsets.js"
 import * as groups from "./groups.js"
+import { ExactMirrors } from "./mirrors.js"
 import * as quotas from "./quotas.js"
 import * as records from "./records.js"
 import * as recovery from "./recovery.js"
@@ -190,6 +191,14 @@ export class Admin {
   readonly renewDelegationToken = this.#method(tokens.renewDelegationToken)
   /** Ends a token after a period. Default: now. */
   readonly expireDelegationToken = this.#method(tokens.expireDelegationToken)
+
+  // Mirrors
+
+  /** The exact mirrors that copy other clusters into this one. Only Ottla's brokers support them. */
+  readonly mirrors = new ExactMirrors(() => {
+    if (this.#isClosed) throw new ClosedError("the admin")
+    return this.#routing
+  })
 
   // Recovery. Only Ottla's brokers support these requests.
 

@@ -1,6 +1,8 @@
 /** Decides which topics, groups and topic settings a mirror copies. Exact and translated mirrors use the same rules. */
 import { compileRegex } from "../../base/bounded-regex.js"
+import { Operation, Permission, ResourceType } from "../../security/acl.js"
 import { ConfigError } from "../errors.js"
+import type { Acl } from "./acls.js"
 import type { ConfigChange, ConfigEntry } from "./configs.js"
 
 export type NameFilter = (name: string) => boolean
@@ -118,4 +120,58 @@ export function settingChanges(
     if (value === current.get(name)) return []
     return [value === undefined ? { name, operation: "delete" } : { name, value }]
   })
+}
+
+/** Makes a topic of the source read-only. A mirror does not copy it, because the producers move to the destination. */
+export const fenceAcl = (topic: string): Acl => ({
+  principal: "User:*",
+  operation: "write",
+  resourceType: "topic",
+  resourceName: topic,
+  patternType: "literal",
+  host: "*",
+  permission: "deny",
+})
+
+export const aclKey = (acl: Acl): string =>
+  JSON.stringify([
+    acl.resourceType,
+    acl.patternType,
+    acl.resourceName,
+    acl.principal,
+    acl.host,
+    acl.operation,
+    acl.permission,
+  ])
+
+export const isFenceAcl = (acl: Acl): boolean => aclKey(acl) === aclKey(fenceAcl(acl.resourceName))
+
+const aclFields = ["resourceType", "resourceName", "operation", "permission", "principal"] as const
+/** They give rights over the cluster and its users, so a rule must name their type. */
+const administrativeTypes: readonly string[] = ["cluster", "delegationToken", "user"]
+
+/**
+ * Accepts the ACLs of `mirror.acl.include`: a list of rules `type;name;operation;permission;principal`. A missing part
+ * or `*` accepts all values. Name and principal are patterns. Errors: ConfigError.
+ */
+export function aclRules(list: string): (acl: Acl) => boolean {
+  const word = (text: string): string => text.replace(/[-_]/g, "").toLowerCase()
+  const rules = patternsOf(list).map((rule) => {
+    const parts = rule.split(";").map((part) => part.trim())
+    if (parts.length > aclFields.length)
+      throw new ConfigError(`mirror.acl.include: write ${rule} as type;name;operation;permission;principal`)
+    return aclFields.map((field, index): ((acl: Acl) => boolean) => {
+      const part = parts[index] || "*"
+      if (part === "*") return (acl) => field !== "resourceType" || !administrativeTypes.includes(acl.resourceType)
+      if (field === "resourceName" || field === "principal") {
+        const matches = matching([part])
+        return (acl) => matches(acl[field])
+      }
+      const names = Object.keys({ resourceType: ResourceType, operation: Operation, permission: Permission }[field])
+      const name = names.find((each) => word(each) === word(part))
+      if (name === undefined) throw new ConfigError(`mirror.acl.include: ${part} is not one of ${names.join(", ")}`)
+      return (acl) => acl[field] === name
+    })
+  })
+  return (acl) => !isFenceAcl(acl) && rules.some((rule) => rule.every((accepts) => accepts(acl)))
 }

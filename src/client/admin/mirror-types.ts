@@ -69,16 +69,29 @@ export interface MirrorDescription extends MirrorSummary {
   readonly settings: Readonly<Record<string, string>>
   readonly mirroredTopics: readonly MirroredTopic[]
   readonly tasks: readonly MirrorTask[]
-  /** Topics and groups that match and are not copied, or not up to date. */
-  readonly skipped: readonly { readonly kind: "topic" | "group"; readonly name: string; readonly reason: string }[]
+  /** Why the source's offsets may be out of date. The lag is then only a lower bound. */
+  readonly sourceProblem?: string | null | undefined
+  /** Topics, groups and settings that match and are not copied, or not up to date. */
+  readonly skipped: readonly {
+    readonly kind: "topic" | "group" | "setting"
+    readonly name: string
+    readonly reason: string
+  }[]
 }
 
 export interface MirrorSelection {
   /** Regular expressions that match whole names of the source's topics. Default: all topics of the mirror. */
   readonly topics?: readonly string[] | undefined
+  /**
+   * For `start` of an exact mirror: also copy into topics that exist in the destination and have the same origin. Their
+   * records that the source lacks are saved in files and removed.
+   */
+  readonly failBack?: boolean | undefined
   /** How long to wait until all partitions have reached the new state. */
   readonly timeoutMs?: number | undefined
   readonly signal?: AbortSignal | undefined
+  /** Called every few seconds with what the call still waits for. */
+  readonly onWaiting?: ((reason: string) => void) | undefined
 }
 
 /** A change resolves when it has taken effect, with the state of the mirror then. It can be repeated. */

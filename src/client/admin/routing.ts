@@ -136,7 +136,7 @@ export class Routing {
       if (left.length === 0) break
       const delayMs = this.#backoffMs(tries)
       if (this.env.clock.monotonicMs() + delayMs >= call.deadlineMs) break
-      await this.#pause(delayMs, call)
+      await this.pause(delayMs, call)
     }
     const first = outcomes[0]?.error
     if (first !== undefined && outcomes.every(({ error }) => error instanceof AuthenticationError)) throw first
@@ -144,7 +144,7 @@ export class Routing {
     return outcomes
   }
 
-  async #pause(delayMs: number, call: Call): Promise<void> {
+  async pause(delayMs: number, call: Call): Promise<void> {
     let timer: Timer | undefined
     const over = () =>
       new Promise<void>((resolve) => {

@@ -78,6 +78,7 @@ import { shareAcknowledge } from "./share-acknowledge.js"
 import { shareFetch } from "./share-fetch.js"
 import { streamsGroupDescribe } from "./streams-group-describe.js"
 import { streamsGroupHeartbeat } from "./streams-group-heartbeat.js"
+import { syncMirror } from "./sync-mirror.js"
 import { txnOffsetCommit } from "./txn-offset-commit.js"
 import { writeTxnMarkers } from "./write-txn-markers.js"
 import { describeAcls } from "./describe-acls.js"
@@ -182,6 +183,7 @@ export const ottlaApis: readonly Api[] = [
   alterMirror,
   alterMirrorPartitions,
   describeMirrors,
+  syncMirror,
   explainGroup,
   introduceNode,
   readClusterMetadata,

@@ -1,0 +1,81 @@
+/** `ottla mirror create`, `alter` and `delete`. */
+import type { MirrorMode } from "../../client/admin/mirror-types.js"
+import { ClientError, ConfigError } from "../../client/errors.js"
+import { Client } from "../../client/index.js"
+import { clientOptionsFor } from "../connection/connection.js"
+import { CommandError, UsageError } from "../errors.js"
+import { printChanges } from "../output.js"
+import { commandTimeoutMs, runSession, type Session } from "../session.js"
+import { allMirrors, mirrorsOf, mirrorsWith } from "./modes.js"
+import type { ShowFlags } from "./show.js"
+import { isSecuritySetting, portableSettings, type SourceFlags, sourceProperties } from "./source.js"
+
+export interface CreateFlags extends ShowFlags, SourceFlags {
+  readonly mode?: MirrorMode
+  readonly check: boolean
+}
+
+export interface AlterFlags extends ShowFlags, SourceFlags {
+  readonly unset?: readonly string[]
+}
+
+/** Runs `use` with a client of the source. Errors: CommandError, which names the source. */
+export async function withSource<T>(
+  { env }: Session,
+  properties: ReadonlyMap<string, string>,
+  use: (admin: Session["admin"]) => Promise<T>,
+): Promise<T> {
+  let client: Client | undefined
+  try {
+    client = new Client({ clientId: "ottla-cli", logger: {}, ...(await clientOptionsFor(env, { properties })) })
+    return await use(client.admin({ timeoutMs: commandTimeoutMs }))
+  } catch (error) {
+    if (error instanceof ConfigError) throw new UsageError(error.message.replace(/^bootstrap:/, "--source:"))
+    if (!(error instanceof ClientError)) throw error
+    throw new CommandError(`the source ${properties.get("bootstrap.servers")}: ${error.message}`)
+  } finally {
+    await client?.close()
+  }
+}
+
+export const create = (flags: CreateFlags, name: string): Promise<void> =>
+  runSession(flags, async (session) => {
+    const { admin, env, say } = session
+    const settings = await portableSettings(env, sourceProperties(flags))
+    const source = settings["bootstrap.servers"]
+    if (!source) throw new UsageError("name the source with --source HOST:PORT, --source-profile or --source-config")
+    const isOttla = await admin.mirrors.isSupported()
+    const mode = flags.mode ?? (isOttla ? "exact" : "translated")
+    if (mode === "exact" && !isOttla) throw new CommandError("only Ottla stores exact copies: use --mode translated")
+    const other = (await allMirrors(session).catch(() => [])).find((each) => each.name === name && each.mode !== mode)
+    if (other !== undefined) throw new CommandError(`the mirror ${name} exists already, in the mode ${other.mode}`)
+    if (flags.check) {
+      const { clusterId } = await withSource(session, new Map(Object.entries(settings)), (of) => of.describeCluster())
+      if (clusterId === (await admin.describeCluster()).clusterId)
+        throw new CommandError(`the source ${source} is the destination itself: both have the cluster id ${clusterId}`)
+    }
+    await mirrorsOf(session, mode).create({ name, settings })
+    const runner = mode === "translated" ? `, and keep this running: ottla mirror run ${name}` : ""
+    const done = `mirror ${name} (${mode}) of ${source} was created. To copy topics: ottla mirror start ${name}${runner}`
+    return printChanges([{ name, done, data: { mode, source } }], flags.output, say)
+  })
+
+export const alter = (flags: AlterFlags, name: string): Promise<void> =>
+  runSession(flags, async (session) => {
+    const given = sourceProperties(flags)
+    // With a protocol, the options describe the whole connection. Without one, they change single settings.
+    const isConnection = given.has("security.protocol")
+    const set = isConnection ? await portableSettings(session.env, given) : Object.fromEntries(given)
+    if (given.size === 0 && flags.unset === undefined) throw new UsageError("give --set, --unset or another source")
+    const mirrors = await mirrorsWith(session, name)
+    const before = isConnection ? Object.keys((await mirrors.describe(name)).settings).filter(isSecuritySetting) : []
+    const removed = [...before, ...(flags.unset ?? [])].map((key) => [key, null])
+    await mirrors.alter(name, { ...Object.fromEntries(removed), ...set })
+    return printChanges([{ name, done: `mirror ${name} was changed` }], flags.output, session.say)
+  })
+
+export const remove = (flags: ShowFlags, name: string): Promise<void> =>
+  runSession(flags, async (session) => {
+    await (await mirrorsWith(session, name)).delete(name)
+    return printChanges([{ name, done: `mirror ${name} was deleted; its topics stay` }], flags.output, session.say)
+  })

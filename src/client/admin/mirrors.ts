@@ -1,0 +1,264 @@
+/** Manages exact mirrors. The brokers of the destination do the copying, so a call only changes states and waits. */
+import { Errors } from "../../protocol/errors.js"
+import type { ResponseOf } from "../../protocol/message.js"
+import { syncMirror, syncSteps } from "../../protocol/messages/sync-mirror.js"
+import { BrokerError, ClientError, ConfigError, TimeoutError } from "../errors.js"
+import { changeMirror, isOttla, type MirrorChange, mirrorMetadata, summaryOf, viewMirror } from "./mirror-requests.js"
+import { aclRules, groupFilter, matching, patternsOf } from "./mirror-rules.js"
+import type {
+  MirrorDefinition,
+  MirrorDescription,
+  MirroredPartition,
+  MirrorSelection,
+  MirrorState,
+  Mirrors,
+  MirrorSummary,
+} from "./mirror-types.js"
+import { accept, type Call, outcome, type Result, type Routing } from "./routing.js"
+
+type Row = MirroredPartition & { readonly topic: string }
+type Synced = ResponseOf<typeof syncMirror>
+
+const includedTopics = "mirror.topics.include"
+const pollMs = { first: 20, longest: 250 }
+const noticeIntervalMs = 3000
+/** Time between two attempts of a promotion while the source changes. */
+const promotionPauseMs = 500
+/** The broker responds this much earlier than the request's time limit. */
+const responseMarginMs = 500
+
+function rowsOf({ mirroredTopics }: MirrorDescription, { topics = [".*"] }: MirrorSelection): Row[] {
+  const isSelected = matching(topics)
+  return mirroredTopics
+    .filter(({ name }) => isSelected(name))
+    .flatMap(({ name, partitions }) => partitions.map((each) => ({ ...each, topic: name })))
+}
+
+/** Names the first of the partitions. Undefined: there is none. */
+function firstOf(rows: readonly Row[], what: (row: Row) => string = ({ state }) => `is ${state}`): string | undefined {
+  const [row] = rows
+  if (row === undefined) return undefined
+  const more = rows.length === 1 ? "" : ` (and ${rows.length - 1} more)`
+  return `${row.topic}-${row.partition}${more} ${what(row)}${row.problem === null ? "" : `: ${row.problem}`}`
+}
+
+/** The brokers would accept a wrong pattern, and report it only later. */
+function checkPatterns(settings: Readonly<Record<string, string | null>>): void {
+  for (const name of [includedTopics, "mirror.topics.exclude", "mirror.topic.properties.exclude"])
+    matching(patternsOf(settings[name] ?? ""))
+  groupFilter(settings["mirror.groups.include"] ?? "", settings["mirror.groups.exclude"] ?? "")
+  aclRules(settings["mirror.acl.include"] ?? "")
+}
+
+/** Errors: as for the admin client; ClientError with the code MIRROR_NOT_FOUND; TimeoutError with what is missing. */
+export class ExactMirrors implements Mirrors {
+  readonly #routing: () => Routing
+  #isOttla: boolean | undefined
+
+  /** @internal */
+  constructor(routing: () => Routing) {
+    this.#routing = routing
+  }
+
+  /** False: the cluster is not Ottla, and all other calls are refused. */
+  async isSupported(): Promise<boolean> {
+    this.#isOttla ??= await isOttla(this.#routing(), this.#routing().begin())
+    return this.#isOttla
+  }
+
+  async #begin({ timeoutMs, signal }: MirrorSelection = {}): Promise<Call> {
+    if (!(await this.isSupported()))
+      throw new BrokerError(Errors.UNSUPPORTED_VERSION, "exact mirrors", "only Ottla's brokers support them")
+    return this.#routing().begin({ signal, ...(timeoutMs !== undefined && { timeoutMs }) })
+  }
+
+  async create({ name, settings }: MirrorDefinition): Promise<void> {
+    checkPatterns(settings)
+    await this.#change(await this.#begin(), name, "create", { settings })
+  }
+
+  async alter(name: string, settings: Readonly<Record<string, string | null>>): Promise<void> {
+    checkPatterns(settings)
+    await this.#change(await this.#begin(), name, "alter", { settings })
+  }
+
+  async delete(name: string): Promise<void> {
+    await this.#change(await this.#begin(), name, "delete")
+  }
+
+  async list(): Promise<MirrorSummary[]> {
+    const found = await mirrorMetadata(this.#routing(), await this.#begin(), { mirrors: null, topics: null })
+    return found.mirrors.map((mirror) => summaryOf(mirror, found)).sort((a, b) => (a.name < b.name ? -1 : 1))
+  }
+
+  async describe(name: string): Promise<MirrorDescription> {
+    return this.#describe(await this.#begin(), name)
+  }
+
+  /** Makes ordinary topics refuse all producers, or accept them again. */
+  async setReadOnly(topics: readonly string[], isReadOnly: boolean): Promise<Result<{ readonly name: string }>[]> {
+    const change = { topics: topics.map((name) => ({ name })) }
+    return changeMirror(this.#routing(), await this.#begin(), "", isReadOnly ? "makeReadOnly" : "makeWritable", change)
+  }
+
+  async start(name: string, selection: MirrorSelection = {}): Promise<MirrorDescription> {
+    const call = await this.#begin(selection)
+    const before = patternsOf((await this.#describe(call, name)).settings[includedTopics])
+    const { topics = before.length > 0 ? before : [".*"] } = selection
+    const settings = { [includedTopics]: [...new Set([...before, ...topics])].join(",") }
+    checkPatterns(settings)
+    if (patternsOf(topics.join(",")).length !== topics.length)
+      throw new ConfigError("topics: a pattern is empty or has a comma")
+    await this.#change(call, name, "alter", { settings })
+    await this.#sync(call, name, selection.failBack === true ? "failBack" : "findTopics", topics)
+    return this.#leave(call, name, { ...selection, topics }, ["LOG_ALIGNMENT", "EPOCH_FENCING"])
+  }
+
+  pause(name: string, selection: MirrorSelection = {}): Promise<MirrorDescription> {
+    return this.#act(name, "pause", selection, ["PAUSING"])
+  }
+
+  resume(name: string, selection: MirrorSelection = {}): Promise<MirrorDescription> {
+    return this.#act(name, "resume", selection, [])
+  }
+
+  recover(name: string, selection: MirrorSelection = {}): Promise<MirrorDescription> {
+    return this.#act(name, "recover", selection, [])
+  }
+
+  async stop(name: string, selection: MirrorSelection = {}): Promise<MirrorDescription> {
+    return this.#stop(await this.#begin(selection), name, selection)
+  }
+
+  async promote(name: string, selection: MirrorSelection = {}): Promise<MirrorDescription> {
+    const call = await this.#begin(selection)
+    const { topics = [".*"], onWaiting } = selection
+    const active = (mirror: MirrorDescription): Row[] => {
+      const rows = rowsOf(mirror, selection).filter(({ state }) => !state.startsWith("STOP"))
+      const stuck = firstOf(rows.filter(({ state }) => state === "FAILED" || state.startsWith("PAUS")))
+      if (stuck === undefined) return rows
+      throw new ClientError(
+        "MIRROR_NOT_RUNNING",
+        `resume or recover the mirror ${name} first, or stop it: ${stuck}`,
+        false,
+      )
+    }
+    if (active(await this.#describe(call, name)).length === 0) return this.#stop(call, name, selection)
+    const wait = this.#waiting(call, name, selection)
+    let { ends } = await this.#sync(call, name, "readEnds", topics)
+    for (;;) {
+      const wanted = new Map(ends.map(({ name: topic, offsets }) => [topic, offsets]))
+      const missing = (row: Row) => (wanted.get(row.topic)?.[row.partition] ?? 0) - (row.mirroredOffset ?? 0)
+      await this.#until(call, name, wait, (mirror) =>
+        firstOf(
+          active(mirror).filter((row) => row.state !== "MIRRORING" || missing(row) > 0),
+          (row) => (row.state === "MIRRORING" ? `lacks ${missing(row)} records` : `is ${row.state}`),
+        ),
+      )
+      const synced = await this.#sync(call, name, "copyMetadata", topics)
+      ends = synced.ends
+      const grown = ends.find(({ name: topic, offsets }) => String(offsets) !== String(wanted.get(topic)))
+      const open = ends.find(({ hasOpenTransaction }) => hasOpenTransaction)
+      if (grown !== undefined)
+        await wait(`producers still write to ${grown.name} in the source. Stop them`, promotionPauseMs)
+      else if (open !== undefined) await wait(`${open.name} has an open transaction in the source`, promotionPauseMs)
+      else {
+        for (const group of synced.activeGroups)
+          onWaiting?.(`the group ${group} has members in the source. Its later commits are not copied`)
+        // The stop has a time limit of its own. A topic that was found meanwhile is stopped too, and is new.
+        return this.#stop(await this.#begin(selection), name, selection)
+      }
+    }
+  }
+
+  async #describe(call: Call, name: string): Promise<MirrorDescription> {
+    return (await viewMirror(this.#routing(), call, name)).description
+  }
+
+  async #change(call: Call, name: string, action: Parameters<typeof changeMirror>[3], change?: MirrorChange) {
+    for (const { error } of await changeMirror(this.#routing(), call, name, action, change)) if (error) throw error
+  }
+
+  async #act(
+    name: string,
+    action: "pause" | "resume" | "recover",
+    selection: MirrorSelection,
+    passing: readonly MirrorState[],
+  ): Promise<MirrorDescription> {
+    const call = await this.#begin(selection)
+    await this.#changeTopics(call, name, action, rowsOf(await this.#describe(call, name), selection))
+    return this.#leave(call, name, selection, passing)
+  }
+
+  #changeTopics(call: Call, name: string, action: "pause" | "resume" | "recover" | "stop", rows: readonly Row[]) {
+    const topics = [...new Set(rows.map(({ topic }) => topic))].map((topic) => ({ name: topic }))
+    return this.#change(call, name, action, { topics })
+  }
+
+  /** The patterns are removed first, so that no topic is added behind the stop. */
+  async #stop(call: Call, name: string, selection: MirrorSelection): Promise<MirrorDescription> {
+    const before = patternsOf((await this.#describe(call, name)).settings[includedTopics])
+    const kept = before.filter((pattern) => selection.topics?.includes(pattern) === false)
+    if (kept.length < before.length)
+      await this.#change(call, name, "alter", { settings: { [includedTopics]: kept.join(",") || null } })
+    return this.#until(call, name, this.#waiting(call, name, selection), async (mirror) => {
+      const left = rowsOf(mirror, selection).filter(({ state }) => state !== "STOPPED")
+      const running = left.filter(({ state }) => state !== "STOPPING")
+      if (running.length > 0) await this.#changeTopics(call, name, "stop", running)
+      return firstOf(left)
+    })
+  }
+
+  #leave(call: Call, name: string, selection: MirrorSelection, states: readonly MirrorState[]) {
+    return this.#until(call, name, this.#waiting(call, name, selection), (mirror) =>
+      firstOf(rowsOf(mirror, selection).filter(({ state }) => states.includes(state))),
+    )
+  }
+
+  /** `obstacle` returns undefined when the wait is over. */
+  async #until(
+    call: Call,
+    name: string,
+    wait: (reason: string, delayMs: number) => Promise<void>,
+    obstacle: (mirror: MirrorDescription) => string | undefined | Promise<string | undefined>,
+  ): Promise<MirrorDescription> {
+    for (let delayMs = pollMs.first; ; delayMs = Math.min(pollMs.longest, delayMs * 2)) {
+      const mirror = await this.#describe(call, name)
+      const reason = await obstacle(mirror)
+      if (reason === undefined) return mirror
+      await wait(reason, delayMs)
+    }
+  }
+
+  /** Returns a function that pauses, or throws the reason if there is no time for another attempt. */
+  #waiting(call: Call, name: string, { onWaiting }: MirrorSelection) {
+    const routing = this.#routing()
+    let noticedLeftMs = routing.leftMs(call)
+    return async (reason: string, delayMs: number): Promise<void> => {
+      const leftMs = routing.leftMs(call)
+      if (leftMs <= delayMs + responseMarginMs)
+        throw new TimeoutError(`the mirror ${name} is not ready in time: ${reason}`)
+      if (noticedLeftMs - leftMs >= noticeIntervalMs) {
+        noticedLeftMs = leftMs
+        onWaiting?.(`waiting: ${reason}`)
+      }
+      await routing.pause(delayMs, call)
+    }
+  }
+
+  #sync(call: Call, mirror: string, step: keyof typeof syncSteps, topics: readonly string[]): Promise<Synced> {
+    const routing = this.#routing()
+    const what = `mirror ${mirror}`
+    return routing.one(call, async () => {
+      const { linkBroker, metadataOffset } = await viewMirror(routing, call, mirror)
+      if (linkBroker === undefined) accept(Errors.COORDINATOR_NOT_AVAILABLE, what, "no broker copies its metadata")
+      const limitMs = Math.min(routing.leftMs(call), routing.cluster.options.requestTimeoutMs)
+      const timeoutMs = Math.round(Math.max(limitMs / 2, limitMs - responseMarginMs))
+      const request = { mirror, step: syncSteps[step], topics: [...topics], metadataOffset, timeoutMs }
+      const answer = await routing.node(linkBroker!, syncMirror, request, call)
+      if (answer.errorCode === Errors.UNKNOWN_SERVER_ERROR)
+        return { error: new ClientError("MIRROR_SYNC_FAILED", `${what}: ${answer.errorMessage}`, true) }
+      return outcome(answer.errorCode, what, answer, answer.errorMessage)
+    })
+  }
+}

@@ -1,0 +1,186 @@
+/**
+ * Copies the offsets of groups. `offset-decision.ts` decides about each one.
+ *
+ * Offsets are committed without a leader epoch, because a consumer waits for ever for an epoch that is unknown here.
+ */
+import type { CommittedOffset, NewOffset } from "../../client/admin/group-offsets.js"
+import type { ListedGroup } from "../../client/admin/groups.js"
+import { groupFilter } from "../../client/admin/mirror-rules.js"
+import { nameOf, type TopicPartition } from "../../client/admin/routing.js"
+import type { ClientError } from "../../client/errors.js"
+import { mirrorText } from "../../config/mirror-configs.js"
+import {
+  activeTopics,
+  chunks,
+  failBackKey,
+  isAtSource,
+  isPaused,
+  type LinkRun,
+  readSourceTopics,
+  remember,
+  remembered,
+  type Site,
+} from "./link-run.js"
+import { decideOffset } from "./offset-decision.js"
+
+const groupsPerRequestMax = 100
+const offsetsPerCommitMax = 2000
+
+interface Copy extends TopicPartition {
+  readonly offset: number
+  /** The source lacked the offset in the previous run. It deletes offsets before all its brokers miss their topic. */
+  readonly wasMissing?: boolean
+}
+
+interface Log {
+  readonly start: number
+  readonly end: number
+  readonly isFailBack: boolean
+}
+
+/** Older brokers do not report the state. */
+const hasMembers = (group: ListedGroup | undefined): boolean => !["Empty", "Dead", ""].includes(group?.state ?? "")
+
+export class GroupCopier {
+  /** By group, then by partition. A new owner of the link begins without it, and so does not move offsets back. */
+  readonly #copies = new Map<string, Map<string, Copy>>()
+  /** The topics of each group that had members at the source in the last run. */
+  activeAtSource = new Map<string, ReadonlySet<string>>()
+
+  /** Returns false if offsets had to wait for records or for a partition. */
+  async run(run: LinkRun): Promise<boolean> {
+    const topics = activeTopics(run.image(), run.name).filter((topic) => !isPaused(topic))
+    const [include, exclude] = ["include", "exclude"].map((name) => mirrorText(run.settings, `mirror.groups.${name}`))
+    if (topics.length === 0 || include === "") return true
+    const isSelected = groupFilter(include, exclude)
+    const listed = new Map((await run.source.admin.listGroups()).map((group) => [group.groupId, group]))
+    const groupIds = [...new Set([...listed.keys(), ...this.#copies.keys()])].filter(isSelected)
+    const errors: ClientError[] = []
+    const wanted = new Map<string, CommittedOffset[]>()
+    const names = new Set(topics.map(({ name }) => name))
+    for (const [groupId, offsets] of await readOffsets(run.source, groupIds, errors)) {
+      const own = offsets.filter(({ topic }) => names.has(topic))
+      if (own.length > 0 || this.#copies.has(groupId)) wanted.set(groupId, own)
+    }
+    const active = [...wanted].filter(([groupId]) => hasMembers(listed.get(groupId)))
+    this.activeAtSource = new Map(active.map(([groupId, own]) => [groupId, new Set(own.map(({ topic }) => topic))]))
+    // After the offsets, because they may be those of a new topic with the same name.
+    const source = await readSourceTopics(run, [...names])
+    const present = topics.filter((topic) => isAtSource(topic, source))
+    const ready = present.flatMap(({ name: topic, states }) =>
+      states.flatMap((state, partition) => (state === "MIRRORING" ? [{ topic, partition }] : [])),
+    )
+    let isComplete = !present.some(({ states }) => states.includes("LOG_ALIGNMENT"))
+    if (wanted.size > 0) {
+      const logs = await readLogs(run, ready, errors)
+      const groups = new Map((await run.destination.admin.listGroups()).map((group) => [group.groupId, group]))
+      for (const part of chunks([...wanted.keys()], groupsPerRequestMax)) {
+        const found = [...(await readOffsets(run.destination, part, errors))]
+        const copy = ([groupId, here]: (typeof found)[number]) =>
+          this.#copy(run, groupId, groups.get(groupId), wanted.get(groupId)!, here, logs, errors)
+        if ((await Promise.all(found.map(copy))).includes(false)) isComplete = false
+      }
+    }
+    if (errors.length > 0) throw errors[0]
+    const aligned = present.filter(({ states }) => states.every((state) => state === "MIRRORING"))
+    const done = aligned.map(({ name }) => failBackKey(name)).filter((key) => remembered(run).has(key))
+    await remember(
+      run,
+      done.map((key) => [key, null]),
+    )
+    return isComplete
+  }
+
+  async #copy(
+    run: LinkRun,
+    groupId: string,
+    group: ListedGroup | undefined,
+    sourceOffsets: readonly CommittedOffset[],
+    ownOffsets: readonly CommittedOffset[],
+    logs: ReadonlyMap<string, Log>,
+    errors: ClientError[],
+  ): Promise<boolean> {
+    const before = this.#copies.get(groupId) ?? new Map<string, Copy>()
+    const copies = new Map<string, Copy>()
+    this.#copies.delete(groupId)
+    if (hasMembers(group)) {
+      run.skip("group", groupId, "it has members in this cluster")
+      return true
+    }
+    const byPartition = (offsets: readonly CommittedOffset[]) => new Map(offsets.map((each) => [nameOf(each), each]))
+    const [source, here] = [byPartition(sourceOffsets), byPartition(ownOffsets)]
+    const numberOf = (found: CommittedOffset | undefined) => found && Number(found.offset)
+    const commits: NewOffset[] = []
+    const deletions: Copy[] = []
+    let reason: string | undefined
+    let isComplete = true
+    for (const [key, { topic, partition }] of new Map<string, TopicPartition>([...before, ...source])) {
+      const [log, copy, wanted] = [logs.get(key), before.get(key), source.get(key)]
+      if (log === undefined) {
+        if (copy !== undefined && here.has(key)) copies.set(key, copy)
+        continue
+      }
+      const decision = decideOffset({
+        ...{ source: numberOf(wanted), here: numberOf(here.get(key)), copied: copy?.offset, ...log },
+        ...{ isObsolete: log.isFailBack, hadMembersHere: Boolean(group?.protocolType) },
+      })
+      if (decision.action === "ahead")
+        reason = `its offset in ${key} is later here. To copy the source's, delete the group here`
+      else if (decision.action === "delete") {
+        copies.set(key, { ...copy!, wasMissing: true })
+        if (copy!.wasMissing === true) deletions.push(copy!)
+      } else if ("offset" in decision) {
+        const missing = Number(wanted!.offset) - decision.offset
+        // Programs store positions relative to the offset in its metadata.
+        const metadata = missing === 0 ? wanted!.metadata : ""
+        if (decision.action === "commit" || here.get(key)!.metadata !== metadata)
+          commits.push({ topic, partition, offset: BigInt(decision.offset), metadata })
+        if (decision.action === "keep") copies.set(key, { topic, partition, offset: decision.offset })
+        else if (copy !== undefined) copies.set(key, copy)
+        if (missing <= 0) continue
+        reason ??= `it would read ${missing} records of ${key} again, which are not copied yet`
+        isComplete = false
+      }
+    }
+    const { admin } = run.destination
+    const refused = (error: ClientError): void => {
+      if (error.retriable) errors.push(error)
+      else reason = error.message
+    }
+    for (const part of chunks(commits, offsetsPerCommitMax))
+      for (const [index, { error, ...place }] of (await admin.alterGroupOffsets(groupId, part)).entries())
+        if (error === undefined) copies.set(nameOf(place), { ...place, offset: Number(part[index]!.offset) })
+        else refused(error)
+    if (deletions.length > 0)
+      for (const { error, ...place } of await admin.deleteGroupOffsets(groupId, deletions))
+        if (error === undefined) copies.delete(nameOf(place))
+        else refused(error)
+    if (copies.size > 0) this.#copies.set(groupId, copies)
+    if (reason !== undefined) run.skip("group", groupId, reason)
+    return isComplete
+  }
+}
+
+/** Groups with an error are left out. */
+async function readOffsets({ admin }: Site, groupIds: readonly string[], errors: ClientError[]) {
+  const offsets = new Map<string, CommittedOffset[]>()
+  for (const part of chunks(groupIds, groupsPerRequestMax))
+    for (const found of await admin.listOffsetsOfGroups(part))
+      if (found.error === undefined) offsets.set(found.groupId, found.offsets)
+      else errors.push(found.error)
+  return offsets
+}
+
+async function readLogs(run: LinkRun, partitions: readonly TopicPartition[], errors: ClientError[]) {
+  const { admin } = run.destination
+  const starts = await admin.listOffsets(partitions.map((each) => ({ ...each, at: "earliest" })))
+  const logs = new Map<string, Log>()
+  for (const [index, end] of (await admin.listOffsets(partitions)).entries()) {
+    const start = starts[index]!
+    const isFailBack = remembered(run).has(failBackKey(end.topic))
+    if (start.error !== undefined) errors.push(start.error)
+    else if (end.error !== undefined) errors.push(end.error)
+    else logs.set(nameOf(end), { start: Number(start.offset), end: Number(end.offset), isFailBack })
+  }
+  return logs
+}

@@ -1,0 +1,115 @@
+/** Defines what one run of a link's task works with, and reads the topics of both clusters. */
+import { zeroUuid } from "../../base/ids.js"
+import type { Admin } from "../../client/admin/admin.js"
+import { changeMirror, type MirrorChange } from "../../client/admin/mirror-requests.js"
+import { accept, outcome, type Routing } from "../../client/admin/routing.js"
+import type { MirrorSettings } from "../../config/mirror-configs.js"
+import type { MetadataImage, TopicImage } from "../../metadata/image.js"
+import {
+  type MirrorState,
+  mirrorByName,
+  mirroredTopics,
+  partitionMirror,
+  type TopicMirror,
+} from "../../metadata/mirrors.js"
+import { Errors } from "../../protocol/errors.js"
+
+export interface Site {
+  readonly admin: Admin
+  readonly routing: Routing
+}
+
+export interface LinkRun {
+  readonly name: string
+  readonly settings: MirrorSettings
+  readonly source: Site
+  readonly destination: Site
+  /** The newest metadata. It changes during a run. */
+  image(): MetadataImage
+  nowMs(): number
+  /** Reports what this run does not copy. */
+  skip(kind: "topic" | "group" | "setting", name: string, reason: string): void
+}
+
+export interface LinkedTopic extends TopicImage {
+  readonly entry: TopicMirror
+  readonly states: readonly MirrorState[]
+}
+
+/** The topics of the mirror that are not stopped or stopping. */
+export function activeTopics(image: MetadataImage, mirror: string): LinkedTopic[] {
+  return [...mirroredTopics(image, mirror)].flatMap(([topic, entry]) => {
+    const states = topic.partitions.map((_, index) => partitionMirror(image, topic.topicId, index)?.state ?? "STOPPED")
+    return states.some((state) => state.startsWith("STOP")) ? [] : [{ ...topic, entry, states }]
+  })
+}
+
+export const isPaused = ({ states }: LinkedTopic): boolean => states.some((state) => state.startsWith("PAUS"))
+
+export interface SourceTopic {
+  readonly name: string
+  /** Zero before Apache Kafka 2.8. */
+  readonly topicId: string
+  readonly partitions: number
+  readonly errorCode: number
+}
+
+export interface SourceTopics {
+  readonly clusterId: string
+  readonly topics: ReadonlyMap<string, SourceTopic>
+}
+
+/** Without names: all topics that the link's user may see. */
+export function readSourceTopics({ source: { routing } }: LinkRun, names?: readonly string[]): Promise<SourceTopics> {
+  return routing.one(routing.begin(), async (call) => {
+    const { errorCode, clusterId, brokers, topics } = await routing.topics(names, call)
+    accept(errorCode, "the topics of the source")
+    const found = topics.map((topic) => ({ ...topic, name: topic.name ?? "", partitions: topic.partitions.length }))
+    const value = { clusterId: clusterId ?? "", topics: new Map(found.map((topic) => [topic.name, topic])) }
+    // A broker with ZooKeeper knows neither brokers nor topics for a moment after its start.
+    return outcome(brokers.length === 0 ? Errors.LEADER_NOT_AVAILABLE : Errors.NONE, "the topics of the source", value)
+  })
+}
+
+export const hasOtherId = ({ entry }: LinkedTopic, { topicId }: SourceTopic): boolean =>
+  entry.sourceTopicId !== zeroUuid && topicId !== zeroUuid && topicId !== entry.sourceTopicId
+
+/** Whether the source still has the topic that this one is a copy of. */
+export function isAtSource(topic: LinkedTopic, { clusterId, topics }: SourceTopics): boolean {
+  const found = topics.get(topic.name)
+  const { chain, atSource } = topic.entry
+  return (
+    found?.errorCode === Errors.NONE && chain[0] === clusterId && atSource === "present" && !hasOtherId(topic, found)
+  )
+}
+
+export function checkSourceCluster(topics: readonly LinkedTopic[], clusterId: string): void {
+  const other = topics.find(({ entry }) => entry.chain[0] !== clusterId)
+  if (other !== undefined)
+    throw new Error(
+      `bootstrap.servers leads to the cluster ${clusterId}, but ${other.name} is a copy of ${other.entry.chain[0]}. Correct the address, or stop the mirror`,
+    )
+}
+
+export const change = (
+  { name, destination: { routing } }: LinkRun,
+  action: Parameters<typeof changeMirror>[3],
+  what: MirrorChange,
+) => changeMirror(routing, routing.begin(), name, action, what)
+
+export function* chunks<T>(items: readonly T[], size: number): Iterable<T[]> {
+  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size)
+}
+
+const valuesPerRequestMax = 1000
+
+/** Stores values in the metadata, for the next owner of the link too. Null removes a value. */
+export async function remember(run: LinkRun, values: readonly (readonly [string, string | null])[]): Promise<void> {
+  for (const part of chunks(values, valuesPerRequestMax))
+    await change(run, "alter", { values: Object.fromEntries(part) })
+}
+
+export const remembered = (run: LinkRun) => mirrorByName(run.image(), run.name)?.values ?? new Map<string, string>()
+
+/** While this value exists, the source's offsets replace all offsets that groups have for the topic. */
+export const failBackKey = (topic: string): string => `fail-back:${topic}`

@@ -1,0 +1,45 @@
+/**
+ * SyncMirror: makes a mirror copy its metadata now. Only Ottla has it.
+ *
+ * It goes to the broker whose DescribeMirrors has the tasks of the mirror. Other brokers return NOT_COORDINATOR.
+ * Everything in the response was read from the source after the request arrived.
+ */
+import { array, bool, int8, int16, int32, int64, string } from "../field.js"
+import { api } from "../message.js"
+
+export const syncSteps = {
+  /** Adds the source's new topics and partitions. */
+  findTopics: 0,
+  /** The same, and also copies into existing topics. Their records that the source lacks are removed. */
+  failBack: 1,
+  /** Copies settings, ACLs and group offsets, and then returns `ends`. */
+  copyMetadata: 2,
+  /** Finds topics, and then returns `ends`. */
+  readEnds: 3,
+} as const
+
+export const syncMirror = api({
+  name: "SyncMirror",
+  key: 20_018,
+  versions: "0",
+  flexible: "0+",
+  unlisted: true,
+  request: {
+    mirror: string(),
+    // see `syncSteps`
+    step: int8(),
+    // regular expressions for the topics of the step
+    topics: array(string()),
+    // the broker first waits until it knows the metadata up to here
+    metadataOffset: int64(),
+    timeoutMs: int32(),
+  },
+  response: {
+    errorCode: int16(),
+    errorMessage: string({ nullableVersions: "0+", default: null }),
+    // the source's high watermarks of the topics that are not stopped, by partition
+    ends: array({ name: string(), offsets: array(int64()), hasOpenTransaction: bool() }),
+    // copyMetadata: groups of these topics that have members at the source
+    activeGroups: array(string()),
+  },
+})
