@@ -34,7 +34,7 @@ import type { ConnectionSecurity, SaslLogin } from "../security/connection-secur
 export const answerBytesMax = 512 * 1024 * 1024
 /** Requests in flight on one connection. A further one is refused. */
 export const peerRequestsMax = 1000
-/** The version of ApiVersions requests. Brokers have it since Apache Kafka 2.4. */
+/** The version of ApiVersions requests. Brokers before Apache Kafka 2.4 refuse it, and get version 0. */
 const versionsVersion = 3
 /** A session is renewed after this part of its lifetime. It is random, so that connections do not log in together. */
 const renewalPercentMin = 80
@@ -197,12 +197,16 @@ export class OpenConnection implements Receiver, FrameConsumer {
   }
 
   async #askVersions(timeoutMs: number): Promise<void> {
-    const { response, release } = await this.request(
+    const { response, version, release } = await this.request(
       apiVersions,
       { clientSoftwareName: "ottla", clientSoftwareVersion: "1" },
       timeoutMs,
     )
     release()
+    if (response.errorCode === Errors.UNSUPPORTED_VERSION && version > 0) {
+      this.#versions = new Map([[apiVersions.key, { min: 0, max: 0 }]])
+      return this.#askVersions(timeoutMs)
+    }
     if (response.errorCode !== Errors.NONE) {
       this.end("malformed", `returned error ${response.errorCode} to ApiVersions`)
       throw new PeerError("malformed", `${this.name} returned error ${response.errorCode} to ApiVersions`)
@@ -235,7 +239,10 @@ export class OpenConnection implements Receiver, FrameConsumer {
         timer.cancel()
         const reader = new Reader(bytes)
         decodeResponseHeader(reader, api, version)
-        const response = api.response.decode(reader, version) as PeerAnswer<A>["response"]
+        const isRefusedVersion =
+          api.key === apiVersions.key && bytes[4] === 0 && bytes[5] === Errors.UNSUPPORTED_VERSION
+        // KIP-511: such a response has version 0.
+        const response = api.response.decode(reader, isRefusedVersion ? 0 : version) as PeerAnswer<A>["response"]
         this.#isProven ||= api.key !== apiVersions.key
         this.#keepQuiet(api, version, response)
         resolve({ response, version, release })

@@ -27,6 +27,8 @@ interface Scene {
   readonly seen: string[]
   /** The response to DescribeCluster. Undefined: no response. */
   answer: { clusterId: string; throttleTimeMs?: number } | undefined
+  /** It refuses ApiVersions above version 2. */
+  isOld?: boolean
 }
 
 /** A server that supports ApiVersions, DescribeCluster in version 0, and Produce without a response. */
@@ -46,6 +48,8 @@ async function scene(world: World, env = world.addNode("asker").env): Promise<Sc
     const reader = new Reader(frame.bytes)
     const { apiKey, apiVersion, correlationId } = decodeRequestHeader(reader)
     seen.push(`${apiKey} v${apiVersion}`)
+    if (apiKey === apiVersions.key && set.isOld === true && apiVersion > 2)
+      return { reply: { payloads: encodeResponse(apiVersions, 0, correlationId, { errorCode: 35, apiKeys: [] }) } }
     if (apiKey === apiVersions.key) {
       const apiKeys = [
         { apiKey: produce.key, minVersion: 3, maxVersion: 3 },
@@ -81,6 +85,14 @@ const codeOf = (asked: Promise<unknown>): Promise<string> =>
     () => "answered",
     (error: PeerError) => error.code,
   )
+
+test("a broker from before Apache Kafka 2.4 is asked for its versions again, in the oldest form", async () => {
+  await simulate("old", async (world) => {
+    const { peer, seen } = Object.assign(await scene(world), { isOld: true })
+    await peer.request(describeCluster, anything, { timeoutMs })
+    assert.deepEqual(seen, ["18 v3", "18 v0", "60 v0"])
+  })
+})
 
 test("a request has the highest version that both sides support, and the versions are requested once", async () => {
   await simulate("versions", async (world) => {
