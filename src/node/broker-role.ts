@@ -16,12 +16,14 @@ import { type ConnectPeer, type PeerAddress, PeerError } from "../net/peer.js"
 import { Errors } from "../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
 import { allocateProducerIds } from "../protocol/messages/allocate-producer-ids.js"
+import { alterMirrorPartitions } from "../protocol/messages/alter-mirror-partitions.js"
 import { alterPartition } from "../protocol/messages/alter-partition.js"
 import type { Samples } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
 import { WorkSlices } from "../observe/work-slices.js"
 import { assignReplicasToDirs } from "../protocol/messages/assign-replicas-to-dirs.js"
 import { topicsToSync } from "../replication/flush-promises.js"
+import { Mirroring } from "../replication/mirror/mirroring.js"
 import { ReplicaManager } from "../replication/replica-manager.js"
 import type { LogManager } from "../storage/log-manager.js"
 import { addOrVerify } from "../broker/api/add-partitions-to-txn.js"
@@ -62,6 +64,8 @@ export interface BrokerRoleOptions extends NodeFacts {
   readonly connect: ConnectPeer
   /** How `connect` secures its connections. */
   readonly brokerSecurity: ConnectionSecurity | undefined
+  /** To the source of a mirror. */
+  readonly connectSource: (security: ConnectionSecurity | undefined) => ConnectPeer
   readonly connectController: ConnectPeer
   readonly certificates: ListenerCertificates
   /** The controller on this node, if there is one. */
@@ -89,6 +93,7 @@ export class BrokerRole {
   readonly #lifecycle: BrokerLifecycle
   readonly #metadata: PublishedMetadata
   readonly #groups: GroupCoordinator
+  readonly #mirroring: Mirroring
   readonly #markers: MarkerSender
   readonly #transactions: TransactionCoordinator
   readonly #confirmations: TransactionConfirmations
@@ -127,6 +132,7 @@ export class BrokerRole {
       logs,
       configOf: (topic) => configs.logConfig(topic),
       onBroken,
+      onRole: (partition) => this.#mirroring.look(partition),
       assignDirectories: async (assignments) => {
         const request = assignmentRequest(nodeId, this.#lifecycle.brokerEpoch, assignments)
         try {
@@ -159,6 +165,15 @@ export class BrokerRole {
           socketTimeoutMs: config.int("replica.socket.timeout.ms"),
         },
       },
+    })
+    this.#mirroring = new Mirroring({
+      env,
+      clusterId: node.clusterId,
+      logs,
+      replicas: this.replicas,
+      connect: options.connectSource,
+      report: (partitions) => this.#ask(alterMirrorPartitions, { brokerId: nodeId, partitions }),
+      onBroken,
     })
     this.#groups = new GroupCoordinator({
       env,
@@ -246,7 +261,7 @@ export class BrokerRole {
       isCutOff: () => this.#lifecycle.isCutOff || majoritySilenceMs() > config.int("broker.session.timeout.ms"),
       largeBatches: new LargeBatches(env.timers),
       schemaChecks: this.#schemaChecks,
-      mirrorProgress: () => undefined,
+      mirrorProgress: (topic, partition) => this.#mirroring.progress(topic, partition),
       mirrorTasks: (mirror) => this.#links.tasks(mirror),
       syncMirror: (request) => this.#links.sync(request),
       facts: options,
@@ -305,7 +320,7 @@ export class BrokerRole {
     const { nodeId } = this.options.node
     const { brokerEpoch } = this.#lifecycle
     if (brokerEpoch === -1 || image.brokers.get(nodeId)?.brokerEpoch !== brokerEpoch) return
-    this.replicas.apply(image)
+    this.#mirroring.apply(image, () => this.replicas.apply(image))
     // Only an older copy of the metadata can have a smaller value.
     if (image.nextProducerId < this.#metadata.image.nextProducerId)
       void this.#producerIds.onMetadata(image.nextProducerId)
@@ -382,6 +397,7 @@ export class BrokerRole {
   async stop(): Promise<void> {
     this.#lifecycle.stop()
     this.#links.stop()
+    this.#mirroring.stop()
     this.#groups.stop()
     this.#transactions.stop()
     this.#markers.stop()
@@ -401,6 +417,7 @@ export class BrokerRole {
     collectMetadata(samples, this.#metadata.image, nodeId)
     const slices = new WorkSlices(env.timers)
     await collectPartitions(samples, this.replicas, slices)
+    this.#mirroring.collect(samples)
     await collectGroups(samples, this.#groups, this.replicas, env.clock.wallMs(), slices)
     await collectTransactions(samples, this.#transactions, env.clock.wallMs())
   }

@@ -126,7 +126,7 @@ export class Node {
     private readonly metadataLog: MetadataLog,
     private readonly lateness: Lateness,
     private readonly security: NodeSecurity,
-    peers: Pick<BrokerRoleOptions, "connect" | "connectController" | "brokerSecurity">,
+    peers: Pick<BrokerRoleOptions, "connect" | "connectController" | "connectSource" | "brokerSecurity">,
     framePool: FramePool,
     bootstrapRecords: readonly MetadataRecord[] | undefined,
   ) {
@@ -309,7 +309,9 @@ export class Node {
         patienceMs: lateness.patienceMs,
       })
       const bootstrapRecords = (await metadataLog.bootstrapValues(home.path))?.map(decodeRecord)
-      const peers = { connect: peersOf("broker"), connectController: connect, brokerSecurity: links.broker }
+      const connectSource: BrokerRoleOptions["connectSource"] = (security) =>
+        peersWith({ env, clientId: `mirror-${clientId}`, shared, pool: framePool, security })
+      const peers = { connect: peersOf("broker"), connectController: connect, connectSource, brokerSecurity: links.broker }
       node = new Node(env, config, options, logs, metadataLog, lateness, security, peers, framePool, bootstrapRecords)
       await node.#startInItsCluster(watchForForeignCluster({ ...formation, clusterId: logs.clusterId }))
       return node

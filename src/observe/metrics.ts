@@ -61,6 +61,23 @@ export const metrics = {
     "Records that this broker appended as the leader.",
   ),
   ottla_topic_bytes_out_total: metric("counter", ["node", "topic"], "Bytes of record batches sent to consumers."),
+  ottla_mirror_lag_records: metric(
+    "gauge",
+    ["node", "mirror", "topic", "partition"],
+    "Offsets of the source that are not committed here, as of its last response.",
+  ),
+  ottla_mirror_lag_seconds: metric(
+    "gauge",
+    ["node", "mirror", "topic", "partition"],
+    "Time since a mirrored partition last had all records of its source.",
+  ),
+  ottla_mirror_bytes_total: metric("counter", ["node", "mirror"], "Bytes of record batches copied from the source."),
+  ottla_mirror_errors_total: metric("counter", ["node", "mirror"], "Failed attempts to copy, align or stop a partition."),
+  ottla_mirror_partitions: metric(
+    "gauge",
+    ["node", "mirror", "state"],
+    "Mirrored partitions that this broker leads and that are not stopped.",
+  ),
   ottla_partitions: metric("gauge", ["node"], "Replicas on this broker."),
   ottla_leader_partitions: metric("gauge", ["node"], "Partitions that this broker leads."),
   ottla_under_replicated_partitions: metric(

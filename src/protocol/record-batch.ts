@@ -389,6 +389,8 @@ export const controlRecordTypes = {
   snapshotFooter: 4,
   kraftVersion: 5,
   kraftVoters: 6,
+  /** MIRROR_PID_RESET of KIP-1279. */
+  producerReset: 7,
 } as const
 
 /** Key of a control record: version 0 and the type. */

@@ -101,6 +101,10 @@ export class FetchAnswers {
         this.#refused(state, `the leader sent invalid records: ${checked.problem}`)
         return
       }
+      if (checked.hasGaps && !state.partition.acceptsGaps) {
+        this.#allowGaps(state)
+        return
+      }
       if (checked.bytes.length > 0) {
         // The leader's log start offset is inside a batch. Only an empty log may start with such a batch.
         if (checked.baseOffset < log.logEndOffset)
@@ -108,6 +112,15 @@ export class FetchAnswers {
         else this.#takeIn(state, checked.bytes, frame.hold())
       }
     }
+  }
+
+  /** The records are fetched again when the checkpoint is stored. */
+  #allowGaps(state: FollowerState): void {
+    const { partition } = state
+    this.fetcher.setAside(state, soonMs)
+    partition
+      .allowGaps(() => this.options.checkpointLogStart(partition))
+      .catch((error: unknown) => this.options.onBroken(error))
   }
 
   #takeIn(state: FollowerState, bytes: Buffer, release: () => void): void {
@@ -214,6 +227,9 @@ export class FetchAnswers {
         logEndOffset,
         leaders: [start, end],
       })
+      // A mirror has created the topic again with the same id, and this is the log of the deleted one.
+      if (state.log.latestEpoch > state.leaderEpoch && this.options.isCreatedByMirror?.(state.partition) === true)
+        return (log) => log.truncateFullyAndStartAt(start)
       if (end < logEndOffset) return (log) => log.truncateTo(end)
       if (start > logEndOffset) return (log) => log.truncateFullyAndStartAt(start)
       return undefined

@@ -29,7 +29,14 @@ export interface FetchedRecordRules {
 
 export type FetchedRecords =
   /** `bytes` has complete batches only. It is empty if there is none. */
-  | { readonly ok: true; readonly bytes: Buffer; readonly baseOffset: Offset }
+  | {
+      readonly ok: true
+      readonly bytes: Buffer
+      readonly baseOffset: Offset
+      /** Offsets are missing before or between the batches. */
+      readonly hasGaps: boolean
+      readonly hasOldFormats: boolean
+    }
   | { readonly ok: false; readonly problem: string }
 
 /** An incomplete batch at the end is ignored, because a leader may fill the allowed bytes exactly. */
@@ -38,6 +45,8 @@ export function checkFetchedRecords(records: Buffer, rules: FetchedRecordRules):
   let nextOffset = -1
   let epoch = rules.lastEpoch
   let at = 0
+  let hasGaps = false
+  let hasOldFormats = false
   while (records.length - at >= magicEndBytes) {
     const size = batchBytes(records, at)
     if (size < entryBytesMin(records, at)) return bad(`batch length ${size} is too small`)
@@ -52,6 +61,9 @@ export function checkFetchedRecords(records: Buffer, rules: FetchedRecordRules):
       return bad(`leader epoch ${leaderEpoch} after ${epoch}, in epoch ${rules.currentLeaderEpoch}`)
     if (!hasValidChecksum(records, at, at + size))
       return bad(`the checksum of the batch at ${baseOffset} does not match`)
+    // An entry of an old format shows only its last offset.
+    if (isOldFormat(records, at)) hasOldFormats = true
+    else if (baseOffset > Math.max(nextOffset, rules.fetchOffset)) hasGaps = true
     epoch = leaderEpoch
     nextOffset = batchLastOffset(records, at) + 1
     if (nextOffset <= rules.fetchOffset) return bad(`the batch at ${baseOffset} ends before ${rules.fetchOffset}`)
@@ -61,5 +73,7 @@ export function checkFetchedRecords(records: Buffer, rules: FetchedRecordRules):
     ok: true,
     bytes: records.subarray(0, at),
     baseOffset: at === 0 ? rules.fetchOffset : batchBaseOffset(records),
+    hasGaps,
+    hasOldFormats,
   }
 }

@@ -35,11 +35,12 @@ export interface FetcherOptions {
     truncate: (log: Partition["log"]) => Promise<void>,
   ) => Promise<boolean>
   /** Resolves when the log start offset of the partition is on the disk, or could not be written. */
-  readonly checkpointLogStart: (partition: Partition) => Promise<unknown>
+  readonly checkpointLogStart: (partition: Partition) => Promise<boolean>
   readonly directoryIdOf: (log: Partition["log"]) => Uuid
   /** Whether the replication quota forbids to fetch the partition now. */
   readonly isThrottled: (partition: Partition) => boolean
   /** Counts fetched bytes of the partition for the replication quota. */
   readonly fetched: (partition: Partition, bytes: number) => void
+  readonly isCreatedByMirror?: (partition: Partition) => boolean
   readonly onBroken: (error: unknown) => void
 }

@@ -66,6 +66,8 @@ export class Partition implements LogListener {
   #stoppedFor: ErrorCode | undefined
   /** A consumer has read from this replica under the current leader. */
   #wasRead = false
+  /** The log may have gaps, but its directory has not stored this yet. */
+  #areGapsUnstored = false
 
   constructor(
     private readonly home: PartitionHome,
@@ -249,7 +251,7 @@ export class Partition implements LogListener {
   checkLeader(currentLeaderEpoch: LeaderEpoch): ErrorCode {
     const refused = this.#checkEpoch(currentLeaderEpoch)
     if (refused !== Errors.NONE) return refused
-    if (!this.isLeader) return Errors.NOT_LEADER_OR_FOLLOWER
+    if (!this.isLeader || this.#truncating > 0) return Errors.NOT_LEADER_OR_FOLLOWER
     return this.#log.offlineReason === undefined ? Errors.NONE : Errors.KAFKA_STORAGE_ERROR
   }
 
@@ -336,6 +338,40 @@ export class Partition implements LogListener {
     return this.#log.append(batches, { ...options, origin: "replication", leaderEpoch: -1, isCold, isLastCopy: true })
   }
 
+  /** Appends verified batches of a mirror's source as the leader. They keep their offsets and epochs. */
+  appendMirrored(batches: Buffer, options: Pick<AppendOptions, "nowMs" | "release">): AppendResult {
+    if (!this.#leadsUndisturbed(this.leaderEpoch)) {
+      options.release?.()
+      return { ok: false, error: Errors.NOT_LEADER_OR_FOLLOWER, message: `${this.name} is moving or being truncated` }
+    }
+    const isLastCopy = this.#state.replicas.length === 1
+    const isCold = isLastCopy && !this.#wasRead && !this.offsets.readers.hasConsumers
+    const result = this.#log.append(batches, { ...options, origin: "replication", leaderEpoch: -1, isCold, isLastCopy })
+    if (result.ok) {
+      this.traffic.bytesIn += batches.length
+      this.traffic.recordsIn += result.lastOffset - result.baseOffset + 1
+      this.offsets.appended(result.lastOffset + 1, batches.length)
+    }
+    return result
+  }
+
+  #leadsUndisturbed(leaderEpoch: LeaderEpoch): boolean {
+    return this.isLeader && leaderEpoch === this.leaderEpoch && this.#appendsHeld === undefined && this.#truncating === 0
+  }
+
+  /** Whether a start would keep records that follow a gap in the offsets. */
+  get acceptsGaps(): boolean {
+    return this.#log.firstDirtyOffset >= 0 && !this.#areGapsUnstored
+  }
+
+  /** Resolves with `acceptsGaps`. `checkpoint` stores the checkpoints of the log's directory. */
+  async allowGaps(checkpoint: () => Promise<boolean>): Promise<boolean> {
+    this.#areGapsUnstored = true
+    this.#log.mayBeCompacted()
+    if (await checkpoint()) this.#areGapsUnstored = false
+    return this.acceptsGaps
+  }
+
   #checkFollowing(currentLeaderEpoch: LeaderEpoch): string | undefined {
     if (this.#stoppedFor !== undefined) return `${this.name} is no longer on this broker`
     if (this.isLeader || currentLeaderEpoch !== this.leaderEpoch)
@@ -348,9 +384,12 @@ export class Partition implements LogListener {
    * Truncates the log with the function `truncate`, based on a response of the leader of `currentLeaderEpoch`. Returns
    * false without a change if the replica no longer follows in this epoch, because a former leader's log does not show
    * what the current one has (KIP-320). The replica gets a new role only after the truncation.
+   *
+   * `asLeader`: this replica leads in that epoch, and follows the source of a mirror.
    */
-  async truncate(currentLeaderEpoch: LeaderEpoch, truncate: (log: Log) => Promise<void>): Promise<boolean> {
-    if (this.#checkFollowing(currentLeaderEpoch) !== undefined) return false
+  async truncate(currentLeaderEpoch: LeaderEpoch, truncate: (log: Log) => Promise<void>, asLeader = false): Promise<boolean> {
+    if (asLeader ? !this.#leadsUndisturbed(currentLeaderEpoch) : this.#checkFollowing(currentLeaderEpoch) !== undefined)
+      return false
     this.#truncating++
     try {
       await truncate(this.#log)

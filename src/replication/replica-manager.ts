@@ -4,7 +4,7 @@
  * Applies each new image: leadership changes take effect at once, and work on the disk (`replica-logs`) follows in
  * order. It also connects the parts that serve all partitions: logs, fetchers, proposals of in-sync sets, and moves.
  */
-import type { BrokerEpoch, BrokerId, Offset, Uuid } from "../base/ids.js"
+import { type BrokerEpoch, type BrokerId, type Offset, type Uuid, zeroUuid } from "../base/ids.js"
 import type { LogConfig } from "../config/log-config.js"
 import type { Env, Timer } from "../env/env.js"
 import {
@@ -14,6 +14,7 @@ import {
   type PartitionImage,
   type TopicImage,
 } from "../metadata/image.js"
+import { topicMirror } from "../metadata/mirrors.js"
 import type { ConnectPeer, PeerAddress } from "../net/peer.js"
 import { Errors, type ErrorCode } from "../protocol/errors.js"
 import type { Log } from "../storage/log.js"
@@ -65,6 +66,8 @@ export interface ReplicaManagerOptions {
   readonly assignDirectories: (assignments: readonly DirectoryAssignment[]) => undefined | Promise<boolean>
   /** A bug was found: the node must stop. */
   readonly onBroken: (error: unknown) => void
+  /** The role of the partition may have changed. */
+  readonly onRole?: (partition: Partition) => void
   /** Undefined: there are no other brokers. */
   readonly cluster?: ClusterOptions
 }
@@ -158,6 +161,7 @@ export class ReplicaManager implements PartitionHome {
       connect: cluster.connect,
       endpointOf: cluster.endpointOf,
       truncate: (partition, leaderEpoch, truncate) => this.#truncate(partition, leaderEpoch, truncate),
+      isCreatedByMirror: ({ topicId }) => creationOf(this.#image, topicId) !== zeroUuid,
       directoryIdOf: (log) => logs.directoryOf(log).directoryId,
       checkpointLogStart: (partition) => this.checkpointLogStartOffset(partition),
       isThrottled: ({ topic, partition, state }) =>
@@ -281,7 +285,7 @@ export class ReplicaManager implements PartitionHome {
     for (const name of image.topics.changedKeys(before.topics)) {
       const topic = image.topics.get(name)
       const old = before.topics.get(name)
-      if (old !== undefined && old.topicId !== topic?.topicId) {
+      if (old !== undefined && (old.topicId !== topic?.topicId || creationOf(before, old.topicId) !== creationOf(image, old.topicId))) {
         this.#stopTopic(name)
         doomed.push(old)
       }
@@ -348,6 +352,7 @@ export class ReplicaManager implements PartitionHome {
   #followRole(partition: Partition): void {
     this.#led.look(partition)
     this.#fetchers?.follow(partition)
+    this.options.onRole?.(partition)
   }
 
   #replicaState(topic: string, topicId: Uuid, index: number): PartitionImage | undefined {
@@ -427,16 +432,21 @@ export class ReplicaManager implements PartitionHome {
   }
 
   /** A copy of the log in another directory may have records that are truncated now, so the copy is started again. */
-  async #truncate(partition: Partition, leaderEpoch: number, truncate: (log: Log) => Promise<void>): Promise<boolean> {
+  async #truncate(partition: Partition, leaderEpoch: number, truncate: (log: Log) => Promise<void>, asLeader = false): Promise<boolean> {
     const { topic, partition: index } = partition
     const path = await this.#moves.cancel(topic, index)
     try {
-      return await partition.truncate(leaderEpoch, truncate)
+      return await partition.truncate(leaderEpoch, truncate, asLeader)
     } finally {
       // This broker may have become the leader during the truncation.
       this.#followRole(partition)
       if (path !== undefined) await this.#moves.begin(topic, index, path)
     }
+  }
+
+  /** For a leader that mirrors another cluster. See `Partition.truncate`. */
+  truncateLed(partition: Partition, leaderEpoch: number, truncate: (log: Log) => Promise<void>): Promise<boolean> {
+    return this.#truncate(partition, leaderEpoch, truncate, true)
   }
 
   /** Resolves with true when the partition's current log start offset is on the disk. */
@@ -485,3 +495,6 @@ export class ReplicaManager implements PartitionHome {
     await this.#moves.stop()
   }
 }
+
+/** A mirror can create a deleted topic again with the same id. */
+const creationOf = (image: MetadataImage, topicId: Uuid): Uuid => topicMirror(image, topicId)?.creationId ?? zeroUuid

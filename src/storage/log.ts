@@ -41,7 +41,7 @@ import { LogMemory } from "./log-memory.js"
 import { emptyRead, LogReader, storageError } from "./log-reader.js"
 import { LogTruncation } from "./log-truncation.js"
 import { LogWriter } from "./log-writer.js"
-import type { ProducerEntry, ProducerState } from "./producer-state.js"
+import { isProducerReset, type ProducerEntry, type ProducerState } from "./producer-state.js"
 import { ReadPositions } from "./read-positions.js"
 import { SegmentDeletion } from "./segment-deletion.js"
 import { SegmentIndexes } from "./segment-indexes.js"
@@ -384,10 +384,14 @@ export class Log {
     let nowMs = 0
     for (let at = 0; at < bytes.length; at += batchBytes(bytes, at)) {
       const producerId = batchProducerId(bytes, at)
-      if (producerId < 0) continue
+      if (producerId < 0 && !isProducerReset(bytes, at)) continue
       if (before === undefined) {
         before = []
         nowMs = this.#monotonicMs()
+      }
+      if (producerId < 0) {
+        for (const entry of this.#common.producers.reset()) before.push([entry.producerId, entry])
+        continue
       }
       const previous = this.#common.producers.record(bytes, at, nowMs)
       before.push([producerId, previous])

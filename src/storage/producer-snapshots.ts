@@ -8,7 +8,7 @@
 import type { Disk, Env, File } from "../env/env.js"
 import { batchLastOffset, batchProducerId } from "../protocol/batch-header.js"
 import { scanBatches } from "./batch-scan.js"
-import { ProducerState } from "./producer-state.js"
+import { isProducerReset, ProducerState } from "./producer-state.js"
 import { type Segment, segmentName, segmentSuffixes } from "./segment.js"
 import { type AbortedTransaction, readTransactionIndex, TransactionIndex } from "./transaction-index.js"
 
@@ -73,7 +73,9 @@ export async function loadProducers(
     await withFile(segment, async (file) => {
       if (segment.size < 0) segment.size = segment.writtenBytes = await file.size()
       await scanBatches(file, replay(segment), (bytes, at) => {
-        if (batchLastOffset(bytes, at) < from || batchProducerId(bytes, at) < 0) return true
+        if (batchLastOffset(bytes, at) < from) return true
+        if (isProducerReset(bytes, at)) producers.reset()
+        if (batchProducerId(bytes, at) < 0) return true
         const aborted = producers.abortedBy(bytes, at, producers.record(bytes, at))
         if (aborted !== undefined) found.push({ segment, aborted })
         return true

@@ -260,6 +260,13 @@ export class ProducerState {
     return previous
   }
 
+  /** Forgets the producers of another cluster, for a batch with `isProducerReset`. Returns them, for `restore`. */
+  reset(): ProducerEntry[] {
+    const gone = [...this.#producers.values()].filter(({ currentTxnFirstOffset }) => currentTxnFirstOffset < 0)
+    for (const { producerId } of gone) this.#producers.delete(producerId)
+    return gone
+  }
+
   #takeInId(producerId: number): void {
     if (producerId > this.#largestId && Number.isSafeInteger(producerId)) this.#largestId = producerId
   }
@@ -400,6 +407,10 @@ export class ProducerState {
     return state
   }
 }
+
+/** The batch that ends the mirroring of a partition (KIP-1279). Other control batches of topics have a producer id. */
+export const isProducerReset = (bytes: Uint8Array, at: number): boolean =>
+  isControlBatch(bytes, at) && batchProducerId(bytes, at) < 0
 
 const lastOffsetOf = ({ batches }: ProducerEntry): number => batches.at(-1)?.lastOffset ?? -1
 

@@ -8,6 +8,7 @@
  *            KAFKA_STORAGE_ERROR: the new start could not be written. REQUEST_TIMED_OUT: a replica did not follow in
  *            time; the records are deleted on this broker nevertheless.
  */
+import { writeRefusal } from "../../metadata/mirrors.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import { deleteRecords } from "../../protocol/messages/delete-records.js"
 import { accessOf } from "../access/access.js"
@@ -47,6 +48,7 @@ async function moveStart(
   const topic = services.image().topics.get(name)
   if (topic === undefined) return failed(Errors.UNKNOWN_TOPIC_OR_PARTITION)
   if (isInternalTopic(name)) return failed(Errors.INVALID_TOPIC_EXCEPTION)
+  if (writeRefusal(services.image(), topic.topicId, index) !== undefined) return failed(Errors.INVALID_REQUEST)
   const partition = services.replicas.partition(name, index)
   if (partition === undefined) return failed(services.replicas.absenceOf(topic, index).errorCode)
   const refused = partition.checkLeader(-1)

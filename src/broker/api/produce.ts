@@ -10,6 +10,7 @@
  */
 import type { Timer } from "../../env/env.js"
 import type { TopicImage } from "../../metadata/image.js"
+import { writeRefusal } from "../../metadata/mirrors.js"
 import { topicById } from "../../metadata/image.js"
 import type { ProducerIdentity } from "../../coordinator/transaction/transaction.js"
 import {
@@ -274,6 +275,8 @@ class ProduceRound {
     const { index } = entry
     const refused = refusal(request.acks, topic, this.#byId)
     if (refused !== undefined) return failed(index, refused)
+    const errorMessage = writeRefusal(this.services.image(), topic!.topicId, index)
+    if (errorMessage !== undefined) return failed(index, { errorCode: Errors.INVALID_REQUEST, errorMessage })
     if (partition === undefined) return failed(index, this.services.replicas.absenceOf(topic!, index))
     const valid = checked ?? this.#check(entry, partition)
     if (valid instanceof Promise) return { checked: valid }

@@ -8,6 +8,7 @@
  */
 import { consumerOffsetsTopic } from "../../coordinator/group/group-coordinator.js"
 import { transactionStateTopic } from "../../coordinator/transaction/transaction-coordinator.js"
+import { partitionMirror } from "../../metadata/mirrors.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { RequestInputOf, ResponseInputOf } from "../../protocol/message.js"
 import { writeTxnMarkers } from "../../protocol/messages/write-txn-markers.js"
@@ -15,7 +16,7 @@ import type { Partition } from "../../replication/partition.js"
 import type { TransactionMarker } from "../../storage/producer-state.js"
 import { handler, type Services } from "../services.js"
 
-type MarkerServices = Pick<Services, "env" | "image" | "replicas" | "groups">
+type MarkerServices = Pick<Services, "image" | "env" | "image" | "replicas" | "groups">
 
 /** Afterwards the coordinator sends the marker again. */
 const commitTimeoutMs = 30_000
@@ -63,6 +64,9 @@ function writeMarker(
   const partition = services.replicas.partition(topic, index)
   if (partition === undefined) return Errors.UNKNOWN_TOPIC_OR_PARTITION
   if (topic === consumerOffsetsTopic) return endGroupTransaction(services, index, marker)
+  // The end of the mirroring aborts open transactions. After an error, the coordinator would repeat the marker for ever.
+  const mirror = partitionMirror(services.image(), partition.topicId, index)
+  if (mirror !== undefined && mirror.state !== "STOPPED") return Errors.NONE
   const result = partition.transactions.writeMarker(marker, services.env.clock.wallMs())
   return result.ok ? committed(services, partition, result.lastOffset + 1) : (result.error as ErrorCode)
 }

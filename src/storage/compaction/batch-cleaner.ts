@@ -86,6 +86,8 @@ export class BatchCleaner {
     const batch = bytes.subarray(at, end)
     const producerId = batchProducerId(batch)
     const isMarker = isControlBatch(batch)
+    // A new replica must also forget the producers before the end of a mirror.
+    if (isMarker && producerId < 0) return batch
     const lastOffset = batchLastOffset(batch)
     const horizonMs = deleteHorizonOf(batch)
     const { transactions, nowMs } = this.rules

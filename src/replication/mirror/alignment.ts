@@ -1,0 +1,82 @@
+/**
+ * The states LOG_ALIGNMENT and ULE_RECOVERY: removes the records that the source lacks from all in-sync replicas.
+ *
+ * The order is: save the records, store the file's name in the metadata, truncate, raise the leader epoch, and wait
+ * until the followers have compared their logs in the new epoch. A new leader starts again with the first.
+ */
+import type { Offset } from "../../base/ids.js"
+import type { LastMirrored } from "../../metadata/mirrors.js"
+import type { Log } from "../../storage/log.js"
+import { firstOpenOffset, isEmpty } from "./copying.js"
+import { saveDiverged } from "./diverged-file.js"
+import { locate } from "./locate.js"
+import { Lag } from "./progress.js"
+import { Setback } from "./setback.js"
+import type { Change, Located, Step } from "./step.js"
+
+export async function align(step: Step): Promise<Change> {
+  const { home, partition, mirror, memory, wait } = step
+  const { log, leaderEpoch } = partition
+  // What followers have reported or received in this epoch is about the log before the truncation.
+  if (memory.truncatedInEpoch === leaderEpoch) return { epochAbove: 0 }
+  const offset = mirror.startsAgain ? 0 : await commonEnd(step, await locate(step))
+  if (offset >= log.logEndOffset) return followersAgree(step)
+  const { saved } = memory
+  if (!mirror.startsAgain && !isEmpty(log) && (saved?.from !== offset || saved.to !== log.logEndOffset)) {
+    const to = log.logEndOffset
+    const remark = await wait(saveDiverged(home, partition, offset))
+    memory.saved = { from: offset, to }
+    if (remark !== undefined) return { remark }
+  }
+  Object.assign(memory, { truncatedInEpoch: leaderEpoch, saved: undefined, firstOffset: -1, lag: new Lag() })
+  const truncate = (own: Log) => (offset <= own.logStartOffset ? own.truncateFullyAndStartAt(offset) : own.truncateTo(offset))
+  await wait(home.truncate(partition, leaderEpoch, truncate))
+  return { epochAbove: 0 }
+}
+
+/** The log equals the source's below the result. */
+async function commonEnd(step: Step, leader: Located): Promise<Offset> {
+  const { partition, mirror, wait } = step
+  const { broker, at } = leader
+  const { log } = partition
+  if (isEmpty(log)) return 0
+  const stopped = mirror.state === "LOG_ALIGNMENT" ? await lastMirroredOffset(step, leader) : undefined
+  const sourceStart = await wait(broker.logStartOffset(at))
+  let end = Math.min(log.logEndOffset, stopped ?? log.logEndOffset)
+  // Both sides may have written the same offsets, so the epochs decide. Each round moves to an earlier epoch.
+  while (end > log.logStartOffset) {
+    const epoch = log.epochs.epochAt(end - 1)
+    if (epoch < 0) {
+      end = Math.min(end, await wait(broker.highWatermark(at)))
+      break
+    }
+    const epochStart = log.epochs.entries.find((entry) => entry.epoch === epoch)!.startOffset
+    const theirs = await wait(broker.endOfEpoch(at, epoch))
+    if (theirs.endOffset >= 0) end = Math.min(end, theirs.endOffset)
+    if (theirs.leaderEpoch === epoch && end > epochStart) break
+    end = Math.min(end, epochStart)
+  }
+  // The source has forgotten the epochs of the records that it has deleted.
+  if (mirror.state === "LOG_ALIGNMENT" && stopped === undefined && end <= sourceStart) return 0
+  return end < sourceStart ? Math.min(end, firstOpenOffset(log)) : end
+}
+
+/** Where one of the two clusters has stopped to mirror the other. If both have, the later stop counts. */
+async function lastMirroredOffset(step: Step, { broker, at }: Located): Promise<Offset | undefined> {
+  const { home, mirror, topic, wait } = step
+  const offsetOf = (last: LastMirrored | null | undefined, clusterId: string | undefined): Offset =>
+    last && last.clusterId === clusterId ? last.offset : -1
+  const theirs = await wait(broker.lastMirrored(at))
+  const offset = Math.max(offsetOf(theirs, home.clusterId), offsetOf(mirror.lastMirrored, topic.chain[0]))
+  return offset < 0 ? undefined : offset
+}
+
+/** A follower has a position only if its log agrees with this one. Eligible leaders exist only below the minimum. */
+function followersAgree({ partition }: Step): Change {
+  const { leadership, log } = partition
+  if (leadership === undefined || leadership.isUnderMinIsr(log.config.minInsyncReplicas))
+    throw new Setback("passing", "The partition has fewer in-sync replicas than min.insync.replicas.")
+  const late = leadership.followers.find(({ brokerId, safeOffset }) => leadership.isInSync(brokerId) && safeOffset < 0)
+  if (late !== undefined) throw new Setback("passing", `The broker ${late.brokerId} has not compared its log yet.`)
+  return { state: "MIRRORING" }
+}
