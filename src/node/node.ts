@@ -311,7 +311,12 @@ export class Node {
       const bootstrapRecords = (await metadataLog.bootstrapValues(home.path))?.map(decodeRecord)
       const connectSource: BrokerRoleOptions["connectSource"] = (security) =>
         peersWith({ env, clientId: `mirror-${clientId}`, shared, pool: framePool, security })
-      const peers = { connect: peersOf("broker"), connectController: connect, connectSource, brokerSecurity: links.broker }
+      const peers = {
+        connect: peersOf("broker"),
+        connectController: connect,
+        connectSource,
+        brokerSecurity: links.broker,
+      }
       node = new Node(env, config, options, logs, metadataLog, lateness, security, peers, framePool, bootstrapRecords)
       await node.#startInItsCluster(watchForForeignCluster({ ...formation, clusterId: logs.clusterId }))
       return node

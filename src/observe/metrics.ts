@@ -72,7 +72,11 @@ export const metrics = {
     "Time since a mirrored partition last had all records of its source.",
   ),
   ottla_mirror_bytes_total: metric("counter", ["node", "mirror"], "Bytes of record batches copied from the source."),
-  ottla_mirror_errors_total: metric("counter", ["node", "mirror"], "Failed attempts to copy, align or stop a partition."),
+  ottla_mirror_errors_total: metric(
+    "counter",
+    ["node", "mirror"],
+    "Failed attempts to copy, align or stop a partition.",
+  ),
   ottla_mirror_partitions: metric(
     "gauge",
     ["node", "mirror", "state"],

@@ -356,7 +356,9 @@ export class Partition implements LogListener {
   }
 
   #leadsUndisturbed(leaderEpoch: LeaderEpoch): boolean {
-    return this.isLeader && leaderEpoch === this.leaderEpoch && this.#appendsHeld === undefined && this.#truncating === 0
+    return (
+      this.isLeader && leaderEpoch === this.leaderEpoch && this.#appendsHeld === undefined && this.#truncating === 0
+    )
   }
 
   /** Whether a start would keep records that follow a gap in the offsets. */
@@ -387,7 +389,11 @@ export class Partition implements LogListener {
    *
    * `asLeader`: this replica leads in that epoch, and follows the source of a mirror.
    */
-  async truncate(currentLeaderEpoch: LeaderEpoch, truncate: (log: Log) => Promise<void>, asLeader = false): Promise<boolean> {
+  async truncate(
+    currentLeaderEpoch: LeaderEpoch,
+    truncate: (log: Log) => Promise<void>,
+    asLeader = false,
+  ): Promise<boolean> {
     if (asLeader ? !this.#leadsUndisturbed(currentLeaderEpoch) : this.#checkFollowing(currentLeaderEpoch) !== undefined)
       return false
     this.#truncating++

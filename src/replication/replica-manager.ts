@@ -285,7 +285,10 @@ export class ReplicaManager implements PartitionHome {
     for (const name of image.topics.changedKeys(before.topics)) {
       const topic = image.topics.get(name)
       const old = before.topics.get(name)
-      if (old !== undefined && (old.topicId !== topic?.topicId || creationOf(before, old.topicId) !== creationOf(image, old.topicId))) {
+      if (
+        old !== undefined &&
+        (old.topicId !== topic?.topicId || creationOf(before, old.topicId) !== creationOf(image, old.topicId))
+      ) {
         this.#stopTopic(name)
         doomed.push(old)
       }
@@ -432,7 +435,12 @@ export class ReplicaManager implements PartitionHome {
   }
 
   /** A copy of the log in another directory may have records that are truncated now, so the copy is started again. */
-  async #truncate(partition: Partition, leaderEpoch: number, truncate: (log: Log) => Promise<void>, asLeader = false): Promise<boolean> {
+  async #truncate(
+    partition: Partition,
+    leaderEpoch: number,
+    truncate: (log: Log) => Promise<void>,
+    asLeader = false,
+  ): Promise<boolean> {
     const { topic, partition: index } = partition
     const path = await this.#moves.cancel(topic, index)
     try {

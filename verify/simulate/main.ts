@@ -22,6 +22,7 @@ const shares: Readonly<Record<string, number>> = {
   transactions: 2,
   streams: 2,
   cluster: 5,
+  mirror: 1,
   operations: 3,
 }
 const failuresMaxDefault = 5

@@ -9,6 +9,7 @@ import { clusterWorkload } from "../workloads/cluster-workload.js"
 import { groupWorkload } from "../workloads/group-workload.js"
 import { logWorkload } from "../workloads/log-workload.js"
 import { operationsWorkload } from "../workloads/operations-workload.js"
+import { mirrorWorkload } from "../workloads/mirror-workload.js"
 import { readingWorkload } from "../workloads/reading-workload.js"
 import { streamsWorkload } from "../workloads/streams-workload.js"
 import { transactionWorkload } from "../workloads/transaction-workload.js"
@@ -26,6 +27,7 @@ export const workloads: readonly Workload[] = [
   transactionWorkload,
   streamsWorkload,
   clusterWorkload,
+  mirrorWorkload,
   operationsWorkload({
     recover: async (admin, env) =>
       (await recover({ admin, env, say() {} }, { dryRun: false, acceptMissing: false })).exitCode === 0,

@@ -29,7 +29,8 @@ export async function align(step: Step): Promise<Change> {
     if (remark !== undefined) return { remark }
   }
   Object.assign(memory, { truncatedInEpoch: leaderEpoch, saved: undefined, firstOffset: -1, lag: new Lag() })
-  const truncate = (own: Log) => (offset <= own.logStartOffset ? own.truncateFullyAndStartAt(offset) : own.truncateTo(offset))
+  const truncate = (own: Log) =>
+    offset <= own.logStartOffset ? own.truncateFullyAndStartAt(offset) : own.truncateTo(offset)
   await wait(home.truncate(partition, leaderEpoch, truncate))
   return { epochAbove: 0 }
 }

@@ -29,7 +29,8 @@ export function compactionChange(step: Watched, isBehind: boolean): Change | und
   const atMs = caughtUpAtMs(step)
   // The first copy is not started again, because the next one would take as long.
   if (atMs < 0) return undefined
-  if (!isBehind) return atMs - mirror.caughtUpAtMs > lagMaxMs(step) / reportsPerLimit ? { caughtUpAtMs: atMs } : undefined
+  if (!isBehind)
+    return atMs - mirror.caughtUpAtMs > lagMaxMs(step) / reportsPerLimit ? { caughtUpAtMs: atMs } : undefined
   if (home.env.clock.wallMs() - atMs <= lagMaxMs(step)) return undefined
   const remark = "The partition was copied again, because its lag exceeded delete.retention.ms."
   return { state: "LOG_ALIGNMENT", startsAgain: true, remark }

@@ -29,7 +29,8 @@ export const isEmpty = (log: Log): boolean => log.logStartOffset === log.logEndO
 /** The first offset of the oldest open transaction. Infinity: there is none. */
 export function firstOpenOffset(log: Log): Offset {
   let first = Number.POSITIVE_INFINITY
-  for (const { currentTxnFirstOffset: offset } of log.producers.entries()) if (offset >= 0 && offset < first) first = offset
+  for (const { currentTxnFirstOffset: offset } of log.producers.entries())
+    if (offset >= 0 && offset < first) first = offset
   return first
 }
 
@@ -167,7 +168,8 @@ export class PartitionCopy implements Fetched {
     const { step, fetchOffset } = this
     const { partition, memory, home } = step
     if (partition.log.logEndOffset !== this.#endOffset) return this.fail(new Setback("passing", "The disk is full."))
-    if (data.errorCode === Errors.OFFSET_OUT_OF_RANGE) return this.#then(() => outOfRange(step, this.leader, fetchOffset))
+    if (data.errorCode === Errors.OFFSET_OUT_OF_RANGE)
+      return this.#then(() => outOfRange(step, this.leader, fetchOffset))
     if (data.errorCode !== Errors.NONE) return this.fail(sourceError(data.errorCode))
     if (data.divergingEpoch.endOffset >= 0) return this.#then(() => diverged(step))
     this.noteSilence()

@@ -36,7 +36,11 @@ export async function saveDiverged(home: MirrorHome, partition: Partition, from:
     if (records === 0) await disk.unlink(path)
   }
   if (records === 0) return undefined
-  logger.log("warn", "records that the source of a mirror lacks are saved", { partition: partition.name, records, path })
+  logger.log("warn", "records that the source of a mirror lacks are saved", {
+    partition: partition.name,
+    records,
+    path,
+  })
   return `${records} records from offset ${first} on differed from the source. The broker ${partition.leaderId} has saved them in ${path}.`
 }
 

@@ -187,7 +187,9 @@ export class MirroredLeader {
     const isCurrent = lagRecords === 0 && sourceAgeMs <= source.number("mirror.fetch.wait.max.ms") + answerDelayMs
     const completeAtMs = lag.completeAtMs(mirroredOffset)
     const lagMs = isCurrent ? 0 : Math.round(nowMs - (Number.isFinite(completeAtMs) ? completeAtMs : this.#sinceMs))
-    const problems = [this.#problem ?? undefined, compactionWarning(watched, lagMs)].filter((text) => text !== undefined)
+    const problems = [this.#problem ?? undefined, compactionWarning(watched, lagMs)].filter(
+      (text) => text !== undefined,
+    )
     const problem = problems.length === 0 ? null : problems.join(" ")
     return { sourceOffset: lag.sourceOffset, sourceAgeMs, mirroredOffset, lagRecords, lagMs, problem }
   }

@@ -104,7 +104,8 @@ export class Mirroring {
     }
     if (!this.#counts.has(source.name)) this.#counts.set(source.name, { bytes: 0, errors: 0 })
     const assignment = { topic: topic!, mirror, source, counts: this.#counts.get(source.name)! }
-    if (leader === undefined) this.#leaders.set(partition, (leader = new MirroredLeader(this.#home, partition, assignment)))
+    if (leader === undefined)
+      this.#leaders.set(partition, (leader = new MirroredLeader(this.#home, partition, assignment)))
     leader.update(assignment)
     this.#timer ??= this.options.env.timers.after(lookIntervalMs, () => this.#lookAtAll())
   }
