@@ -22,7 +22,10 @@ const problemsByCode: readonly (readonly [RegExp, ObjectStoreProblem])[] = [
   [/^NoSuchKey$/, "missing"],
   [/^NoSuchBucket$/, "no-bucket"],
   [/^RequestTimeTooSkewed$/, "clock"],
-  [/^(InvalidAccessKeyId|SignatureDoesNotMatch|ExpiredToken|InvalidToken|TokenRefreshRequired)$/, "credentials"],
+  [
+    /^(InvalidAccessKeyId|SignatureDoesNotMatch|ExpiredToken|InvalidToken|TokenRefreshRequired)$|UserNotFound$/,
+    "credentials",
+  ],
   [/QuotaExceeded$|StorageFull$|^(InsufficientStorage|NoSpaceLeftOnDevice)$/, "full"],
   [/^(RequestTimeout|IncompleteBody|BadDigest|XAmzContentChecksumMismatch|NoSuchUpload)$/, "unavailable"],
 ]
@@ -53,7 +56,8 @@ export function connectionFailure(error: unknown): S3Failure {
   const { code = "", message } = error as NodeJS.ErrnoException
   const isPermanent = /CERT|SIGNATURE|^EPROTO$|^ERR_(INVALID|UNESCAPED)/.test(code)
   const text = message.includes(code) ? message : `${code} ${message}`
-  return new S3Failure(isPermanent ? "settings" : "unavailable", text.trim().slice(0, messageLengthMax), code)
+  const hint = /CERT|SIGNATURE/.test(code) ? " (the variable NODE_EXTRA_CA_CERTS adds a private authority)" : ""
+  return new S3Failure(isPermanent ? "settings" : "unavailable", text.trim().slice(0, messageLengthMax) + hint, code)
 }
 
 /** What the operator can do. `origin`: where the credentials are from. */

@@ -59,6 +59,8 @@ export class S3Store implements ObjectStore {
   readonly #calls: RunningCalls
   readonly #requests: S3Requests
   readonly #uploads: Uploads
+  /** Known after the first list. */
+  #isMinio = false
 
   constructor(settings: S3Settings, log: Logger, limits = s3Limits, sources: AccountSources = processSources) {
     this.name = `s3://${settings.bucket}`
@@ -73,7 +75,8 @@ export class S3Store implements ObjectStore {
       cleanUp: (key, uploadId) =>
         this.#calls
           .run(`abort the upload of ${key}`, AbortSignal.timeout(limits.cleanUpMsMax), async (call) => {
-            await (uploadId === undefined ? this.#abortUploads(call, key, true) : this.#abort(call, key, uploadId))
+            if (uploadId === undefined) await this.#abortUploads(call, key, (each) => each === key)
+            else await this.#abort(call, key, uploadId)
           })
           .catch(() => {}),
     }
@@ -135,10 +138,15 @@ export class S3Store implements ObjectStore {
   }
 
   abortUploads(prefix: string): Promise<number> {
-    return this.#calls.run(`abort the uploads of ${prefix}`, undefined, (call) => this.#abortUploads(call, prefix))
+    return this.#calls.run(`abort the uploads of ${prefix}`, undefined, async (call) => {
+      const isWanted = (key: string) => key.startsWith(prefix)
+      const count = await this.#abortUploads(call, prefix, isWanted)
+      // MinIO lists the uploads of one key or of the whole bucket, but not those of a prefix.
+      return count === 0 && this.#isMinio && prefix !== "" ? this.#abortUploads(call, "", isWanted) : count
+    })
   }
 
-  async #abortUploads(call: Call, prefix: string, isWholeKey = false): Promise<number> {
+  async #abortUploads(call: Call, prefix: string, isWanted: (key: string) => boolean): Promise<number> {
     const next = (page: string) => ({
       "key-marker": textOf(page, "NextKeyMarker") ?? "",
       "upload-id-marker": textOf(page, "NextUploadIdMarker") ?? "",
@@ -147,7 +155,7 @@ export class S3Store implements ObjectStore {
     for await (const page of this.#pages(call, { uploads: "", prefix }, "ListMultipartUploadsResult", next)) {
       for (const upload of elements(page, "Upload")) {
         const key = textOf(upload, "Key") ?? ""
-        if (isWholeKey ? key !== prefix : !key.startsWith(prefix)) continue
+        if (!isWanted(key)) continue
         await this.#abort(call, key, textOf(upload, "UploadId"))
         count += 1
       }
@@ -164,9 +172,13 @@ export class S3Store implements ObjectStore {
   }
 
   async *#pages(call: Call, first: Texts, root: string, next: (page: string) => Texts): AsyncGenerator<string> {
+    const read = (response: IncomingMessage) => {
+      this.#isMinio = /minio/i.test(String(response.headers.server))
+      return readDocument(root)(response)
+    }
     let query = first
     for (let count = 0; count < pagesMax; count++) {
-      const page = await this.#requests.send(call, { method: "GET", query, read: readDocument(root) })
+      const page = await this.#requests.send(call, { method: "GET", query, read })
       yield page
       if (textOf(page, "IsTruncated") !== "true") return
       query = { ...first, ...next(page) }
