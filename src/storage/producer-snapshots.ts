@@ -73,9 +73,8 @@ export async function loadProducers(
     await withFile(segment, async (file) => {
       if (segment.size < 0) segment.size = segment.writtenBytes = await file.size()
       await scanBatches(file, replay(segment), (bytes, at) => {
-        if (batchLastOffset(bytes, at) < from) return true
-        if (isProducerReset(bytes, at)) producers.reset()
-        if (batchProducerId(bytes, at) < 0) return true
+        if (isProducerReset(bytes, at) && batchLastOffset(bytes, at) >= from) producers.reset()
+        if (batchLastOffset(bytes, at) < from || batchProducerId(bytes, at) < 0) return true
         const aborted = producers.abortedBy(bytes, at, producers.record(bytes, at))
         if (aborted !== undefined) found.push({ segment, aborted })
         return true

@@ -7,6 +7,7 @@
  */
 import { clusterMutants } from "./cluster-mutants.js"
 import { groupMutants } from "./group-mutants.js"
+import { mirrorMutants } from "./mirror-mutants.js"
 import { operationsMutants } from "./operations-mutants.js"
 import { readingMutants } from "./reading-mutants.js"
 import { streamsMutants } from "./streams-mutants.js"
@@ -23,7 +24,16 @@ export interface Mutant {
   readonly name: string
   readonly edits: readonly MutantEdit[]
   /** The workload that finds the fault fastest. Default: `broker`. */
-  readonly workload?: "broker" | "log" | "groups" | "reading" | "cluster" | "operations" | "transactions" | "streams"
+  readonly workload?:
+    | "broker"
+    | "log"
+    | "groups"
+    | "reading"
+    | "cluster"
+    | "operations"
+    | "transactions"
+    | "streams"
+    | "mirror"
   /** Runs only seeds whose options contain these words, such as a story of the operations workload. */
   readonly story?: string
 }
@@ -269,6 +279,7 @@ export const mutants: readonly Mutant[] = [
   ...logAndBrokerMutants,
   ...groupMutants,
   ...readingMutants,
+  ...mirrorMutants,
   ...transactionMutants,
   ...streamsMutants,
   ...clusterMutants,

@@ -80,7 +80,8 @@ class MirrorRun {
     const settings = {
       "request.timeout.ms": "1500",
       "mirror.fetch.max.bytes": String(fetchBytes),
-      "mirror.groups.refresh.interval.ms": hasGroup ? "200" : "30000",
+      // The records wait at the source, so the group is ahead of them.
+      ...(hasGroup && { "mirror.groups.refresh.interval.ms": "150", "mirror.fetch.min.bytes": "100000" }),
       ...(story === "late-compaction" && { "mirror.compaction.lag.min.ms": "0" }),
     }
     const refusal = await to.mirror(from, settings, {
@@ -98,15 +99,25 @@ class MirrorRun {
     for (let count = this.#random.int(6); count > 0; count--) await this.#write()
     await faults.elect(a, options.earlyElections)
     await this.#startMirror(b, a)
+    if (options.hasGroup) await this.#firstCommit()
     await this.#steps(options.steps)
     if (options.story === "unclean-election") await this.#uncleanElection()
     if (options.story === "late-compaction") await this.#lateCompaction()
+    if (options.story === "deletion") await this.#behindRetention()
     if (options.ending === "planned") await this.#catchUp(b, a)
     else await this.#steps(3)
     await this.#stop()
     if (options.failsBack) await this.#failBack()
     for (const { fatal } of [a, b]) expect(fatal.length === 0, `a node has stopped: ${fatal[0]}`)
     return { ...this.counts, ...faults.counts }
+  }
+
+  async #firstCommit(): Promise<void> {
+    const reader = new Writer(this.#b, this.#random, 0)
+    await this.#b.until("the group is copied", async () => {
+      await this.#writer.commit(0)
+      return (await reader.committed(0)) >= 0
+    })
   }
 
   async #write(): Promise<void> {
@@ -204,6 +215,33 @@ class MirrorRun {
     await this.#checkSaved(b, lost)
   }
 
+  /** The source deletes records before the destination has read them. */
+  async #behindRetention(): Promise<void> {
+    const [a, b, writer] = [this.#a, this.#b, this.#writer]
+    await writer.surely(0)
+    await this.#catchUp(b, a)
+    await b.alter("pause")
+    await b.reach("PAUSED")
+    const before = await b.read(0)
+    await a.until("records are deleted", async () => {
+      await writer.surely(0)
+      await writer.deleteSome(0)
+      return (await a.offset(0, -2)) > before.highWatermark
+    })
+    await writer.surely(0)
+    await b.alter("resume")
+    await this.#disturb(b)
+    await this.#catchUp(b, a)
+    if (this.#random.chance(0.5)) await this.#faults.blackout(b)
+    const after = await b.read(0)
+    expect(after.highWatermark === (await a.offset(0, -1)), "the records after a gap are lost")
+    // Records from an open transaction on are moved to a file.
+    if (this.options.hasTransactions || before.batches.length === 0) return
+    checkPrefix("before a gap", before, after, before.highWatermark)
+    expect(after.logStartOffset < before.highWatermark, "the records before a gap were dropped")
+    expect(b.mirrored(0)!.remark?.includes("deleted") === true, "a gap is not reported")
+  }
+
   /** The source removes a tombstone before the destination has read it. */
   async #lateCompaction(): Promise<void> {
     const [a, b, writer] = [this.#a, this.#b, this.#writer]
@@ -281,7 +319,7 @@ class MirrorRun {
         )
       })
       expect(errorCode === Errors.NONE, `${name} refuses a producer with the id of a mirrored one: error ${errorCode}`)
-      await this.#checkReplicas(b, index, source)
+      await this.#checkReplicas(b, index, source.logStartOffset)
       const committed =
         hasGroup && story !== "unclean-election" && story !== "late-compaction" ? await local.committed(index) : -1
       expect(
@@ -299,12 +337,12 @@ class MirrorRun {
     else checkPrefix(name, source, copy, end)
   }
 
-  /** Replicas may differ in records that the source has deleted or compacted meanwhile. */
-  async #checkReplicas(site: MirrorSite, index: number, source: ReadLog): Promise<void> {
+  /** Replicas may differ in records that were deleted or compacted meanwhile. */
+  async #checkReplicas(site: MirrorSite, index: number, from: number): Promise<void> {
     if (this.#isCompacted) return
     await this.#inSync(site, index)
     const log = await site.read(index)
-    checkReplicas(site, index, log, Math.max(log.logStartOffset, source.logStartOffset))
+    checkReplicas(site, index, log, Math.max(log.logStartOffset, from))
   }
 
   /** Both clusters write the same offsets. Then the old source mirrors the new one. */
@@ -331,7 +369,7 @@ class MirrorRun {
       await a.catchUp(b, index)
       const [source, copy] = [await b.read(index), await a.read(index)]
       this.#compare(`partition ${index} after the fail-back`, source, copy, Number.POSITIVE_INFINITY, false)
-      await this.#checkReplicas(a, index, source)
+      await this.#checkReplicas(a, index, Math.max(source.logStartOffset, before[index]!.logStartOffset))
       if (this.#isCompacted) continue
       const end = b.mirrored(index)!.lastMirrored?.offset ?? 0
       const removed = entriesOf(before[index]!.batches).filter(

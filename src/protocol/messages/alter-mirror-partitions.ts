@@ -24,7 +24,7 @@ export const alterMirrorPartitions = api({
       // the partition needs a new leader epoch, above this one; -1: unchanged, as below
       epochAbove: int32({ default: -1 }),
       // with LOG_ALIGNMENT: all records are removed and copied again
-      startsAgain: bool(),
+      startsAgain: bool({ default: false }),
       // with STOPPED: the epoch of the last mirrored record, and the offset after it
       lastMirroredEpoch: int32({ default: -1 }),
       lastMirroredOffset: int64({ default: -1 }),

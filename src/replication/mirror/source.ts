@@ -3,7 +3,7 @@
  *
  * All errors are `Setback`. A source that is not reachable causes one back-off for all partitions.
  */
-import type { LeaderEpoch, Uuid } from "../../base/ids.js"
+import { type LeaderEpoch, type Uuid, zeroUuid } from "../../base/ids.js"
 import { type MirrorSettings, mirrorNumber, sourceAddresses } from "../../config/mirror-configs.js"
 import type { Env } from "../../env/env.js"
 import type { ConnectPeer, PeerAddress } from "../../net/peer.js"
@@ -93,7 +93,7 @@ export class Source {
     try {
       await this.#openSecurity()
       const request = {
-        topics: [...new Set(names)].map((name) => ({ name })),
+        topics: [...new Set(names)].map((name) => ({ name, topicId: zeroUuid })),
         allowAutoTopicCreation: false,
         includeClusterAuthorizedOperations: false,
         includeTopicAuthorizedOperations: false,

@@ -41,7 +41,7 @@ export function drawOptions(random: SeededRandom): Options {
     hasOldFetch: random.chance(0.3),
     followsUncleanElections: story === "unclean-election" && random.chance(0.5),
     hasTransactions: story !== "late-compaction" && random.chance(0.4),
-    hasGroup: random.chance(0.25),
+    hasGroup: story === "plain" && random.chance(0.4),
     earlyElections: random.pick([0, 0, 5, 6, 7, 12]),
     steps: random.between(5, 30),
     faultChance: random.pick([0.05, 0.15, 0.3]),

@@ -1,0 +1,16 @@
+import assert from "node:assert/strict"
+import { before, test } from "node:test"
+import { prepareCompression } from "../../src/protocol/compression/compression.js"
+import { mirrorWorkload } from "./mirror-workload.js"
+import { runSeed } from "./workload.js"
+
+before(() => prepareCompression())
+
+test("seeds of the mirror workload pass, and two runs of a seed have one trace", async () => {
+  for (const seed of ["3", "9", "20"]) {
+    const [first, second] = [await runSeed(mirrorWorkload, seed), await runSeed(mirrorWorkload, seed)]
+    assert.equal(first.error, undefined, `seed ${seed}`)
+    assert.equal(first.traceHash, second.traceHash)
+    assert.ok(first.counts.records! > 0)
+  }
+})
