@@ -63,12 +63,12 @@ const mainClasses = {
 
 export type KafkaTool = keyof typeof mainClasses
 
-const pom = () => `<?xml version="1.0" encoding="UTF-8"?>
+const pom = (list: readonly string[]) => `<?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>local</groupId><artifactId>kafka-class-path</artifactId><version>1</version><packaging>pom</packaging>
   <dependencies>
-${artifacts
+${list
   .map((artifact) => artifact.split(":"))
   .map(
     ([group, name, version]) =>
@@ -80,14 +80,14 @@ ${artifacts
 `
 
 /** Returns the folder with the jars. Downloads them if they are missing. Errors: `Skip`. */
-async function jars(): Promise<string> {
+export async function jars(folder = "kafka", list: readonly string[] = artifacts): Promise<string> {
   if (!onPath("java")) throw new Skip("java is missing")
-  const home = join(workDirectory, "kafka")
+  const home = join(workDirectory, folder)
   const libs = join(home, "libs")
-  if (jarsOf(artifacts).every((jar) => existsSync(join(libs, jar)))) return libs
+  if (jarsOf(list).every((jar) => existsSync(join(libs, jar)))) return libs
   if (!onPath("mvn")) throw new Skip("mvn is missing")
   mkdirSync(home, { recursive: true })
-  writeFileSync(join(home, "pom.xml"), pom())
+  writeFileSync(join(home, "pom.xml"), pom(list))
   const args = ["-q", "-B", "-f", join(home, "pom.xml"), "dependency:copy-dependencies", `-DoutputDirectory=${libs}`]
   const result = await run("mvn", args, { timeoutMs: 600_000 })
   if (result.code !== 0) throw new Skip(`mvn could not fetch Apache Kafka: ${tail(result.stdout, 2)}`)

@@ -54,6 +54,7 @@ import { manualRecovery } from "./cluster/manual.js"
 import { MovingCluster } from "./cluster/moving-cluster.js"
 import { killLoop } from "./kill-loop.js"
 import { librdkafkaSuite } from "./librdkafka/suite.js"
+import { exactMirrorChecks } from "./mirror/exact.js"
 import { parseOptions } from "./options.js"
 import { registryClients } from "./registry/clients.js"
 import { registryKarapace } from "./registry/karapace.js"
@@ -117,6 +118,7 @@ const checks: readonly Check[] = [
   ...streamsJavaChecks,
   streamsKafka,
   streamsHandover,
+  ...exactMirrorChecks,
   renewalUnderLoad,
   tlsScan,
   securityQuotas,

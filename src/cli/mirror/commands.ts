@@ -102,8 +102,7 @@ const start = buildCommand({
   },
   loader: async () => {
     const { change } = await import("./change.js")
-    return (flags: ChangeFlags & { failBack: boolean; yes: boolean }, name: string) =>
-      change("start", flags, name)
+    return (flags: ChangeFlags & { failBack: boolean; yes: boolean }, name: string) => change("start", flags, name)
   },
 })
 
