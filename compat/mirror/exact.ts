@@ -162,7 +162,7 @@ const failBack: Check = {
       await west.mirror("create", "east", "--source", east.bootstrap)
       await west.mirror("start", "east")
       await west.catchUp("east", east)
-      await until("the group is copied", async () => (await west.admin.listGroupOffsets("counter")).length > 0)
+      await until("the group is copied", async () => (await west.admin.listGroupOffsets("counter"))[0]?.offset === 200n)
       await west.mirror("pause", "east")
       await east.send("orders", numbered("lost", 100))
       await first.kill()
