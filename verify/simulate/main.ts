@@ -7,6 +7,7 @@
 import { writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
+import { loadMirrorLinks } from "../../src/node/mirror/links.js"
 import { prepareCompression } from "../../src/protocol/compression/compression.js"
 import { type LargeArguments, largeUsage, planOf, runLarge } from "../large-cluster/command.js"
 import { mutants } from "../mutants/mutants.js"
@@ -106,7 +107,7 @@ async function runsHere(): Promise<(task: SeedTask) => Promise<JobAnswer>> {
   let running: SeedTask | undefined
   process.on("uncaughtException", (error) => uncaught(running!, error.stack ?? String(error)))
   // Load all codecs now: the simulated world cannot wait for real files.
-  await prepareCompression()
+  await Promise.all([prepareCompression(), loadMirrorLinks()])
   return async (task) => {
     running = task
     return { report: await runTask(task) }
