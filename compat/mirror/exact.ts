@@ -91,6 +91,9 @@ const fromKafka: Check = {
       const bytes = await expectSameLogs(source, copy, { orders: 2, trimmed: 1, table: 1 })
       expect((await copy.mirror("describe", "east")).startsWith("Lost if the source fails now: no record"), "describe")
 
+      expectEqual(await source.mirror("list"), "no mirrors\n", "the mirrors of Apache Kafka")
+      expect(!/InvalidRequestException|Unexpected api key/.test(kafka.output), "Apache Kafka got a request of Ottla")
+
       await copy.mirror("promote", "east")
       const [table] = await copy.admin.describeConfigs([{ type: "topic", name: "table", keys: ["cleanup.policy"] }])
       expectEqual(table!.error ?? table!.configs[0]!.value, "compact", "the policy of the copy")
@@ -132,6 +135,8 @@ const fromOldKafka: Check = {
       )
       await copy.catchUp("old", source)
       const bytes = await expectSameLogs(source, copy, { orders: 2, later: 1 })
+      expectEqual((await source.log("format1", 0)).bytes[16], 1, "the format in the source")
+      expectEqual(await copy.records("format1"), await source.records("format1"), "the converted records")
       const converted = (await copy.records("format1")).map((line) => line.split(" "))
       const values = ["none", "gzip", "snappy", "lz4"].flatMap((compression) => numbered(compression, 100))
       expectEqual(

@@ -67,7 +67,7 @@ export function groupFilter(include = ".*", exclude = defaultExcludedGroups): Na
   return (groupId) => isIncluded(groupId) && !isExcluded(groupId)
 }
 
-/** They decide which records a topic keeps. The destination's defaults could lose records, so defaults are copied too. */
+/** They decide which records a topic keeps. Other defaults could lose records, so defaults are copied too. */
 const settingsOfContent = [
   "cleanup.policy",
   "delete.retention.ms",

@@ -192,7 +192,10 @@ export class MirrorLink {
     await atMost(this.options.env.timers, timeoutMs, done)
     if (this.#isClosed) return undefined
     const known = this.report().tasks.find(({ problem }) => problem !== null)?.problem
-    return response ?? failure(`the source has not responded in time${known === undefined ? "" : `: ${known}`}`)
+    return (
+      response ??
+      failure(`the copying from the source has not finished in time${known === undefined ? "" : `: ${known}`}`)
+    )
   }
 
   async #sync({ step, topics, metadataOffset }: RequestOf<typeof syncMirror>, timeoutMs: number): Promise<Response> {
@@ -211,7 +214,7 @@ export class MirrorLink {
       return { errorCode: Errors.NONE, ends: [], activeGroups: [] }
     if (step === syncSteps.copyMetadata)
       await Promise.all([
-        required("groups", "the groups cannot be copied"),
+        required("groups", "a group cannot be copied, and is not in mirror.groups.exclude"),
         this.#tasks.settings.run(),
         this.#tasks.acls.run(),
       ])
