@@ -22,6 +22,8 @@ const artifacts = [
   `org.apache.kafka:connect-runtime:${kafkaVersion}`,
   `org.apache.kafka:connect-file:${kafkaVersion}`,
   `org.apache.kafka:connect-json:${kafkaVersion}`,
+  `org.apache.kafka:connect-mirror:${kafkaVersion}`,
+  `org.apache.kafka:connect-mirror-client:${kafkaVersion}`,
   "org.slf4j:slf4j-simple:1.7.36",
 ]
 
@@ -29,6 +31,7 @@ const artifacts = [
 const jarsOf = (list: readonly string[]) => list.map((artifact) => `${artifact.split(":").slice(1).join("-")}.jar`)
 
 const mainClasses = {
+  "connect-mirror-maker": "org.apache.kafka.connect.mirror.MirrorMaker",
   "connect-standalone": "org.apache.kafka.connect.cli.ConnectStandalone",
   "kafka-acls": "org.apache.kafka.tools.AclCommand",
   "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",

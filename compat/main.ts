@@ -55,6 +55,8 @@ import { MovingCluster } from "./cluster/moving-cluster.js"
 import { killLoop } from "./kill-loop.js"
 import { librdkafkaSuite } from "./librdkafka/suite.js"
 import { exactMirrorChecks } from "./mirror/exact.js"
+import { migration } from "./mirror/migration.js"
+import { mirrorMaker } from "./mirror/mirror-maker.js"
 import { parseOptions } from "./options.js"
 import { registryClients } from "./registry/clients.js"
 import { registryKarapace } from "./registry/karapace.js"
@@ -119,6 +121,8 @@ const checks: readonly Check[] = [
   streamsKafka,
   streamsHandover,
   ...exactMirrorChecks,
+  mirrorMaker,
+  migration,
   renewalUnderLoad,
   tlsScan,
   securityQuotas,

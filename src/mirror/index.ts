@@ -1,11 +1,7 @@
 /** Translated mirroring: copies topics from any Kafka into any other, as an ordinary client of both. */
 import type { Mirrors } from "../client/admin/mirror-types.js"
 import type { ClientCore } from "../client/core.js"
-import { ConfigError } from "../client/errors.js"
+import { TranslatedMirrors } from "./mirrors.js"
 
 /** The translated mirrors of a destination cluster. `list` creates no topic. Unknown name: code `MIRROR_NOT_FOUND`. */
-export function translatedMirrors(_destination: ClientCore): Mirrors {
-  const refuse = () => Promise.reject(new ConfigError("translated mirrors are not available"))
-  const changes = { create: refuse, alter: refuse, start: refuse, pause: refuse, resume: refuse, promote: refuse }
-  return { ...changes, stop: refuse, recover: refuse, delete: refuse, describe: refuse, list: async () => [] }
-}
+export const translatedMirrors = (destination: ClientCore): Mirrors => new TranslatedMirrors(destination)

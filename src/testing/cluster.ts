@@ -69,6 +69,8 @@ export interface Member {
 
 export interface ClusterOptions {
   readonly count: number
+  /** Begins the names of its machines, if a world has several clusters. */
+  readonly prefix?: string
   readonly settings: Readonly<Record<string, string>>
   /** One for each node, or empty. */
   readonly ports: readonly Port[]
@@ -122,10 +124,10 @@ export class TestCluster {
     readonly time: WorldTime,
     private readonly options: ClusterOptions,
   ) {
-    const { count, ports } = options
+    const { count, ports, prefix = "" } = options
     const members = Array.from({ length: count }, (_, index): Member => {
       const id = index + 1
-      const machine = world.addNode(`broker-${id}`)
+      const machine = world.addNode(`${prefix}broker-${id}`)
       return {
         id,
         machine,
@@ -142,8 +144,8 @@ export class TestCluster {
     const voters = members.map(({ id, machine }) => `${id}@${machine.address}:${controllerPort}`).join(",")
     for (const member of members) member.settings = this.#settingsOf(member, voters)
     this.members = members
-    this.clients = world.addNode("clients")
-    this.observer = world.addNode("observer")
+    this.clients = world.addNode(`${prefix}clients`)
+    this.observer = world.addNode(`${prefix}observer`)
   }
 
   #settingsOf(member: Member, voters: string): Record<string, string> {

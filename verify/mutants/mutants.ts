@@ -12,6 +12,7 @@ import { operationsMutants } from "./operations-mutants.js"
 import { readingMutants } from "./reading-mutants.js"
 import { streamsMutants } from "./streams-mutants.js"
 import { transactionMutants } from "./transaction-mutants.js"
+import { translatedMirrorMutants } from "./translated-mirror-mutants.js"
 
 export interface MutantEdit {
   /** Path below `src/` in the built program. */
@@ -34,6 +35,7 @@ export interface Mutant {
     | "transactions"
     | "streams"
     | "mirror"
+    | "translated-mirror"
   /** Runs only seeds whose options contain these words, such as a story of the operations workload. */
   readonly story?: string
 }
@@ -282,6 +284,7 @@ export const mutants: readonly Mutant[] = [
   ...mirrorMutants,
   ...transactionMutants,
   ...streamsMutants,
+  ...translatedMirrorMutants,
   ...clusterMutants,
   ...operationsMutants,
 ]

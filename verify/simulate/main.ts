@@ -22,6 +22,7 @@ const shares: Readonly<Record<string, number>> = {
   groups: 2,
   transactions: 2,
   streams: 2,
+  "translated-mirror": 1,
   cluster: 5,
   mirror: 1,
   operations: 3,

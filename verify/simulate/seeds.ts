@@ -13,6 +13,7 @@ import { mirrorWorkload } from "../workloads/mirror-workload.js"
 import { readingWorkload } from "../workloads/reading-workload.js"
 import { streamsWorkload } from "../workloads/streams-workload.js"
 import { transactionWorkload } from "../workloads/transaction-workload.js"
+import { translatedMirrorWorkload } from "../workloads/translated-mirror-workload.js"
 import { runSeed, type SeedResult, type Workload } from "../workloads/workload.js"
 import { readState } from "../../src/cli/cluster/cluster-state.js"
 import { recover } from "../../src/cli/cluster/recover.js"
@@ -26,6 +27,7 @@ export const workloads: readonly Workload[] = [
   readingWorkload,
   transactionWorkload,
   streamsWorkload,
+  translatedMirrorWorkload,
   clusterWorkload,
   mirrorWorkload,
   operationsWorkload({

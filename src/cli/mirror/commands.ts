@@ -1,10 +1,11 @@
 /** Declares `ottla mirror`: its commands, options and help. The work of a command is loaded when it is called. */
 import { buildCommand, buildRouteMap } from "@stricli/core"
-import { dryRun, listing, listingAliases, text, texts, toggle, yes } from "../flags.js"
+import { connection, dryRun, listing, listingAliases, text, texts, toggle, yes } from "../flags.js"
 import { parseDuration, within } from "../units.js"
 import type { Change, ChangeFlags, EndFlags } from "./change.js"
 import type { AlterFlags, CreateFlags } from "./define.js"
 import type { FenceFlags } from "./fence.js"
+import type { RunFlags } from "./run.js"
 import type { DescribeFlags, ShowFlags } from "./show.js"
 
 const positional = {
@@ -106,6 +107,23 @@ const start = buildCommand({
   },
 })
 
+const run = buildCommand({
+  docs: {
+    brief: "Copy for a translated mirror until this process is stopped",
+    fullDescription:
+      "Passwords and keys of the source are not stored in the destination, so give them here. A second runner waits until the first ends.\nExample: ottla mirror run east --source-config client.properties --metrics 127.0.0.1:9404",
+  },
+  parameters: {
+    flags: { ...connection, ...source, metrics: text("host:port", "Serve /metrics for Prometheus at this address") },
+    aliases: { b: "bootstrapServer" },
+    positional,
+  },
+  loader: async () => {
+    const { run } = await import("./run.js")
+    return (flags: RunFlags, name: string) => run(flags, name)
+  },
+})
+
 const promote = buildCommand({
   docs: {
     brief: "Copy the last records and offsets, and make the topics writable",
@@ -191,6 +209,7 @@ export const mirrorRoutes = buildRouteMap({
     create,
     alter,
     start,
+    run,
     pause: change("pause", "Interrupt the copying; the topics stay read-only"),
     resume: change("resume", "Continue after a pause"),
     promote,

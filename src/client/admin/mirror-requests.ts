@@ -146,7 +146,8 @@ export async function viewMirror(routing: Routing, call: Call, name: string): Pr
         const noLeader = leader === undefined && state !== "STOPPED" ? "It has no leader that responds." : null
         return {
           ...{ partition: stored.partitionIndex, state, problem: leader?.problem ?? stored.problem ?? noLeader },
-          ...{ sourceOffset: known(leader?.sourceOffset), mirroredOffset: known(leader?.mirroredOffset) },
+          sourceOffset: known(leader?.sourceOffset),
+          mirroredOffset: known(state === "STOPPED" ? stored.lastMirroredOffset : leader?.mirroredOffset),
           ...{ lagRecords: known(leader?.lagRecords), lagMs: known(leader?.lagMs) },
         }
       }),

@@ -116,6 +116,8 @@ export function transactionErrorOf(errorCode: number, what: string): Transaction
 }
 
 export class TransactionRequests {
+  /** Attempts without a response. The coordinator can still receive them later. */
+  unanswered = 0
   readonly #coordinator: Coordinator
   /** The coordinator of the group whose offsets were sent last. */
   #group: { readonly id: string; readonly coordinator: Coordinator } | undefined
@@ -308,6 +310,7 @@ export class TransactionRequests {
         if (this.#isClosed) throw new ClosedError("the producer")
         if (error instanceof TransactionError || !(error instanceof ClientError)) throw error
         if (!(error instanceof ConnectionError)) throw refusalOf(error, what)
+        this.unanswered++
         problem = error.message
       }
       if (clock.monotonicMs() + delayMs >= endMs) {
