@@ -66,8 +66,8 @@ export class Partition implements LogListener {
   #stoppedFor: ErrorCode | undefined
   /** A consumer has read from this replica under the current leader. */
   #wasRead = false
-  /** The log may have gaps, but its directory has not stored this yet. */
-  #areGapsUnstored = false
+  /** The directory of this log has stored that it may have gaps. */
+  #logWithGaps: Log | undefined
 
   constructor(
     private readonly home: PartitionHome,
@@ -363,14 +363,14 @@ export class Partition implements LogListener {
 
   /** Whether a start would keep records that follow a gap in the offsets. */
   get acceptsGaps(): boolean {
-    return this.#log.firstDirtyOffset >= 0 && !this.#areGapsUnstored
+    return this.#logWithGaps === this.#log
   }
 
   /** Resolves with `acceptsGaps`. `checkpoint` stores the checkpoints of the log's directory. */
   async allowGaps(checkpoint: () => Promise<boolean>): Promise<boolean> {
-    this.#areGapsUnstored = true
-    this.#log.mayBeCompacted()
-    if (await checkpoint()) this.#areGapsUnstored = false
+    const log = this.#log
+    log.mayBeCompacted()
+    if (await checkpoint()) this.#logWithGaps = log
     return this.acceptsGaps
   }
 

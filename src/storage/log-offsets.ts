@@ -66,8 +66,8 @@ export class LogOffsets {
   }
 
   /**
-   * Records below it were compacted. -1: the topic never had the policy `compact`, so the offsets of the log have no
-   * gaps.
+   * Records below it were compacted. -1: the topic never had the policy `compact`, and no mirror has left a gap in the
+   * offsets.
    */
   get firstDirtyOffset(): number {
     return this.#firstDirtyOffset

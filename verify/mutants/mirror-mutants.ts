@@ -103,7 +103,7 @@ export const mirrorMutants: readonly Mutant[] = [
   mutant(
     "takes a gap for an incomplete write after a restart",
     "deletion",
-    edit("replication/partition", "return this.#log.firstDirtyOffset >= 0 && !this.#areGapsUnstored;", "return true;"),
+    edit("replication/partition", "return this.#logWithGaps === this.#log;", "return true;"),
   ),
   mutant(
     "drops its records when it is behind the source's retention",

@@ -33,7 +33,7 @@ const followUnclean = { "mirror.support.unclean.leader.election": "true" }
 /** Versions of Kafka 2.1. The destination's own brokers need their newest Fetch. */
 const oldVersions = {
   ...Object.fromEntries(apis.map(({ name, maxVersion }) => [name, maxVersion])),
-  ...{ Fetch: 10, Metadata: 7, ListOffsets: 4, OffsetForLeaderEpoch: 2 },
+  ...{ Fetch: 10, Metadata: 7, ListOffsets: 4, OffsetForLeaderEpoch: 2, OffsetFetch: 5 },
 }
 
 class MirrorRun {
@@ -359,8 +359,8 @@ class MirrorRun {
     if (a.brokerIds.length > 1 && random.chance(0.3)) this.#faults.crash(a, random.pick(a.brokerIds))
     await this.#startMirror(a, b)
     await this.#disturb(a)
-    await this.#checkReadOnly(a, 0)
     await a.reach("MIRRORING")
+    await this.#checkReadOnly(a, 0)
     await this.#disturb(a)
     for (const index of this.#indexes) await local.surely(index)
     await this.#catchUp(a, b)
