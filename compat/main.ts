@@ -57,6 +57,7 @@ import { librdkafkaSuite } from "./librdkafka/suite.js"
 import { exactMirrorChecks } from "./mirror/exact.js"
 import { migration } from "./mirror/migration.js"
 import { mirrorMaker } from "./mirror/mirror-maker.js"
+import { mirroredDirectory } from "./mirror/in-kafka.js"
 import { parseOptions } from "./options.js"
 import { registryClients } from "./registry/clients.js"
 import { registryKarapace } from "./registry/karapace.js"
@@ -123,6 +124,7 @@ const checks: readonly Check[] = [
   ...exactMirrorChecks,
   mirrorMaker,
   migration,
+  mirroredDirectory,
   renewalUnderLoad,
   tlsScan,
   securityQuotas,

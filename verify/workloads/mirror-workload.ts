@@ -314,9 +314,7 @@ class MirrorRun {
       const colliding = { producerId: sharedProducerId, producerEpoch: 0, baseSequence: 0 }
       const errorCode = await b.until("a response", async () => {
         const code = await local.write(index, colliding)
-        return (
-          (code === Errors.NONE || code === Errors.INVALID_PRODUCER_EPOCH || code === Errors.INVALID_REQUEST) && code
-        )
+        return (code === Errors.NONE || code === Errors.INVALID_PRODUCER_EPOCH) && code
       })
       expect(errorCode === Errors.NONE, `${name} refuses a producer with the id of a mirrored one: error ${errorCode}`)
       await this.#checkReplicas(b, index, source.logStartOffset)

@@ -1,5 +1,5 @@
 /**
- * The states LOG_ALIGNMENT and ULE_RECOVERY: removes the records that the source lacks from all in-sync replicas.
+ * The states LOG_ALIGNMENT and ULE_RECOVERY: removes the records that the source lacks from the replicas.
  *
  * The order is: save the records, store the file's name in the metadata, truncate, raise the leader epoch, and wait
  * until the followers have compared their logs in the new epoch. A new leader starts again with the first.
@@ -73,11 +73,19 @@ async function lastMirroredOffset(step: Step, { broker, at }: Located): Promise<
 }
 
 /** A follower has a position only if its log agrees with this one. Eligible leaders exist only below the minimum. */
-function followersAgree({ partition }: Step): Change {
+function followersAgree({ partition, mirror }: Step): Change {
   const { leadership, log } = partition
   if (leadership === undefined || leadership.isUnderMinIsr(log.config.minInsyncReplicas))
     throw new Setback("passing", "The partition has fewer in-sync replicas than min.insync.replicas.")
-  const late = leadership.followers.find(({ brokerId, safeOffset }) => leadership.isInSync(brokerId) && safeOffset < 0)
-  if (late !== undefined) throw new Setback("passing", `The broker ${late.brokerId} has not compared its log yet.`)
+  // Records that are copied again have the same epochs, so a replica that returns later would keep its old ones.
+  const needsAll = mirror.startsAgain || mirror.state === "ULE_RECOVERY"
+  const late = leadership.followers.find(
+    ({ brokerId, safeOffset }) => safeOffset < 0 && (needsAll || leadership.isInSync(brokerId)),
+  )
+  if (late !== undefined)
+    throw new Setback(
+      "passing",
+      `The broker ${late.brokerId} must compare its log first. If it is lost, move its replica.`,
+    )
   return { state: "MIRRORING" }
 }
