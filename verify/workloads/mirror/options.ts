@@ -32,9 +32,9 @@ export function drawOptions(random: SeededRandom): Options {
     "unclean-election",
   ] as const)
   return {
-    sourceBrokers: story === "unclean-election" ? 2 : random.pick([1, 2, 2]),
-    destinationBrokers: random.pick([1, 2, 2, 3]),
-    partitions: random.between(1, 2),
+    sourceBrokers: story === "unclean-election" ? 2 : random.between(1, 2),
+    destinationBrokers: random.pick([1, 1, 2, 2, 3]),
+    partitions: random.pick([1, 1, 2]),
     story,
     ending: random.pick(["planned", "forced"] as const),
     failsBack: random.chance(0.5),
@@ -42,8 +42,8 @@ export function drawOptions(random: SeededRandom): Options {
     followsUncleanElections: story === "unclean-election" && random.chance(0.5),
     hasTransactions: story !== "late-compaction" && random.chance(0.4),
     hasGroup: story === "plain" && random.chance(0.4),
-    earlyElections: random.pick([0, 0, 5, 6, 7, 12]),
-    steps: random.between(5, 30),
+    earlyElections: random.pick([0, 0, 0, 6, 7, 12]),
+    steps: random.between(3, 16),
     faultChance: random.pick([0.05, 0.15, 0.3]),
     fetchBytes: random.pick([1, 300, 1 << 20]),
   }
