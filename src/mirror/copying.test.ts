@@ -2,6 +2,8 @@ import assert from "node:assert/strict"
 import { before, test } from "node:test"
 import type { ConsumerRecord } from "../client/consumer/record.js"
 import { prepareCompression } from "../protocol/compression/compression.js"
+import type { RequestInputOf } from "../protocol/message.js"
+import { endTxn } from "../protocol/messages/end-txn.js"
 import type { FaultAction } from "../testing/faults.js"
 import { withTwoClusters } from "./fixtures/two-clusters.js"
 import { offsetSyncOf } from "./mirror-maker.js"
@@ -102,19 +104,19 @@ test("before transaction version 2, a commit that arrives late does not commit t
     await a.create("t")
     await b.mirror("m", a)
     const next = (api: string, text: string, action: FaultAction) =>
-      new Promise<void>((resolve) => {
+      new Promise<object>((resolve) => {
         const where = (request: object) => {
           const matches = JSON.stringify(request).includes(text)
-          if (matches) resolve()
+          if (matches) resolve(request)
           return matches
         }
         b.requests.on({ api, times: 1, where }, action)
       })
-    // The runner repeats the commit after 3 s. The first attempt arrives between the next records and their progress.
-    await next("EndTxn", "", { delayMs: 4500 })
+    // The runner repeats the commit. Its first attempt arrives between the next records and their progress.
+    const late = (await next("EndTxn", "", { drop: "request" })) as RequestInputOf<typeof endTxn>
     await a.send("t", ["once"])
-    await next("AddPartitionsToTxn", '"t"', { delayMs: 0 })
-    await next("Produce", "__ottla", { delayMs: 2500 })
+    await next("Produce", "__ottla", { delayMs: 1000 })
+    await b.client.cluster.askAny({ ...endTxn, maxVersion: 4 }, late)
     await world.sleep(10_000)
     await b.has("t", ["once"])
   }))

@@ -101,6 +101,7 @@ test("a topic whose records are the source's first ones is continued; others nee
     await b.has("same", ["1", "2", "3", "4"])
     await b.eventually(async () => assert.deepEqual(await b.unread("h", "same"), ["4"]))
     assert.deepEqual(await b.unread("g", "same"), ["2", "3", "4"])
+    await assert.rejects(b.mirrors.promote("back"), /the topic diverged is not copied/)
     await b.mirrors.alter("back", { "mirror.allow.nonempty.topics": "true" })
     await b.has("diverged", ["1", "2", "late", "3", "4"])
     await b.has("foreign", ["x", "1", "2", "3", "4"])

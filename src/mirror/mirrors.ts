@@ -14,7 +14,7 @@ import { Lifetime } from "./lifetime.js"
 import { type Action, type Definition, type Order, Registry, registryTopic } from "./registry.js"
 import { checkedDefinition, settingsOf } from "./settings.js"
 import { all, Side } from "./side.js"
-import { silenceMsMax, StoredState, stateTopicOf, transactionalIdOf } from "./stored-state.js"
+import { type Skipped, silenceMsMax, StoredState, stateTopicOf, transactionalIdOf } from "./stored-state.js"
 
 const defaultTimeoutMs = 60_000
 const pollEveryMs = 100
@@ -24,6 +24,9 @@ const ordersMax = 1000
 const fixedSettings = ["mirror.naming", "mirror.separator", "mirror.source.alias"]
 
 const refusal = (message: string): ClientError => new ClientError("INVALID_REQUEST", message, false)
+
+const notCopied = ({ name, reason }: Skipped[number]): string =>
+  `the topic ${name} is not copied: ${reason}. To promote without it, add it to mirror.topics.exclude`
 
 interface Context {
   readonly side: Side
@@ -105,6 +108,10 @@ class Mirror {
     const { registry } = this.context
     const order = this.orderOf("promote", selection)
     const selects = matching(order.topics)
+    await this.stored.read()
+    // The other topics must not stop first.
+    const uncopied = this.stored.skipped.find(({ kind, name }) => kind === "topic" && selects(name))
+    if (uncopied !== undefined) throw refusal(notCopied(uncopied))
     const number = await registry.write([order])
     const left = () =>
       [...this.stored.progress.values()].filter(({ sourceTopic, state }) => selects(sourceTopic) && state !== "STOPPED")
@@ -114,6 +121,8 @@ class Mirror {
       const failed = left().find(({ state }) => state === "FAILED")
       if (failed) throw refusal(`${failed.topic}-${failed.partition} has failed: ${failed.failure?.reason}`)
       if (sourceProblem) throw refusal(`promote needs the source: ${sourceProblem}. Without it, use stop`)
+      const refused = this.stored.skipped.find(({ kind, name }) => kind === "topic" && selects(name))
+      if (refused) throw refusal(notCopied(refused))
       return left().length === 0
     }
     const missing = () => {

@@ -13,7 +13,7 @@ import { Lifetime } from "./lifetime.js"
 import type { Counters } from "./link.js"
 import { type Definition, Registry } from "./registry.js"
 import { Session } from "./session.js"
-import { settingsOf } from "./settings.js"
+import { checkedDefinition, settingsOf } from "./settings.js"
 import { Side } from "./side.js"
 import { reportEveryMs, silenceMsMax, StoredState, stateTopicOf } from "./stored-state.js"
 
@@ -88,7 +88,7 @@ export class Runner {
     const definition = registry.definition(this.name)
     if (this.#mirrorId !== definition.id) this.#obstacles.clear()
     this.#mirrorId = definition.id
-    const settings = settingsOf(definition)
+    const settings = settingsOf(checkedDefinition(definition))
     const client = await this.connect(definition)
     const source = new Side(client)
     try {

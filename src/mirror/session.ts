@@ -44,6 +44,8 @@ export class Session {
   readonly #tasks = new Map<MirrorTask["task"], TaskState>()
   /** Its pauses end at each new order. */
   readonly #ordered: Lifetime
+  /** Its pauses end when copies begin. */
+  readonly #begun: Lifetime
   #discovered = -1
   /** Like `#discovered`, for rounds that have succeeded. */
   #compared = -1
@@ -63,6 +65,7 @@ export class Session {
     this.#mirrorMaker = new MirrorMakerTopics(link, committed)
     this.#groups = new Groups(link, committed, this.#mirrorMaker)
     this.#ordered = new Lifetime(link.env)
+    this.#begun = new Lifetime(link.env)
     for (const task of ["topics", "settings", "groups", ...(settings.includesAcl ? ["acls" as const] : [])] as const)
       this.#tasks.set(task, {
         task,
@@ -76,6 +79,7 @@ export class Session {
   end(): void {
     this.link.lifetime.end()
     this.#ordered.end()
+    this.#begun.end()
     this.#copier.hurry()
   }
 
@@ -174,11 +178,15 @@ export class Session {
     const { registry, settings } = this.link
     const orders = registry.end
     try {
-      if (await this.#topics.compare()) this.#copier.hurry()
+      if (await this.#topics.compare()) {
+        this.#copier.hurry()
+        this.#begun.wake()
+      }
       if (this.#compared < 0) {
-        void this.#repeat("groups", settings.groupsEveryMs, () => this.#copyGroups())
-        void this.#repeat("settings", settings.metadataEveryMs, () => copySettings(this.link))
-        if (settings.includesAcl) void this.#repeat("acls", settings.metadataEveryMs, () => copyAcls(this.link))
+        void this.#repeat("groups", settings.groupsEveryMs, () => this.#copyGroups(), this.#begun)
+        void this.#repeat("settings", settings.metadataEveryMs, () => copySettings(this.link), this.#begun)
+        if (settings.includesAcl)
+          void this.#repeat("acls", settings.metadataEveryMs, () => copyAcls(this.link), this.#begun)
       }
       this.#compared = orders
     } finally {

@@ -37,7 +37,7 @@ const create = buildCommand({
   docs: {
     brief: "Define a mirror of another cluster",
     fullDescription:
-      "Nothing is copied before ottla mirror start. The destination stores the source's addresses and credentials.\nExamples:\n  ottla mirror create east --source kafka-1:9092\n  ottla mirror create east --source-config client.properties",
+      "Nothing is copied before ottla mirror start. The destination stores the source's addresses, and for an exact mirror its credentials.\nExamples:\n  ottla mirror create east --source kafka-1:9092\n  ottla mirror create east --source-config client.properties",
   },
   parameters: {
     flags: {
