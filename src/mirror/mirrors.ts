@@ -98,10 +98,7 @@ class Mirror {
       all(await side.admin.fenceProducers([transactionalIdOf(this.definition)]))
       await this.stored.read()
     }
-    const description = this.describe(isAlive)
-    const problem = description.tasks.find(({ task }) => task === "topics")?.problem
-    if (isAlive && needsSource && problem) selection.onWaiting?.(`the order is stored, but: ${problem}`)
-    return description
+    return this.describe(isAlive)
   }
 
   async promote(selection: MirrorSelection): Promise<MirrorDescription> {
