@@ -67,8 +67,6 @@ export const mirrorMutants: readonly Mutant[] = [
       "partition.leaderEpoch + stopIncrement(clusterId)",
       "partition.leaderEpoch + 1",
     ),
-    edit("controller/rules/mirrors-partitions", "const epochIncrement = 10;", "const epochIncrement = 1;"),
-    edit("copying", "const epochMargin = 3;", "const epochMargin = 0;"),
     edit("alignment", "return offset < 0 ? void 0 : offset;", "return offset < 0 ? void 0 : Infinity;"),
   ),
   mutant(

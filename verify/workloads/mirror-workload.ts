@@ -348,7 +348,10 @@ class MirrorRun {
     const [a, b, random] = [this.#a, this.#b, this.#random]
     const local = new Writer(b, random, this.options.partitions)
     // Without a large step at the stop, the old source would reach the epochs of the new one.
-    await this.#faults.elect(a, random.pick([0, 0, 12]))
+    for (let count = a.brokerIds.length > 1 ? random.pick([0, 0, 14]) : 0; count > 0; count--) {
+      await a.moveLeader(0)
+      await this.#writer.surely(0)
+    }
     for (let count = random.between(1, 6); count > 0; count--) {
       await this.#writer.surely(random.pick(this.#indexes))
       await local.surely(random.pick(this.#indexes))
