@@ -55,6 +55,8 @@ export interface LastMirrored {
   readonly offset: Offset
 }
 
+export const remarkLengthMax = 1000
+
 export interface PartitionMirror {
   readonly state: MirrorState
   /** Increases with each change. */

@@ -211,6 +211,7 @@ class MirrorRun {
     }
     await this.#disturb(b)
     await writer.surely(0)
+    await b.until("the saved records are reported", () => b.mirrored(0)!.remark?.includes("saved") === true)
     await this.#catchUp(b, a)
     await this.#checkSaved(b, lost)
   }
@@ -348,9 +349,9 @@ class MirrorRun {
     const [a, b, random] = [this.#a, this.#b, this.#random]
     const local = new Writer(b, random, this.options.partitions)
     // Without a large step at the stop, the old source would reach the epochs of the new one.
-    for (let count = a.brokerIds.length > 1 ? random.pick([0, 0, 14]) : 0; count > 0; count--) {
+    for (let count = a.brokerIds.length > 1 ? random.pick([0, 0, 0, 12]) : 0; count > 0; count--) {
       await a.moveLeader(0)
-      await this.#writer.surely(0)
+      for (const writer of [this.#writer, local, local]) await writer.surely(0)
     }
     for (let count = random.between(1, 6); count > 0; count--) {
       await this.#writer.surely(random.pick(this.#indexes))

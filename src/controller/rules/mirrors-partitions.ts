@@ -13,6 +13,7 @@ import {
   type PartitionMirror,
   partitionMirror,
   partitionMirrorRecord,
+  remarkLengthMax,
   topicMirror,
 } from "../../metadata/mirrors.js"
 import type { MetadataRecord } from "../../metadata/records.js"
@@ -25,7 +26,6 @@ import type { alterMirrorPartitions } from "../../protocol/messages/alter-mirror
 export const epochIncrement = 10
 /** Leaves room for the stop and for later elections. */
 export const mirroredEpochMax = 2 ** 31 - 2 ** 24
-const remarkLengthMax = 1000
 
 /**
  * How far the epoch is raised at a stop: beyond the epochs that the source will use, and differently in each

@@ -5,7 +5,7 @@
  * until the followers have compared their logs in the new epoch. A new leader starts again with the first.
  */
 import type { Offset } from "../../base/ids.js"
-import type { LastMirrored } from "../../metadata/mirrors.js"
+import { type LastMirrored, remarkLengthMax } from "../../metadata/mirrors.js"
 import type { Log } from "../../storage/log.js"
 import { firstOpenOffset, isEmpty } from "./copying.js"
 import { saveDiverged } from "./diverged-file.js"
@@ -24,10 +24,10 @@ export async function align(step: Step): Promise<Change> {
   const { saved } = memory
   if (!mirror.startsAgain && !isEmpty(log) && (saved?.from !== offset || saved.to !== log.logEndOffset)) {
     const to = log.logEndOffset
-    const remark = await wait(saveDiverged(home, partition, offset))
-    memory.saved = { from: offset, to }
-    if (remark !== undefined) return { remark }
+    memory.saved = { from: offset, to, remark: await wait(saveDiverged(home, partition, offset)) }
   }
+  const remark = memory.saved?.remark?.slice(0, remarkLengthMax)
+  if (remark !== undefined && remark !== mirror.remark) return { remark }
   Object.assign(memory, { truncatedInEpoch: leaderEpoch, saved: undefined, firstOffset: -1, lag: new Lag() })
   const truncate = (own: Log) =>
     offset <= own.logStartOffset ? own.truncateFullyAndStartAt(offset) : own.truncateTo(offset)

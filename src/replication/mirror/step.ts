@@ -42,8 +42,8 @@ export interface Memory {
   firstOffset: Offset
   /** The leader epoch in which the log was last truncated. */
   truncatedInEpoch: number
-  /** The log's end, from which on the records are in a file already. */
-  saved: { readonly from: Offset; readonly to: Offset } | undefined
+  /** The offsets that are in a file already, and the sentence that names it. */
+  saved: { readonly from: Offset; readonly to: Offset; readonly remark: string | undefined } | undefined
 }
 
 /** One attempt in one state and one leader epoch. It ends with a change for the controller, or with a `Setback`. */
