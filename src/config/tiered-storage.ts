@@ -1,7 +1,7 @@
 /**
  * Checks the settings of tiered storage, and returns them as a `TieredStorageConfig`.
  *
- * The names that begin with `rsm.config.` are those of Aiven's plugin for Apache Kafka, so that its settings files work.
+ * The names that begin with `rsm.config.` are those of Aiven's plugin for Apache Kafka, so that its files work.
  */
 import type { ObjectStoreSettings, S3Settings } from "../env/objects.js"
 import type { ServerConfig } from "./server-config.js"

@@ -1,4 +1,4 @@
-/** Checks the settings of a topic that concern tiered storage. Source: Kafka's LogConfig.validate, with its messages. */
+/** Checks a topic's settings of tiered storage. Source: Kafka's LogConfig.validate, with its messages. */
 import { type BrokerLayers, brokerConfigText, type ConfigValues, topicConfigText } from "./config-layers.js"
 
 type Values = (name: string) => string

@@ -121,7 +121,7 @@ function sectionOf(text: string, wanted: string): Record<string, string> {
   const values: Record<string, string> = {}
   let section: string | undefined
   for (const line of text.split(/\r?\n/).map((each) => each.replace(/(^|\s)[#;].*/, "").trim())) {
-    section = /^\[(.*)\]$/.exec(line)?.[1]!.trim() ?? section
+    section = /^\[(.*)\]$/.exec(line)?.[1]?.trim() ?? section
     const [, name, value] = /^(\w+)\s*=\s*(.*)$/.exec(line) ?? []
     if (section === wanted && name !== undefined) values[name.toLowerCase()] = value!
   }

@@ -102,7 +102,7 @@ export class S3Store implements ObjectStore {
     return this.#calls.run(`size of ${key}`, undefined, async (call) => (await this.#describe(call, key))?.bytes)
   }
 
-  /** Reads the first byte. The answer to HEAD has no body, so it does not say whether the key or the bucket is missing. */
+  /** Reads the first byte. The answer to HEAD does not say whether the key or the bucket is missing. */
   #describe(call: Call, key: string): Promise<{ bytes: number; token?: string } | undefined> {
     const read = async (response: IncomingMessage) => {
       const bytes = rangeOf(response).objectBytes
