@@ -95,6 +95,6 @@ export const end = (what: "promote" | "stop", flags: EndFlags & AnyFlags, name: 
       await confirm(`${lost} Stop copying ${report.counted(topics.length, "topic")}?`, flags.yes === true)
     }
     const code = await apply(session, mirrors, what, flags, name)
-    if (what === "promote") session.say(`move the clients now. The source still accepts records; ${fence}`)
+    if (what === "promote") session.say(`move the clients now. Later records of the source are not copied; ${fence}`)
     return code
   })

@@ -110,13 +110,15 @@ export function describeLines(mirror: MirrorDescription, showsPartitions: boolea
   return [
     loss.partitions.length > 0
       ? `Lost if the source fails now: ${lossText(loss)}`
-      : visible(`No topic is being copied. To begin: ottla mirror start ${name}`),
+      : rows.length > 0
+        ? "All topics are stopped."
+        : visible(`No topic is being copied. To begin: ottla mirror start ${name}`),
     ...problemLines(rows),
     ...skippedLines(mirror),
     ...section(
       "Last the same as in the source",
       tasks.map(({ task, sinceSuccessMs, problem }) => {
-        const when = sinceSuccessMs === null ? "not yet" : `${durationText(sinceSuccessMs)} ago`
+        const when = sinceSuccessMs === null ? "never" : `${durationText(sinceSuccessMs)} ago`
         return `${task === "acls" ? "ACLs" : task}: ${when}${problem === null ? "" : `; ${problem}`}`
       }),
     ),

@@ -83,3 +83,15 @@ test("after a stop no copy moves a group, not even one that was sent before", ()
     assert.equal(await copy.offsetOf("g"), 3)
     await late.close()
   }))
+
+test("during a pause no offset is copied, and the time since the last copy grows", () =>
+  inTwoClusters(async ({ source, copy, mirrors, describe, interval }) => {
+    await mirrors.start("m")
+    await interval()
+    await mirrors.pause("m")
+    await source.commit("g", "orders", 3)
+    await interval()
+    await interval()
+    assert.equal(await copy.offsetOf("g"), undefined)
+    assert.ok((await describe()).tasks.find(({ task }) => task === "groups")!.sinceSuccessMs! > 8000)
+  }))

@@ -9,7 +9,7 @@ import type { MirrorTasks } from "../../broker/services.js"
 import { matching, type NameFilter } from "../../client/admin/mirror-rules.js"
 import { Routing } from "../../client/admin/routing.js"
 import { ClientCore } from "../../client/core.js"
-import { type MirrorSettings, mirrorNumber, sourceAddresses } from "../../config/mirror-configs.js"
+import { type MirrorSettings, mirrorNumber, mirrorText, sourceAddresses } from "../../config/mirror-configs.js"
 import type { Env } from "../../env/env.js"
 import { mirrorByName } from "../../metadata/mirrors.js"
 import type { PeerAddress } from "../../net/peer.js"
@@ -20,7 +20,7 @@ import { openSourceSecurity } from "../../replication/mirror/source-security.js"
 import type { ConnectionSecurity } from "../../security/connection-security.js"
 import { copyAcls } from "./acls.js"
 import { GroupCopier } from "./groups.js"
-import { activeTopics, isAtSource, type LinkRun, readSourceTopics, type Site } from "./link-run.js"
+import { activeTopics, isAtSource, isPaused, type LinkRun, readSourceTopics, type Site } from "./link-run.js"
 import { problemOf, RepeatedTask } from "./repeated-task.js"
 import { copySettings } from "./topic-settings.js"
 import { TopicFinder, type TopicRequest } from "./topics.js"
@@ -100,7 +100,13 @@ export class MirrorLink {
   }
 
   #task(task: TaskName, work: (run: LinkRun) => Promise<number>): RepeatedTask {
-    return new RepeatedTask(this.options.env, { mirror: this.name, task }, async () => {
+    const isIdle = (): boolean => {
+      const topics = activeTopics(this.options.metadata.image, this.name)
+      const isOff = (what: string) => mirrorText(this.#settings!, `mirror.${what}.include`) === ""
+      if (task === "topics") return topics.length === 0 && isOff("topics")
+      return topics.every(isPaused) || (task !== "settings" && isOff(task === "acls" ? "acl" : task))
+    }
+    return new RepeatedTask(this.options.env, { mirror: this.name, task }, isIdle, async () => {
       const skipped = new Map<string, MirrorTasks["skipped"][number]>()
       const skip: LinkRun["skip"] = (kind, name, reason) => {
         if (skipped.size < skippedMax) skipped.set(`${kind} ${name}`, { kind, name, reason: problemOf(reason) })

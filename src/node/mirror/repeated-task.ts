@@ -18,10 +18,11 @@ export class RepeatedTask {
   #next: Promise<string | null> | undefined
   #isStopped = false
 
-  /** `work` returns the time until its next run. */
+  /** `work` returns the time until its next run. A run of an idle task compares nothing, so it is no success. */
   constructor(
     private readonly env: Env,
     private readonly names: { readonly mirror: string; readonly task: string },
+    private readonly isIdle: () => boolean,
     private readonly work: () => Promise<number>,
   ) {}
 
@@ -40,11 +41,12 @@ export class RepeatedTask {
     this.#timer?.cancel()
     if (this.#isStopped) return "the link has moved to another broker"
     const beganMs = clock.monotonicMs()
+    const isIdle = this.isIdle()
     let delayMs: number
     try {
       delayMs = await this.work()
       if (this.#problem !== null) log.log("info", "a task of a mirror succeeds again", this.names)
-      this.#successMs = beganMs
+      if (!isIdle) this.#successMs = beganMs
       this.#problem = null
       this.#failures = 0
     } catch (error) {
