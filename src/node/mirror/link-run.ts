@@ -1,8 +1,8 @@
 /** Defines what one run of a link's task works with, and reads the topics of both clusters. */
 import { zeroUuid } from "../../base/ids.js"
 import type { Admin } from "../../client/admin/admin.js"
-import { changeMirror, type MirrorChange } from "../../client/admin/mirror-requests.js"
-import { accept, outcome, type Routing } from "../../client/admin/routing.js"
+import { changeMirror, type TopicChange } from "../../client/admin/mirror-requests.js"
+import { accept, outcome, type Result, type Routing } from "../../client/admin/routing.js"
 import type { MirrorSettings } from "../../config/mirror-configs.js"
 import type { MetadataImage, TopicImage } from "../../metadata/image.js"
 import {
@@ -91,11 +91,19 @@ export function checkSourceCluster(topics: readonly LinkedTopic[], clusterId: st
     )
 }
 
-export const change = (
+const topicsPerChangeMax = 100
+
+/** Each part of the topics has its own time limit, because creating thousands of them takes long. */
+export async function change(
   { name, destination: { routing } }: LinkRun,
   action: Parameters<typeof changeMirror>[3],
-  what: MirrorChange,
-) => changeMirror(routing, routing.begin(), name, action, what)
+  topics: readonly TopicChange[],
+): Promise<Result<{ readonly name: string }>[]> {
+  const results: Result<{ readonly name: string }>[] = []
+  for (const part of chunks(topics, topicsPerChangeMax))
+    results.push(...(await changeMirror(routing, routing.begin(), name, action, { topics: part })))
+  return results
+}
 
 export function* chunks<T>(items: readonly T[], size: number): Iterable<T[]> {
   for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size)
@@ -105,8 +113,9 @@ const valuesPerRequestMax = 1000
 
 /** Stores values in the metadata, for the next owner of the link too. Null removes a value. */
 export async function remember(run: LinkRun, values: readonly (readonly [string, string | null])[]): Promise<void> {
+  const { routing } = run.destination
   for (const part of chunks(values, valuesPerRequestMax))
-    await change(run, "alter", { values: Object.fromEntries(part) })
+    await changeMirror(routing, routing.begin(), run.name, "alter", { values: Object.fromEntries(part) })
 }
 
 export const remembered = (run: LinkRun) => mirrorByName(run.image(), run.name)?.values ?? new Map<string, string>()

@@ -39,8 +39,8 @@ type TaskName = "topics" | "settings" | "groups" | "acls"
 
 /** New topics, and offsets that wait for their records, are not left for a whole interval. */
 const shortIntervalMs = 3000
-/** Time limit of one call, with its retries. */
-const callTimeoutMs = 10_000
+/** Time limits of one call, with its retries. A source that does not respond must be reported soon. */
+const callTimeoutsMs = { source: 10_000, destination: 30_000 }
 const syncMsMax = 120_000
 const skippedMax = 1000
 
@@ -52,6 +52,7 @@ function openSite(
   addresses: readonly PeerAddress[],
   security: ConnectionSecurity | undefined,
   requestTimeoutMs: number,
+  callTimeoutMs: number,
 ) {
   const bootstrap = addresses.map(({ host, port }) => `${host.includes(":") ? `[${host}]` : host}:${port}`)
   const options = { bootstrap, clientId: mirrorClientId, allowAutoTopicCreation: false, requestTimeoutMs }
@@ -77,7 +78,8 @@ export class MirrorLink {
     private readonly name: string,
     private readonly options: LinkOptions,
   ) {
-    this.#destination = openSite(options.env, [options.address()], options.security, callTimeoutMs)
+    const limitMs = callTimeoutsMs.destination
+    this.#destination = openSite(options.env, [options.address()], options.security, limitMs, limitMs)
     const finder = new TopicFinder()
     const intervalMs = (run: LinkRun, what = "metadata") =>
       mirrorNumber(run.settings, `mirror.${what}.refresh.interval.ms`)
@@ -149,7 +151,13 @@ export class MirrorLink {
   async #openSource(settings: MirrorSettings): Promise<OpenSite> {
     const { env } = this.options
     const { security, close } = await openSourceSecurity(env, this.name, settings)
-    const site = openSite(env, sourceAddresses(settings), security, mirrorNumber(settings, "request.timeout.ms"))
+    const site = openSite(
+      env,
+      sourceAddresses(settings),
+      security,
+      mirrorNumber(settings, "request.timeout.ms"),
+      callTimeoutsMs.source,
+    )
     return {
       ...site,
       close() {
@@ -182,8 +190,8 @@ export class MirrorLink {
 
   /** Undefined: the link has moved. */
   async sync(request: RequestOf<typeof syncMirror>): Promise<Response | undefined> {
-    const failure = (errorMessage: string) => ({
-      errorCode: Errors.UNKNOWN_SERVER_ERROR,
+    const failure = (errorCode: number, errorMessage: string) => ({
+      errorCode,
       errorMessage,
       ends: [],
       activeGroups: [],
@@ -191,7 +199,7 @@ export class MirrorLink {
     const timeoutMs = Math.max(1, Math.min(syncMsMax, request.timeoutMs))
     let response: Response | undefined
     const done = this.#sync(request, timeoutMs)
-      .catch((error: unknown) => failure(problemOf(error)))
+      .catch((error: unknown) => failure(Errors.UNKNOWN_SERVER_ERROR, problemOf(error)))
       .then((result) => {
         response = result
       })
@@ -200,7 +208,10 @@ export class MirrorLink {
     const known = this.report().tasks.find(({ problem }) => problem !== null)?.problem
     return (
       response ??
-      failure(`the copying from the source has not finished in time${known === undefined ? "" : `: ${known}`}`)
+      failure(
+        Errors.COORDINATOR_LOAD_IN_PROGRESS,
+        `the copying from the source has not finished in time${known === undefined ? "" : `: ${known}`}`,
+      )
     )
   }
 

@@ -51,6 +51,6 @@ export async function copySettings(run: LinkRun): Promise<void> {
       ? [{ name: each.name, settings: each.changes }]
       : [],
   )
-  const results = topics.length === 0 ? [] : await change(run, "updateTopics", { topics })
+  const results = await change(run, "updateTopics", topics)
   for (const { error } of [...present, ...results]) if (error !== undefined) throw error
 }

@@ -105,7 +105,7 @@ async function apply(
   action: Parameters<typeof change>[1],
   topics: readonly TopicChange[],
 ): Promise<number> {
-  const results = topics.length === 0 ? [] : await change(run, action, { topics })
+  const results = await change(run, action, topics)
   for (const { name, error } of results) if (error !== undefined) run.skip("topic", name, error.message)
   return results.filter(({ error }) => error === undefined).length
 }

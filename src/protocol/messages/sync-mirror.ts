@@ -3,6 +3,7 @@
  *
  * It goes to the broker whose DescribeMirrors has the tasks of the mirror. Other brokers return NOT_COORDINATOR.
  * Everything in the response was read from the source after the request arrived.
+ * COORDINATOR_LOAD_IN_PROGRESS: the step continues after `timeoutMs`, and the request can be repeated.
  */
 import { array, bool, int8, int16, int32, int64, string } from "../field.js"
 import { api } from "../message.js"
