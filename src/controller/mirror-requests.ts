@@ -2,6 +2,7 @@
 import type { MetadataImage } from "../metadata/image.js"
 import { mirrorByName } from "../metadata/mirrors.js"
 import type { MetadataRecord } from "../metadata/records.js"
+import { replay } from "../metadata/replay.js"
 import { Errors } from "../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../protocol/message.js"
 import { type alterMirror, mirrorActions } from "../protocol/messages/alter-mirror.js"
@@ -23,6 +24,9 @@ export interface MirrorRequestOptions {
 
 type Request = RequestOf<typeof alterMirror>
 
+/** Small topics share a step of this many records, because each step costs every broker a sync. */
+const stepSizeMax = 200
+
 const none = { errorCode: Errors.NONE, errorMessage: null }
 
 export async function carryOutAlterMirror(
@@ -38,10 +42,18 @@ export async function carryOutAlterMirror(
   if (refused !== undefined || action < mirrorActions.addTopics) return { ...(refused ?? none), topics: [] }
   // Each topic is decided on the result of the previous one.
   const results = await submitSteps(topics.length, (image, from) => {
-    const decided = alterMirroredTopic(image, mirror, action, topics[from]!, rules(image))
-    return "failure" in decided
-      ? { records: [], results: [decided] }
-      : { records: decided.ok, results: [{ ok: undefined }] }
+    const step = { records: [] as MetadataRecord[], results: [] as Outcome<void>[] }
+    let after = image
+    for (const topic of topics.slice(from, from + stepSizeMax)) {
+      const decided = alterMirroredTopic(after, mirror, action, topic, rules(after))
+      const records = "failure" in decided ? [] : decided.ok
+      if (step.results.length > 0 && step.records.length + records.length > stepSizeMax) break
+      step.records = step.records.concat(records)
+      step.results.push("failure" in decided ? decided : { ok: undefined })
+      if (step.records.length >= stepSizeMax) break
+      for (const record of records) after = replay(after, record, image.offset, image.epoch)
+    }
+    return step
   })
   const failures = results.map((result) => ("failure" in result ? result.failure : none))
   // The sender repeats the request at the next controller.

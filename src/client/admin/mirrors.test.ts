@@ -1,6 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { inTwoClusters, sourceNode } from "../../node/mirror/fixtures/two-clusters.js"
+import { changeMirror } from "./mirror-requests.js"
+import { Routing } from "./routing.js"
 
 test("a promotion has the last records, partitions and offsets, and makes the topic writable", () =>
   inTwoClusters(async ({ source, copy, mirrors, interval }) => {
@@ -81,4 +83,17 @@ test("wrong patterns are refused before anything is stored", () =>
     await assert.rejects(mirrors.start("m", { topics: ["(a"] }), /the pattern \(a is not valid/)
     await assert.rejects(mirrors.alter("m", { "mirror.acl.include": "queue" }), /queue is not one of/)
     assert.deepEqual((await describe()).settings, settings)
+  }))
+
+test("each of many topics in one request is decided on the result of the previous ones", () =>
+  inTwoClusters(async ({ t, copy }) => {
+    const names = ["a.b", "a_b", ...Array.from({ length: 80 }, (_, index) => `t${index}`)]
+    const topics = names.map((name) => ({ name, partitions: 1, chain: ["source"] }))
+    const routing = new Routing(t.clients.env, copy.client.cluster, 10_000)
+    const results = await changeMirror(routing, routing.begin(), "m", "addTopics", { topics })
+    assert.deepEqual(
+      results.flatMap(({ name, error }) => (error === undefined ? [] : [name])),
+      ["a_b"],
+    )
+    assert.equal((await copy.admin.listTopics()).length, 81)
   }))
