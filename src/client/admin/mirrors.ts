@@ -146,6 +146,14 @@ export class ExactMirrors implements Mirrors {
     if (active(await this.#describe(call, name)).length === 0) return this.#stop(call, name, selection)
     const wait = this.#waiting(call, name, selection)
     let { ends } = await this.#sync(call, name, "readEnds", topics)
+    const isSelected = matching(topics)
+    const left = (await this.#describe(call, name)).skipped.find(
+      (each) => each.kind === "topic" && isSelected(each.name),
+    )
+    if (left !== undefined) {
+      const message = `the topic ${left.name} is not copied, and is not in mirror.topics.exclude: ${left.reason}`
+      throw new ClientError("MIRROR_NOT_RUNNING", message, false)
+    }
     for (;;) {
       const wanted = new Map(ends.map(({ name: topic, offsets }) => [topic, offsets]))
       const missing = (row: Row) => (wanted.get(row.topic)?.[row.partition] ?? 0) - (row.mirroredOffset ?? 0)

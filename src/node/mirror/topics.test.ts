@@ -43,6 +43,7 @@ test("a topic that exists here, or that another mirror copies, is reported and n
     assert.match((await mirrors.start("m")).skipped[0]!.reason, /another topic with this name/)
     assert.match((await mirrors.start("m", { failBack: true })).skipped[0]!.reason, /another topic with the name/)
     assert.equal(await copy.endOf("local"), 3)
+    await assert.rejects(mirrors.promote("m"), /the topic local is not copied/)
     await mirrors.create({ name: "second", settings: { "bootstrap.servers": source.bootstrap } })
     assert.match(
       (await mirrors.start("second", { topics: ["orders"] })).skipped[0]!.reason,
