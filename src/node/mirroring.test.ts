@@ -6,6 +6,7 @@ import { mirrorRecords, mirrorStates } from "../metadata/mirrors.js"
 import { decodeRecord, encodeRecord } from "../metadata/records.js"
 import { replayBatch } from "../metadata/replay.js"
 import { snapshotRecords } from "../metadata/snapshot.js"
+import { batchBaseOffset } from "../protocol/batch-header.js"
 import { Errors } from "../protocol/errors.js"
 import { alterMirrorPartitions } from "../protocol/messages/alter-mirror-partitions.js"
 import { createPartitions } from "../protocol/messages/create-partitions.js"
@@ -13,6 +14,8 @@ import { deleteRecords } from "../protocol/messages/delete-records.js"
 import { deleteTopics } from "../protocol/messages/delete-topics.js"
 import { describeConfigs } from "../protocol/messages/describe-configs.js"
 import { describeMirrors } from "../protocol/messages/describe-mirrors.js"
+import { endTxn } from "../protocol/messages/end-txn.js"
+import { findCoordinator } from "../protocol/messages/find-coordinator.js"
 import { initProducerId } from "../protocol/messages/init-producer-id.js"
 import { buildBatch } from "../protocol/record-batch.js"
 import { World } from "../sim/world.js"
@@ -192,6 +195,41 @@ test("a snapshot has the mirrors, and the deletion of a topic removes its states
     assert.equal(mirrors.partitions.get(b.topicId)!.stopped, 1)
     await deleteTopic(b)
     assert.deepEqual([b.image.mirrors.topics.size, b.image.mirrors.partitions.size], [0, 0])
+  }))
+
+test("records from a transaction on that is open at a gap are saved and removed, so that readers do not wait", () =>
+  mirrored(async (a, b) => {
+    const coordinator = { key: "", keyType: 1, coordinatorKeys: ["tx"] }
+    const { producerId, producerEpoch } = await a.until("a producer id", async () => {
+      await a.askAny(findCoordinator, coordinator)
+      const answer = await a.askAny(initProducerId, { transactionalId: "tx", transactionTimeoutMs: 60_000 })
+      return answer?.errorCode === Errors.NONE && answer
+    })
+    const producer = { producerId, producerEpoch }
+    const open = buildBatch({
+      records: [{ value: Buffer.from("open") }],
+      ...producer,
+      baseSequence: 0,
+      isTransactional: true,
+    })
+    assert.equal((await a.write(0, open, "tx"))!.errorCode, Errors.NONE)
+    await b.catchUp(a, 0)
+    await b.alter("pause").then(() => b.reach("PAUSED"))
+    await a.askAny(endTxn, { transactionalId: "tx", ...producer, committed: false })
+    await a.until("the marker", async () => (await a.offset(0, -1)) === 3)
+    await a.askAny(deleteRecords, {
+      topics: [{ name: topic, partitions: [{ partitionIndex: 0, offset: 3 }] }],
+      timeoutMs: 1000,
+    })
+    await write(a, "after")
+    await b.alter("resume")
+    await b.catchUp(a, 0)
+    assert.equal(await b.offset(0, -1, 1), 4)
+    assert.deepEqual(
+      (await b.read(0)).batches.map((each) => batchBaseOffset(each)),
+      [0, 3],
+    )
+    assert.ok(Buffer.concat(await b.savedBatches()).includes("open"))
   }))
 
 test("300 partitions stop within a second", () =>

@@ -1,4 +1,4 @@
-/** Handles DescribeMirrors: returns the mirrors in the metadata, and the progress of the partitions that are led here. */
+/** Handles DescribeMirrors: returns the mirrors in the metadata, and the progress of the partitions led here. */
 import { isMirrorSecret } from "../../config/mirror-configs.js"
 import type { TopicImage } from "../../metadata/image.js"
 import { activeMirrorOf, mirroredTopics, mirrorStates, partitionMirror, topicMirror } from "../../metadata/mirrors.js"

@@ -64,7 +64,7 @@ function writeMarker(
   const partition = services.replicas.partition(topic, index)
   if (partition === undefined) return Errors.UNKNOWN_TOPIC_OR_PARTITION
   if (topic === consumerOffsetsTopic) return endGroupTransaction(services, index, marker)
-  // The end of the mirroring aborts open transactions. After an error, the coordinator would repeat the marker for ever.
+  // The end of the mirroring aborts open transactions. After an error, the coordinator would retry for ever.
   const mirror = partitionMirror(services.image(), partition.topicId, index)
   if (mirror !== undefined && mirror.state !== "STOPPED") return Errors.NONE
   const result = partition.transactions.writeMarker(marker, services.env.clock.wallMs())

@@ -6,6 +6,7 @@
 import type { Offset } from "../../base/ids.js"
 import { type File, isFileRegion, type Payload } from "../../env/env.js"
 import { batchRecordCount, isControlBatch, isOldFormat } from "../../protocol/batch-header.js"
+import { Errors } from "../../protocol/errors.js"
 import { batchesIn } from "../../protocol/record-batch.js"
 import type { Partition } from "../partition.js"
 import { Setback } from "./setback.js"
@@ -50,6 +51,11 @@ async function copyBatches(partition: Partition, from: Offset, end: Offset, file
   let position = 0
   for (let offset = from; offset < end; ) {
     const read = await partition.log.read(offset, { maxBytes: readBytes, maxOffset: end })
+    if (!read.ok && read.error === Errors.OFFSET_MOVED_TO_TIERED_STORAGE)
+      throw new Setback(
+        "final",
+        `The records from offset ${offset} on differ from the source, and are in the object store. Stop the mirror, save them with a consumer, delete the topic and start again.`,
+      )
     if (!read.ok) throw new Setback("counted", `The records that differ cannot be read: ${read.message}.`)
     const bytes = await bytesOf(read.payloads).finally(read.release)
     if (bytes.length === 0) break
