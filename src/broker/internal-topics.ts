@@ -3,6 +3,7 @@ const internalTopics: ReadonlySet<string> = new Set([
   "__consumer_offsets",
   "__transaction_state",
   "__share_group_state",
+  "__remote_log_metadata",
 ])
 
 /** The name of the metadata log. No topic can have it. */

@@ -7,6 +7,7 @@
 import type { BrokerId, Uuid } from "../base/ids.js"
 import type { MirrorProgress } from "../replication/mirror/progress.js"
 import type { GroupCoordinator } from "../coordinator/group/group-coordinator.js"
+import type { SegmentCoordinator } from "../coordinator/tiered/segment-coordinator.js"
 import type { TransactionCoordinator } from "../coordinator/transaction/transaction-coordinator.js"
 import type { Env } from "../env/env.js"
 import type { Endpoint, MetadataImage } from "../metadata/image.js"
@@ -15,6 +16,7 @@ import type { Api, RequestOf, ResponseInputOf } from "../protocol/message.js"
 import type { syncMirror } from "../protocol/messages/sync-mirror.js"
 import type { MetadataLog } from "../raft/metadata-log.js"
 import type { ReplicaManager } from "../replication/replica-manager.js"
+import type { Tiering } from "../replication/tiered/tiering.js"
 import type { Authorizer } from "./access/authorizer.js"
 import type { ConfigView } from "./config-view.js"
 import type { ControllerChannel } from "./controller-channel.js"
@@ -87,6 +89,8 @@ export interface Services extends NodeServices {
   readonly doubtfulLeaders: DoubtfulLeaders
   readonly largeBatches: LargeBatches
   readonly schemaChecks: SchemaChecks
+  /** Undefined: `remote.log.storage.system.enable` is false. */
+  readonly tiered: TieredServices | undefined
   readonly facts: NodeFacts
   /** Undefined: this broker does not copy the partition. */
   mirrorProgress(topic: string, partition: number): MirrorProgress | undefined
@@ -106,6 +110,12 @@ export interface MirrorTasks {
     readonly problem: string | null
   }[]
   readonly skipped: readonly { readonly kind: string; readonly name: string; readonly reason: string }[]
+}
+
+export interface TieredServices {
+  readonly storeName: string
+  readonly tiering: Tiering
+  readonly segments: SegmentCoordinator
 }
 
 /** What DescribeLoad reports about the process. */

@@ -10,7 +10,8 @@ import { coordinatorPartition } from "../coordinator/coordinator-key.js"
 import type { ProducerIdentity, TopicPartitions } from "../coordinator/transaction/transaction.js"
 import { transactionStateTopic } from "../coordinator/transaction/transaction-coordinator.js"
 import type { MetadataImage } from "../metadata/image.js"
-import { type ConnectPeer, type Peer, type PeerAddress, PeerError } from "../net/peer.js"
+import { BrokerPeers } from "../net/broker-peers.js"
+import { type ConnectPeer, type PeerAddress, PeerError } from "../net/peer.js"
 import { Errors, type ErrorCode } from "../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../protocol/message.js"
 import { addPartitionsToTxn } from "../protocol/messages/add-partitions-to-txn.js"
@@ -41,9 +42,11 @@ export interface ProducerSupport {
 const requestTimeoutMs = 10_000
 
 export class TransactionConfirmations {
-  readonly #peers = new Map<BrokerId, Peer>()
+  readonly #peers: BrokerPeers
 
-  constructor(private readonly options: ConfirmationOptions) {}
+  constructor(private readonly options: ConfirmationOptions) {
+    this.#peers = new BrokerPeers(options)
+  }
 
   /** Returns a function that gives the error code of each partition. */
   async confirm(
@@ -75,17 +78,12 @@ export class TransactionConfirmations {
   }
 
   async #request(transaction: Transaction): Promise<TopicResults | ErrorCode> {
-    const { image, nodeId, confirmHere, endpointOf, connect } = this.options
+    const { image, nodeId, confirmHere } = this.options
     const partitions = image().topics.get(transactionStateTopic)?.partitions ?? []
     const leader = partitions[coordinatorPartition(transaction.transactionalId, partitions.length)]?.leader ?? -1
     if (leader === nodeId) return confirmHere(transaction)
-    const address = leader < 0 ? undefined : endpointOf(leader)
-    if (address === undefined) return Errors.COORDINATOR_NOT_AVAILABLE
-    let peer = this.#peers.get(leader)
-    if (peer?.address.host !== address.host || peer.address.port !== address.port) {
-      peer?.close()
-      this.#peers.set(leader, (peer = connect(address)))
-    }
+    const peer = this.#peers.of(leader)
+    if (peer === undefined) return Errors.COORDINATOR_NOT_AVAILABLE
     try {
       const answer = await peer.request(addPartitionsToTxn, { transactions: [transaction] } as never, {
         timeoutMs: requestTimeoutMs,
@@ -100,7 +98,6 @@ export class TransactionConfirmations {
   }
 
   stop(): void {
-    for (const peer of this.#peers.values()) peer.close()
-    this.#peers.clear()
+    this.#peers.close()
   }
 }

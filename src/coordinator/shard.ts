@@ -73,6 +73,8 @@ export interface ShardState<R> {
 }
 
 export interface ShardCodec<R extends ShardRecord> {
+  /** The records of the topic have no keys. */
+  readonly isKeyless?: boolean
   /** Writes the key and, directly after it, the value. Returns the position of the value. A tombstone has no value. */
   write(record: R, writer: Writer<FileRegion>): number
   /** Undefined: a record of an unknown type or version, which is ignored. */
@@ -160,6 +162,10 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
       },
     )
     this.loaded = this.#load()
+  }
+
+  get partition(): Partition {
+    return this.options.partition
   }
 
   get isActive(): boolean {
@@ -342,7 +348,7 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
             }
             const cursor = new RecordCursor(bytes, start, newReader)
             while (cursor.next()) {
-              if (cursor.offset < next || cursor.keyBytes < 0) continue
+              if (cursor.offset < next || (cursor.keyBytes < 0 && codec.isKeyless !== true)) continue
               const record = codec.decode(cursor)
               if (record === undefined) unknown++
               else if (producerId >= 0) this.state.replayPending?.(record, producerId)
@@ -423,7 +429,7 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
   #addEncodedTo(batch: BatchBuilder): void {
     for (let index = 0, at = 0; index < this.#lengths.length; index += 2) {
       const [keyBytes, valueBytes] = [this.#lengths[index]!, this.#lengths[index + 1]!]
-      batch.add(this.#encoded, at, keyBytes, valueBytes)
+      batch.add(this.#encoded, at, this.options.codec.isKeyless === true ? -1 : keyBytes, valueBytes)
       at += keyBytes + Math.max(0, valueBytes)
     }
   }

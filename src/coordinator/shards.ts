@@ -36,6 +36,9 @@ export interface ShardsOptions<S extends ShardState<R>, R extends ShardRecord> {
   readonly onBroken: (error: unknown) => void
 }
 
+/** A key, or the number of its partition. */
+export type ShardKey = string | number
+
 /** Creates the response to a request that no shard decides. */
 export type Refused<Response> = (error: ErrorCode) => Response
 export type Decide<S, R, Response> = (state: S, respond: Respond<Response>, now: Now) => ShardOutcome<R>
@@ -125,15 +128,21 @@ export class Shards<S extends ShardState<R>, R extends ShardRecord> {
    * Returns the shard of the key. Errors: COORDINATOR_NOT_AVAILABLE if the topic does not exist, NOT_COORDINATOR if
    * another broker coordinates the key.
    */
-  #find(key: string): Shard<S, R> | ErrorCode {
+  #find(key: ShardKey): Shard<S, R> | ErrorCode {
     const topic = this.options.image().topics.get(this.options.topic)
     if (topic === undefined) return Errors.COORDINATOR_NOT_AVAILABLE
-    return this.#shard(coordinatorPartition(key, topic.partitions.length)) ?? Errors.NOT_COORDINATOR
+    const index = typeof key === "number" ? key : coordinatorPartition(key, topic.partitions.length)
+    return this.#shard(index) ?? Errors.NOT_COORDINATOR
   }
 
   /** The shard of a partition of the topic. Undefined: this broker does not lead the partition. */
   get(partition: number): Shard<S, R> | undefined {
     return this.#shard(partition)
+  }
+
+  /** The shards that are loaded. */
+  active(): Shard<S, R>[] {
+    return [...this.#shards.values()].filter((shard) => shard.isActive)
   }
 
   /** Runs a decision in every shard, each after it is loaded. */
@@ -145,7 +154,7 @@ export class Shards<S extends ShardState<R>, R extends ShardRecord> {
   }
 
   /** Runs the decision in the shard of the key after the shard is loaded. */
-  ask<Response>(key: string, refused: Refused<Response>, decide: Decide<S, R, Response>): Promise<Response> {
+  ask<Response>(key: ShardKey, refused: Refused<Response>, decide: Decide<S, R, Response>): Promise<Response> {
     const shard = this.#find(key)
     if (typeof shard === "number") return Promise.resolve(refused(shard))
     return new Promise((resolve) => {
@@ -177,7 +186,7 @@ export class Shards<S extends ShardState<R>, R extends ShardRecord> {
    * COORDINATOR_NOT_AVAILABLE, and clients retry. Without this limit, a request would wait for missing replicas until
    * the client gives up. Its records may still be written later.
    */
-  askInTime<Response>(key: string, refused: Refused<Response>, decide: Decide<S, R, Response>): Promise<Response> {
+  askInTime<Response>(key: ShardKey, refused: Refused<Response>, decide: Decide<S, R, Response>): Promise<Response> {
     const { env, writeTimeoutMs } = this.options
     return new Promise((resolve) => {
       const deadline = env.timers.after(writeTimeoutMs, () => resolve(refused(Errors.COORDINATOR_NOT_AVAILABLE)))

@@ -4,7 +4,7 @@
  * If a program does not set `createPartitioner`, Ottla's client chooses the partition. Records with a key go to the
  * same partition as with `DefaultPartitioner`. Records without a key go to one partition per batch.
  */
-import { partitionOfKey } from "../client/murmur2.js"
+import { partitionOfKey } from "../base/murmur2.js"
 import { KafkaJSNotImplemented } from "./errors.js"
 import type { Message } from "./messages.js"
 

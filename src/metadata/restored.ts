@@ -21,6 +21,10 @@ const epochsPerSecond = 1
 const offsetsPerSecond = 1_000_000
 const producerIdsPerMs = 1000
 
+/** Whether the metadata was probably restored between two leader epochs of a partition: only that skips many. */
+export const wasRestoredBetween = (earlier: number, later: number): boolean =>
+  later > 1_000_000 && later - earlier > 60 * epochsPerSecond
+
 /** Where restored metadata continues. */
 export interface Continuation {
   readonly endOffset: number

@@ -10,6 +10,8 @@ import { consumerOffsetsTopic, GroupCoordinator } from "../coordinator/group/gro
 import { MarkerSender } from "../coordinator/transaction/marker-sender.js"
 import { TransactionCoordinator, transactionStateTopic } from "../coordinator/transaction/transaction-coordinator.js"
 import { groupRules } from "../coordinator/group/rules.js"
+import { remoteLogMetadataTopic } from "../coordinator/tiered/segment-records.js"
+import { tieredStorageOf } from "../config/tiered-storage.js"
 import type { ServerConfig } from "../config/server-config.js"
 import type { Endpoint, MetadataImage } from "../metadata/image.js"
 import { type ConnectPeer, type PeerAddress, PeerError } from "../net/peer.js"
@@ -53,6 +55,7 @@ import { accessOf } from "../broker/access/access.js"
 import { alterConfigs } from "../protocol/messages/alter-configs.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
 import { MirrorLinks } from "./mirror/links.js"
+import { remoteMetadataTopicSettings, TieredStorage } from "./tiered-storage.js"
 import { LazySchemaChecks } from "./schema-checks.js"
 import type { ListenerCertificates } from "./security/listener-certificates.js"
 
@@ -100,6 +103,7 @@ export class BrokerRole {
   readonly #producerIds: ProducerIds
   readonly #schemaChecks: LazySchemaChecks
   readonly #links: MirrorLinks
+  readonly #tiered: TieredStorage | undefined
   /** The newest image, whether or not it is applied. */
   #newest: MetadataImage | undefined
   #isServing = false
@@ -237,6 +241,20 @@ export class BrokerRole {
     })
     const applied = () => atMost(env.timers, appliedWaitMs, this.replicas.applied())
     const topics = new TopicCreation({ channel: this.channel, metadata: this.#metadata, applied })
+    const tiered = tieredStorageOf(config)
+    const internalTopics = new InternalTopicCreation({
+      topics,
+      image: () => this.#metadata.image,
+      voters: options.voters,
+      env,
+      settings: {
+        ...internalTopicSettings(config),
+        ...(tiered && { [remoteLogMetadataTopic]: remoteMetadataTopicSettings(tiered) }),
+      },
+    })
+    this.#tiered =
+      tiered &&
+      new TieredStorage({ ...peers, settings: tiered, node, logs, replicas: this.replicas, internalTopics, onBroken })
     const services: Services = {
       ...node,
       image: () => this.#metadata.image,
@@ -247,13 +265,8 @@ export class BrokerRole {
       transactions: this.#transactions,
       transactionConfirmations: this.#confirmations,
       streamsTopics: new StreamsTopicCreation(topics, env),
-      internalTopics: new InternalTopicCreation({
-        topics,
-        image: () => this.#metadata.image,
-        voters: options.voters,
-        env,
-        settings: internalTopicSettings(config),
-      }),
+      internalTopics,
+      tiered: this.#tiered,
       fetchSessions: new FetchSessions(config.int("max.incremental.fetch.session.cache.slots"), (below) =>
         env.random.int(below),
       ),
@@ -332,6 +345,7 @@ export class BrokerRole {
       if (!this.#isServing) return
       this.#groups.onMetadata(image)
       this.#transactions.onMetadata()
+      this.#tiered?.onMetadata()
     })
   }
 
@@ -370,6 +384,7 @@ export class BrokerRole {
     this.#isServing = true
     this.#groups.onMetadata(this.#metadata.image)
     this.#transactions.onMetadata()
+    this.#tiered?.onMetadata()
     this.replicas.resumeMoves()
   }
 
@@ -402,6 +417,7 @@ export class BrokerRole {
     this.#transactions.stop()
     this.#markers.stop()
     this.#confirmations.stop()
+    await this.#tiered?.stop()
     await this.#schemaChecks.close()
     await this.replicas.stop()
     this.channel.close()
@@ -418,6 +434,7 @@ export class BrokerRole {
     const slices = new WorkSlices(env.timers)
     await collectPartitions(samples, this.replicas, slices)
     this.#mirroring.collect(samples)
+    await this.#tiered?.collect(samples, slices)
     await collectGroups(samples, this.#groups, this.replicas, env.clock.wallMs(), slices)
     await collectTransactions(samples, this.#transactions, env.clock.wallMs())
   }

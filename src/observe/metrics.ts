@@ -104,6 +104,53 @@ export const metrics = {
     "1 if the log directory works, 0 if it has failed.",
   ),
   ottla_sync_duration_seconds: metric("histogram", ["node", "directory"], "Time of a sync of a log directory."),
+  ottla_remote_log_size_bytes: metric(
+    "gauge",
+    ["node", "topic"],
+    "Bytes in the object store of the partitions that this broker leads.",
+  ),
+  ottla_remote_log_segments: metric(
+    "gauge",
+    ["node", "topic"],
+    "Segments in the object store of the partitions that this broker leads.",
+  ),
+  ottla_remote_copy_lag_bytes: metric(
+    "gauge",
+    ["node", "topic"],
+    "Bytes of full segments that are not copied to the object store yet.",
+  ),
+  ottla_remote_copy_lag_segments: metric(
+    "gauge",
+    ["node", "topic"],
+    "Full segments that are not copied to the object store yet.",
+  ),
+  ottla_remote_copy_bytes_total: metric("counter", ["node"], "Bytes of records that were copied to the object store."),
+  ottla_remote_copy_segments_total: metric("counter", ["node"], "Segments that were copied to the object store."),
+  ottla_remote_fetch_bytes_total: metric("counter", ["node"], "Bytes of remote records that were read for consumers."),
+  ottla_remote_download_bytes_total: metric("counter", ["node"], "Bytes that were downloaded from the object store."),
+  ottla_remote_download_requests_total: metric("counter", ["node"], "Downloads from the object store."),
+  ottla_remote_cache_reads_total: metric(
+    "counter",
+    ["node", "result"],
+    "Reads of remote records: `hit` or `miss` in the cache.",
+  ),
+  ottla_remote_cache_bytes: metric("gauge", ["node"], "Size of the cache of remote records."),
+  ottla_remote_deleted_objects_total: metric("counter", ["node"], "Objects that this broker has deleted."),
+  ottla_remote_delete_lag_bytes: metric(
+    "gauge",
+    ["node"],
+    "Bytes of expired segments that are still in the object store.",
+  ),
+  ottla_remote_unreadable_segments: metric(
+    "gauge",
+    ["node"],
+    "Segments whose objects were missing or damaged when this broker last used them.",
+  ),
+  ottla_remote_errors_total: metric(
+    "counter",
+    ["node", "operation"],
+    "Failures of tiered storage: `copy`, `read`, `verify`, `delete` or `metadata`.",
+  ),
   ottla_cleaner_dirty_bytes: metric(
     "gauge",
     ["node"],

@@ -44,7 +44,7 @@ export class BatchBuilder {
 
   /**
    * Adds a record from `source`: its key at `at`, directly followed by its value. `valueBytes` -1: no value, which is a
-   * tombstone.
+   * tombstone. `keyBytes` -1: no key.
    */
   add(source: Writer<FileRegion>, at: number, keyBytes: number, valueBytes: number): void {
     const offsetDelta = this.#count++
@@ -54,9 +54,9 @@ export class BatchBuilder {
     writer.varint(timestampDelta)
     writer.varint(offsetDelta)
     writer.varint(keyBytes)
-    writer.copy(source, at, keyBytes)
+    if (keyBytes > 0) writer.copy(source, at, keyBytes)
     writer.varint(valueBytes)
-    if (valueBytes > 0) writer.copy(source, at + keyBytes, valueBytes)
+    if (valueBytes > 0) writer.copy(source, at + Math.max(0, keyBytes), valueBytes)
     writer.varint(headerCount)
   }
 
@@ -77,7 +77,7 @@ function recordBodyBytes(offsetDelta: number, keyBytes: number, valueBytes: numb
     plainBytes +
     varintBytes(offsetDelta) +
     varintBytes(keyBytes) +
-    keyBytes +
+    Math.max(0, keyBytes) +
     varintBytes(valueBytes) +
     Math.max(0, valueBytes)
   )

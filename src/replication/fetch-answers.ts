@@ -10,6 +10,7 @@ import { Errors, type ErrorCode } from "../protocol/errors.js"
 import type { ResponseOf } from "../protocol/message.js"
 import type { fetch } from "../protocol/messages/fetch.js"
 import { listOffsets } from "../protocol/messages/list-offsets.js"
+import { readLocalStart } from "../protocol/messages/read-local-start.js"
 import { checkFetchedRecords } from "./fetched-records.js"
 import { type Fetcher, type FollowerState, truncationOffset } from "./follower-state.js"
 import type { Partition } from "./partition.js"
@@ -51,6 +52,9 @@ export class FetchAnswers {
         break
       case Errors.OFFSET_OUT_OF_RANGE:
         this.#outOfRange(state)
+        break
+      case Errors.OFFSET_MOVED_TO_TIERED_STORAGE:
+        this.#skipRemote(state)
         break
       case Errors.FENCED_LEADER_EPOCH:
         // There is a newer epoch than this broker's. The metadata with this epoch will arrive.
@@ -233,6 +237,24 @@ export class FetchAnswers {
       if (end < logEndOffset) return (log) => log.truncateTo(end)
       if (start > logEndOffset) return (log) => log.truncateFullyAndStartAt(start)
       return undefined
+    })
+  }
+
+  /** The next records are only in the object store. This log continues after them, with the leader's state there. */
+  #skipRemote(state: FollowerState): void {
+    this.#truncate(state, async () => {
+      const { log, leaderEpoch: currentLeaderEpoch } = state
+      const { topicId, partition, name } = state.partition
+      const request = { topicId, partition, currentLeaderEpoch, isEmpty: log.logEndOffset === log.logStartOffset }
+      const timeoutMs = this.options.settings.socketTimeoutMs
+      const answer = await this.fetcher.peer()?.request(readLocalStart, request, { timeoutMs })
+      if (answer === undefined) return undefined
+      const start = { ...answer.response, producers: Buffer.from(answer.response.producers) }
+      answer.release()
+      if (start.errorCode !== Errors.NONE || start.offset <= log.logEndOffset) return undefined
+      const fields = { partition: name, logEndOffset: log.logEndOffset, offset: start.offset }
+      this.options.env.log.log("info", "a replica continues after the records that are in the object store", fields)
+      return (own) => own.restartAfterRemote(start)
     })
   }
 

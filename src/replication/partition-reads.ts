@@ -21,6 +21,8 @@ export interface PartitionRead {
   readonly records: (ReadResult & { ok: true }) | undefined
   /** The aborted transactions in the records, in the order of their markers. Only for `read_committed`. */
   readonly aborted?: readonly AbortedTransaction[]
+  /** The records are only in the object store. Then there are none here. */
+  readonly isRemote?: boolean
   /** A replica in the reader's rack that it should read from instead (KIP-392). Then there are no records. */
   readonly preferredReadReplica?: BrokerId
   /** Where the reader's log diverges from this one (KIP-595). Then there are no records. */
@@ -102,11 +104,19 @@ export function readRecords(
   } satisfies PartitionRead
   if (request.fetchOffset >= readableOffset) return frame
   const done = (result: ReadResult): PartitionRead | Promise<PartitionRead> => {
-    if (!result.ok) return failedRead(result.error as ErrorCode)
+    if (!result.ok) {
+      const isRemote = result.error === Errors.OFFSET_MOVED_TO_TIERED_STORAGE && isolation !== "written"
+      return isRemote ? { ...frame, isRemote } : failedRead(result.error as ErrorCode)
+    }
     if (isolation !== "read_committed") return { ...frame, records: result }
+    const withAborted = (aborted: readonly AbortedTransaction[]): PartitionRead => {
+      if (request.fetchOffset >= log.localStartOffset) return { ...frame, records: result, aborted }
+      // The segment was removed meanwhile, and its aborted transactions with it.
+      result.release()
+      return frame
+    }
     const aborted = log.abortedTransactions(request.fetchOffset, result.nextOffset)
-    if (!(aborted instanceof Promise)) return { ...frame, records: result, aborted }
-    return aborted.then((found) => ({ ...frame, records: result, aborted: found }))
+    return aborted instanceof Promise ? aborted.then(withAborted) : withAborted(aborted)
   }
   const result = log.read(request.fetchOffset, {
     maxBytes: request.maxBytes,

@@ -26,6 +26,12 @@ export async function copyLog(source: Log, target: Log, env: Env, isStopped: () 
   if (!(await source.flush())) return stopped(source, source.offlineReason ?? "it could not be flushed")
   while (target.logEndOffset < Math.min(end, source.logEndOffset)) {
     if (isStopped()) return false
+    if (source.localStartOffset > Math.max(target.logEndOffset, source.logStartOffset)) {
+      const state = await source.local.startState()
+      if (state !== undefined) await target.restartAfterRemote(state)
+      else if (source.localStartOffset > source.logStartOffset) return stopped(source, "it is closed")
+      continue
+    }
     const offset = Math.max(target.logEndOffset, source.logStartOffset)
     const read = await source.read(offset, { maxBytes: copyBytesMax, maxOffset: source.flushedOffset })
     if (!read.ok) return stopped(source, read.message)

@@ -25,6 +25,12 @@ export class AbortedTransactions {
     return found
   }
 
+  /** The entries of a segment whose markers are at `offset` or later, in the format of the file. */
+  async encodedIn(segment: Segment, offset: number): Promise<Buffer> {
+    while (segment.aborted === "in file") await this.#load(segment)
+    return Buffer.from(segment.aborted?.encoded(segment.aborted.firstWithMarkerFrom(offset)) ?? [])
+  }
+
   async #load(segment: Segment): Promise<void> {
     const { home, path, name, segments } = this.common
     const index = await readTransactionIndex(home.env.disk, path, segment)

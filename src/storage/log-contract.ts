@@ -134,6 +134,8 @@ export interface LogState {
   readonly highWatermark: number
   /** -1: the log was never compacted. */
   readonly firstDirtyOffset?: number
+  /** See `LogOffsets.remoteBelow`. */
+  readonly remoteBelow?: number
   readonly epochs: LeaderEpochCache
   readonly producers: ProducerState
 }

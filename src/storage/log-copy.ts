@@ -15,7 +15,8 @@ const chunkBytes = 4 * 1024 * 1024
 /** Tries to copy a log whose first segments are deleted each time. */
 const triesMax = 5
 /** The log may be replacing segments after compaction. The broker that gets the copy finishes this. */
-const copiedFile = /^(\d{20}\.((log|txnindex)(\.swap)?|snapshot)|partition\.metadata|never-in-sync)$/
+const copiedFile =
+  /^(\d{20}\.((log|txnindex)(\.swap)?|snapshot)|partition\.metadata|never-in-sync|local-start-checkpoint)$/
 
 export interface CopiedLogs {
   readonly logs: number

@@ -12,6 +12,7 @@ export interface InitialOffsets {
   readonly highWatermark: number
   /** -1: the log was never compacted. */
   readonly firstDirtyOffset?: number
+  readonly remoteBelow?: number
 }
 
 export class LogOffsets {
@@ -24,21 +25,29 @@ export class LogOffsets {
   #firstDirtyOffset: number
   /** Number of truncations since the log was opened. */
   truncations = 0
+  /** Records below it are only in the object store. It is the offset in `localStartFile`, or 0 without that file. */
+  remoteBelow: number
 
   constructor(initial: InitialOffsets) {
     const { logStartOffset, logEndOffset, flushedOffset = logEndOffset, highWatermark, firstDirtyOffset = -1 } = initial
     this.#firstDirtyOffset = firstDirtyOffset
+    this.remoteBelow = initial.remoteBelow ?? 0
     this.#logStartOffset = logStartOffset
     this.#durableStartOffset = logStartOffset
     this.#logEndOffset = logEndOffset
     this.#writtenOffset = logEndOffset
     this.#flushedOffset = flushedOffset
-    this.#highWatermark = Math.max(logStartOffset, Math.min(highWatermark, logEndOffset))
+    this.#highWatermark = Math.max(this.localStartOffset, Math.min(highWatermark, logEndOffset))
   }
 
   /** First offset that can be read. */
   get logStartOffset(): number {
     return this.#logStartOffset
+  }
+
+  /** First offset that can be read from the disk. */
+  get localStartOffset(): number {
+    return Math.max(this.#logStartOffset, this.remoteBelow)
   }
 
   /** Records below it stay deleted after a restart. */
@@ -132,10 +141,10 @@ export class LogOffsets {
     this.#logStartOffset = Math.min(this.#logStartOffset, endOffset)
   }
 
-  /** The log is empty and continues at this offset. */
-  restartedAt(offset: number): void {
-    this.#logStartOffset = offset
-    this.#durableStartOffset = offset
+  /** The log has no local records and continues at this offset. */
+  restartedAt(offset: number, logStartOffset = offset): void {
+    this.#logStartOffset = logStartOffset
+    this.#durableStartOffset = logStartOffset
     this.#logEndOffset = offset
     this.#writtenOffset = offset
     this.#flushedOffset = offset

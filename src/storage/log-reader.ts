@@ -44,6 +44,7 @@ export class LogReader {
       const { segments } = this.#common
       const { generation } = this.#positions
       const segment = segments[floorSegment(segments, wanted)]
+      if (offset >= this.#common.logStartOffset && offset < this.#common.remoteBelow) return movedToRemote(offset)
       if (segment === undefined || offset < this.#common.logStartOffset)
         return { ok: false, error: Errors.OFFSET_OUT_OF_RANGE, message: `offset ${offset} was deleted meanwhile` }
       let pooled: PooledFile | undefined
@@ -155,11 +156,17 @@ export class LogReader {
 
 export const storageError = (message: string): ReadResult => ({ ok: false, error: Errors.KAFKA_STORAGE_ERROR, message })
 
+export const movedToRemote = (offset: number): ReadResult => ({
+  ok: false,
+  error: Errors.OFFSET_MOVED_TO_TIERED_STORAGE,
+  message: `offset ${offset} is only in the object store`,
+})
+
 export function emptyRead(offset: number): ReadResult {
   return { ok: true, payloads: [], bytes: 0, nextOffset: offset, fromMemory: true, release: nothing }
 }
 
-function once(run: () => void): () => void {
+export function once(run: () => void): () => void {
   let done = false
   return () => {
     invariant(!done, "the result of a read was released twice")

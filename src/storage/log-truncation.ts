@@ -14,7 +14,9 @@ import { loadProducers, removeSnapshotsAbove } from "./producer-snapshots.js"
 import type { ReadPositions } from "./read-positions.js"
 import { floorSegment, Segment } from "./segment.js"
 import type { SegmentDeletion } from "./segment-deletion.js"
+import { writeSnapshot } from "./segment-files.js"
 import type { SegmentSeals } from "./segment-seals.js"
+import { localStartFile, type LocalStartState, writeLocalStart } from "./tiered/local-start.js"
 
 export class LogTruncation {
   readonly #common: LogCommon
@@ -46,8 +48,10 @@ export class LogTruncation {
    */
   async truncateTo(offset: number): Promise<void> {
     if (offset >= this.#common.logEndOffset) return
-    if (offset < this.#common.segments[0]!.baseOffset) return this.truncateFullyAndStartAt(offset)
     await this.#writer.exclusively(async () => {
+      const { segments, logStartOffset, remoteBelow } = this.#common
+      // The state at an offset in the object store is unknown here, so the log is fetched again from its start.
+      if (offset < Math.max(segments[0]!.baseOffset, remoteBelow)) return this.#empty(Math.min(offset, logStartOffset))
       this.#common.distrustFrom(offset)
       this.#common.lowerHighWatermark(offset)
       // The recovery point is lowered first: when other records are written above it, index entries of the old ones
@@ -94,24 +98,56 @@ export class LogTruncation {
 
   /** Removes all records and continues at `offset`, because the leader no longer has the records before it. */
   async truncateFullyAndStartAt(offset: number): Promise<void> {
+    await this.#writer.exclusively(() => this.#empty(offset))
+    this.#common.advanced()
+  }
+
+  /** Removes all local records and continues after those that are in the object store. */
+  async restartAfterRemote({ logStartOffset, offset, epochs, producers }: LocalStartState): Promise<void> {
+    const common = this.#common
+    const { disk, clock } = common.home.env
     await this.#writer.exclusively(async () => {
-      const going = [...this.#common.segments]
-      // A recovery may remove everything from here on: the old records are of no use, and their files may disappear in
-      // any order.
-      this.#common.distrustFrom(Math.min(this.#common.segments[0]!.baseOffset, offset))
-      await this.#common.home.checkpoint()
-      this.#memory.dropFrom(-1)
-      await this.#deletion.removeSegments(going.reverse())
-      await this.#removeSnapshotsAbove(-1)
-      this.#common.segments = [this.#common.newSegment(offset, this.#common.home.env.clock.wallMs())]
-      this.#common.restartedAt(offset)
-      this.#common.producers.clear()
-      this.#common.epochs.clear()
+      await this.#empty(logStartOffset)
+      await writeSnapshot(disk, common.path, offset, producers)
+      await disk.syncDirectory(common.path)
+      // After a crash from here on, the next start does the rest.
+      await writeLocalStart(disk, common.path, { offset, epochs })
+      const going = common.segments
+      common.segments = [common.newSegment(offset, clock.wallMs())]
+      common.remoteBelow = offset
+      common.restartedAt(offset, logStartOffset)
+      common.epochs.restore(epochs)
+      await this.#reloadProducers([offset])
+      await this.#deletion.removeSegments(going)
       await this.#seals.persistEpochs()
       await this.#deletion.ensureActiveFile()
-      await this.#common.home.checkpoint()
     })
-    this.#common.advanced()
+    common.advanced()
+  }
+
+  async #empty(offset: number): Promise<void> {
+    const common = this.#common
+    const { disk, clock } = common.home.env
+    const going = [...common.segments]
+    // A recovery may remove everything from here on: the old records are of no use, and their files may disappear in
+    // any order.
+    common.distrustFrom(Math.min(common.segments[0]!.baseOffset, common.logStartOffset, offset))
+    await common.home.checkpoint()
+    this.#memory.dropFrom(-1)
+    await this.#deletion.removeSegments(going.reverse())
+    if (common.remoteBelow > 0) {
+      await disk.unlink(`${common.path}/${localStartFile}`)
+      await disk.syncDirectory(common.path)
+    }
+    await this.#removeSnapshotsAbove(-1)
+    common.segments = [common.newSegment(offset, clock.wallMs())]
+    common.remoteBelow = 0
+    common.restartedAt(offset)
+    common.producers.clear()
+    common.epochs.clear()
+    await this.#seals.persistEpochs()
+    await this.#deletion.ensureActiveFile()
+    await common.home.checkpoint()
   }
 
   async #removeSnapshotsAbove(offset: number): Promise<number[]> {

@@ -38,7 +38,7 @@ import type {
   ReadResult,
 } from "./log-contract.js"
 import { LogMemory } from "./log-memory.js"
-import { emptyRead, LogReader, storageError } from "./log-reader.js"
+import { emptyRead, LogReader, movedToRemote, storageError } from "./log-reader.js"
 import { LogTruncation } from "./log-truncation.js"
 import { LogWriter } from "./log-writer.js"
 import { isProducerReset, type ProducerEntry, type ProducerState } from "./producer-state.js"
@@ -46,6 +46,8 @@ import { ReadPositions } from "./read-positions.js"
 import { SegmentDeletion } from "./segment-deletion.js"
 import { SegmentIndexes } from "./segment-indexes.js"
 import { SegmentSeals } from "./segment-seals.js"
+import { LocalSegments } from "./tiered/local-segments.js"
+import type { LocalStartState } from "./tiered/local-start.js"
 import { TimestampLookup } from "./timestamp-lookup.js"
 import type { TimestampedOffset } from "./timestamp-search.js"
 import type { AbortedTransaction } from "./transaction-index.js"
@@ -62,6 +64,7 @@ export class Log {
   readonly #aborted: AbortedTransactions
   readonly #deletion: SegmentDeletion
   readonly #truncation: LogTruncation
+  readonly #indexes: SegmentIndexes
   readonly compaction: LogCompaction
   /** See `neverInSyncFile`. If such a log is empty, its partition may still have records elsewhere. */
   neverInSync = false
@@ -71,6 +74,7 @@ export class Log {
     const indexes = new SegmentIndexes(common)
     const positions = new ReadPositions()
     this.#common = common
+    this.#indexes = indexes
     this.#memory = new LogMemory(home.hotCache)
     this.#seals = new SegmentSeals(common, state.recoveryPoint)
     this.#writer = new LogWriter(common, this.#memory, this.#seals, state.unsynced)
@@ -143,6 +147,17 @@ export class Log {
 
   get logStartOffset(): number {
     return this.#common.logStartOffset
+  }
+
+  /** Records between the log start offset and this one are only in the object store. */
+  get localStartOffset(): number {
+    return this.#common.localStartOffset
+  }
+
+  /** For tiered storage. */
+  get local(): LocalSegments {
+    const [common, indexes, deletion, aborted] = [this.#common, this.#indexes, this.#deletion, this.#aborted]
+    return new LocalSegments({ common, indexes, deletion, aborted, stableOffset: () => this.lastStableOffset })
   }
 
   /** Records below it stay deleted after a restart. */
@@ -425,7 +440,8 @@ export class Log {
    *
    * Shape:  only headers are decoded. The first batch may start below `offset`.
    * Units:  offsets; `maxOffset` and `nextOffset` are exclusive.
-   * Errors: OFFSET_OUT_OF_RANGE, KAFKA_STORAGE_ERROR (offline), CORRUPT_MESSAGE (the file is damaged).
+   * Errors: OFFSET_OUT_OF_RANGE, KAFKA_STORAGE_ERROR (offline), CORRUPT_MESSAGE (the file is damaged),
+   * OFFSET_MOVED_TO_TIERED_STORAGE.
    */
   read(offset: number, options: ReadOptions): ReadResult | Promise<ReadResult> {
     if (this.#common.offlineReason !== undefined) return storageError(this.#common.offlineReason)
@@ -435,6 +451,7 @@ export class Log {
         error: Errors.OFFSET_OUT_OF_RANGE,
         message: `offset ${offset} is outside [${this.#common.logStartOffset}, ${this.#common.logEndOffset}] of ${this.#common.name}`,
       }
+    if (offset < this.#common.remoteBelow) return movedToRemote(offset)
     const limit = Math.min(options.maxOffset ?? this.#common.logEndOffset, this.#common.logEndOffset)
     if (offset >= limit) return emptyRead(offset)
     const minOne = options.minOneMessage ?? true
@@ -515,6 +532,11 @@ export class Log {
   /** Removes all records and continues at `offset`, because the leader no longer has the records before it. */
   truncateFullyAndStartAt(offset: number): Promise<void> {
     return this.#truncation.truncateFullyAndStartAt(offset)
+  }
+
+  /** Removes all local records and continues after those that are in the object store. */
+  restartAfterRemote(state: LocalStartState): Promise<void> {
+    return this.#truncation.restartAfterRemote(state)
   }
 
   /** The directory failed, or the log is damaged: all further requests get KAFKA_STORAGE_ERROR. */

@@ -33,6 +33,7 @@ import { cleanedSuffix, deletedSuffix, floorSegment, Segment, segmentName, segme
 import { isShortage } from "./resource-errors.js"
 import { persistAborted, persistIndexes } from "./segment-files.js"
 import { copyToNewFile, durableUpTo, syncEarlierWrites, writeAgain } from "./tail.js"
+import { type LocalStart, localStartFile, readLocalStart } from "./tiered/local-start.js"
 import { TimeIndex } from "./time-index.js"
 
 export interface OpenLogOptions {
@@ -123,11 +124,16 @@ class LogOpening {
   ) {}
 
   async open(): Promise<Log> {
-    const { path, logStartOffset } = this.options
+    const { path } = this.options
     const { disk } = this.home.env
     const names = await this.#tidy(this.options.names ?? (await disk.list(path)))
+    const localStart = await this.#readLocalStart(names)
+    const isTiered = localStart.offset > this.options.logStartOffset
+    // Files are needed from here on.
+    const logStartOffset = Math.max(this.options.logStartOffset, localStart.offset)
     const bases = names.flatMap((name) => (/^\d{20}\.log$/.test(name) ? [Number(name.slice(0, 20))] : []))
-    this.#checkHoles(names, bases)
+    if (isTiered) await this.#removeBelow(localStart.offset, bases)
+    this.#checkHoles(names, bases, logStartOffset)
     const epochsKnown = names.includes(leaderEpochFile) && (await this.#readEpochs())
     const jitter = () => this.#jitterMs()
     if (bases.length === 0) {
@@ -173,13 +179,16 @@ class LogOpening {
     )
     for (const segment of this.#segments.slice(0, -1)) await this.#persistAborted(segment)
     const epochBefore = this.#epochs.latestEpoch
+    if (isTiered) this.#takeInRemoteEpochs(localStart)
+    const firstOffset = isTiered ? this.options.logStartOffset : start
     this.#epochs.truncateFromEnd(this.#logEndOffset)
-    this.#epochs.truncateFromStart(start)
+    this.#epochs.truncateFromStart(firstOffset)
     if (this.#epochs.dirty) await this.#writeEpochs(this.#epochs.latestEpoch === epochBefore)
     return new Log(this.home, {
       ...this.options,
       segments: this.#segments,
-      logStartOffset: start,
+      logStartOffset: firstOffset,
+      remoteBelow: isTiered ? start : localStart.offset,
       logEndOffset: this.#logEndOffset,
       recoveryPoint: Math.max(this.options.recoveryPoint, Math.min(start, this.#logEndOffset)),
       flushedOffset: Math.max(start, Math.min(this.#tailOffset, this.#logEndOffset)),
@@ -187,6 +196,29 @@ class LogOpening {
       epochs: this.#epochs,
       producers,
     })
+  }
+
+  async #readLocalStart(names: readonly string[]): Promise<LocalStart> {
+    if (!names.includes(localStartFile)) return { offset: 0, epochs: [] }
+    const localStart = await readLocalStart(this.home.env.disk, this.options.path)
+    if (localStart === undefined) throw new Unrecoverable(`the file ${localStartFile} is damaged`)
+    return localStart
+  }
+
+  /** A crash has interrupted the removal of segments that are in the object store. */
+  async #removeBelow(offset: number, bases: number[]): Promise<void> {
+    const going = bases.splice(0, bases.filter((base) => base < offset).length)
+    if (going.length > 0) await this.#remove(going.map((base) => new Segment(base, 0, 0)))
+  }
+
+  /** The epoch file may be missing or older, and a scan finds only the epochs of local records. */
+  #takeInRemoteEpochs({ offset, epochs }: LocalStart): void {
+    const { entries } = this.#epochs
+    const last = epochs.at(-1)?.epoch ?? -1
+    const local = entries.filter(({ epoch, startOffset }) => startOffset >= offset && epoch > last)
+    const all = new LeaderEpochCache([...epochs, ...local])
+    all.truncateFromStart(this.options.logStartOffset)
+    if (!encodeLeaderEpochs(all.entries).equals(encodeLeaderEpochs(entries))) this.#epochs.restore(all.entries)
   }
 
   /** Releases the files: the log will not be served in the state in which it was read. */
@@ -272,14 +304,14 @@ class LogOpening {
   }
 
   /** An index without its log file between existing segments shows that a segment was lost. */
-  #checkHoles(names: readonly string[], bases: readonly number[]): void {
+  #checkHoles(names: readonly string[], bases: readonly number[], startOffset: number): void {
     const last = bases.at(-1)
     if (last === undefined) return
     const present = new Set(bases)
     for (const name of names) {
       if (!/^\d{20}\.(index|timeindex)$/.test(name)) continue
       const base = Number(name.slice(0, 20))
-      if (!present.has(base) && base >= this.options.logStartOffset && base < last)
+      if (!present.has(base) && base >= startOffset && base < last)
         throw new Unrecoverable(`segment ${base} is missing, but its index exists`)
     }
   }

@@ -90,6 +90,40 @@ export async function loadProducers(
   return producers
 }
 
+/** The producer snapshot at the first offset of a segment. It is computed if its file is missing or damaged. */
+export async function producerSnapshotAt(
+  env: Env,
+  path: string,
+  offset: number,
+  segments: readonly Segment[],
+  withFile: <T>(segment: Segment, use: (file: File) => Promise<T>) => Promise<T>,
+): Promise<Buffer> {
+  const nowMs = env.clock.monotonicMs()
+  const offsets = snapshotOffsets(await env.disk.list(path)).filter((each) => each <= offset)
+  let producers = new ProducerState(nowMs)
+  let from = 0
+  for (const each of offsets.reverse()) {
+    const bytes = await env.disk.readFile(
+      `${path}/${segmentName(each)}${segmentSuffixes.snapshot}`,
+      snapshotFileBytesMax,
+    )
+    const state = ProducerState.decodeSnapshot(bytes, nowMs)
+    if (state === undefined) continue
+    if (each === offset) return bytes
+    producers = state
+    from = each
+    break
+  }
+  for (const segment of segmentsFrom(segments, from).filter(({ baseOffset }) => baseOffset < offset))
+    await withFile(segment, async (file) => {
+      await scanBatches(file, { ...replay(segment), end: await file.size() }, (bytes, at) => {
+        if (batchLastOffset(bytes, at) >= from && batchProducerId(bytes, at) >= 0) producers.record(bytes, at)
+        return true
+      })
+    })
+  return producers.encodeSnapshot()
+}
+
 const segmentsFrom = (segments: readonly Segment[], offset: number): readonly Segment[] =>
   segments.filter((_, slot) => (segments[slot + 1]?.baseOffset ?? Number.POSITIVE_INFINITY) > offset)
 

@@ -7,7 +7,7 @@
 import { isMissing, type LogCommon, nothing } from "./log-common.js"
 import type { LogWriter } from "./log-writer.js"
 import type { ReadPositions } from "./read-positions.js"
-import { planRetention } from "./retention.js"
+import { planRetention, type RetentionPlan, type RetentionRules } from "./retention.js"
 import { deletedSuffix, type Segment, segmentSuffixes } from "./segment.js"
 import type { SegmentIndexes } from "./segment-indexes.js"
 import type { SegmentSeals } from "./segment-seals.js"
@@ -50,7 +50,49 @@ export class SegmentDeletion {
   }
 
   async #deleteOldSegments(nowMs: number, trustedMs: number): Promise<number> {
-    const { retentionBytes, retentionMs, cleanupPolicy } = this.#common.config
+    const { config, logStartOffset, localStartOffset } = this.#common
+    // Earlier records in the object store may have later timestamps. `replication/tiered` deletes these first.
+    const retentionMs = logStartOffset < localStartOffset ? -1 : config.retentionMs
+    const plan = await this.#plan({ retentionMs, retentionBytes: config.retentionBytes }, nowMs, trustedMs)
+    if (plan.count === 0) return 0
+    const going = this.#common.segments.slice(0, plan.count)
+    if (plan.rollFirst && !(await this.#rollAtEnd(plan.logEndOffset, nowMs))) return 0
+    const startOffset = this.#common.segments[plan.count]!.baseOffset
+    if (startOffset > this.#common.logStartOffset) {
+      this.#common.raiseStart(startOffset)
+      this.#common.epochs.truncateFromStart(startOffset)
+      this.#common.advanced()
+    }
+    // A power cut may restore deleted names in any order. With the start offset on the disk, a gap below it does not
+    // matter.
+    await this.#common.home.checkpoint()
+    if (plan.rollFirst) await this.ensureActiveFile()
+    await this.removeSegments(going)
+    return going.length
+  }
+
+  /** See `LocalSegments.expiredEnd`. The caller runs it serially. */
+  async locallyExpiredEnd(nowMs: number, trustedMs: number): Promise<number> {
+    const { localRetentionMs: retentionMs, localRetentionBytes: retentionBytes } = this.#common.config
+    const { count, rollFirst, logEndOffset } = await this.#plan({ retentionMs, retentionBytes }, nowMs, trustedMs)
+    const isRolled = rollFirst && (await this.#rollAtEnd(logEndOffset, nowMs))
+    return this.#common.segments[rollFirst && !isRolled ? count - 1 : count]!.baseOffset
+  }
+
+  /** False: the log has grown, or has records that are not written. */
+  async #rollAtEnd(endOffset: number, nowMs: number): Promise<boolean> {
+    if (this.#common.writtenOffset !== endOffset || this.#common.logEndOffset !== endOffset) return false
+    this.#seals.rollTo(endOffset, nowMs)
+    await this.#seals.sealWritten()
+    return true
+  }
+
+  async #plan(
+    { retentionMs, retentionBytes }: Pick<RetentionRules, "retentionMs" | "retentionBytes">,
+    nowMs: number,
+    trustedMs: number,
+  ): Promise<RetentionPlan & { logEndOffset: number }> {
+    const { cleanupPolicy } = this.#common.config
     const unknownSizes = retentionBytes >= 0 && cleanupPolicy.delete
     if (unknownSizes) await this.#loadSizes()
     const known = new Map<Segment, number>()
@@ -70,7 +112,7 @@ export class SegmentDeletion {
           retentionMs,
           retentionBytes,
           deleteByPolicy: cleanupPolicy.delete,
-          logStartOffset: this.#common.logStartOffset,
+          logStartOffset: this.#common.localStartOffset,
           logEndOffset: this.#common.logEndOffset,
           highWatermark: this.#common.highWatermark,
           nowMs,
@@ -92,25 +134,7 @@ export class SegmentDeletion {
           continue
         }
       }
-      if (plan.count === 0) return 0
-      if (plan.rollFirst) {
-        if (this.#common.writtenOffset !== this.#common.logEndOffset) return 0
-        this.#seals.rollTo(this.#common.logEndOffset, nowMs)
-        await this.#seals.sealWritten()
-      }
-      const going = segments.slice(0, plan.count)
-      const startOffset = this.#common.segments[plan.count]!.baseOffset
-      if (startOffset > this.#common.logStartOffset) {
-        this.#common.raiseStart(startOffset)
-        this.#common.epochs.truncateFromStart(startOffset)
-        this.#common.advanced()
-      }
-      // A power cut may restore deleted names in any order. With the start offset on the disk, a gap below it does not
-      // matter.
-      await this.#common.home.checkpoint()
-      if (plan.rollFirst) await this.ensureActiveFile()
-      await this.removeSegments(going)
-      return going.length
+      return { ...plan, logEndOffset: this.#common.logEndOffset }
     }
   }
 

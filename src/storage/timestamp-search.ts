@@ -92,7 +92,7 @@ export async function largestTimestamp(
 }
 
 /** Compaction has removed all records of the batch, and its header still has their largest timestamp. */
-const isWithoutRecords = (bytes: Buffer, at: number): boolean =>
+export const isWithoutRecords = (bytes: Buffer, at: number): boolean =>
   !isOldFormat(bytes, at) && batchRecordCount(bytes, at) === 0
 
 /** The first record that matches. */
@@ -109,7 +109,7 @@ async function findRecord(
 }
 
 /** The first record of one batch with at least this timestamp. */
-async function firstRecordAtLeast(
+export async function firstRecordAtLeast(
   batch: Buffer,
   timestamp: number,
   fromOffset: number,

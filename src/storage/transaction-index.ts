@@ -89,7 +89,7 @@ export class TransactionIndex {
    * more of them.
    */
   collect(from: number, to: number, found: AbortedTransaction[]): boolean {
-    for (let slot = this.#firstWithMarkerFrom(from); slot < this.#entries; slot++) {
+    for (let slot = this.firstWithMarkerFrom(from); slot < this.#entries; slot++) {
       const entry = this.#entry(slot)
       if (entry.firstOffset < to) found.push(entry)
       if (entry.lastStableOffset >= to) return true
@@ -97,7 +97,7 @@ export class TransactionIndex {
     return false
   }
 
-  #firstWithMarkerFrom(offset: number): number {
+  firstWithMarkerFrom(offset: number): number {
     let low = 0
     let high = this.#entries
     while (low < high) {
@@ -110,7 +110,7 @@ export class TransactionIndex {
 
   /** Removes entries whose markers are at `offset` or later. */
   truncateTo(offset: number): void {
-    this.truncateToEntries(this.#firstWithMarkerFrom(offset))
+    this.truncateToEntries(this.firstWithMarkerFrom(offset))
   }
 
   truncateToEntries(entries: number): void {

@@ -47,6 +47,7 @@ import { describeLogDirs } from "../../protocol/messages/describe-log-dirs.js"
 import { describeMirrors } from "../../protocol/messages/describe-mirrors.js"
 import { describeProducers } from "../../protocol/messages/describe-producers.js"
 import { describeQuorum } from "../../protocol/messages/describe-quorum.js"
+import { describeRemoteLogs } from "../../protocol/messages/describe-remote-logs.js"
 import { describeReplicaLogs } from "../../protocol/messages/describe-replica-logs.js"
 import { describeTopicPartitions } from "../../protocol/messages/describe-topic-partitions.js"
 import { describeTransactions } from "../../protocol/messages/describe-transactions.js"
@@ -79,6 +80,7 @@ import { offsetFetch } from "../../protocol/messages/offset-fetch.js"
 import { offsetForLeaderEpoch } from "../../protocol/messages/offset-for-leader-epoch.js"
 import { produce } from "../../protocol/messages/produce.js"
 import { readClusterMetadata } from "../../protocol/messages/read-cluster-metadata.js"
+import { readLocalStart } from "../../protocol/messages/read-local-start.js"
 import { relayClient } from "../../protocol/messages/relay-client.js"
 import { removeRaftVoter } from "../../protocol/messages/remove-raft-voter.js"
 import { renewDelegationToken } from "../../protocol/messages/renew-delegation-token.js"
@@ -88,6 +90,7 @@ import { streamsGroupDescribe } from "../../protocol/messages/streams-group-desc
 import { streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.js"
 import { syncGroup } from "../../protocol/messages/sync-group.js"
 import { syncMirror } from "../../protocol/messages/sync-mirror.js"
+import { syncRemoteSegments } from "../../protocol/messages/sync-remote-segments.js"
 import { txnOffsetCommit } from "../../protocol/messages/txn-offset-commit.js"
 import { unregisterBroker } from "../../protocol/messages/unregister-broker.js"
 import { updateFeatures } from "../../protocol/messages/update-features.js"
@@ -216,6 +219,7 @@ const checkedByHandler: readonly Api[] = [
   metadata,
   offsetFetch,
   offsetForLeaderEpoch,
+  describeRemoteLogs,
   relayClient,
   renewDelegationToken,
 ]
@@ -331,6 +335,10 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
         topicName: name,
         partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode })),
       })),
+  })),
+  rule(readLocalStart, clusterAction),
+  rule(syncRemoteSegments, clusterAction, ({ partitions }, { errorCode }) => ({
+    partitions: partitions.map(() => ({ errorCode, isWholeList: false, deletedBelow: 0, segments: [] })),
   })),
   rule(describeReplicaLogs, cluster("describe"), ({ topics }, { errorCode }) => ({
     topics: topics.map(({ name, partitions }) => ({

@@ -46,6 +46,11 @@ function requests(name: string, topicId: string): Request[] {
       )
     case "ReadClusterMetadata":
       return [{}]
+    case "SyncRemoteSegments":
+      return places.map(({ topicId, partition }) => ({ partitions: [{ topicId, partition }] }))
+    case "ReadLocalStart":
+      return places.map(({ topicId, partition }) => ({ topicId, partition, currentLeaderEpoch: -1 }))
+    case "DescribeRemoteLogs":
     case "DescribeReplicaLogs":
       return places.map((each) => ({ topics: [{ name: each.topic, partitions: [each.partition] }] }))
     case "CreateAcls":

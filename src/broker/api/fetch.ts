@@ -6,7 +6,8 @@
  *            less than `minBytes` waits until there is enough, something else changes, or `maxWaitMs` is over.
  *            Available data that does not fit counts for `minBytes`. A request with a replica id comes from a follower:
  *            it reads up to the end of the leader's file, and reports the follower's position. The next request of a
- *            follower ends the wait of the previous one.
+ *            follower ends the wait of the previous one. Followers do not get records that are only in the object
+ *            store (KIP-405).
  * Versions: v7+ sessions (KIP-227), v9+ leader epochs (KIP-320), v11+ reads from followers in the consumer's rack
  *           (KIP-392), v12+ diverging epochs (KIP-595), v13+ topic ids (KIP-516), v15+ broker epochs of followers
  *           (KIP-903), v16+ endpoints of new leaders (KIP-951), v17+ directory ids of followers. The high watermark of
@@ -20,7 +21,7 @@ import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { fetch } from "../../protocol/messages/fetch.js"
 import type { Partition } from "../../replication/partition.js"
-import { failedRead, type PartitionRead } from "../../replication/partition-reads.js"
+import { failedRead, type PartitionRead, type ReadRequest } from "../../replication/partition-reads.js"
 import type { AdvanceListener, ReaderKind } from "../../replication/waiters.js"
 import { type Access, accessOf } from "../access/access.js"
 import type {
@@ -30,6 +31,7 @@ import type {
   SessionOwner,
   SessionPartition,
 } from "../fetch-sessions.js"
+import { type RemoteTarget, readRemote } from "../remote-fetch.js"
 import { endpointFor, handler, type RequestContext, type Services } from "../services.js"
 
 type Request = RequestOf<typeof fetch>
@@ -114,6 +116,8 @@ class FetchRound implements AdvanceListener {
   readonly #maxBytes: number
   readonly #minBytes: number
   #reads: PartitionRead[] = []
+  /** Partitions whose records are only in the object store, and the bytes that are reserved for them. */
+  #remote: { readonly targets: RemoteTarget[]; bytes: number } | undefined
   #bytes = 0
   /** Bytes that count for `minBytes`. */
   #available = 0
@@ -235,18 +239,33 @@ class FetchRound implements AdvanceListener {
       }
       this.#took(read, target)
     }
+    if (this.#remote !== undefined) return this.#readRemote(this.#remote.targets)
+  }
+
+  async #readRemote(targets: readonly RemoteTarget[]): Promise<void> {
+    this.#remote = undefined
+    for (const [index, read] of (await readRemote(this.services, targets, this.#isolation)).entries()) {
+      this.#reads[targets[index]!.slot] = read
+      this.#bytes += read.records?.bytes ?? 0
+    }
+    // These partitions have more records, so the next fetch can begin at once.
+    this.#available = Math.max(this.#available, this.#minBytes)
+  }
+
+  #wanted(request: FetchPartition): ReadRequest {
+    const used = this.#bytes + (this.#remote?.bytes ?? 0)
+    return {
+      fetchOffset: request.fetchOffset,
+      maxBytes: Math.min(request.partitionMaxBytes, Math.max(0, this.#maxBytes - used)),
+      minOneMessage: this.#bytes === 0 && this.#remote === undefined,
+      currentLeaderEpoch: request.currentLeaderEpoch,
+      lastFetchedEpoch: request.lastFetchedEpoch,
+    }
   }
 
   #readOne({ request, partition, errorCode, isNamed }: Target): PartitionRead | Promise<PartitionRead> {
     if (partition === undefined || errorCode !== Errors.NONE) return failedRead(errorCode)
-    const left = Math.max(0, this.#maxBytes - this.#bytes)
-    const wanted = {
-      fetchOffset: request.fetchOffset,
-      maxBytes: Math.min(request.partitionMaxBytes, left),
-      minOneMessage: this.#bytes === 0,
-      currentLeaderEpoch: request.currentLeaderEpoch,
-      lastFetchedEpoch: request.lastFetchedEpoch,
-    }
+    const wanted = this.#wanted(request)
     if (this.#kind === "consumer") {
       const preferred = this.#preferredReadReplica(partition, request)
       if (preferred !== undefined) return partition.redirect(preferred)
@@ -276,7 +295,13 @@ class FetchRound implements AdvanceListener {
     return { replicaId: this.replicaId, brokerEpoch: replicaEpoch, safeOffset, logStartOffset, directoryId }
   }
 
-  #took(read: PartitionRead, { request }: Target): void {
+  #took(read: PartitionRead, { request, partition }: Target): void {
+    if (read.isRemote === true) {
+      const wanted = this.#wanted(request)
+      this.#remote ??= { targets: [], bytes: 0 }
+      this.#remote.targets.push({ slot: this.#reads.length, partition: partition!, request: wanted, frame: read })
+      this.#remote.bytes += wanted.maxBytes
+    }
     this.#reads.push(read)
     const bytes = read.records?.bytes ?? 0
     this.#bytes += bytes

@@ -47,6 +47,7 @@ import { describeLoadHandler } from "./describe-load.js"
 import { describeLogDirsHandler } from "./describe-log-dirs.js"
 import { describeMirrorsHandler } from "./describe-mirrors.js"
 import { describeProducersHandler } from "./describe-producers.js"
+import { describeRemoteLogsHandler, readLocalStartHandler, syncRemoteSegmentsHandler } from "./remote-logs.js"
 import { describeReplicaLogsHandler } from "./describe-replica-logs.js"
 import { describeTopicPartitionsHandler } from "./describe-topic-partitions.js"
 import { describeTransactionsHandler } from "./describe-transactions.js"
@@ -138,6 +139,9 @@ export function brokerHandlers(): readonly ApiHandler[] {
     explainGroupHandler,
     readClusterMetadataHandler,
     describeReplicaLogsHandler,
+    syncRemoteSegmentsHandler,
+    readLocalStartHandler,
+    describeRemoteLogsHandler,
     describeLoadHandler,
   ]
   return guarded(handlers.map(audited), brokerRules)

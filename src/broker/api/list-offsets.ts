@@ -2,11 +2,12 @@
  * ListOffsets: returns the offset for a timestamp, or for one of Kafka's special values.
  *
  * Behaviour: finds the first record with at least the timestamp, not only its batch. -1 is the high watermark, or the
- *            last stable offset with read_committed; a follower that asks gets the log end offset. -2 and -4 are the
- *            log start, because there is no tiered data. -3 is the record with the largest timestamp. -5 and -6 are
- *            about tiered data and return offset -1. A partition that is twice in the request gets INVALID_REQUEST, as
- *            in Kafka. A new leader that does not know the committed offset yet returns OFFSET_NOT_AVAILABLE, because
- *            its high watermark could be lower than before (KIP-207; LEADER_NOT_AVAILABLE before v5).
+ *            last stable offset with read_committed; a follower that asks gets the log end offset. -2 is the log
+ *            start, and -4 the first record on the disk. -3 is the record on the disk with the largest timestamp. -5 is
+ *            the last record in the object store, and -6 the one after it; both are -1 without tiered storage. A
+ *            partition that is twice in the request gets INVALID_REQUEST, as in Kafka. A new leader that does not know
+ *            the committed offset yet returns OFFSET_NOT_AVAILABLE, because its high watermark could be lower than
+ *            before (KIP-207; LEADER_NOT_AVAILABLE before v5).
  * Versions: v2+ isolation levels, v4+ leader epochs, v7+ -3 (KIP-734), v8+ -4 (KIP-405), v9+ -5 (KIP-1005), v11+ -6
  *           (KIP-1023).
  */
@@ -14,7 +15,10 @@ import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import { listOffsets } from "../../protocol/messages/list-offsets.js"
 import type { Partition } from "../../replication/partition.js"
 import type { Isolation } from "../../replication/partition-reads.js"
+import type { TimestampedOffset } from "../../storage/timestamp-search.js"
 import { accessOf } from "../access/access.js"
+import { locateLeader } from "../leader-lookup.js"
+import { atMost } from "../published-metadata.js"
 import { handler, type Services } from "../services.js"
 
 type Answer = { partitionIndex: number; errorCode: ErrorCode; timestamp: number; offset: number; leaderEpoch: number }
@@ -47,6 +51,9 @@ export const listOffsetsHandler = handler(listOffsets, async (services, request,
       seen.add(key)
     }
   }
+  const limitMs = request.timeoutMs > 0 ? request.timeoutMs : undefined
+  const deadlineMs = () =>
+    context.beganMs + (limitMs ?? services.configs.brokerNumber("remote.list.offsets.request.timeout.ms"))
   const topics: { name: string; partitions: Answer[] }[] = []
   for (const { name, partitions } of request.topics) {
     const answers: Answer[] = []
@@ -61,11 +68,11 @@ export const listOffsetsHandler = handler(listOffsets, async (services, request,
       } else if (timestamp < 0 && version < (sinceVersion.get(timestamp) ?? Number.POSITIVE_INFINITY)) {
         answers.push(failed(partitionIndex, Errors.UNSUPPORTED_VERSION))
       } else {
-        const found = locate(services, name, partitionIndex, currentLeaderEpoch)
+        const found = locateLeader(services, name, partitionIndex, currentLeaderEpoch)
         answers.push(
           "error" in found
             ? failed(partitionIndex, found.error)
-            : await lookUp(found.partition, partitionIndex, timestamp, readerOf(request)),
+            : await lookUp(services, found.partition, timestamp, readerOf(request), deadlineMs),
         )
       }
     }
@@ -91,27 +98,16 @@ const failed = (partitionIndex: number, errorCode: ErrorCode): Answer => ({
   leaderEpoch: -1,
 })
 
-function locate(
-  services: Services,
-  name: string,
-  index: number,
-  currentLeaderEpoch: number,
-): { partition: Partition } | { error: ErrorCode } {
-  const topic = services.image().topics.get(name)
-  if (topic === undefined) return { error: Errors.UNKNOWN_TOPIC_OR_PARTITION }
-  const partition = services.replicas.partition(name, index)
-  if (partition === undefined) return { error: services.replicas.absenceOf(topic, index).errorCode }
-  const refused = partition.checkLeader(currentLeaderEpoch)
-  return refused === Errors.NONE ? { partition } : { error: refused }
-}
+const timedOut = (): ErrorCode => Errors.REQUEST_TIMED_OUT
 
 async function lookUp(
+  { tiered, env }: Services,
   partition: Partition,
-  partitionIndex: number,
   timestamp: number,
   isolation: Isolation,
+  deadlineMs: () => number,
 ): Promise<Answer> {
-  const { log } = partition
+  const { log, partition: partitionIndex } = partition
   const end =
     isolation === "written"
       ? log.logEndOffset
@@ -126,21 +122,38 @@ async function lookUp(
     offset,
     leaderEpoch,
   })
+  // In an empty log the next record will have the present epoch.
+  const recordAt = (offset: number) =>
+    answer(offset, offset === log.logEndOffset ? partition.leaderEpoch : log.epochs.epochAt(offset))
   switch (timestamp) {
     case latest:
       return isEndKnown ? answer(end, partition.leaderEpoch) : failed(partitionIndex, Errors.OFFSET_NOT_AVAILABLE)
     case earliest:
-    case earliestLocal: {
-      const { logStartOffset } = partition
-      // In an empty log the next record will have the present epoch.
-      const isEmpty = logStartOffset === log.logEndOffset
-      return answer(logStartOffset, isEmpty ? partition.leaderEpoch : log.epochs.epochAt(logStartOffset))
-    }
+      return recordAt(log.logStartOffset)
+    case earliestLocal:
+      return recordAt(log.localStartOffset)
     case latestTiered:
-    case earliestPendingUpload:
-      return answer(-1, -1)
+    case earliestPendingUpload: {
+      if (tiered === undefined || !log.config.remoteStorage) return answer(-1, -1)
+      const remoteEnd = await tiered.tiering.remoteEnd(partition)
+      if (remoteEnd === undefined) return failed(partitionIndex, Errors.OFFSET_NOT_AVAILABLE)
+      if (timestamp === earliestPendingUpload) return recordAt(remoteEnd)
+      return remoteEnd > log.logStartOffset ? recordAt(remoteEnd - 1) : answer(-1, -1)
+    }
   }
-  const found = await (timestamp === maxTimestamp ? log.maxTimestampOffset() : log.offsetForTimestamp(timestamp))
+  let found: TimestampedOffset | ErrorCode | undefined
+  if (timestamp === maxTimestamp) found = await log.maxTimestampOffset()
+  else if (log.logStartOffset === log.localStartOffset && (tiered === undefined || !log.config.remoteStorage))
+    found = await log.offsetForTimestamp(timestamp)
+  else if (tiered === undefined) found = Errors.UNKNOWN_SERVER_ERROR
+  else {
+    const search = tiered.tiering.reads.offsetForTimestamp(tiered.tiering.replicaOf(partition), timestamp)
+    found = await Promise.race([
+      search,
+      atMost(env.timers, deadlineMs() - env.clock.monotonicMs(), search).then(timedOut),
+    ])
+  }
+  if (typeof found === "number") return failed(partitionIndex, found)
   // Only records that the consumer can read count.
   if (found === undefined) return answer(-1, -1)
   if (found.offset >= end) return isEndKnown ? answer(-1, -1) : failed(partitionIndex, Errors.OFFSET_NOT_AVAILABLE)

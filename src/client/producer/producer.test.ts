@@ -6,7 +6,7 @@ import { batchesIn, recordsOf } from "../../protocol/record-batch.js"
 import { ClientCore } from "../core.js"
 import type { ClientError } from "../errors.js"
 import type { ClientOptions, ProducerConfig } from "../options.js"
-import { partitionOfKey } from "../murmur2.js"
+import { partitionOfKey } from "../../base/murmur2.js"
 import { type SendEvent, unobserved } from "../observer.js"
 import type { Producer, ProducerRecord } from "./producer.js"
 

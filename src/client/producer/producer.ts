@@ -10,7 +10,7 @@ import { Errors, errorByCode } from "../../protocol/errors.js"
 import { type Abortable, unlessAborted } from "../abort.js"
 import type { Cluster, TopicView } from "../cluster.js"
 import { ClientError, ClosedError, ConfigError, notStored, TimeoutError } from "../errors.js"
-import { partitionOfKey } from "../murmur2.js"
+import { partitionOfKey } from "../../base/murmur2.js"
 import { AbortedSends } from "./aborted-sends.js"
 import {
   allStored,

@@ -33,6 +33,7 @@ import { describeLoad } from "./describe-load.js"
 import { describeLogDirs } from "./describe-log-dirs.js"
 import { describeMirrors } from "./describe-mirrors.js"
 import { describeProducers } from "./describe-producers.js"
+import { describeRemoteLogs } from "./describe-remote-logs.js"
 import { describeReplicaLogs } from "./describe-replica-logs.js"
 import { describeQuorum } from "./describe-quorum.js"
 import { describeTopicPartitions } from "./describe-topic-partitions.js"
@@ -79,6 +80,7 @@ import { shareFetch } from "./share-fetch.js"
 import { streamsGroupDescribe } from "./streams-group-describe.js"
 import { streamsGroupHeartbeat } from "./streams-group-heartbeat.js"
 import { syncMirror } from "./sync-mirror.js"
+import { syncRemoteSegments } from "./sync-remote-segments.js"
 import { txnOffsetCommit } from "./txn-offset-commit.js"
 import { writeTxnMarkers } from "./write-txn-markers.js"
 import { describeAcls } from "./describe-acls.js"
@@ -92,6 +94,7 @@ import { describeClientQuotas } from "./describe-client-quotas.js"
 import { alterClientQuotas } from "./alter-client-quotas.js"
 import { describeUserScramCredentials } from "./describe-user-scram-credentials.js"
 import { alterUserScramCredentials } from "./alter-user-scram-credentials.js"
+import { readLocalStart } from "./read-local-start.js"
 import { relayClient } from "./relay-client.js"
 
 const declared: readonly Api[] = [
@@ -191,6 +194,9 @@ export const ottlaApis: readonly Api[] = [
   relayClient,
   listThrottledClients,
   describeLoad,
+  syncRemoteSegments,
+  readLocalStart,
+  describeRemoteLogs,
 ]
 
 const byKey = new Map([...apis, ...ottlaApis].map((api) => [api.key, api]))

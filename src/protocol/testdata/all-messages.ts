@@ -6,6 +6,7 @@ import { requestHeader, responseHeader } from "../messages/headers.js"
 import { apis, foreignApis, ottlaApis } from "../messages/index.js"
 import { metadataRecords } from "../messages/metadata-records.js"
 import { producerSnapshot } from "../messages/producer-snapshot.js"
+import * as remoteLogRecords from "../messages/remote-log-records.js"
 import { transactionLogKey, transactionLogValue } from "../messages/transaction-records.js"
 import { defaultPrincipalData } from "../messages/default-principal-data.js"
 
@@ -18,6 +19,7 @@ export const kafkaMessages: readonly Message[] = [
   consumerProtocolSubscription,
   consumerProtocolAssignment,
   producerSnapshot,
+  ...Object.values(remoteLogRecords),
   defaultPrincipalData,
   transactionLogKey,
   transactionLogValue,

@@ -1,6 +1,6 @@
 /** Collects a page of a store from the threads and processes that have its partitions, and waits while they move. */
 import { ClosedError } from "../../client/errors.js"
-import { partitionOfKey } from "../../client/murmur2.js"
+import { partitionOfKey } from "../../base/murmur2.js"
 import { thrownText } from "../../client/thrown-text.js"
 import { bytesOf } from "../binary.js"
 import type { Plan } from "../plan/plan.js"

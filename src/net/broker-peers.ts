@@ -1,0 +1,31 @@
+/** Keeps one connection to each broker that is asked, and replaces it when the broker has a new address. */
+import type { BrokerId } from "../base/ids.js"
+import type { ConnectPeer, Peer, PeerAddress } from "./peer.js"
+
+export class BrokerPeers {
+  readonly #peers = new Map<BrokerId, Peer>()
+
+  constructor(
+    private readonly options: {
+      readonly connect: ConnectPeer
+      readonly endpointOf: (brokerId: BrokerId) => PeerAddress | undefined
+    },
+  ) {}
+
+  /** Undefined: the address of the broker is unknown. */
+  of(brokerId: BrokerId): Peer | undefined {
+    const address = brokerId < 0 ? undefined : this.options.endpointOf(brokerId)
+    if (address === undefined) return undefined
+    let peer = this.#peers.get(brokerId)
+    if (peer?.address.host !== address.host || peer.address.port !== address.port) {
+      peer?.close()
+      this.#peers.set(brokerId, (peer = this.options.connect(address)))
+    }
+    return peer
+  }
+
+  close(): void {
+    for (const peer of this.#peers.values()) peer.close()
+    this.#peers.clear()
+  }
+}

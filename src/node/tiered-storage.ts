@@ -1,0 +1,219 @@
+/** Creates, connects and stops the parts of tiered storage on a broker, and collects their metrics. */
+import type { BrokerId } from "../base/ids.js"
+import type { InternalTopicCreation, InternalTopicSettings } from "../broker/internal-topic-creation.js"
+import { TokenBucket } from "../broker/quotas/token-bucket.js"
+import type { NodeServices, TieredServices } from "../broker/services.js"
+import type { TieredStorageConfig } from "../config/tiered-storage.js"
+import { ObjectCleanup } from "../coordinator/tiered/object-cleanup.js"
+import { SegmentCoordinator, segmentWriteTimeoutMs } from "../coordinator/tiered/segment-coordinator.js"
+import { metadataPartitionOf, remoteLogMetadataTopic } from "../coordinator/tiered/segment-records.js"
+import type { Timer } from "../env/env.js"
+import type { ObjectStore } from "../env/objects.js"
+import type { MetadataImage } from "../metadata/image.js"
+import { BrokerPeers } from "../net/broker-peers.js"
+import { type ConnectPeer, type PeerAddress, PeerError } from "../net/peer.js"
+import type { Samples } from "../observe/exposition.js"
+import type { WorkSlices } from "../observe/work-slices.js"
+import { syncRemoteSegments } from "../protocol/messages/sync-remote-segments.js"
+import type { ReplicaManager } from "../replication/replica-manager.js"
+import { SegmentLists, type SyncAnswer, type SyncRequest } from "../replication/tiered/segment-lists.js"
+import type { Quota } from "../replication/tiered/tier-context.js"
+import { Tiering } from "../replication/tiered/tiering.js"
+import type { LogManager } from "../storage/log-manager.js"
+import { ChunkCache } from "../storage/tiered/chunk-cache.js"
+import { ObjectReader } from "../storage/tiered/object-reader.js"
+
+export interface TieredStorageOptions {
+  readonly settings: TieredStorageConfig
+  readonly node: NodeServices
+  readonly logs: LogManager
+  readonly replicas: ReplicaManager
+  readonly image: () => MetadataImage
+  readonly connect: ConnectPeer
+  readonly endpointOf: (brokerId: BrokerId) => PeerAddress | undefined
+  readonly internalTopics: InternalTopicCreation
+  readonly onBroken: (error: unknown) => void
+}
+
+/** Apache Kafka ignores a folder with this name in a log directory. */
+const cacheFolder = "remote-log-index-cache"
+const quotaBurstMs = 1000
+
+export const remoteMetadataTopicSettings = ({ metadataTopic }: TieredStorageConfig): InternalTopicSettings => ({
+  numPartitions: metadataTopic.partitions,
+  replicationFactor: metadataTopic.replicationFactor,
+  replicationFactorIsDefault: metadataTopic.replicationFactorIsDefault,
+  configs: {
+    "cleanup.policy": "delete",
+    "retention.ms": "-1",
+    "retention.bytes": "-1",
+    "segment.bytes": String(16 << 20),
+    "min.insync.replicas": String(metadataTopic.minIsr),
+    "unclean.leader.election.enable": "false",
+    "remote.storage.enable": "false",
+    // Local segments are removed because of these records.
+    "ottla.flush.policy": "flush",
+  },
+})
+
+export class TieredStorage implements TieredServices {
+  readonly tiering: Tiering
+  readonly segments: SegmentCoordinator
+  readonly #store: ObjectStore
+  readonly #reader: ObjectReader
+  readonly #cleanup: ObjectCleanup
+  readonly #peers: BrokerPeers
+  #image: MetadataImage | undefined
+  #cleanupTimer: Timer | undefined
+  #isStopped = false
+
+  constructor(private readonly options: TieredStorageOptions) {
+    const { settings, node, logs, replicas, image, onBroken } = options
+    const { env, nodeId, configs, clusterId } = node
+    const store = env.objects!.open(settings.store)
+    const directory = logs.directories.find((each) => each.failureReason === undefined) ?? logs.directories[0]!
+    const path = `${settings.cachePath ?? `${directory.path}/${cacheFolder}`}/ottla-chunks-${clusterId}-${nodeId}`
+    const shared = {
+      env,
+      store,
+      clusterPrefix: `${settings.keyPrefix}${clusterId}/`,
+      deleteDelayMs: settings.deleteDelayMs,
+      // Both are needed, because metadata from a backup may be older than the day when tiering was switched on.
+      isSwitchedOff: (topic: string) =>
+        !configs.logConfig(topic).remoteStorage &&
+        configs.topicValue(topic, "remote.log.delete.on.disable").trim().toLowerCase() === "true",
+    }
+    this.#store = store
+    this.#peers = new BrokerPeers(options)
+    this.#reader = new ObjectReader(env, store, new ChunkCache({ env, path, bytesMax: settings.cacheBytes }))
+    const batchBytesMax = () => configs.logConfig(remoteLogMetadataTopic).maxMessageBytes
+    this.segments = new SegmentCoordinator({ ...shared, replicas, image, batchBytesMax, onBroken })
+    this.#cleanup = new ObjectCleanup({ ...shared, nodeId, image, shards: this.segments.shards })
+    this.tiering = new Tiering({
+      ...shared,
+      reader: this.#reader,
+      lists: new SegmentLists({
+        find: async (partition) => {
+          if (!this.#isStopped) await options.internalTopics.ensure(remoteLogMetadataTopic)
+          const partitions = image().topics.get(remoteLogMetadataTopic)?.partitions ?? []
+          return partitions[metadataPartitionOf(partition, partitions.length)]?.leader ?? -1
+        },
+        send: (brokerId, partitions) => this.#send(brokerId, partitions),
+      }),
+      intervalMs: () => this.#intervalMs,
+      copyQuota: this.#quota("remote.log.manager.copy.max.bytes.per.second"),
+      fetchQuota: this.#quota("remote.log.manager.fetch.max.bytes.per.second"),
+      partitions: () => replicas.partitions(),
+      trustedWallMs: () => logs.trustedClock.wallMs(),
+      checkpointLogStart: (partition) => replicas.checkpointLogStartOffset(partition),
+    })
+  }
+
+  get storeName(): string {
+    return this.#store.name
+  }
+
+  get #intervalMs(): number {
+    return this.options.node.configs.brokerNumber("remote.log.manager.task.interval.ms")
+  }
+
+  #quota(setting: string): Quota {
+    const { env, configs, image } = this.options.node
+    const bucket = new TokenBucket(env.clock, configs.brokerNumber(setting), quotaBurstMs)
+    let readIn = image().configs
+    return {
+      waitMs: () => {
+        if (readIn !== image().configs) bucket.perSecond = configs.brokerNumber(setting)
+        readIn = image().configs
+        return bucket.waitMs()
+      },
+      take: (bytes) => bucket.take(bytes),
+    }
+  }
+
+  async #send(brokerId: BrokerId, partitions: SyncRequest[]): Promise<readonly SyncAnswer[] | string> {
+    const { nodeId } = this.options.node
+    if (this.#isStopped) return "the broker is stopping"
+    if (brokerId === nodeId) return Promise.all(partitions.map((each) => this.segments.sync(nodeId, each)))
+    const peer = this.#peers.of(brokerId)
+    if (peer === undefined) return `the address of broker ${brokerId} is unknown`
+    try {
+      const timeoutMs = 3 * segmentWriteTimeoutMs
+      const answer = await peer.request(syncRemoteSegments, { brokerId: nodeId, partitions }, { timeoutMs })
+      answer.release()
+      const isOff = answer.response.partitions.length === 0
+      return isOff ? `broker ${brokerId} lacks remote.log.storage.system.enable=true` : answer.response.partitions
+    } catch (error) {
+      if (!(error instanceof PeerError)) throw error
+      return `broker ${brokerId}: ${error.message}`
+    }
+  }
+
+  /** The broker serves clients, and its replicas follow the newest metadata. */
+  onMetadata(): void {
+    const before = this.#image
+    const image = (this.#image = this.options.image())
+    this.segments.shards.followLeaderships()
+    this.tiering.onMetadata()
+    if (before === undefined) this.#cleanUpLater()
+    else if (image.topicNames !== before.topicNames || image.configs !== before.configs) this.#cleanup.followTopics()
+  }
+
+  #cleanUpLater(): void {
+    if (this.#isStopped) return
+    this.#cleanupTimer = this.options.node.env.timers.after(this.#intervalMs, () => {
+      this.#cleanup.round().then(() => this.#cleanUpLater(), this.options.onBroken)
+    })
+  }
+
+  async collect(samples: Samples, slices: WorkSlices): Promise<void> {
+    const topics = new Map<string, { bytes: number; segments: number; lagBytes: number; lagSegments: number }>()
+    let { bytes: deleteLagBytes } = this.#cleanup.pending
+    let doubted = 0
+    for (const replica of [...this.tiering.replicas()]) {
+      await slices.next()
+      doubted += replica.doubted.size
+      const usage = replica.partition.isLeader ? await this.tiering.usage(replica) : undefined
+      if (usage === undefined) continue
+      const { topic } = replica.partition
+      const sums = topics.get(topic) ?? { bytes: 0, segments: 0, lagBytes: 0, lagSegments: 0 }
+      topics.set(topic, sums)
+      sums.bytes += usage.remoteBytes
+      sums.segments += usage.remoteSegments
+      sums.lagBytes += usage.copyLagBytes
+      sums.lagSegments += usage.copyLagSegments
+      deleteLagBytes += usage.deleteLagBytes
+    }
+    for (const [topic, { bytes, segments, lagBytes, lagSegments }] of topics) {
+      samples.add("ottla_remote_log_size_bytes", bytes, { topic })
+      samples.add("ottla_remote_log_segments", segments, { topic })
+      samples.add("ottla_remote_copy_lag_bytes", lagBytes, { topic })
+      samples.add("ottla_remote_copy_lag_segments", lagSegments, { topic })
+    }
+    const { counts, errors } = this.tiering.context
+    const downloads = this.#reader.counts
+    samples.add("ottla_remote_copy_bytes_total", counts.copiedBytes)
+    samples.add("ottla_remote_copy_segments_total", counts.copiedSegments)
+    samples.add("ottla_remote_fetch_bytes_total", counts.readBytes)
+    samples.add("ottla_remote_download_bytes_total", downloads.bytes)
+    samples.add("ottla_remote_download_requests_total", downloads.requests)
+    samples.add("ottla_remote_cache_reads_total", downloads.cacheHits, { result: "hit" })
+    samples.add("ottla_remote_cache_reads_total", downloads.cacheMisses, { result: "miss" })
+    samples.add("ottla_remote_cache_bytes", this.#reader.cache.bytes)
+    samples.add("ottla_remote_deleted_objects_total", this.#cleanup.counts.deletedObjects)
+    samples.add("ottla_remote_delete_lag_bytes", deleteLagBytes)
+    samples.add("ottla_remote_unreadable_segments", doubted)
+    for (const [operation, count] of Object.entries({ ...errors, delete: this.#cleanup.counts.errors }))
+      samples.add("ottla_remote_errors_total", count, { operation })
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#cleanupTimer?.cancel()
+    this.tiering.stop()
+    this.segments.shards.stop()
+    this.#peers.close()
+    this.#store.close()
+    await this.#reader.cache.close()
+  }
+}

@@ -1,0 +1,79 @@
+/** What a broker knows about the remote segments of one of its replicas. */
+import type { Offset, Uuid } from "../../base/ids.js"
+import type { Log } from "../../storage/log.js"
+import { type RemoteSegment, segmentStates } from "../../storage/tiered/remote-segment.js"
+import type { Partition } from "../partition.js"
+import { Lineage, type Piece } from "./lineage.js"
+
+/** The part of a response of SyncRemoteSegments for one partition. */
+export interface SegmentList {
+  readonly version: number
+  readonly isWholeList: boolean
+  readonly deletedBelow: Offset
+  readonly segments: readonly RemoteSegment[]
+}
+
+export type Activity = "metadata" | "copy" | "read" | "verify"
+
+export class TieredReplica {
+  /** -1: the list is not known yet. */
+  version = -1
+  /** The leader epoch in which this replica has read the list as the leader. */
+  ledEpoch = -1
+  deletedBelow: Offset = 0
+  /** Copied segments whose objects were missing or damaged when they were last used. */
+  readonly doubted = new Set<Uuid>()
+  readonly problems = new Map<Activity, string>()
+  /** Those that are copying or copied. */
+  readonly #segments = new Map<Uuid, RemoteSegment>()
+  #lineage: Lineage | undefined
+
+  constructor(readonly partition: Partition) {}
+
+  get log(): Log {
+    return this.partition.log
+  }
+
+  /** Whether it leads, and knows all changes that earlier leaders have made. */
+  get isInformedLeader(): boolean {
+    return this.partition.isLeader && this.ledEpoch === this.partition.leaderEpoch
+  }
+
+  get lineage(): Lineage {
+    return (this.#lineage ??= new Lineage(this.inState(segmentStates.copied)))
+  }
+
+  inState(state: number): RemoteSegment[] {
+    return [...this.#segments.values()].filter((segment) => segment.state === state)
+  }
+
+  segment(segmentId: Uuid): RemoteSegment | undefined {
+    return this.#segments.get(segmentId)
+  }
+
+  readonly isTrusted = ({ segmentId }: RemoteSegment): boolean => !this.doubted.has(segmentId)
+
+  /** The segments with the record at `offset`. The best one to read is first. */
+  piecesAt(offset: Offset): Piece[] {
+    const pieces = this.lineage.piecesAt(this.log, offset)
+    return pieces.sort((a, b) => Number(this.isTrusted(b.segment)) - Number(this.isTrusted(a.segment)))
+  }
+
+  /** The first local offset that must still be copied. */
+  get copiedEnd(): Offset {
+    return this.lineage.end(this.log, this.log.localStartOffset, this.isTrusted)
+  }
+
+  /** Ignores the list of a former coordinator if a newer one is known. */
+  takeIn({ version, isWholeList, deletedBelow, segments }: SegmentList): void {
+    if (version < this.version) return
+    if (isWholeList) this.#segments.clear()
+    if (isWholeList || segments.length > 0) this.#lineage = undefined
+    for (const segment of segments)
+      if (segment.state <= segmentStates.copied) this.#segments.set(segment.segmentId, segment)
+      else this.#segments.delete(segment.segmentId)
+    for (const segmentId of this.doubted) if (!this.#segments.has(segmentId)) this.doubted.delete(segmentId)
+    this.version = version
+    this.deletedBelow = deletedBelow
+  }
+}

@@ -1,0 +1,36 @@
+/**
+ * Reads and writes the file that says where the local records of a tiered log begin.
+ *
+ * Without it, a start could not tell records that are in the object store from deleted ones. It is on the disk before a
+ * copied segment is removed. It also has the leader epochs of the removed records, which no scan can find again.
+ */
+import type { Offset } from "../../base/ids.js"
+import type { Disk } from "../../env/env.js"
+import { decodeLeaderEpochs, encodeLeaderEpochs, readDurableFile, replaceFile } from "../checkpoint-files.js"
+import type { EpochEntry } from "../leader-epoch-cache.js"
+
+export const localStartFile = "local-start-checkpoint"
+
+export interface LocalStart {
+  readonly offset: Offset
+  /** Those that begin below `offset`. */
+  readonly epochs: readonly EpochEntry[]
+}
+
+/** All that a log needs to continue at `offset` without the records before it. */
+export interface LocalStartState extends LocalStart {
+  readonly logStartOffset: Offset
+  /** The producer snapshot at `offset`. */
+  readonly producers: Buffer
+}
+
+export const writeLocalStart = (disk: Disk, path: string, { offset, epochs }: LocalStart): Promise<void> =>
+  replaceFile(disk, path, localStartFile, Buffer.concat([Buffer.from(`${offset}\n`), encodeLeaderEpochs(epochs)]))
+
+/** Undefined: the file is missing or invalid. */
+export async function readLocalStart(disk: Disk, path: string): Promise<LocalStart | undefined> {
+  const bytes = await readDurableFile(disk, path, localStartFile)
+  const [line] = /^\d{1,16}\n/.exec(bytes?.toString("latin1", 0, 17) ?? "") ?? []
+  const epochs = line === undefined ? undefined : decodeLeaderEpochs(bytes!.subarray(line.length))
+  return epochs && { offset: Number(line), epochs }
+}
