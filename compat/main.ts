@@ -69,6 +69,7 @@ import { securityDataDirectory } from "./security/data-directory.js"
 import { securityMatrixChecks } from "./security/matrix.js"
 import { ownClientChecks } from "./security/own-clients/check.js"
 import { streamsKillLoop } from "./streams-kill-loop.js"
+import { tieredKillLoopCommand, tieredStorageChecks } from "./tiered/checks.js"
 import { transactionChecks } from "./transactions/checks.js"
 import { copierKillLoop } from "./transactions/copier.js"
 import { streamsJavaChecks } from "./transactions/streams-java.js"
@@ -128,6 +129,7 @@ const checks: readonly Check[] = [
   renewalUnderLoad,
   tlsScan,
   securityQuotas,
+  ...tieredStorageChecks,
   busyCluster,
   manualRecovery,
 ]
@@ -138,6 +140,7 @@ const commands: Readonly<Record<string, (options: Readonly<Record<string, string
   "copier-kill-loop": copierKillLoop,
   "java-streams-kill-loop": javaStreamsKillLoop,
   "streams-kill-loop": streamsKillLoop,
+  "tiered-kill-loop": tieredKillLoopCommand,
   "power-cut": powerCut,
   "small-disk": smallDisk,
   "cluster-kill-loop": clusterKillLoop,
@@ -164,6 +167,7 @@ npm run compat -- kill-loop [--rounds N] [--seed N] [--partitions N] [--load-ms 
 npm run compat -- copier-kill-loop [--kills N] [--seed N] [--against kafka]
 npm run compat -- java-streams-kill-loop [--kills N] [--seed N] [--against kafka]
 npm run compat -- streams-kill-loop [--rounds N] [--seed N] [--protocol streams|classic] [--against kafka]
+npm run compat -- tiered-kill-loop [--store minio|seaweedfs|versitygw] [--rounds N] [--seed N]
 npm run compat -- power-cut [--cuts N] [--seed N] [--partitions N] [--load-ms MS]
 npm run compat -- small-disk [--partitions N] [--overlay yes]
 npm run compat -- cluster-kill-loop [--rounds N] [--seconds S] [--seed N] [--partitions N] [--faults leader,controller,...] [--clients few|bank] [--network namespaces|proxies] [--journal FILE]

@@ -22,7 +22,7 @@ export interface Listener {
 }
 
 export interface ClusterNetwork {
-  readonly kind: "network namespaces" | "plain processes behind proxies"
+  readonly kind: "network namespaces" | "plain processes" | "plain processes behind proxies"
   readonly canDelay: boolean
   /** The listener for clients and other brokers. */
   brokerListener(node: number): Listener

@@ -129,8 +129,21 @@ const trim = buildCommand({
   },
 })
 
+const tier = buildCommand({
+  docs: {
+    brief: "Show which records of a topic are on the disks and in tiered storage",
+    fullDescription:
+      "Also shows what is still to be copied. If copying, reading or deleting fails, it prints why and exits with code 1.\nExample: ottla topic tier orders",
+  },
+  parameters: { flags: listing, aliases: listingAliases, positional: oneName("topic", "Name of the topic") },
+  loader: async () => {
+    const { tier } = await import("./tier.js")
+    return (flags: DescribeFlags, topic: string) => tier(flags, topic)
+  },
+})
+
 export const topicRoutes = buildRouteMap({
-  routes: { list, create, describe, alter, delete: remove, trim },
+  routes: { list, create, describe, alter, delete: remove, trim, tier },
   docs: {
     brief: "Show and change topics",
     fullDescription: "Example: ottla topic create orders -p 6 && ottla topic describe orders",

@@ -26,6 +26,7 @@ import { ExactMirrors } from "./mirrors.js"
 import * as quotas from "./quotas.js"
 import * as records from "./records.js"
 import * as recovery from "./recovery.js"
+import { describeRemoteLogs } from "./remote-logs.js"
 import * as replicas from "./replicas.js"
 import { Routing } from "./routing.js"
 import { describeStreamsGroups } from "./streams-groups.js"
@@ -76,6 +77,8 @@ export class Admin {
   readonly deleteRecords = this.#method(records.deleteRecords)
   /** Returns the producers that have written to partitions recently. */
   readonly describeProducers = this.#method(records.describeProducers)
+  /** Returns which records are on the leader's disk and in tiered storage. Only Ottla's brokers support this. */
+  readonly describeRemoteLogs = this.#method(describeRemoteLogs)
 
   // Settings
 

@@ -1,0 +1,157 @@
+/** Measures one broker with one store. Each run writes a plain topic and a tiered one, and reads the tiered one. */
+import { join } from "node:path"
+import { BrokerProcess } from "../../compat/broker-process.js"
+import type { S3Server } from "../../compat/tiered/s3-servers.js"
+import { eventually, succeeded } from "../../compat/tiered/waiting.js"
+import { expect, freePort } from "../../compat/work.js"
+import { Client as Ottla } from "../../src/client/index.js"
+import { listAll } from "../../src/env/objects.conformance.js"
+import type { ObjectStore } from "../../src/env/objects.js"
+import { Client } from "../client.js"
+import { cpuSeconds } from "../machine.js"
+import { fetchRange, produceFast, produceSteadily, readObjects, timedMs } from "./loads.js"
+
+export const segmentBytes = 64 << 20
+export const steadyMbPerSecond = 50
+/** Between two looks of `eventually`. */
+const idleCpuSecondsMax = 0.005
+
+export interface Sizes {
+  readonly runs: number
+  readonly fastBytes: number
+  readonly steadyMs: number
+}
+
+export type FigureName = "produce" | "cpu" | "storeCpu" | "copied" | "p99" | "read" | "first"
+/** The samples of each figure: with tiered storage, and of the reference. */
+export type Figures = Record<FigureName, { readonly tiered: number[]; readonly plain: number[] }>
+
+/** `port`: that of the server, or of a proxy in front of it. */
+export async function measure(server: S3Server, port: number, folder: string, sizes: Sizes): Promise<Figures> {
+  const broker = await BrokerProcess.start({
+    port: await freePort(),
+    dataDirectory: join(folder, String(port)),
+    settings: {
+      ...server.brokerSettings(port),
+      "ottla.http.listeners": "",
+      "remote.log.manager.task.interval.ms": "100",
+      "log.retention.check.interval.ms": "200",
+      "log.segment.bytes": String(segmentBytes),
+      "log.segment.delete.delay.ms": "0",
+      "ottla.remote.delete.delay.ms": "0",
+      "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
+    },
+  })
+  await using ottla = new Ottla({ bootstrap: broker.bootstrap })
+  const client = await Client.connect("127.0.0.1", broker.port, { reuseFrames: true })
+  const store = server.open(server.settings(port))
+  const warmUp = new Runs(server, broker, ottla, client, store)
+  await warmUp.run({ ...sizes, fastBytes: 1.5 * segmentBytes, steadyMs: 100 }, "warm-up", true)
+  const runs = new Runs(server, broker, ottla, client, store)
+  for (let run = 0; run < sizes.runs; run++)
+    for (const isTiered of run % 2 === 0 ? [false, true] : [true, false]) await runs.run(sizes, `${run}`, isTiered)
+  client.close()
+  store.close()
+  await broker.kill()
+  return runs.figures
+}
+
+const samples = () => ({ tiered: [], plain: [] })
+
+class Runs {
+  readonly figures: Figures = {
+    produce: samples(),
+    cpu: samples(),
+    storeCpu: samples(),
+    copied: samples(),
+    p99: samples(),
+    read: samples(),
+    first: samples(),
+  }
+
+  constructor(
+    private readonly server: S3Server,
+    private readonly broker: BrokerProcess,
+    private readonly ottla: Ottla,
+    private readonly client: Client,
+    private readonly store: ObjectStore,
+  ) {}
+
+  async run({ fastBytes, steadyMs }: Sizes, name: string, isTiered: boolean): Promise<void> {
+    const { client, figures, store } = this
+    const side = isTiered ? "tiered" : "plain"
+    await this.#withTopic(`fast-${side}-${name}`, isTiered, async (topic) => {
+      const pids = { cpu: this.broker.pid, storeCpu: this.server.pid }
+      const before = { cpu: cpuSeconds(pids.cpu) ?? Number.NaN, storeCpu: cpuSeconds(pids.storeCpu) ?? Number.NaN }
+      figures.produce[side].push(await produceFast(client, topic, fastBytes))
+      if (isTiered) figures.copied.tiered.push((100 * (await this.#describe(topic)).remote!.bytes) / fastBytes)
+      if (isTiered) await this.#copied(topic)
+      for (const figure of ["cpu", "storeCpu"] as const)
+        figures[figure][side].push(((cpuSeconds(pids[figure]) ?? Number.NaN) - before[figure]) / (fastBytes / 1e9))
+      if (!isTiered) return
+      const end = await this.#onlyRemote(topic)
+      figures.read.plain.push(await readObjects(store, await listAll(store, "")))
+      const startMs = performance.now()
+      figures.read.tiered.push((await fetchRange(client, topic, 0, end)) / (performance.now() - startMs) / 1000)
+    })
+    await this.#withTopic(`steady-${side}-${name}`, isTiered, async (topic) => {
+      figures.p99[side].push(await produceSteadily(client, topic, steadyMbPerSecond, steadyMs))
+      if (!isTiered) return
+      let end = await this.#onlyRemote(topic)
+      const objects = await listAll(store, "")
+      // One record from the middle of each object, backwards, so that no read finds data that another has read ahead.
+      for (const { key, bytes } of objects.reverse()) {
+        const start = Number(/\/(\d{20})-/.exec(key)![1])
+        const offset = Math.floor((start + end) / 2)
+        end = start
+        figures.first.plain.push(await timedMs(() => store.get(key, bytes >> 1, Buffer.alloc(1000))))
+        figures.first.tiered.push(await timedMs(() => fetchRange(client, topic, offset, offset + 1)))
+        await this.#idle()
+      }
+    })
+  }
+
+  async #withTopic(topic: string, isTiered: boolean, work: (topic: string) => Promise<void>): Promise<void> {
+    await this.client.createTopic(topic, 1, { "remote.storage.enable": String(isTiered) })
+    await this.#copied(topic)
+    await work(topic)
+    succeeded(await this.ottla.admin().deleteTopics([topic]))
+    await eventually("the bucket is empty", async () => expect((await this.store.list("")).length === 0, "objects"))
+    await this.#idle()
+  }
+
+  /** Waits until the broker has ended its work in the background: deleting files, or reading ahead. */
+  #idle(): Promise<void> {
+    let before = Number.NEGATIVE_INFINITY
+    return eventually("the broker is idle", async () => {
+      const [earlier, now] = [before, cpuSeconds(this.broker.pid) ?? 0]
+      before = now
+      expect(now - earlier < idleCpuSecondsMax, `it has used ${now - earlier} s of CPU since the last look`)
+    })
+  }
+
+  async #describe(topic: string) {
+    return succeeded(await this.ottla.admin().describeRemoteLogs([{ topic, partition: 0 }]))[0]!
+  }
+
+  #copied(topic: string) {
+    return eventually(`${topic} is copied`, async () => {
+      const { remote, problem } = await this.#describe(topic)
+      expect(remote?.copyLagSegments === 0, `${remote?.copyLagSegments} segments are left; ${problem}`)
+      return remote
+    })
+  }
+
+  /** Removes all records from the disk. Resolves with their end. */
+  async #onlyRemote(topic: string): Promise<number> {
+    const changes = [{ name: "local.retention.bytes", value: "0" }]
+    succeeded(await this.ottla.admin().incrementalAlterConfigs([{ type: "topic", name: topic, changes }]))
+    const end = await eventually(`${topic} has left the disk`, async () => {
+      const { localStartOffset, endOffset } = await this.#describe(topic)
+      expect(localStartOffset === endOffset, `its offsets ${localStartOffset} to ${endOffset} are local`)
+      return Number(endOffset)
+    })
+    await this.#idle()
+    return end
+  }
+}

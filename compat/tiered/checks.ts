@@ -1,0 +1,36 @@
+/** Declares the checks of tiered storage, and the command `tiered-kill-loop` for longer runs. */
+import type { Check } from "../check.js"
+import { kafkaVersion } from "../kafka.js"
+import { expect } from "../work.js"
+import { compareWithKafka } from "./compared.js"
+import { tieredKillLoop } from "./kill-loop.js"
+import { type S3Product, s3Products } from "./s3-servers.js"
+
+const withServer = (product: S3Product, rounds: number): Check => ({
+  name: `tiered-storage-${product}`,
+  about: `three brokers and ${product} ${s3Products[product].version} are killed`,
+  needsBroker: false,
+  run: () => tieredKillLoop({ product, rounds, seed: String(Date.now()) }),
+})
+
+export const tieredStorageChecks: readonly Check[] = [
+  withServer("minio", 4),
+  withServer("seaweedfs", 2),
+  // Its first build takes minutes.
+  { ...withServer("versitygw", 4), byNameOnly: true },
+  {
+    name: "tiered-storage-compared",
+    about: `Apache Kafka ${kafkaVersion} with LocalTieredStorage`,
+    needsBroker: false,
+    run: compareWithKafka,
+  },
+]
+
+export async function tieredKillLoopCommand(options: Readonly<Record<string, string>>): Promise<boolean> {
+  const { store = "minio", rounds = "20", seed = String(Date.now()) } = options
+  expect(Object.hasOwn(s3Products, store), `--store ${store}: use ${Object.keys(s3Products).join(", ")}`)
+  expect(/^[1-9]\d*$/.test(rounds), `--rounds ${rounds}: use a positive number`)
+  const note = await tieredKillLoop({ product: store as S3Product, rounds: Number(rounds), seed })
+  process.stdout.write(`PASS tiered-kill-loop (${store}, seed ${seed})  ${note}\n`)
+  return true
+}

@@ -1,0 +1,54 @@
+/** `ottla topic tier`: shows which records of a topic are on the leaders' disks, and which in the object store. */
+import type { RemoteLog } from "../../client/index.js"
+import { exitCodes } from "../errors.js"
+import { type Column, exitCodeOfAll, listingLines, printLines } from "../output.js"
+import { runSession } from "../session.js"
+import { sizeText } from "../text.js"
+import type { DescribeFlags } from "./topics.js"
+
+type Row = RemoteLog & { readonly topic: string; readonly partition: number }
+
+const range = (start: bigint, end: bigint): string => (end > start ? `${start}-${end - 1n}` : "none")
+const size = (bytes: number | null | undefined): string => (typeof bytes === "number" ? sizeText(bytes) : "?")
+
+const columns: readonly Column<Row>[] = [
+  { head: "PARTITION", of: ({ partition }) => String(partition) },
+  { head: "LEADER", of: ({ leader }) => String(leader) },
+  { head: "REMOTE OFFSETS", of: ({ startOffset, remote }) => (remote ? range(startOffset, remote.endOffset) : "?") },
+  { head: "SEGMENTS", of: ({ remote }) => String(remote?.segments ?? "?") },
+  { head: "REMOTE SIZE", of: ({ remote }) => size(remote?.bytes) },
+  { head: "LOCAL OFFSETS", of: ({ localStartOffset, endOffset }) => range(localStartOffset, endOffset) },
+  { head: "LOCAL SIZE", of: ({ localBytes }) => size(localBytes) },
+  { head: "TO COPY", of: ({ remote }) => size(remote?.copyLagBytes) },
+]
+
+/** The exit code is 1 if a leader reports a problem. */
+export const tier = (flags: DescribeFlags, topic: string): Promise<void> =>
+  runSession(flags, async ({ admin, say }) => {
+    const [described] = await admin.describeTopics([topic])
+    if (described!.error !== undefined) throw described!.error
+    const logs = await admin.describeRemoteLogs(described!.partitions.map(({ partition }) => ({ topic, partition })))
+    const rows = logs.flatMap((each) => (each.error === undefined ? [each] : []))
+    const nameOf = ({ partition }: Row) => `${topic}-${partition}`
+    printLines([
+      ...(flags.output === "table" && rows.length > 0 ? [summary(topic, rows)] : []),
+      ...listingLines({ rows, columns, nameOf, none: "" }, flags.output),
+    ])
+    for (const message of new Set(logs.flatMap(({ error }) => error?.message ?? []))) say(message)
+    for (const row of rows) if (row.problem !== null) say(`partition ${nameOf(row)}: ${row.problem}`)
+    return rows.some(({ problem }) => problem !== null)
+      ? exitCodes.failed
+      : exitCodeOfAll(logs.map(({ error }) => error))
+  })
+
+function summary(topic: string, rows: readonly Row[]): string {
+  const stores = [...new Set(rows.flatMap(({ store }) => store ?? []))].join(" and ")
+  if (stores === "") return `topic ${topic}: the brokers have no tiered storage (remote.log.storage.system.enable)`
+  if (!rows.some(({ isTiered, remote }) => isTiered || remote?.segments))
+    return `topic ${topic} is not tiered; ottla topic alter ${topic} -c remote.storage.enable=true copies it to ${stores}`
+  const sum = (bytesOf: (row: Row) => number | null | undefined): string => {
+    const all = rows.map(bytesOf)
+    return size(all.every((bytes) => typeof bytes === "number") ? all.reduce((a, b) => a + b) : undefined)
+  }
+  return `topic ${topic}: ${sum(({ remote }) => remote?.bytes)} in ${stores}, ${sum(({ localBytes }) => localBytes)} on the disks of the leaders, ${sum(({ remote }) => remote?.copyLagBytes)} to copy`
+}
