@@ -35,6 +35,7 @@ export interface Mutant {
     | "transactions"
     | "streams"
     | "mirror"
+    | "tiered"
     | "translated-mirror"
   /** Runs only seeds whose options contain these words, such as a story of the operations workload. */
   readonly story?: string

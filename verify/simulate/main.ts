@@ -25,6 +25,7 @@ const shares: Readonly<Record<string, number>> = {
   "translated-mirror": 1,
   cluster: 5,
   mirror: 1,
+  tiered: 1,
   operations: 3,
 }
 const failuresMaxDefault = 5

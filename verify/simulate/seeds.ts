@@ -12,6 +12,7 @@ import { operationsWorkload } from "../workloads/operations-workload.js"
 import { mirrorWorkload } from "../workloads/mirror-workload.js"
 import { readingWorkload } from "../workloads/reading-workload.js"
 import { streamsWorkload } from "../workloads/streams-workload.js"
+import { tieredWorkload } from "../workloads/tiered-workload.js"
 import { transactionWorkload } from "../workloads/transaction-workload.js"
 import { translatedMirrorWorkload } from "../workloads/translated-mirror-workload.js"
 import { runSeed, type SeedResult, type Workload } from "../workloads/workload.js"
@@ -30,6 +31,7 @@ export const workloads: readonly Workload[] = [
   translatedMirrorWorkload,
   clusterWorkload,
   mirrorWorkload,
+  tieredWorkload,
   operationsWorkload({
     recover: async (admin, env) =>
       (await recover({ admin, env, say() {} }, { dryRun: false, acceptMissing: false })).exitCode === 0,
