@@ -5,7 +5,7 @@
  */
 import { ObjectStoreError } from "../../env/objects.js"
 import type { SegmentToCopy } from "../../storage/tiered/local-segments.js"
-import { ObjectContent } from "../../storage/tiered/object-content.js"
+import { DamagedSegmentError, ObjectContent } from "../../storage/tiered/object-content.js"
 import { noTrailer, type RemoteSegment, segmentStates, type TrailerPlace } from "../../storage/tiered/remote-segment.js"
 import { commonEnd } from "./lineage.js"
 import { isAboutObject, MetadataError, type TierContext } from "./tier-context.js"
@@ -76,6 +76,7 @@ export class SegmentCopier {
     } catch (error) {
       if (error instanceof LeadershipEnded) return false
       this.context.failed(replica, error instanceof MetadataError ? "metadata" : "copy", error)
+      if (error instanceof DamagedSegmentError) replica.partition.onDamaged(error.message)
       if (!(error instanceof ObjectStoreError) || this.#isStopped) return false
       this.#pauseMs = Math.min(pauseMsMax, Math.max(firstPauseMs, this.#pauseMs * 2))
       await this.context.pause(this.#pauseMs)
