@@ -1,6 +1,7 @@
 /** Creates, connects and stops the parts of tiered storage on a broker, and collects their metrics. */
 import type { BrokerId } from "../base/ids.js"
 import type { InternalTopicCreation, InternalTopicSettings } from "../broker/internal-topic-creation.js"
+import { isInternalTopic } from "../broker/internal-topics.js"
 import { TokenBucket } from "../broker/quotas/token-bucket.js"
 import type { NodeServices, TieredServices } from "../broker/services.js"
 import type { TieredStorageConfig } from "../config/tiered-storage.js"
@@ -103,7 +104,7 @@ export class TieredStorage implements TieredServices {
       intervalMs: () => this.#intervalMs,
       copyQuota: this.#quota("remote.log.manager.copy.max.bytes.per.second"),
       fetchQuota: this.#quota("remote.log.manager.fetch.max.bytes.per.second"),
-      partitions: () => replicas.partitions(),
+      partitions: () => [...replicas.partitions()].filter(({ topic }) => !isInternalTopic(topic)),
       trustedWallMs: () => logs.trustedClock.wallMs(),
       checkpointLogStart: (partition) => replicas.checkpointLogStartOffset(partition),
     })

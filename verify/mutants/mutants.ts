@@ -11,6 +11,7 @@ import { mirrorMutants } from "./mirror-mutants.js"
 import { operationsMutants } from "./operations-mutants.js"
 import { readingMutants } from "./reading-mutants.js"
 import { streamsMutants } from "./streams-mutants.js"
+import { tieredMutants } from "./tiered-mutants.js"
 import { transactionMutants } from "./transaction-mutants.js"
 import { translatedMirrorMutants } from "./translated-mirror-mutants.js"
 
@@ -283,6 +284,7 @@ export const mutants: readonly Mutant[] = [
   ...groupMutants,
   ...readingMutants,
   ...mirrorMutants,
+  ...tieredMutants,
   ...transactionMutants,
   ...streamsMutants,
   ...translatedMirrorMutants,

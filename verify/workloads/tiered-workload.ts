@@ -243,7 +243,9 @@ class TieredRun {
       const starts = await Promise.all(this.#indexes.map((index) => site.offset(index, -2)))
       const lists = (await site.ask(leader, syncRemoteSegments, { brokerId: -1, partitions }))?.partitions ?? []
       if (lists.length === 0 || lists.some(({ errorCode }) => errorCode !== Errors.NONE)) return false
-      const live = lists.flatMap(({ segments }, index) => segments.filter(({ endOffset }) => endOffset > starts[index]!))
+      const live = lists.flatMap(({ segments }, index) =>
+        segments.filter(({ endOffset }) => endOffset > starts[index]!),
+      )
       const isLive = (key: string) => live.some(({ segmentId, state }) => state === 1 && key.includes(segmentId))
       return [...this.#bucket.objects.keys()].every(isLive) && this.#bucket.uploads.size === 0
     })

@@ -56,11 +56,14 @@ function indexOf(image: MetadataImage, { index = new PartitionIndex() }: TopicDe
 }
 
 const metadataTopic = "__cluster_metadata"
+const remoteMetadataTopic = "__remote_log_metadata"
+
 /** Coordinators find the partition of a group or a transactional id by its hash and the number of partitions. */
 const coordinatorTopics: ReadonlySet<string> = new Set([
   "__consumer_offsets",
   "__transaction_state",
   "__share_group_state",
+  remoteMetadataTopic,
 ])
 
 export interface CreatableTopic {
@@ -220,6 +223,8 @@ export function deleteTopics(
   const results = topicIds.map((topicId): Outcome<TopicImage> => {
     const topic = topicById(image, topicId)
     if (topic === undefined || removed.has(topicId)) return failure(Errors.UNKNOWN_TOPIC_ID)
+    if (topic.name === remoteMetadataTopic && hasTieredTopic(image))
+      return failure(Errors.INVALID_REQUEST, `${topic.name} cannot be deleted while a topic has remote.storage.enable.`)
     if (admitPartitions?.(topic.partitions.length) === false) return throttled
     removed.add(topicId)
     records.push({ type: "RemoveTopicRecord", value: { topicId } })
@@ -300,3 +305,6 @@ export function createPartitions(
   })
   return { records, results }
 }
+
+const hasTieredTopic = (image: MetadataImage): boolean =>
+  [...image.configs.entries()].some(([, settings]) => settings.get("remote.storage.enable") === "true")

@@ -91,7 +91,7 @@ export class SegmentCopier {
       const { log, copiedEnd } = replica
       const isUseful = segment.startOffset <= copiedEnd && commonEnd(segment, log, copiedEnd) > copiedEnd
       const footer = isUseful
-        ? await reader.footer(this.context.objectOf(replica, segment)).catch((error: unknown) => {
+        ? await reader.describe(this.context.objectOf(replica, segment).key).catch((error: unknown) => {
             // Without the permission to list, S3 answers "denied" for a missing object.
             if (isAboutObject(error) || (error instanceof ObjectStoreError && error.problem === "denied"))
               return undefined

@@ -21,6 +21,8 @@ export class TieredReplica {
   /** The leader epoch in which this replica has read the list as the leader. */
   ledEpoch = -1
   deletedBelow: Offset = 0
+  /** Monotonic time of the last search for objects that the list lacks. */
+  searchedMs = Number.NEGATIVE_INFINITY
   /** Copied segments whose objects were missing or damaged when they were last used. */
   readonly doubted = new Set<Uuid>()
   readonly problems = new Map<Activity, string>()

@@ -9,6 +9,7 @@ import { Slots } from "../../base/slots.js"
 import type { Timer } from "../../env/env.js"
 import { ObjectStoreError } from "../../env/objects.js"
 import type { Partition } from "../partition.js"
+import { findLostSegments } from "./lost-segments.js"
 import { RemoteReads } from "./remote-reads.js"
 import { SegmentCopier } from "./segment-copier.js"
 import { isAboutObject, MetadataError, TierContext, type TierOptions } from "./tier-context.js"
@@ -42,7 +43,7 @@ export class Tiering {
   readonly #storeSlots = new Slots(replicasAtOnce)
   /** Replicas whose work of an earlier round has not ended. */
   readonly #maintaining = new Set<TieredReplica>()
-  readonly #removing = new Set<TieredReplica>()
+  readonly #usingStore = new Set<TieredReplica>()
   #next: { readonly timer: Timer; readonly atMs: number } | undefined
   #lastFullRoundMs = Number.NEGATIVE_INFINITY
   #isStopped = false
@@ -130,12 +131,13 @@ export class Tiering {
       return isCopied ? log.local.expiredEnd(env.clock.wallMs(), trustedWallMs()) : 0
     })
     this.#copier.wake(replica)
-    if (expiredEnd > log.localStartOffset)
-      void this.#alone(this.#removing, replica, () =>
-        this.#storeSlots.run(async () => {
-          if (!this.#isStopped && replica.log === log) await removeCopied(context, replica, expiredEnd)
-        }),
-      )
+    void this.#alone(this.#usingStore, replica, () =>
+      this.#storeSlots.run(async () => {
+        if (this.#isStopped || replica.log !== log) return
+        if (expiredEnd > log.localStartOffset) await removeCopied(context, replica, expiredEnd)
+        if (replica.isInformedLeader) await findLostSegments(context, replica)
+      }),
+    )
     if (replica.isInformedLeader) await deleteExpired(context, replica)
   }
 

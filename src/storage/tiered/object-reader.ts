@@ -15,8 +15,8 @@ import { once } from "../log-reader.js"
 import { firstRecordAtLeast, isWithoutRecords, type TimestampedOffset } from "../timestamp-search.js"
 import { type BlockIndex, type BlockRange, chunkBytesMax } from "./block-index.js"
 import type { CachedChunk, ChunkCache } from "./chunk-cache.js"
-import { decodeFooter, decodeTrailer, type Footer, footerBytes, type Trailer } from "./object-trailer.js"
-import { DamagedObjectError, type RemoteObject } from "./remote-segment.js"
+import { decodeFooter, decodeTrailer, footerBytes, type Trailer } from "./object-trailer.js"
+import { DamagedObjectError, type RemoteObject, type RemoteSegment, segmentStates } from "./remote-segment.js"
 
 export type Batches = ReadResult & { ok: true }
 
@@ -95,15 +95,20 @@ export class ObjectReader {
       throw new DamagedObjectError(key, "it has another footer")
   }
 
-  /** The footer of an object whose upload may have been interrupted. Undefined: there is no such object. */
-  async footer({ key, segment }: RemoteObject): Promise<Footer | undefined> {
+  /** The copied segment that an object has, by its key and its trailer. Undefined: there is no such object. */
+  async describe(key: string): Promise<RemoteSegment | undefined> {
     const size = await this.store.size(key)
     if (size === undefined || size < footerBytes) return undefined
     const footer = decodeFooter(await this.#download(key, size - footerBytes, footerBytes))
-    if (footer?.segmentId !== segment.segmentId || footer.trailerPosition + footer.trailerBytes !== size)
-      return undefined
-    await this.trailer({ key, segment: { ...segment, ...footer } })
-    return footer
+    const [, epoch, segmentId] = /\/\d{20}-(\d+)-([\w-]{22})\.seg$/.exec(key) ?? []
+    if (footer === undefined || footer.segmentId !== segmentId) return undefined
+    if (footer.trailerPosition + footer.trailerBytes !== size) return undefined
+    const segment = { ...footer, state: segmentStates.copied, leaderEpoch: Number(epoch), epochs: [] }
+    const { epochs } = decodeTrailer(
+      { key, segment },
+      await this.#download(key, footer.trailerPosition, footer.trailerBytes),
+    )
+    return { ...segment, epochs }
   }
 
   /**

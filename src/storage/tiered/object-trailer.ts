@@ -9,15 +9,10 @@ import type { Uuid } from "../../base/ids.js"
 import { Reader } from "../../base/reader.js"
 import { Writer } from "../../base/writer.js"
 import type { FileRegion } from "../../env/env.js"
+import type { EpochEntry } from "../leader-epoch-cache.js"
 import { TransactionIndex } from "../transaction-index.js"
 import { BlockIndex } from "./block-index.js"
-import {
-  DamagedObjectError,
-  type RemoteObject,
-  type RemotePartition,
-  type RemoteSegment,
-  type TrailerPlace,
-} from "./remote-segment.js"
+import { DamagedObjectError, type RemoteObject, type RemotePartition, type RemoteSegment } from "./remote-segment.js"
 
 const magic = 0x4f545347
 const formatVersion = 1
@@ -56,8 +51,7 @@ export function encodeTrailer(partition: RemotePartition, segment: RemoteSegment
   return trailer
 }
 
-export interface Footer extends TrailerPlace {
-  readonly segmentId: Uuid
+export interface Footer extends Omit<RemoteSegment, "state" | "leaderEpoch" | "epochs"> {
   readonly indexBytes: number
   readonly abortedBytes: number
 }
@@ -68,17 +62,23 @@ export function decodeFooter(bytes: Buffer): Footer | undefined {
   if (bytes.length < footerBytes || reader.int32() !== magic || reader.int16() !== formatVersion) return undefined
   reader.take(16 + 4)
   const segmentId = reader.uuid()
-  reader.take(3 * 8)
-  const trailerPosition = reader.int32() + reader.int32()
+  const [startOffset, endOffset, maxTimestamp] = [reader.int64(), reader.int64(), reader.int64()]
+  const [batchesBytes, producersBytes] = [reader.int32(), reader.int32()]
   reader.take(checksumBytes)
   const [indexBytes, abortedBytes, epochsBytes] = [reader.int32(), reader.int32(), reader.int32()]
-  const trailerBytes = indexBytes + abortedBytes + epochsBytes + footerBytes
-  return { segmentId, indexBytes, abortedBytes, trailerPosition, trailerBytes, trailerChecksum: reader.uint32() }
+  if (Math.min(batchesBytes, producersBytes, indexBytes, abortedBytes, epochsBytes) < 0) return undefined
+  return {
+    ...{ segmentId, startOffset, endOffset, maxTimestamp, bytes: batchesBytes, hasAborted: abortedBytes > 0 },
+    ...{ indexBytes, abortedBytes, trailerPosition: batchesBytes + producersBytes },
+    trailerBytes: indexBytes + abortedBytes + epochsBytes + footerBytes,
+    trailerChecksum: reader.uint32(),
+  }
 }
 
 export interface Trailer {
   readonly index: BlockIndex
   readonly aborted: TransactionIndex
+  readonly epochs: readonly EpochEntry[]
 }
 
 /** The result keeps `bytes`. Errors: DamagedObjectError. */
@@ -90,5 +90,8 @@ export function decodeTrailer({ key, segment }: RemoteObject, bytes: Buffer): Tr
   const { indexBytes, abortedBytes } = footer
   const aborted = TransactionIndex.parse(bytes.subarray(indexBytes, indexBytes + abortedBytes))
   if (aborted === undefined) throw new DamagedObjectError(key, "its aborted transactions are invalid")
-  return { index: new BlockIndex(segment.startOffset, bytes.subarray(0, indexBytes)), aborted }
+  const epochs: EpochEntry[] = []
+  for (const reader = new Reader(bytes.subarray(indexBytes + abortedBytes, -footerBytes)); reader.remaining > 0; )
+    epochs.push({ epoch: reader.int32(), startOffset: reader.int64() })
+  return { index: new BlockIndex(segment.startOffset, bytes.subarray(0, indexBytes)), aborted, epochs }
 }

@@ -75,7 +75,10 @@ export class History {
       if (marker === undefined) continue
       const isAborted = markerIn(marker, 0)?.isCommit === false
       const verdict = isAborted ? "aborted, and a consumer reads it" : "committed, and a consumer skips it"
-      expect(skipping.has(producerId) === isAborted, `${this.name}: the batch at ${batchBaseOffset(batch)} is ${verdict}`)
+      expect(
+        skipping.has(producerId) === isAborted,
+        `${this.name}: the batch at ${batchBaseOffset(batch)} is ${verdict}`,
+      )
     }
   }
 

@@ -26,7 +26,9 @@ export class Reader {
   async fetch(index: number, fetchOffset: number, brokerId = this.site.partition(index).leader, isolationLevel = 0) {
     const history = this.histories[index]!
     const partitionMaxBytes = this.random.pick([1, 300, 100_000, 1 << 20])
-    const topics = [{ topic, topicId: this.site.topicId, partitions: [{ partition: index, fetchOffset, partitionMaxBytes }] }]
+    const topics = [
+      { topic, topicId: this.site.topicId, partitions: [{ partition: index, fetchOffset, partitionMaxBytes }] },
+    ]
     const request = { maxWaitMs: 0, minBytes: 0, isolationLevel, topics, forgottenTopicsData: [] }
     const data = (await this.site.ask(brokerId, fetch, request))?.responses[0]?.partitions[0]
     this.counts.fetches++
@@ -35,7 +37,10 @@ export class Reader {
       const isLeader = brokerId === this.site.partition(index).leader
       const mustExist = isLeader && fetchOffset >= history.deletableBelow && fetchOffset < history.end
       const isLost = mustExist && data?.errorCode === Errors.OFFSET_OUT_OF_RANGE
-      expect(!isLost || (await this.site.offset(index, -2)) <= fetchOffset, `partition ${index} has lost ${fetchOffset}`)
+      expect(
+        !isLost || (await this.site.offset(index, -2)) <= fetchOffset,
+        `partition ${index} has lost ${fetchOffset}`,
+      )
       return isLost ? "out of range" : undefined
     }
     const records = Buffer.from(data.records ?? [])
@@ -58,7 +63,8 @@ export class Reader {
   /** Reads some old record from some replica. */
   async sample(index: number): Promise<void> {
     const { end } = this.histories[index]!
-    if (end > 0) await this.fetch(index, this.random.int(end), this.random.pick(this.site.brokerIds), this.random.int(2))
+    if (end > 0)
+      await this.fetch(index, this.random.int(end), this.random.pick(this.site.brokerIds), this.random.int(2))
   }
 
   /** Reads all records. Returns the log start offset. */

@@ -15,6 +15,7 @@ export const regexRefreshMinIntervalMs = 10_000
 const internalTopics: ReadonlySet<string> = new Set([
   "__consumer_offsets",
   "__transaction_state",
+  "__remote_log_metadata",
   "__share_group_state",
 ])
 

@@ -1,0 +1,291 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { metadataPartitionOf } from "../coordinator/tiered/segment-records.js"
+import { batchBaseOffset } from "../protocol/batch-header.js"
+import { Errors } from "../protocol/errors.js"
+import { alterReplicaLogDirs } from "../protocol/messages/alter-replica-log-dirs.js"
+import { deleteTopics } from "../protocol/messages/delete-topics.js"
+import { describeRemoteLogs } from "../protocol/messages/describe-remote-logs.js"
+import { fetch } from "../protocol/messages/fetch.js"
+import { syncRemoteSegments } from "../protocol/messages/sync-remote-segments.js"
+import { buildBatch } from "../protocol/record-batch.js"
+import type { SimulatedBucket } from "../sim/objects.js"
+import { World } from "../sim/world.js"
+import { noTrailer } from "../storage/tiered/remote-segment.js"
+import { MirrorSite, topic } from "./fixtures/mirror-site.js"
+
+type Settings = Record<string, string>
+
+class Tiered {
+  readonly site: MirrorSite
+  readonly bucket: SimulatedBucket
+  readonly written: Buffer[] = []
+
+  constructor(
+    readonly world: World,
+    settings: Settings,
+  ) {
+    this.bucket = world.objects.bucket("bucket")
+    this.site = new MirrorSite(world, "a", 1, {
+      "remote.log.storage.system.enable": "true",
+      "rsm.config.storage.s3.bucket.name": "bucket",
+      "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
+      "remote.log.manager.task.interval.ms": "200",
+      "ottla.remote.delete.delay.ms": "2000",
+      ...settings,
+    })
+  }
+
+  get disk() {
+    return this.site.machines.get(1)!.env.disk
+  }
+
+  async write(count: number, bytes: number, index = 0): Promise<void> {
+    for (let left = count; left > 0; left--) {
+      const timestamp = this.site.machines.get(1)!.clock.wallMs()
+      const batch = buildBatch({ timestamp, records: [{ key: null, value: Buffer.alloc(bytes, left) }] })
+      await this.site.until("a write", async () => (await this.site.write(index, batch))?.errorCode === Errors.NONE)
+      if (index === 0) this.written.push(batch)
+    }
+  }
+
+  async describe(index = 0) {
+    const answer = await this.site.ask(1, describeRemoteLogs, { topics: [{ name: topic, partitions: [index] }] })
+    return answer!.topics[0]!.partitions[0]!
+  }
+
+  async allRemote(index = 0): Promise<void> {
+    await this.site.until("all records are remote", async () => {
+      const { localStartOffset, highWatermark } = await this.describe(index)
+      return localStartOffset === highWatermark && highWatermark > 0
+    })
+  }
+
+  async fetch(offsets: readonly number[], partitionMaxBytes = 1 << 20) {
+    const partitions = offsets.map((fetchOffset, partition) => ({ partition, fetchOffset, partitionMaxBytes }))
+    const topics = [{ topic, topicId: this.site.topicId, partitions }]
+    const answer = await this.site.ask(1, fetch, { maxWaitMs: 100, minBytes: 1, topics, forgottenTopicsData: [] })
+    return answer!.responses[0]!.partitions
+  }
+
+  async expectAllRecords(): Promise<void> {
+    const batches: Buffer[] = []
+    await this.site.until("all is read", async () => {
+      const { records } = (await this.fetch([batches.length]))[0]!
+      for (let at = 0; at < (records?.length ?? 0); at += this.written[batches.length - 1]!.length) {
+        assert.equal(batchBaseOffset(records!, at), batches.length)
+        batches.push(Buffer.from(records!.subarray(at, at + this.written[batches.length]!.length)))
+      }
+      return batches.length === this.written.length
+    })
+    assert.ok(batches.every((batch, offset) => batch.subarray(16).equals(this.written[offset]!.subarray(16))))
+  }
+
+  async restart(between: () => Promise<void> = async () => {}): Promise<void> {
+    await this.site.nodes.get(1)!.stop()
+    await between()
+    this.site.crash(1)
+    await this.site.start(1)
+  }
+}
+
+function tiered(
+  name: string,
+  story: (t: Tiered) => Promise<void>,
+  {
+    broker = {},
+    segmentBytes = 1000,
+    partitions = 1,
+  }: { broker?: Settings; segmentBytes?: number; partitions?: number } = {},
+): void {
+  test(name, async () => {
+    const world = new World(1)
+    await world.run(async () => {
+      const t = new Tiered(world, broker)
+      await t.site.startAll()
+      await t.site.createTopic(partitions, {
+        "remote.storage.enable": "true",
+        "internal.segment.bytes": String(segmentBytes),
+        "local.retention.ms": "1000",
+      })
+      await story(t)
+      assert.deepEqual(t.site.fatal, [])
+    })
+  })
+}
+
+tiered(
+  "consumers of a segment with several chunks share one download of each, and a seek needs two requests",
+  async (t) => {
+    await t.write(40, 500_000)
+    await t.allRemote()
+    Object.assign(t.bucket.faults, { latencyMs: 50, latencyJitterMs: 0 })
+    const [before, beganMs] = [t.bucket.counts.getBytes, t.world.nowMs]
+    assert.ok((await t.fetch([3]))[0]!.records!.length > 0)
+    assert.ok(t.world.nowMs - beganMs < 3 * 50)
+    await Promise.all([t.expectAllRecords(), t.expectAllRecords(), t.expectAllRecords()])
+    assert.ok(t.bucket.counts.getBytes - before < 1.1 * 40 * 500_000)
+  },
+  { segmentBytes: 30_000_000 },
+)
+
+tiered(
+  "one fetch reads all its remote partitions at the same time",
+  async (t) => {
+    const indexes = [0, 1, 2, 3, 4, 5]
+    for (const index of indexes) await t.write(3, 100, index)
+    for (const index of indexes) await t.allRemote(index)
+    t.bucket.faults.latencyMs = 150
+    const answers = await t.fetch(indexes.map(() => 0))
+    assert.ok(answers.every(({ records }) => records!.length > 0))
+  },
+  { partitions: 6 },
+)
+
+tiered(
+  "the quotas limit uploads and reads by bytes",
+  async (t) => {
+    let beganMs = t.world.nowMs
+    await t.write(30, 10_000)
+    await t.allRemote()
+    assert.ok(t.world.nowMs - beganMs > 11_000)
+    beganMs = t.world.nowMs
+    await t.expectAllRecords()
+    assert.ok(t.world.nowMs - beganMs > 4000)
+  },
+  {
+    segmentBytes: 35_000,
+    broker: {
+      "remote.log.manager.copy.max.bytes.per.second": "20000",
+      "remote.log.manager.fetch.max.bytes.per.second": "50000",
+    },
+  },
+)
+
+tiered("a changed or missing object is reported by name, and is read again when it is restored", async (t) => {
+  await t.write(20, 100)
+  await t.allRemote()
+  const [[key, bytes], [, other]] = [...t.bucket.objects] as [[string, Buffer], [string, Buffer]]
+  const flipped = Buffer.from(bytes)
+  flipped[7]! ^= 1
+  for (const wrong of [undefined, other, bytes.subarray(0, 100), flipped]) {
+    if (wrong === undefined) t.bucket.objects.delete(key)
+    else t.bucket.objects.set(key, wrong)
+    assert.equal((await t.fetch([0]))[0]!.errorCode, Errors.UNKNOWN_SERVER_ERROR)
+    assert.ok((await t.describe()).problem?.includes(key))
+  }
+  t.bucket.objects.set(key, bytes)
+  await t.expectAllRecords()
+  assert.equal((await t.describe()).problem, null)
+})
+
+tiered("a damaged local segment is not copied and not removed", async (t) => {
+  t.bucket.faults.refuseWrites = "full"
+  await t.write(20, 100)
+  const file = await t.disk.open(`/data/${topic}-0/${"0".repeat(20)}.log`)
+  await file.write([Buffer.from("x")], 100)
+  await file.close()
+  t.bucket.faults.refuseWrites = undefined
+  await t.site.until("the damage is reported", async () => /\.log is damaged/.test((await t.describe()).problem ?? ""))
+  await t.world.sleep(5000)
+  assert.deepEqual([t.bucket.objects.size, (await t.describe()).localStartOffset], [0, 0])
+})
+
+tiered("an upload whose response was lost is not repeated", async (t) => {
+  t.bucket.faults.lostAnswerChance = 1
+  await t.write(1, 100)
+  await t.site.until("the object exists", () => t.bucket.objects.size === 1)
+  await t.world.sleep(100)
+  t.bucket.faults.lostAnswerChance = 0
+  await t.allRemote()
+  assert.equal(t.bucket.counts.puts, 1)
+})
+
+tiered("objects that the metadata has lost are found again", async (t) => {
+  await t.write(20, 100)
+  await t.allRemote()
+  const path = "/data/__remote_log_metadata-0"
+  await t.restart(async () => {
+    for (const name of await t.disk.list(path))
+      if (name !== "partition.metadata") await t.disk.unlink(`${path}/${name}`)
+    for (const name of ["recovery-point", "replication"]) await t.disk.unlink(`/data/${name}-offset-checkpoint`)
+  })
+  await t.expectAllRecords()
+  assert.ok(t.world.logLines.some(({ message }) => message.includes("that the metadata lacked")))
+})
+
+tiered("a log without its epoch file, as in a backup, keeps its remote records", async (t) => {
+  await t.write(10, 100)
+  await t.restart()
+  await t.write(10, 100)
+  await t.allRemote()
+  await t.restart(() => t.disk.unlink(`/data/${topic}-0/leader-epoch-checkpoint`))
+  await t.expectAllRecords()
+  assert.match((await t.disk.readFile(`/data/${topic}-0/leader-epoch-checkpoint`, 1000)).toString(), /^0\n2\n/)
+})
+
+tiered(
+  "a replica that moves to another directory keeps its remote records",
+  async (t) => {
+    await t.write(20, 100)
+    await t.allRemote()
+    await t.write(2, 100)
+    const path = (await t.disk.stat(`/data/${topic}-0`)) === undefined ? "/data" : "/other"
+    await t.site.ask(1, alterReplicaLogDirs, { dirs: [{ path, topics: [{ name: topic, partitions: [0] }] }] })
+    await t.site.until("it has moved", () => t.disk.stat(`${path}/${topic}-0`))
+    await t.restart()
+    await t.expectAllRecords()
+  },
+  { broker: { "log.dirs": "/data,/other" } },
+)
+
+tiered("the metadata refuses former leaders and stale changes, and its log is replaced by a snapshot", async (t) => {
+  await t.write(20, 100)
+  await t.allRemote()
+  await t.restart()
+  const { leaderEpoch } = t.site.partition(0)
+  const sync = async (epoch: number, changes: { fromState: number; segment: typeof junk }[]) => {
+    const partitions = [{ topicId: t.site.topicId, partition: 0, leaderEpoch: epoch, knownVersion: -1, changes }]
+    return (await t.site.ask(1, syncRemoteSegments, { brokerId: 1, partitions }))!.partitions[0]!
+  }
+  const { segments } = await sync(-1, [])
+  const junk = { ...segments[0]!, ...noTrailer }
+  assert.equal(
+    (await sync(leaderEpoch - 1, [{ fromState: 1, segment: { ...junk, state: 2 } }])).errorCode,
+    Errors.FENCED_LEADER_EPOCH,
+  )
+  assert.deepEqual((await sync(leaderEpoch, [{ fromState: 0, segment: { ...junk, state: 2 } }])).segments, segments)
+
+  const failed = Array.from({ length: 3400 }, () => ({ ...junk, segmentId: t.site.machines.get(1)!.env.random.uuid() }))
+  await sync(
+    leaderEpoch,
+    failed.flatMap((each) => [{ fromState: -1, segment: { ...each, state: 0 } }]),
+  )
+  await sync(
+    leaderEpoch,
+    failed.flatMap((each) => [{ fromState: 0, segment: { ...each, state: 2 } }]),
+  )
+  const topics = [{ name: "__remote_log_metadata", partitions: [0] }]
+  await t.site.until("the log is short", async () => {
+    const { logStartOffset, highWatermark } = (await t.site.ask(1, describeRemoteLogs, { topics }))!.topics[0]!
+      .partitions[0]!
+    return logStartOffset > 10_000 && highWatermark - logStartOffset < 4000
+  })
+  await t.restart()
+  assert.deepEqual((await sync(-1, [])).segments, segments)
+})
+
+tiered("the topic of the metadata cannot be deleted while it is needed", async (t) => {
+  await t.write(1, 100)
+  await t.allRemote()
+  const topics = [{ name: "__remote_log_metadata", topicId: "AAAAAAAAAAAAAAAAAAAAAA" }]
+  const answer = await t.site.ask(1, deleteTopics, { topics, topicNames: [], timeoutMs: 1000 })
+  assert.equal(answer!.responses[0]!.errorCode, Errors.INVALID_REQUEST)
+})
+
+test("a partition has the same metadata partition as in Apache Kafka", () => {
+  const found = [0, 1, 2, 77].map((partition) =>
+    metadataPartitionOf({ topicId: "q1Sh-9_ISia_zwGINzRvyQ", partition }, 50),
+  )
+  assert.deepEqual(found, [42, 33, 19, 2])
+})

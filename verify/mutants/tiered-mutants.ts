@@ -1,0 +1,135 @@
+/**
+ * Deliberate faults in tiered storage, which the tiered workload must find. Most have occurred in other systems.
+ *
+ * `mutants.ts` describes how faults are applied.
+ */
+import type { Mutant, MutantEdit } from "./mutants.js"
+
+const edit = (file: string, find: string, replace: string): MutantEdit => ({
+  file: file.includes("/") ? `${file}.js` : `replication/tiered/${file}.js`,
+  find,
+  replace,
+})
+
+/** `story`: words in the options of the seeds that can show the fault. */
+const mutant = (name: string, story: string, ...edits: MutantEdit[]): Mutant => ({
+  name: `tiered: ${name}`,
+  edits,
+  workload: "tiered",
+  story,
+})
+
+const transactions = '"hasTransactions":true'
+const storeFaults = '"hasStoreFaults":true'
+const cleanup = "coordinator/tiered/object-cleanup"
+
+export const tieredMutants: readonly Mutant[] = [
+  mutant(
+    "counts records twice that are local and remote (KAFKA-20732)",
+    "retention-by-size",
+    edit("tiered-retention", "log.local.sizeFrom(remoteEnd)", "log.local.sizeFrom(0)"),
+    edit("tiered-retention", ".filter(({ from }) => from < localStartOffset)", ""),
+  ),
+  mutant(
+    "uses segments of another lineage (KAFKA-15241)",
+    "unclean-election",
+    edit("lineage", "if (own > 0 && entries", "if (false && entries"),
+  ),
+  mutant(
+    "deletes objects above the log start (KAFKA-15352)",
+    "retention-by-size",
+    edit("tiered-retention", "endOffset <= offset)", "endOffset <= offset + 12)"),
+  ),
+  mutant(
+    "takes an unknown list for an empty one (KAFKA-16105)",
+    "plain",
+    edit("tiered-retention", "Math.min(deletedBelow, log.localStartOffset)", "log.localStartOffset"),
+    edit("tiering", "await lists.sync(replica);", "skipDeleted(replica); await lists.sync(replica);"),
+  ),
+  mutant(
+    "keeps what is not copied beyond the total retention (KAFKA-19952)",
+    "refusing-store",
+    edit(
+      "storage/segment-deletion",
+      "retentionBytes: config.retentionBytes",
+      "retentionBytes: config.remoteStorage ? -1 : config.retentionBytes",
+    ),
+  ),
+  mutant(
+    "stops copying after an error",
+    storeFaults,
+    edit("segment-copier", "this.#pauseMs = Math.min(", "this.#isStopped = true; this.#pauseMs = Math.min("),
+  ),
+  mutant(
+    "downloads again after a fetch has timed out",
+    "slow-store",
+    edit("storage/tiered/object-reader", "const known = this.#trailers.get(key);", "const known = undefined;"),
+  ),
+  mutant(
+    "forgets interrupted uploads",
+    storeFaults,
+    edit("segment-copier", "await this.#settleInterrupted(replica, leaderEpoch);", ""),
+  ),
+  mutant(
+    "finishes an interrupted upload without its object",
+    storeFaults,
+    edit("segment-copier", "trailer === undefined ? segmentStates.deleting", "false ? segmentStates.deleting"),
+  ),
+  mutant(
+    "deletes an object before a late write arrives",
+    storeFaults,
+    edit(cleanup, "env.clock.monotonicMs() - sinceMs >= deleteDelayMs", "true"),
+  ),
+  mutant(
+    "tries only once to delete the objects of a topic",
+    '"deletesTopic":true',
+    edit(cleanup, "found === 0 && sweep.emptySinceMs !== undefined", "true"),
+  ),
+  mutant(
+    "leaves the parts of unfinished uploads",
+    storeFaults,
+    edit(cleanup, "await store.abortUploads(key);", "void 0;"),
+  ),
+  mutant(
+    "removes a local segment without checking its object",
+    "damaged-objects",
+    edit("tiered-retention", "reader.verify(context.objectOf(replica, segment))", "Promise.resolve()"),
+  ),
+  mutant(
+    "returns downloaded bytes without their checksums",
+    storeFaults,
+    edit("storage/tiered/object-reader", "if (index.matches(range, bytes))", "if (true)"),
+  ),
+  mutant(
+    "says that an unreadable offset is out of range",
+    storeFaults,
+    edit("remote-reads", "failedRead(Errors.UNKNOWN_SERVER_ERROR)", "failedRead(Errors.OFFSET_OUT_OF_RANGE)"),
+  ),
+  mutant(
+    "looks for aborted transactions only in the segment that is read",
+    transactions,
+    edit("remote-reads", "offset = piece.to;", "return found;"),
+    edit("remote-reads", "if (known?.segment.hasAborted === false) {", "if (false) {"),
+  ),
+  mutant(
+    "starts a new replica without the state of the producers",
+    "new-disk",
+    edit("storage/log-truncation", "await writeSnapshot(disk, common.path, offset, producers);", ""),
+    edit("storage/log-truncation", "this.#reloadProducers([offset])", "this.#reloadProducers([])"),
+  ),
+  mutant(
+    "starts the log at its first file after a restart",
+    "plain",
+    edit("storage/open-log", "isTiered ? this.options.logStartOffset : start", "start"),
+  ),
+  mutant(
+    "starts the log where a truncation in remote records ends",
+    "unclean-election",
+    edit("storage/log-truncation", "this.#empty(Math.min(offset, logStartOffset))", "this.#empty(offset)"),
+  ),
+  mutant(
+    "searches by time only on the disk",
+    "plain",
+    edit("remote-reads", "for (let offset = log.logStartOffset;", "for (let offset = log.localStartOffset;"),
+  ),
+]
