@@ -4,6 +4,7 @@ import { test } from "node:test"
 import { batchesIn, recordsOf } from "../../protocol/record-batch.js"
 import { inLogWorld, records, startMs } from "../fixtures/log-world.js"
 import { compactedWorld, deleteRetentionMs, KeyedLog } from "./fixtures/keyed-log.js"
+import { defaultCleanerSettings } from "./log-cleaner.js"
 
 for (let seed = 0; seed < 25; seed++)
   test(`the newest record of every key survives compactions and restarts, seed ${seed}`, () =>
@@ -148,6 +149,8 @@ test("a truncation during a run ends the run, and the next one compacts the new 
   inLogWorld(async (t) => {
     const log = new KeyedLog(t, t.world.random.fork("records"))
     await log.appendMany(100)
+    // The first plan stores the checkpoints, which would delay the run.
+    await t.log.compaction.plan(startMs)
     const running = t.manager.cleaner.run()
     await t.world.sleep(1)
     await t.log.truncateTo(100)
@@ -159,6 +162,23 @@ test("a truncation during a run ends the run, and the next one compacts the new 
     await log.checkCompacted()
     await log.check()
   }, compactedWorld))
+
+test("a log keeps its records if a start opens it without its policy during its first compaction", () => {
+  const config = { ...compactedWorld.config }
+  return inLogWorld(
+    async (t) => {
+      const log = new KeyedLog(t, t.world.random.fork("records"), 3)
+      await log.appendMany(40)
+      // The cleaner stores the checkpoints only after the run.
+      const { logEndOffset, compaction } = t.log
+      await compaction.run(await compaction.plan(startMs), defaultCleanerSettings)
+      Object.assign(config, { cleanupPolicy: { compact: false, delete: true } })
+      await t.crash("kill")
+      assert.equal(t.log.logEndOffset, logEndOffset)
+    },
+    { ...compactedWorld, config },
+  )
+})
 
 test("no offset above a truncation counts as compacted, whenever the truncation comes", async () => {
   let isBehind = false

@@ -68,6 +68,7 @@ export interface CompactedParts {
 type Aborted = readonly AbortedTransaction[]
 
 export class LogCompaction {
+  #areGapsStored = false
   #isStopped = false
   /** Number of truncations before the last plan. After another one, the plan is useless. */
   #truncations = 0
@@ -88,6 +89,11 @@ export class LogCompaction {
   async #plan(nowMs: number): Promise<CleaningPlan> {
     const { common, deletion } = this.parts
     this.#truncations = common.truncations
+    // A start may open the log before it knows the topic's policy, and would take a gap for an incomplete write.
+    if (!this.#areGapsStored && common.firstDirtyOffset === 0 && common.segments.length > 1) {
+      await common.home.checkpoint()
+      this.#areGapsStored = true
+    }
     await deletion.sizeBytes()
     const { config, logStartOffset, logEndOffset } = common
     const firstDirtyOffset = firstDirtyOffsetOf(common.firstDirtyOffset, logStartOffset, logEndOffset)

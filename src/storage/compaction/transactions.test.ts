@@ -149,8 +149,10 @@ test("aborted records below the log start offset stay aborted if a power cut low
     for (let steps = 0; steps < 60; steps++) transactions.step()
     transactions.endAll()
     await transactions.settle()
-    assert.ok(t.log.maybeIncrementLogStartOffset(2))
     const { compaction } = t.log
+    // The first plan stores the checkpoints.
+    await compaction.plan(startMs)
+    assert.ok(t.log.maybeIncrementLogStartOffset(2))
     await compaction.run(await compaction.plan(startMs), defaultCleanerSettings)
     await t.crash("power")
     t.log.updateHighWatermark(t.log.logEndOffset)
