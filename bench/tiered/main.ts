@@ -13,6 +13,7 @@ import { machineLine } from "../machine.js"
 import { writeSection } from "../page.js"
 import { median } from "../statistics.js"
 import { rangeBytes, rangesInFlight } from "./loads.js"
+import { manySegmentsText } from "./many-segments.js"
 import { type FigureName, type Figures, measure, segmentBytes, steadyMbPerSecond } from "./measure.js"
 
 const delayMs = 20
@@ -77,6 +78,8 @@ ${table(direct)}
 Behind a proxy that delays each request by ${delayMs} ms, as S3 does:
 
 ${table(delayed)}
+
+${options.quick ? "" : await manySegmentsText(folder, runs)}
 `
   process.stdout.write(section)
   if (!options["no-write"] && !options.quick) writeSection(repository, "Tiered storage", section)

@@ -37,7 +37,7 @@ export interface LogConfig {
   readonly retentionMs: number
   /** Per partition; -1: no limit. `retention.bytes` */
   readonly retentionBytes: number
-  /** `remote.storage.enable`. It has an effect only on a broker with tiered storage. */
+  /** `remote.storage.enable`. It has an effect only on a broker with tiered storage, and is false with `compact`. */
   readonly remoteStorage: boolean
   /** `remote.log.copy.disable` */
   readonly remoteCopyDisabled: boolean
@@ -156,7 +156,7 @@ export function logConfigOf(layers: BrokerLayers, overrides: ConfigValues): LogC
     indexIntervalBytes: number("index.interval.bytes"),
     retentionMs: Math.max(number("retention.ms"), -1),
     retentionBytes: number("retention.bytes"),
-    remoteStorage: flag("remote.storage.enable"),
+    remoteStorage: flag("remote.storage.enable") && !policies.includes("compact"),
     remoteCopyDisabled: flag("remote.log.copy.disable"),
     localRetentionMs: localLimit(number("local.retention.ms"), number("retention.ms")),
     localRetentionBytes: localLimit(number("local.retention.bytes"), number("retention.bytes")),

@@ -124,7 +124,7 @@ export function loadServerConfig(input: {
 
   const config = new Values(values)
   errors.push(...groupLimitErrors(config), ...timingErrors(config))
-  if (errors.length === 0) resolveTieredStorage(config, errors)
+  if (errors.length === 0) resolveTieredStorage(config, errors, warnings)
   const nodeId = resolveNodeId(values, config, errors)
   const roles = config.list("process.roles")
   const listeners = resolveListeners(

@@ -57,13 +57,27 @@ test("a directory needs one setting, and a bucket alone enables nothing", () => 
   assert.equal(tieredStorageOf(load("~s3.bucket.name=b1\nremote.log.storage.system.enable=false").config!), undefined)
 })
 
-test("settings that cannot work stop the start, and the message names them", () => {
+test("a file without a store that Ottla supports starts without tiered storage, and a warning says why", () => {
   for (const [lines, message] of [
     ["", /no store; set .*bucket.name to a bucket, or .*root to a directory/],
     ["~backend.class=S3Storage\n~root=/tier", /no store; set \S+bucket.name to a bucket$/],
     ["~backend.class=io.aiven.kafka.tieredstorage.storage.gcs.GcsStorage", /GcsStorage is not available/],
-    ["~root=/tier\n~s3.bucket.name=events", /are both set/],
     ["~root=/tier\nrsm.config.encryption.enabled=true", /does not encrypt/],
+  ] as const) {
+    const { config, warnings } = load(lines)
+    assert.equal(tieredStorageOf(config!), undefined)
+    assert.match(warnings.find((each) => each.startsWith("tiered storage is off"))!, message)
+  }
+})
+
+test("a topic that inherits compaction is not tiered", () => {
+  const layers = layersOf(new Map([["log.cleanup.policy", "compact"]]))
+  assert.equal(logConfigOf(layers, new Map([["remote.storage.enable", "true"]])).remoteStorage, false)
+})
+
+test("settings that cannot work stop the start, and the message names them", () => {
+  for (const [lines, message] of [
+    ["~root=/tier\n~s3.bucket.name=events", /are both set/],
     ["~root=/tier\nrsm.config.key.prefix=a/../b", /key.prefix/],
     ["~root=/tier\nrsm.config.key.prefix=/a", /key.prefix/],
     ["~root=/tier\nrsm.config.fetch.chunk.cache.size=-1", /needs a limit/],

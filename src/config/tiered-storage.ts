@@ -29,15 +29,23 @@ const metadataTopic = "rlmm.config.remote.log.metadata.topic."
 
 /** Undefined: tiered storage is disabled, or the node is not a broker. */
 export const tieredStorageOf = (config: ServerConfig): TieredStorageConfig | undefined =>
-  resolveTieredStorage(config, [])
+  resolveTieredStorage(config, [], [])
 
-export function resolveTieredStorage(config: Settings, errors: string[]): TieredStorageConfig | undefined {
+/** A file that names no store that Ottla supports gives a warning, because it may be the file of Apache Kafka. */
+export function resolveTieredStorage(
+  config: Settings,
+  errors: string[],
+  warnings: string[],
+): TieredStorageConfig | undefined {
   if (!config.bool("remote.log.storage.system.enable") || !config.list("process.roles").includes("broker"))
     return undefined
-  if (config.bool("rsm.config.encryption.enabled"))
-    errors.push(
-      "rsm.config.encryption.enabled: Ottla does not encrypt objects itself; enable the encryption of the bucket, and remove this setting",
-    )
+  const store = config.bool("rsm.config.encryption.enabled")
+    ? "rsm.config.encryption.enabled: Ottla does not encrypt objects itself; enable the encryption of the bucket, and remove this setting"
+    : resolveStore(config, errors)
+  if (typeof store === "string") {
+    warnings.push(`tiered storage is off: ${store}`)
+    return undefined
+  }
   const keyPrefix = config.string("rsm.config.key.prefix") ?? ""
   if (!/^[\w./=+@-]{0,512}$/.test(keyPrefix) || /(^|\/)[./]/.test(keyPrefix))
     errors.push(
@@ -45,7 +53,6 @@ export function resolveTieredStorage(config: Settings, errors: string[]): Tiered
     )
   if (config.long("rsm.config.fetch.chunk.cache.size") < 1)
     errors.push("rsm.config.fetch.chunk.cache.size: the cache needs a limit; set a number of bytes, such as 1073741824")
-  const store = resolveStore(config, errors)
   return (
     store && {
       store,
@@ -63,15 +70,14 @@ export function resolveTieredStorage(config: Settings, errors: string[]): Tiered
   )
 }
 
-function resolveStore(config: Settings, errors: string[]): ObjectStoreSettings | undefined {
+/** A text: why there is no store. */
+function resolveStore(config: Settings, errors: string[]): ObjectStoreSettings | string | undefined {
   const text = (name: string): string | undefined => config.string(storage + name) || undefined
   const [bucket, path] = [text("s3.bucket.name"), text("root")]
   const backend = text("backend.class")?.split(".").at(-1)
   if (backend !== undefined && backend !== "S3Storage" && backend !== "FileSystemStorage")
-    errors.push(
-      `${storage}backend.class: ${backend} is not available; use S3Storage for S3 and compatible services, or FileSystemStorage for a directory`,
-    )
-  else if (backend === undefined && bucket !== undefined && path !== undefined)
+    return `${storage}backend.class: ${backend} is not available; use S3Storage for S3 and compatible services, or FileSystemStorage for a directory`
+  if (backend === undefined && bucket !== undefined && path !== undefined)
     errors.push(`${storage}s3.bucket.name and ${storage}root are both set; remove one of them`)
   else if (bucket !== undefined && backend !== "FileSystemStorage") return resolveS3(config, bucket, errors)
   else if (path !== undefined && backend !== "S3Storage") return { kind: "directory", path }
@@ -80,7 +86,7 @@ function resolveStore(config: Settings, errors: string[]): ObjectStoreSettings |
       ...(backend === "FileSystemStorage" ? [] : [`${storage}s3.bucket.name to a bucket`]),
       ...(backend === "S3Storage" ? [] : [`${storage}root to a directory`]),
     ]
-    errors.push(`remote.log.storage.system.enable is true, but there is no store; set ${remedies.join(", or ")}`)
+    return `remote.log.storage.system.enable is true, but there is no store; set ${remedies.join(", or ")}`
   }
   return undefined
 }

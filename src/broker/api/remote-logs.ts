@@ -68,7 +68,11 @@ async function describe({ tiered }: Services, partition: Partition) {
       copyLagSegments: 0,
       copyLagBytes: 0,
     }
-  if (tiered === undefined) return { ...local, problem: "the broker lacks remote.log.storage.system.enable=true" }
+  if (tiered === undefined)
+    return {
+      ...local,
+      problem: "the broker has no tiered storage: it needs remote.log.storage.system.enable=true and a store",
+    }
   const replica = tiered.tiering.replicaOf(partition)
   const usage = await tiered.tiering.usage(replica)
   return { ...local, ...usage, problem: [...new Set(replica.problems.values())].join("; ") || null }
