@@ -73,7 +73,7 @@ export const tieredMutants: readonly Mutant[] = [
   mutant(
     "finishes an interrupted upload without its object",
     storeFaults,
-    edit("segment-copier", "trailer === undefined ? segmentStates.deleting", "false ? segmentStates.deleting"),
+    edit("segment-copier", "trailer === void 0 ? segmentStates.deleting", "false ? segmentStates.deleting"),
   ),
   mutant(
     "deletes an object before a late write arrives",
@@ -83,7 +83,7 @@ export const tieredMutants: readonly Mutant[] = [
   mutant(
     "tries only once to delete the objects of a topic",
     '"deletesTopic":true',
-    edit(cleanup, "found === 0 && sweep.emptySinceMs !== undefined", "true"),
+    edit(cleanup, "found === 0 && sweep.emptySinceMs !== void 0", "true"),
   ),
   mutant(
     "leaves the parts of unfinished uploads",

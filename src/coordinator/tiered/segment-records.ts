@@ -36,7 +36,7 @@ export interface SegmentRecord {
   readonly offset?: number
 }
 
-/** The partition of the topic that has the records of a partition. Source: Kafka's RemoteLogMetadataTopicPartitioner. */
+/** Where the records about a partition are in the topic. Source: Kafka's RemoteLogMetadataTopicPartitioner. */
 export function metadataPartitionOf({ topicId, partition }: RemotePartition, count: number): number {
   const id = Buffer.from(topicId, "base64url")
   const longHash = (at: number) => id.readInt32BE(at) ^ id.readInt32BE(at + 4)

@@ -1,4 +1,7 @@
-/** DescribeRemoteLogs: returns which records of partitions are on the leader's disk and in the object store. Only Ottla has it. */
+/**
+ * DescribeRemoteLogs: returns which records of partitions are on the leader's disk and in the object store. Only Ottla
+ * has it.
+ */
 import { array, bool, int16, int32, int64, string } from "../field.js"
 import { api } from "../message.js"
 

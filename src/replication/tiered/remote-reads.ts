@@ -115,7 +115,7 @@ export class RemoteReads {
     }
   }
 
-  /** The first record of the whole log with at least this timestamp. Errors: OFFSET_NOT_AVAILABLE, UNKNOWN_SERVER_ERROR. */
+  /** Like that of the log, with the remote records. Errors: OFFSET_NOT_AVAILABLE, UNKNOWN_SERVER_ERROR. */
   async offsetForTimestamp(
     replica: TieredReplica,
     timestamp: number,

@@ -13,7 +13,7 @@ import type { TieredReplica } from "./tiered-replica.js"
 
 /** Partitions that are copied at the same time. The store limits the memory. */
 const copiesMax = 10
-/** Pauses of all uploads after the store has failed. Kafka's `remote.log.manager.task.retry.backoff.ms` and its maximum. */
+/** Pauses of all uploads after the store has failed. They are Kafka's defaults. */
 const firstPauseMs = 500
 const pauseMsMax = 30_000
 /** A quota that has changed takes effect after this time. */

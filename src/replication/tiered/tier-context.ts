@@ -1,4 +1,4 @@
-/** What the parts of tiered storage on one broker share: the object store, the metadata, settings, counts and reports. */
+/** What the parts of tiered storage on one broker share: store, metadata, settings, counts and reports. */
 import type { Offset, Uuid } from "../../base/ids.js"
 import { DiskError, type Env } from "../../env/env.js"
 import { type ObjectStore, ObjectStoreError } from "../../env/objects.js"

@@ -139,8 +139,8 @@ export class LocalSegments {
   }
 
   /**
-   * The state with which another log can continue at the start of the segment that has `atLeast`, or at the local start.
-   * Undefined: this log has no records before that.
+   * The state with which another log can continue at the start of the segment that has `atLeast`, or at the local
+   * start. Undefined: this log has no records before that.
    */
   startState(atLeast = 0): Promise<LocalStartState | undefined> {
     const common = this.#common

@@ -1,7 +1,7 @@
 /**
  * Reads batches, aborted transactions and timestamps from the objects of segments. One serves a whole broker.
  *
- * After a seek it downloads only the first blocks, so that they arrive soon. Then it loads whole chunks into the cache,
+ * After a seek it downloads only the first block, so that it arrives soon. Then it loads whole chunks into the cache,
  * ahead of the reader. All methods reject with ObjectStoreError, DamagedObjectError or a DiskError of the cache.
  */
 import type { Offset } from "../../base/ids.js"
@@ -13,7 +13,7 @@ import { nothing } from "../log-common.js"
 import type { ReadResult } from "../log-contract.js"
 import { once } from "../log-reader.js"
 import { firstRecordAtLeast, isWithoutRecords, type TimestampedOffset } from "../timestamp-search.js"
-import { type BlockIndex, type BlockRange, chunkBytesMax } from "./block-index.js"
+import { type BlockIndex, type BlockRange, blockBytesMax, chunkBytesMax } from "./block-index.js"
 import type { CachedChunk, ChunkCache } from "./chunk-cache.js"
 import { decodeFooter, decodeTrailer, footerBytes, type Trailer } from "./object-trailer.js"
 import { DamagedObjectError, type RemoteObject, type RemoteSegment, segmentStates } from "./remote-segment.js"
@@ -35,8 +35,8 @@ const smallDownloadsMax = 16
 /** More than the partitions that the consumers of a broker read at once. */
 export const waitingDownloadsMax = 10_000
 const chunksAhead = 3
-/** Size of the first download after a seek. */
-const firstReadBytes = 256 * 1024
+/** A chunk up to this size is downloaded at once also after a seek. */
+const smallChunkBytes = 256 * 1024
 /** Largest download without the cache, unless one batch is larger. */
 const uncachedReadBytesMax = 1024 * 1024
 /** The trailer of a segment of 1 GiB has about 400 KiB. */
@@ -134,13 +134,13 @@ export class ObjectReader {
     const key = chunkKey(object, range)
     const isCached = this.cache.has(key)
     this.counts[isCached ? "cacheHits" : "cacheMisses"]++
-    const isSmall = index.size(range) <= firstReadBytes
+    const isSmall = index.size(range) <= smallChunkBytes
     if (isSmall) this.#load(object, index, range)
     if (isCached || isSmall) void this.#readAhead(object, index, number + 1, following)
     const chunk = this.cache.use(key)
     const cached = chunk && (await this.#fromCache(chunk, index, range, fitting(wanted.maxBytes), wanted))
     if (cached !== undefined) return cached === "none" ? undefined : cached
-    const bytesMax = this.cache.makeRoom(index.size(range)) ? firstReadBytes : uncachedReadBytesMax
+    const bytesMax = this.cache.makeRoom(index.size(range)) ? blockBytesMax : uncachedReadBytesMax
     const blocks = atLeastOne(fitting(Math.min(wanted.maxBytes, bytesMax)))
     const bytes = await this.#blocks(object, index, blocks)
     // Not earlier, because the first records would have to share the network with it.
@@ -185,7 +185,7 @@ export class ObjectReader {
     if (this.cache.has(key) || !this.cache.makeRoom(bytes)) return
     this.cache.add(key, bytes, (store) =>
       this.#chunkSlots.run(async () => {
-        const isPooled = bytes > firstReadBytes && bytes <= chunkBytesMax
+        const isPooled = bytes > smallChunkBytes && bytes <= chunkBytesMax
         const buffer = (isPooled && this.#buffers.pop()) || Buffer.allocUnsafeSlow(isPooled ? chunkBytesMax : bytes)
         try {
           await this.#get(object.key, index.position(range.from), buffer.subarray(0, bytes))

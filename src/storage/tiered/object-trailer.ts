@@ -5,7 +5,6 @@
  * leader epochs and footer. The metadata has the checksum of the trailer, and the trailer has those of all other bytes.
  */
 import { crc32c } from "../../base/crc32c.js"
-import type { Uuid } from "../../base/ids.js"
 import { Reader } from "../../base/reader.js"
 import { Writer } from "../../base/writer.js"
 import type { FileRegion } from "../../env/env.js"
