@@ -72,6 +72,8 @@ export interface PartitionMirror {
   readonly gapEndOffset: Offset
   /** A wall time at which the partition had all records of the source. Stored only for compacted topics. -1: none. */
   readonly caughtUpAtMs: number
+  /** The fail-back has removed the records from this offset on. -1: none. */
+  readonly removedFromOffset: Offset
   /** Why the partition is FAILED. */
   readonly failure: string | null
   /** Which records are missing or were removed. */
@@ -118,6 +120,7 @@ export const newPartitionMirror: PartitionMirror = {
   lastMirrored: null,
   gapEndOffset: -1,
   caughtUpAtMs: -1,
+  removedFromOffset: -1,
   failure: null,
   remark: null,
 }

@@ -19,8 +19,6 @@ export interface Translated extends NewOffset {
 const hasMembers = ({ state }: ListedGroup): boolean => !["", "empty", "dead"].includes(state.toLowerCase())
 
 async function groupsOf(side: Side): Promise<ListedGroup[]> {
-  // The list needs an answer from each known broker. New metadata leaves out those that are down.
-  await side.refreshed()
   const groups = await side.admin.listGroups()
   return groups.filter(
     ({ type, protocolType }) => type !== "share" && ["", "consumer", "streams"].includes(protocolType),

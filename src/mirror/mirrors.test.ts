@@ -127,3 +127,13 @@ test("a take-over waits for MirrorMaker 2, continues at its offsets, and reports
     await b.reports("a", "MIRRORING", /from offset 3 of the source on may be in the destination twice/)
     await b.eventually(async () => assert.deepEqual(await b.unread("g", "t"), ["2", "3", "4", "4", "5"]))
   }))
+
+test("a take-over into a topic that MirrorMaker 2 has not filled copies all records", () =>
+  withTwoClusters(async (a, b) => {
+    await Promise.all([a.create("t"), b.create("mm2-offsets.a.internal")])
+    await a.send("t", ["1", "2", "3"])
+    const key = JSON.stringify(["MirrorSourceConnector", { cluster: "a", partition: 0, topic: "t" }])
+    await b.producer.send({ topic: "mm2-offsets.a.internal", key, value: '{"offset":1}' })
+    await b.mirror("a", a, { "mirror.takeover": "now" })
+    await b.has("t", ["1", "2", "3"])
+  }))

@@ -47,13 +47,6 @@ export class Side {
     return this.#lookup.cluster
   }
 
-  /** Resolves when the metadata has been requested again. */
-  refreshed(): Promise<void> {
-    if (this.#lifetime.isOver) return Promise.resolve()
-    this.cluster.refresh()
-    return new Promise((resolve) => this.cluster.onRefreshed(resolve))
-  }
-
   async exists(topic: string): Promise<boolean> {
     const [found] = await this.admin.describeTopics([topic])
     if (found!.error !== undefined && !isNotFound(found!.error)) throw found!.error

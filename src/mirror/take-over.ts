@@ -17,7 +17,6 @@ const syncsPerPartitionMax = 10_000
 
 /** Whether a worker of MirrorMaker 2 is a member of its group. */
 export async function isMirrorMakerRunning({ destination, settings }: Link): Promise<boolean> {
-  await destination.refreshed()
   const group = (await destination.admin.listGroups()).find(({ groupId }) => groupId === settings.takeOver.group)
   return group !== undefined && !["empty", "dead"].includes(group.state.toLowerCase())
 }
@@ -80,11 +79,11 @@ export class TakeOver {
     this.#syncs.set(nameOf(sync), runs)
   }
 
-  /** Undefined: MirrorMaker 2 has stored nothing about the partition. */
+  /** Undefined: MirrorMaker 2 has stored nothing about the partition, or has copied it into another topic. */
   async place(pair: Pair): Promise<Placement | undefined> {
     const { source, destination } = pair
     const [offset, syncs] = [this.#offsets.get(nameOf(source)), this.#syncs.get(nameOf(source))]
-    if (offset === undefined && syncs === undefined) return undefined
+    if ((offset === undefined && syncs === undefined) || destination.end === 0) return undefined
     const next = offset === undefined ? source.start : offset + 1
     const last = await lastRecord(this.link.destination, destination)
     const isClean = last === undefined || next <= source.start || (await hasAt(this.link, pair, next - 1, last))

@@ -11,6 +11,7 @@ import { MarkerSender } from "../coordinator/transaction/marker-sender.js"
 import { TransactionCoordinator, transactionStateTopic } from "../coordinator/transaction/transaction-coordinator.js"
 import { groupRules } from "../coordinator/group/rules.js"
 import { remoteLogMetadataTopic } from "../coordinator/tiered/segment-records.js"
+import { hasOwnRetention } from "../client/admin/mirror-rules.js"
 import { tieredStorageOf } from "../config/tiered-storage.js"
 import type { ServerConfig } from "../config/server-config.js"
 import type { Endpoint, MetadataImage } from "../metadata/image.js"
@@ -176,6 +177,8 @@ export class BrokerRole {
       logs,
       replicas: this.replicas,
       connect: options.connectSource,
+      hasOwnRetention,
+      tiering: () => this.#tiered?.tiering,
       report: (partitions) => this.#ask(alterMirrorPartitions, { brokerId: nodeId, partitions }),
       onBroken,
     })

@@ -117,7 +117,9 @@ export async function producerSnapshotAt(
   for (const segment of segmentsFrom(segments, from).filter(({ baseOffset }) => baseOffset < offset))
     await withFile(segment, async (file) => {
       await scanBatches(file, { ...replay(segment), end: await file.size() }, (bytes, at) => {
-        if (batchLastOffset(bytes, at) >= from && batchProducerId(bytes, at) >= 0) producers.record(bytes, at)
+        if (batchLastOffset(bytes, at) < from) return true
+        if (isProducerReset(bytes, at)) producers.reset()
+        else if (batchProducerId(bytes, at) >= 0) producers.record(bytes, at)
         return true
       })
     })

@@ -77,8 +77,7 @@ export async function listGroups(
   }: CallOptions & { readonly states?: readonly string[]; readonly types?: readonly string[] } = {},
 ): Promise<ListedGroup[]> {
   const call = routing.begin(options)
-  await routing.one(call, async () => outcome((await routing.topics([], call)).errorCode, "the list of brokers", {}))
-  const brokers = routing.cluster.brokerIds.map((broker) => ({ broker }))
+  const brokers = (await routing.runningBrokers(call)).map((broker) => ({ broker }))
   const outcomes = await routing.byBroker(brokers, call, async (nodeId, items) => {
     const request = { statesFilter: [...states], typesFilter: [...types] }
     const answer = await routing.node(nodeId, listGroupsApi, request, call)

@@ -96,6 +96,17 @@ const settingsOfStorage = [
 export const ownedSettings = (isExcluded: NameFilter = () => false): string[] =>
   [...settingsOfContent, ...settingsOfStorage].filter((name) => !isExcluded(name)).sort()
 
+/** Whether the copies have a retention of their own. `excluded`: the value of `mirror.topic.properties.exclude`. */
+export function hasOwnRetention(excluded: string): boolean {
+  try {
+    return ["retention.ms", "retention.bytes"].some(matching(patternsOf(excluded)))
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    // A wrong pattern must not delete records.
+    return true
+  }
+}
+
 type Entry = Pick<ConfigEntry, "name" | "value" | "source">
 
 /** Returns the settings that the copy of a topic must have. `source`: what the source says about the topic. */

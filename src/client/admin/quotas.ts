@@ -106,8 +106,7 @@ export async function listThrottledClients(
   options: CallOptions = {},
 ): Promise<Result<{ readonly broker: number }, { readonly clients: ThrottledClient[] }>[]> {
   const call = routing.begin(options)
-  await routing.one(call, async () => outcome((await routing.topics([], call)).errorCode, "the list of brokers", {}))
-  const brokers = routing.cluster.brokerIds.map((broker) => ({ broker }))
+  const brokers = (await routing.runningBrokers(call)).map((broker) => ({ broker }))
   const outcomes = await routing.byBroker(brokers, call, async (nodeId) => {
     const answer = await routing.node(nodeId, listThrottledClientsApi, {}, call)
     const clients = answer.clients.map((each) => ({

@@ -44,8 +44,7 @@ export interface ReplicaLog extends TopicPartition {
  */
 export async function readClusterMetadata(routing: Routing, options: CallOptions = {}): Promise<ClusterMetadata> {
   const call = routing.begin(options)
-  await routing.one(call, async () => outcome((await routing.topics([], call)).errorCode, "the list of brokers", {}))
-  const [nodeId] = routing.cluster.brokerIds
+  const [nodeId] = await routing.runningBrokers(call)
   if (nodeId === undefined) throw new BrokerError(Errors.BROKER_NOT_AVAILABLE, "the metadata", "no broker is running")
   const answer = await routing.one(call, async () => {
     const response = await routing.node(nodeId, readClusterMetadataApi, {}, call)

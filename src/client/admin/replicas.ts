@@ -54,9 +54,7 @@ export async function describeLogDirs(
   options: CallOptions = {},
 ): Promise<Result<{ readonly broker: number }, { readonly directories: readonly LogDirectory[] }>[]> {
   const call = routing.begin(options)
-  if (brokers === undefined)
-    await routing.one(call, async () => outcome((await routing.topics([], call)).errorCode, "the list of brokers", {}))
-  const items = (brokers ?? routing.cluster.brokerIds).map((broker) => ({ broker }))
+  const items = (brokers ?? (await routing.runningBrokers(call))).map((broker) => ({ broker }))
   const outcomes = await routing.byBroker(items, call, async (nodeId, batch) => {
     const answer = await routing.node(nodeId, describeLogDirsApi, { topics: null }, call)
     accept(answer.errorCode, `the log directories of broker ${nodeId}`)

@@ -272,6 +272,15 @@ export class Routing {
     return found
   }
 
+  /** Ids in ascending order. `cluster.brokerIds` also has brokers that have stopped since an earlier response. */
+  runningBrokers(call: Call): Promise<number[]> {
+    return this.one(call, async () => {
+      const { errorCode, brokers } = await this.topics([], call)
+      const ids = brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b)
+      return outcome(errorCode, "the list of brokers", ids)
+    })
+  }
+
   /** Sends each item to the broker that it names. */
   byBroker<Item extends { readonly broker: number }, R>(
     items: readonly Item[],

@@ -57,8 +57,7 @@ export async function listTransactions(
   } = {},
 ): Promise<ListedTransaction[]> {
   const call = routing.begin(options)
-  await routing.one(call, async () => outcome((await routing.topics([], call)).errorCode, "the list of brokers", {}))
-  const brokers = routing.cluster.brokerIds.map((broker) => ({ broker }))
+  const brokers = (await routing.runningBrokers(call)).map((broker) => ({ broker }))
   const outcomes = await routing.byBroker(brokers, call, async (nodeId, items) => {
     const request = {
       stateFilters: [...states],

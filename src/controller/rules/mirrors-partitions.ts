@@ -109,6 +109,7 @@ function changeOf(
     remark: remark ?? before.remark,
     gapEndOffset: wanted.gapEndOffset < 0 ? before.gapEndOffset : wanted.gapEndOffset,
     caughtUpAtMs: wanted.caughtUpAtMs < 0 ? before.caughtUpAtMs : wanted.caughtUpAtMs,
+    removedFromOffset: wanted.removedFromOffset < 0 ? before.removedFromOffset : wanted.removedFromOffset,
   }
   if (state === before.state) return change
   switch (state) {

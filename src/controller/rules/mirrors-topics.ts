@@ -24,7 +24,7 @@ import { alterOperations, type ConfigRules, incrementalAlterConfigs } from "./co
 import { unknownMirror } from "./mirrors.js"
 import { epochIncrement, PartitionChanges, stopIncrement } from "./mirrors-partitions.js"
 import { failure, type Outcome } from "./outcome.js"
-import { createPartitions, createTopics, type TopicDefaults } from "./topics.js"
+import { createPartitions, createTopics, type TopicDefaults, withLeaderEpoch } from "./topics.js"
 
 export const chainLengthMax = 16
 
@@ -186,8 +186,7 @@ function createTopic(
 }
 
 /** Most sources have low epochs, and need no further decision then. */
-const withFirstEpoch = (record: MetadataRecord): MetadataRecord =>
-  record.type === "PartitionRecord" ? { ...record, value: { ...record.value, leaderEpoch: epochIncrement } } : record
+const withFirstEpoch = (record: MetadataRecord): MetadataRecord => withLeaderEpoch(record, epochIncrement)
 
 /** `entry` is stored if its number of partitions is not the new one. */
 function updateTopic(

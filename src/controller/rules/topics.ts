@@ -6,7 +6,7 @@
  */
 import { type BrokerId, isValidTopicName, type Uuid } from "../../base/ids.js"
 import { collisionName, type MetadataImage, resourceTypes, type TopicImage, topicById } from "../../metadata/image.js"
-import { activeMirrorOf } from "../../metadata/mirrors.js"
+import { activeMirrorOf, partitionMirror } from "../../metadata/mirrors.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors } from "../../protocol/errors.js"
 import { failure, type Outcome } from "./outcome.js"
@@ -300,7 +300,10 @@ export function createPartitions(
     if ("failure" in placed) return placed
     if (defaults.admitPartitions?.(additional) === false) return throttled
     for (const replicas of placed.ok) load.count(replicas)
-    records.push(...placed.ok.map((replicas, index) => newPartition(image, topic.topicId, present + index, replicas)))
+    const added = placed.ok.map((replicas, index) => newPartition(image, topic.topicId, present + index, replicas))
+    // The former source may add the same partitions. A fail-back recognises its other records by their epochs.
+    const stopEpoch = isForMirror ? -1 : (partitionMirror(image, topic.topicId, 0)?.stopEpoch ?? -1)
+    records.push(...added.map((record) => (stopEpoch < 0 ? record : withLeaderEpoch(record, stopEpoch))))
     return { ok: undefined }
   })
   return { records, results }
@@ -308,3 +311,6 @@ export function createPartitions(
 
 const hasTieredTopic = (image: MetadataImage): boolean =>
   [...image.configs.entries()].some(([, settings]) => settings.get("remote.storage.enable") === "true")
+
+export const withLeaderEpoch = (record: MetadataRecord, leaderEpoch: number): MetadataRecord =>
+  record.type === "PartitionRecord" ? { ...record, value: { ...record.value, leaderEpoch } } : record

@@ -9,12 +9,14 @@ import { groupFilter } from "../../client/admin/mirror-rules.js"
 import { nameOf, type TopicPartition } from "../../client/admin/routing.js"
 import type { ClientError } from "../../client/errors.js"
 import { mirrorText } from "../../config/mirror-configs.js"
+import { partitionMirror } from "../../metadata/mirrors.js"
 import {
   activeTopics,
   chunks,
   failBackKey,
   isAtSource,
   isPaused,
+  type LinkedTopic,
   type LinkRun,
   readSourceTopics,
   remember,
@@ -38,11 +40,14 @@ interface Log {
   readonly isFailBack: boolean
 }
 
+/** While this value exists, the group is known to commit here without being a member. */
+const ownCommitsKey = (groupId: string): string => `own-commits:${groupId.slice(0, 1000)}`
+
 /** Older brokers do not report the state. */
 const hasMembers = (group: ListedGroup | undefined): boolean => !["Empty", "Dead", ""].includes(group?.state ?? "")
 
 export class GroupCopier {
-  /** By group, then by partition. A new owner of the link begins without it, and so does not move offsets back. */
+  /** By group, then by partition. A new owner of the link begins without it. */
   readonly #copies = new Map<string, Map<string, Copy>>()
   /** The topics of each group that had members at the source in the last run. */
   activeAtSource = new Map<string, ReadonlySet<string>>()
@@ -51,7 +56,8 @@ export class GroupCopier {
   async run(run: LinkRun): Promise<boolean> {
     const topics = activeTopics(run.image(), run.name).filter((topic) => !isPaused(topic))
     const [include, exclude] = ["include", "exclude"].map((name) => mirrorText(run.settings, `mirror.groups.${name}`))
-    if (topics.length === 0 || include === "") return true
+    const failedBack = topics.filter(({ name }) => remembered(run).has(failBackKey(name)))
+    if (topics.length === 0 || (include === "" && failedBack.length === 0)) return true
     const isSelected = groupFilter(include, exclude)
     const listed = new Map((await run.source.admin.listGroups()).map((group) => [group.groupId, group]))
     const groupIds = [...new Set([...listed.keys(), ...this.#copies.keys()])].filter(isSelected)
@@ -71,7 +77,7 @@ export class GroupCopier {
       states.flatMap((state, partition) => (state === "MIRRORING" ? [{ topic, partition }] : [])),
     )
     let isComplete = !present.some(({ states }) => states.includes("LOG_ALIGNMENT"))
-    if (wanted.size > 0) {
+    if (wanted.size > 0 || failedBack.length > 0) {
       const logs = await readLogs(run, ready, errors)
       const groups = new Map((await run.destination.admin.listGroups()).map((group) => [group.groupId, group]))
       for (const part of chunks([...wanted.keys()], groupsPerRequestMax)) {
@@ -80,10 +86,11 @@ export class GroupCopier {
           this.#copy(run, groupId, groups.get(groupId), wanted.get(groupId)!, here, logs, errors)
         if ((await Promise.all(found.map(copy))).includes(false)) isComplete = false
       }
+      await leaveRemovedRecords(run, failedBack, [...groups.values()], wanted, logs, errors)
     }
     if (errors.length > 0) throw errors[0]
     const aligned = present.filter(({ states }) => states.every((state) => state === "MIRRORING"))
-    const done = aligned.map(({ name }) => failBackKey(name)).filter((key) => remembered(run).has(key))
+    const done = aligned.filter((topic) => failedBack.includes(topic)).map(({ name }) => failBackKey(name))
     await remember(
       run,
       done.map((key) => [key, null]),
@@ -110,6 +117,12 @@ export class GroupCopier {
     const byPartition = (offsets: readonly CommittedOffset[]) => new Map(offsets.map((each) => [nameOf(each), each]))
     const [source, here] = [byPartition(sourceOffsets), byPartition(ownOffsets)]
     const numberOf = (found: CommittedOffset | undefined) => found && Number(found.offset)
+    const isMarked = remembered(run).has(ownCommitsKey(groupId))
+    const hadMembersHere = Boolean(group?.protocolType)
+    // Without a sign of a consumer, an offset is the copy of an earlier owner of the link.
+    const earlierCopy = (found: CommittedOffset | undefined) =>
+      isMarked || hadMembersHere || found?.leaderEpoch !== -1 ? undefined : numberOf(found)
+    let isAhead = false
     const commits: NewOffset[] = []
     const deletions: Copy[] = []
     let reason: string | undefined
@@ -121,12 +134,14 @@ export class GroupCopier {
         continue
       }
       const decision = decideOffset({
-        ...{ source: numberOf(wanted), here: numberOf(here.get(key)), copied: copy?.offset, ...log },
-        ...{ isObsolete: log.isFailBack, hadMembersHere: Boolean(group?.protocolType) },
+        ...{ source: numberOf(wanted), here: numberOf(here.get(key)), ...log },
+        ...{ copied: copy?.offset ?? earlierCopy(here.get(key)), isObsolete: log.isFailBack, hadMembersHere },
       })
-      if (decision.action === "ahead")
+      if (decision.action === "ahead") {
         reason = `its offset in ${key} is later here. To copy the source's, delete the group here`
-      else if (decision.action === "delete") {
+        isAhead = true
+        if (copy !== undefined) copies.set(key, copy)
+      } else if (decision.action === "delete") {
         copies.set(key, { ...copy!, wasMissing: true })
         if (copy!.wasMissing === true) deletions.push(copy!)
       } else if ("offset" in decision) {
@@ -156,8 +171,38 @@ export class GroupCopier {
         if (error === undefined) copies.delete(nameOf(place))
         else refused(error)
     if (copies.size > 0) this.#copies.set(groupId, copies)
+    if (isMarked ? here.size === 0 : isAhead && !hadMembersHere)
+      await remember(run, [[ownCommitsKey(groupId), isMarked ? null : "true"]])
     if (reason !== undefined) run.skip("group", groupId, reason)
     return isComplete
+  }
+}
+
+/** After a fail-back, an offset in removed records would skip their successors. `copied`: the source's offsets. */
+async function leaveRemovedRecords(
+  run: LinkRun,
+  topics: readonly LinkedTopic[],
+  groups: readonly ListedGroup[],
+  copied: ReadonlyMap<string, readonly CommittedOffset[]>,
+  logs: ReadonlyMap<string, Log>,
+  errors: ClientError[],
+): Promise<void> {
+  if (topics.length === 0) return
+  const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
+  const idle = groups.filter((group) => !hasMembers(group)).map(({ groupId }) => groupId)
+  for (const [groupId, offsets] of await readOffsets(run.destination, idle, errors)) {
+    const replaced = new Set(copied.get(groupId)?.map(nameOf))
+    const commits = offsets.flatMap(({ offset, topic, partition }): NewOffset[] => {
+      const key = nameOf({ topic, partition })
+      const from = partitionMirror(run.image(), ids.get(topic) ?? "", partition)?.removedFromOffset ?? -1
+      const log = logs.get(key)
+      if (from < 0 || offset <= from || log === undefined || replaced.has(key)) return []
+      return [{ topic, partition, offset: BigInt(Math.max(log.start, from)) }]
+    })
+    for (const part of chunks(commits, offsetsPerCommitMax))
+      for (const { error } of await run.destination.admin.alterGroupOffsets(groupId, part))
+        if (error?.retriable === true) errors.push(error)
+        else if (error !== undefined) run.skip("group", groupId, error.message)
   }
 }
 

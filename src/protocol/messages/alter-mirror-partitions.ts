@@ -32,6 +32,8 @@ export const alterMirrorPartitions = api({
       gapEndOffset: int64({ default: -1 }),
       // wall time at which the partition had all records of the source
       caughtUpAtMs: int64({ default: -1 }),
+      // a fail-back removes the records from here on
+      removedFromOffset: int64({ default: -1 }),
       // with FAILED: the reason; otherwise a lasting remark for the operator
       remark: string({ nullableVersions: "0+", default: null }),
     }),

@@ -11,6 +11,7 @@ import { firstOpenOffset, isEmpty } from "./copying.js"
 import { saveDiverged } from "./diverged-file.js"
 import { locate } from "./locate.js"
 import { Lag } from "./progress.js"
+import { stateBefore } from "./remote-records.js"
 import { Setback } from "./setback.js"
 import type { Change, Located, Step } from "./step.js"
 
@@ -19,20 +20,40 @@ export async function align(step: Step): Promise<Change> {
   const { log, leaderEpoch } = partition
   // What followers have reported or received in this epoch is about the log before the truncation.
   if (memory.truncatedInEpoch === leaderEpoch) return { epochAbove: 0 }
-  const offset = mirror.startsAgain ? 0 : await commonEnd(step, await locate(step))
+  const leader = mirror.startsAgain ? undefined : await locate(step)
+  const offset = leader === undefined ? 0 : await commonEnd(step, leader)
   if (offset >= log.logEndOffset) return followersAgree(step)
+  const isRemote = (own: Log) => offset > own.logStartOffset && offset < own.localStartOffset
+  const wasRemote = isRemote(log)
+  // Only whole objects stay. The rest of the common records is copied again, if the source still has it.
+  const restart = wasRemote ? await wait(stateBefore(home, partition, offset)) : undefined
+  const kept = wasRemote ? (restart?.offset ?? log.logStartOffset) : offset
+  const from = kept < offset && (await wait(leader!.broker.logStartOffset(leader!.at))) > kept ? kept : offset
   const { saved } = memory
-  if (!mirror.startsAgain && !isEmpty(log) && (saved?.from !== offset || saved.to !== log.logEndOffset)) {
+  if (!mirror.startsAgain && !isEmpty(log) && (saved?.from !== from || saved.to !== log.logEndOffset)) {
     const to = log.logEndOffset
-    memory.saved = { from: offset, to, remark: await wait(saveDiverged(home, partition, offset)) }
+    memory.saved = { from, to, remark: await wait(saveDiverged(home, partition, from)) }
   }
-  const remark = memory.saved?.remark?.slice(0, remarkLengthMax)
-  if (remark !== undefined && remark !== mirror.remark) return { remark }
+  const remark = memory.saved?.remark?.slice(0, remarkLengthMax) ?? mirror.remark
+  const removedFromOffset = await removedFrom(step, leader, offset)
+  if (remark !== mirror.remark || removedFromOffset !== mirror.removedFromOffset) return { remark, removedFromOffset }
   Object.assign(memory, { truncatedInEpoch: leaderEpoch, saved: undefined, firstOffset: -1, lag: new Lag() })
-  const truncate = (own: Log) =>
-    offset <= own.logStartOffset ? own.truncateFullyAndStartAt(offset) : own.truncateTo(offset)
+  const truncate = async (own: Log) => {
+    if (offset <= own.logStartOffset) await own.truncateFullyAndStartAt(offset)
+    else if (restart !== undefined) await own.restartAfterRemote({ ...restart, logStartOffset: own.logStartOffset })
+    // Otherwise the local segments were removed meanwhile, and the next epoch begins again.
+    else if (isRemote(own) === wasRemote) await own.truncateTo(offset)
+  }
   await wait(home.truncate(partition, leaderEpoch, truncate))
   return { epochAbove: 0 }
+}
+
+/** Where the offsets of this cluster's groups lose their meaning in a fail-back. -1: it is no fail-back. */
+async function removedFrom(step: Step, leader: Located | undefined, offset: Offset): Promise<Offset> {
+  const { state, removedFromOffset: known } = step.mirror
+  if (state !== "LOG_ALIGNMENT" || leader === undefined) return known
+  if (!isEmpty(step.partition.log)) return known < 0 ? offset : Math.min(known, offset)
+  return known < 0 ? ((await lastMirroredOffset(step, leader)) ?? 0) : known
 }
 
 /** The log equals the source's below the result. */
@@ -73,7 +94,7 @@ async function lastMirroredOffset(step: Step, { broker, at }: Located): Promise<
 }
 
 /** A follower has a position only if its log agrees with this one. Eligible leaders exist only below the minimum. */
-function followersAgree({ partition, mirror }: Step): Change {
+async function followersAgree({ home, partition, mirror, wait }: Step): Promise<Change> {
   const { leadership, log } = partition
   if (leadership === undefined || leadership.isUnderMinIsr(log.config.minInsyncReplicas))
     throw new Setback("passing", "The partition has fewer in-sync replicas than min.insync.replicas.")
@@ -87,5 +108,8 @@ function followersAgree({ partition, mirror }: Step): Change {
       "passing",
       `The broker ${late.brokerId} must compare its log first. If it is lost, move its replica.`,
     )
-  return { state: "MIRRORING" }
+  if (!log.config.cleanupPolicy.compact || isEmpty(log)) return { state: "MIRRORING" }
+  // The deletions that this log lacks are younger than its records. See `compaction-lag.ts`.
+  const newestMs = (await wait(log.maxTimestampOffset()))?.timestamp ?? 0
+  return { state: "MIRRORING", caughtUpAtMs: Math.max(0, Math.min(newestMs, Math.floor(home.env.clock.wallMs()))) }
 }

@@ -220,7 +220,8 @@ export class PartitionCopy implements Fetched {
 
   /** Records before a gap stay until the retention here deletes them. */
   #followStart(): void {
-    const { partition, mirror } = this.step
+    const { partition, mirror, source } = this.step
+    if (!source.decidesRetention) return
     if (partition.logStartOffset < mirror.gapEndOffset || partition.appendsResumed !== undefined) return
     partition.offsets.followLogStart(Math.min(this.#sourceStartOffset, partition.highWatermark))
   }

@@ -9,11 +9,15 @@ import { batchRecordCount, isControlBatch, isOldFormat } from "../../protocol/ba
 import { Errors } from "../../protocol/errors.js"
 import { batchesIn } from "../../protocol/record-batch.js"
 import type { Partition } from "../partition.js"
+import { readRemote } from "./remote-records.js"
 import { Setback } from "./setback.js"
 import type { MirrorHome } from "./step.js"
 
 export const divergedSuffix = ".diverged"
 const readBytes = 1 << 20
+/** The file leaves this much of the disk to the logs, because records of the object store can exceed its size. */
+const reservedShare = 0.02
+const reservedBytesMax = 1 << 30
 /** Leaves room for the other parts within the 255 bytes of a file name. */
 const topicLengthMax = 180
 
@@ -28,7 +32,7 @@ export async function saveDiverged(home: MirrorHome, partition: Partition, from:
   const file = await disk.open(path, { exclusive: true })
   let records = 0
   try {
-    const copied = await copyBatches(partition, first, end, file)
+    const copied = await copyBatches(home, partition, first, end, file)
     await file.sync()
     await disk.syncDirectory(directory)
     records = copied
@@ -46,16 +50,25 @@ export async function saveDiverged(home: MirrorHome, partition: Partition, from:
 }
 
 /** Returns the number of records. */
-async function copyBatches(partition: Partition, from: Offset, end: Offset, file: File): Promise<number> {
+async function copyBatches(
+  home: MirrorHome,
+  partition: Partition,
+  from: Offset,
+  end: Offset,
+  file: File,
+): Promise<number> {
   let records = 0
   let position = 0
   for (let offset = from; offset < end; ) {
-    const read = await partition.log.read(offset, { maxBytes: readBytes, maxOffset: end })
-    if (!read.ok && read.error === Errors.OFFSET_MOVED_TO_TIERED_STORAGE)
+    const { free, total } = await home.env.disk.freeBytes(home.directoryOf(partition))
+    if (free < Math.min(reservedBytesMax, total * reservedShare))
       throw new Setback(
         "final",
-        `The records from offset ${offset} on differ from the source, and are in the object store. Stop the mirror, save them with a consumer, delete the topic and start again.`,
+        `The broker ${partition.leaderId} has no room to save the records from offset ${from} on, which differ from the source. Free its disk and recover.`,
       )
+    let read = await partition.log.read(offset, { maxBytes: readBytes, maxOffset: end })
+    if (!read.ok && read.error === Errors.OFFSET_MOVED_TO_TIERED_STORAGE)
+      read = await readRemote(home, partition, offset, readBytes)
     if (!read.ok) throw new Setback("counted", `The records that differ cannot be read: ${read.message}.`)
     const bytes = await bytesOf(read.payloads).finally(read.release)
     if (bytes.length === 0) break

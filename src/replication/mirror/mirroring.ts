@@ -27,6 +27,7 @@ export interface MirroringOptions extends SourceOptions {
   readonly clusterId: string
   readonly logs: LogManager
   readonly replicas: ReplicaManager
+  readonly tiering: MirrorHome["tiering"]
   /** Sends AlterMirrorPartitions. Errors: PeerError. */
   readonly report: (partitions: readonly Report[]) => Promise<ResponseOf<typeof alterMirrorPartitions>>
 }
@@ -52,6 +53,7 @@ export class Mirroring {
       env,
       clusterId,
       onBroken,
+      tiering: options.tiering,
       report: (report) => reports.ask(report),
       truncate: (partition, leaderEpoch, truncate) => replicas.truncateLed(partition, leaderEpoch, truncate),
       checkpoint: (partition) => replicas.checkpointLogStartOffset(partition),

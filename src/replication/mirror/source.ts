@@ -4,7 +4,7 @@
  * All errors are `Setback`. A source that is not reachable causes one back-off for all partitions.
  */
 import { type LeaderEpoch, type Uuid, zeroUuid } from "../../base/ids.js"
-import { type MirrorSettings, mirrorNumber, sourceAddresses } from "../../config/mirror-configs.js"
+import { type MirrorSettings, mirrorNumber, mirrorText, sourceAddresses } from "../../config/mirror-configs.js"
 import type { Env } from "../../env/env.js"
 import type { ConnectPeer, PeerAddress } from "../../net/peer.js"
 import { Errors } from "../../protocol/errors.js"
@@ -25,6 +25,8 @@ const metadataTimeoutMsMax = 10_000
 export interface SourceOptions {
   readonly env: Env
   readonly connect: (security: ConnectionSecurity | undefined) => ConnectPeer
+  /** Gets the value of `mirror.topic.properties.exclude`. */
+  readonly hasOwnRetention: (excluded: string) => boolean
   readonly onBroken: (error: unknown) => void
 }
 
@@ -47,6 +49,8 @@ interface Described {
 }
 
 export class Source {
+  /** Whether the records that the source deletes are deleted here too. */
+  readonly decidesRetention: boolean
   readonly #brokers = new Map<string, SourceBroker>()
   readonly #metadata: Rounds<string, Described>
   #security: SourceSecurity | undefined
@@ -62,6 +66,7 @@ export class Source {
     private readonly options: SourceOptions,
   ) {
     const { timers, random } = options.env
+    this.decidesRetention = !options.hasOwnRetention(mirrorText(settings, "mirror.topic.properties.exclude"))
     this.#nextAddress = random.int(1000)
     this.#metadata = new Rounds(
       timers,

@@ -6,6 +6,7 @@ import type { RequestInputOf } from "../../protocol/message.js"
 import type { alterMirrorPartitions } from "../../protocol/messages/alter-mirror-partitions.js"
 import type { Log } from "../../storage/log.js"
 import type { Partition } from "../partition.js"
+import type { Tiering } from "../tiered/tiering.js"
 import type { Lag } from "./progress.js"
 import type { Source, SourceLeader } from "./source.js"
 import type { SourcePartition } from "./source-broker.js"
@@ -27,6 +28,8 @@ export interface MirrorHome {
   truncate(partition: Partition, leaderEpoch: number, truncate: (log: Log) => Promise<void>): Promise<boolean>
   /** Resolves when the log directory has stored its checkpoints, with false if it could not. */
   checkpoint(partition: Partition): Promise<boolean>
+  /** Undefined: the broker has no tiered storage. */
+  tiering(): Tiering | undefined
   directoryOf(partition: Partition): string
   /** Whether the topic may lose records that the source has lost. */
   followsUncleanElections(topic: string): boolean

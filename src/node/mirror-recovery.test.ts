@@ -1,0 +1,244 @@
+import assert from "node:assert/strict"
+import { mock, test } from "node:test"
+import { ClientCore } from "../client/core.js"
+import { batchBaseOffset } from "../protocol/batch-header.js"
+import { Errors } from "../protocol/errors.js"
+import { buildBatch } from "../protocol/record-batch.js"
+import { World } from "../sim/world.js"
+import { MirrorSite, mirrorName, topic } from "./fixtures/mirror-site.js"
+
+type Settings = Readonly<Record<string, string>>
+
+class Site extends MirrorSite {
+  #client: ClientCore | undefined
+
+  get admin() {
+    this.#client ??= new ClientCore(this.world.addNode(`${this.name}-admin`).env, { bootstrap: this.bootstrap })
+    return this.#client.admin()
+  }
+
+  /** One batch for each key. A key that begins with a minus is deleted. */
+  async send(keys: readonly string[], index = 0): Promise<void> {
+    for (const key of keys) {
+      const record = { key: Buffer.from(key.replace("-", "")), value: key[0] === "-" ? null : Buffer.alloc(100, key) }
+      const batch = buildBatch({ records: [record], timestamp: Math.floor(this.machines.get(1)!.env.clock.wallMs()) })
+      await this.until("a write", async () => (await this.write(index, batch))?.errorCode === Errors.NONE)
+    }
+  }
+
+  async follow(source: Site, { failBack = false, settings = {} as Settings } = {}): Promise<void> {
+    const often = { "mirror.groups.refresh.interval.ms": "1000", "bootstrap.servers": source.bootstrap }
+    await this.admin.mirrors.create({ name: mirrorName, settings: { ...often, ...settings } })
+    await this.admin.mirrors.start(mirrorName, { failBack })
+    await this.catchUp(source, 0)
+  }
+
+  async set(settings: Settings): Promise<void> {
+    const changes = Object.entries(settings).map(([name, value]) => ({ name, value }))
+    assert.ifError((await this.admin.incrementalAlterConfigs([{ type: "topic", name: topic, changes }]))[0]!.error)
+  }
+
+  async commit(groupId: string, offset: number): Promise<void> {
+    const [result] = await this.admin.alterGroupOffsets(groupId, [{ topic, partition: 0, offset: BigInt(offset) }])
+    assert.ifError(result!.error)
+  }
+
+  async offsetOf(groupId: string): Promise<number> {
+    return Number((await this.admin.listGroupOffsets(groupId))[0]?.offset)
+  }
+
+  /** Resolves when all records are only in the object store. */
+  async offload(): Promise<void> {
+    await this.until("all is remote", async () => (await this.offset(0, -4)) === (await this.offset(0, -1)))
+  }
+
+  async offsets(): Promise<number[]> {
+    return (await this.read(0)).batches.map((each) => batchBaseOffset(each))
+  }
+}
+
+const quick = { "log.retention.check.interval.ms": "500", "log.initial.task.delay.ms": "0" }
+const tiering = {
+  "remote.log.storage.system.enable": "true",
+  "rsm.config.storage.s3.bucket.name": "bucket",
+  "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
+  "rlmm.config.remote.log.metadata.topic.min.isr": "1",
+  "remote.log.manager.task.interval.ms": "500",
+}
+const tiered = { "remote.storage.enable": "true", "local.retention.ms": "1000" }
+
+function withSites(story: (a: Site, b: Site) => Promise<void>, { brokers = 1, settings = {} as Settings } = {}) {
+  const world = new World(1)
+  world.objects.bucket("bucket")
+  return world.run(async () => {
+    const all = { ...quick, ...settings }
+    const [a, b] = [new Site(world, "a", brokers, all), new Site(world, "b", 1, all)]
+    await Promise.all([a.startAll(), b.startAll()])
+    await story(a, b)
+    assert.deepEqual([...a.fatal, ...b.fatal], [])
+  })
+}
+
+const stop = (site: Site) => site.admin.mirrors.stop(mirrorName)
+
+test("a fail-back does not mistake the partitions that both clusters have added for copies", () =>
+  withSites(async (a, b) => {
+    await a.createTopic(1)
+    await b.follow(a)
+    await stop(b)
+    for (const site of [a, b]) {
+      await site.admin.createPartitions([{ name: topic, count: 2 }])
+      await site.send([site.name], 1)
+    }
+    const own = (await a.read(1)).batches
+    await a.follow(b, { failBack: true })
+    await a.catchUp(b, 1)
+    assert.deepEqual(await a.read(1), await b.read(1))
+    assert.deepEqual(await a.savedBatches(), own)
+  }))
+
+test("a fail-back moves groups that the source lacks back to the first removed record", () =>
+  withSites(async (a, b) => {
+    await a.createTopic(1)
+    await a.send(["1", "2"])
+    await b.follow(a)
+    await stop(b)
+    await a.send(["a1", "a2", "a3"])
+    await Promise.all([a.commit("late", 5), a.commit("early", 1), a.commit("console-consumer-1", 4)])
+    await b.send(["b1", "b2", "b3", "b4"])
+    await a.follow(b, { failBack: true })
+    await a.admin.mirrors.promote(mirrorName)
+    const offsets = await Promise.all(["late", "early", "console-consumer-1"].map((group) => a.offsetOf(group)))
+    assert.deepEqual(offsets, [2, 1, 2])
+  }))
+
+test("a compacted topic is copied again at a fail-back after the source has removed deletions", () =>
+  withSites(
+    async (a, b) => {
+      const compacted = { "cleanup.policy": "compact", "delete.retention.ms": "2000", "segment.ms": "500" }
+      await a.createTopic(1, { ...compacted, "min.cleanable.dirty.ratio": "0" })
+      await a.send(["gone"])
+      await b.follow(a)
+      await stop(b)
+      await b.send(["-gone"])
+      const has = async (site: Site) => Buffer.concat((await site.read(0)).batches).includes("gone")
+      await b.until("the deletion is removed", async () => {
+        await b.world.sleep(1000)
+        await b.send(["other"])
+        return !(await has(b))
+      })
+      await a.follow(b, { failBack: true, settings: { "mirror.compaction.lag.min.ms": "0" } })
+      assert.equal(await has(a), false)
+    },
+    { settings: { "log.cleaner.backoff.ms": "500" } },
+  ))
+
+test("a copy with its own retention keeps the records that the source deletes", () =>
+  withSites(async (a, b) => {
+    await a.createTopic(1, { "retention.ms": "5000" })
+    await b.follow(a, { settings: { "mirror.topic.properties.exclude": "retention.*" } })
+    await a.send(["1", "2"])
+    await a.until("the source has deleted them", async () => (await a.offset(0, -2)) === 2)
+    await a.send(["3"])
+    await b.catchUp(a, 0)
+    await b.world.sleep(2000)
+    assert.deepEqual(await b.offsets(), [0, 1, 2])
+  }))
+
+test("groups are copied while a broker of the source is down", () =>
+  withSites(
+    async (a, b) => {
+      await a.createTopic(1)
+      await a.send(["1", "2"])
+      await a.commit("g", 1)
+      await b.follow(a)
+      await b.until("the first offset", async () => (await b.offsetOf("g")) === 1)
+      a.crash(3)
+      await a.until("it is fenced", () => a.image.brokers.get(3)!.fenced)
+      await a.commit("g", 2)
+      await b.until("the second offset", async () => (await b.offsetOf("g")) === 2)
+    },
+    { brokers: 3 },
+  ))
+
+test("after a restart, a copied offset still follows the source backwards, and one of a consumer here stays", () =>
+  withSites(async (a, b) => {
+    await a.createTopic(1)
+    await a.send(["1", "2", "3"])
+    await Promise.all([a.commit("copied", 3), a.commit("moved", 1)])
+    await b.follow(a)
+    await b.until("the offsets", async () => (await b.offsetOf("copied")) + (await b.offsetOf("moved")) === 4)
+    await b.commit("moved", 2)
+    await b.world.sleep(3000)
+    b.crash(1)
+    await a.commit("copied", 1)
+    await b.start(1)
+    await b.admin.mirrors.promote(mirrorName)
+    assert.deepEqual([await b.offsetOf("copied"), await b.offsetOf("moved")], [1, 2])
+  }))
+
+test("a fail-back saves records that are only in the object store, and keeps the common ones there", () =>
+  withSites(
+    async (a, b) => {
+      await a.createTopic(1, tiered)
+      await a.send(["1", "2"])
+      await a.offload()
+      await b.follow(a)
+      await a.send(["3"])
+      await b.catchUp(a, 0)
+      await stop(b)
+      await a.send(["a1", "a2"])
+      await a.offload()
+      const own = (await a.read(0)).batches.slice(3)
+      await b.send(["b1", "b2", "b3"])
+      await a.follow(b, { failBack: true })
+      assert.deepEqual(await a.savedBatches(), own)
+      assert.deepEqual(await a.read(0), await b.read(0))
+      assert.ok((await a.offset(0, -4)) >= 2)
+      await a.offload()
+      await a.until("the other replica leads", () => a.moveLeader(0).then(() => a.partition(0).leader === 2))
+      assert.deepEqual(await a.read(0), await b.read(0))
+    },
+    { brokers: 2, settings: tiering },
+  ))
+
+test("a fail-back removes nothing while the disk has no room for the saved records", () =>
+  withSites(async (a, b) => {
+    await a.createTopic(1)
+    await b.follow(a)
+    await stop(b)
+    await a.send(["own"])
+    const { disk } = a.machines.get(1)!.env
+    const full = mock.method(disk, "freeBytes", async () => ({ free: 1 << 24, total: 2 ** 40 }))
+    await a.mirror(b)
+    await a.reach("FAILED")
+    assert.match(a.mirrored(0)!.failure!, /no room/)
+    const own = (await a.read(0)).batches
+    full.mock.restore()
+    await a.alter("recover")
+    await a.catchUp(b, 0)
+    assert.deepEqual([own.length, await a.savedBatches()], [1, own])
+  }))
+
+test("a tiered copy of a tiered source keeps the records before and after a gap", () =>
+  withSites(
+    async (a, b) => {
+      await a.createTopic(1, tiered)
+      await a.send(["0", "1"])
+      await a.offload()
+      await b.follow(a)
+      await b.set(tiered)
+      await b.offload()
+      await b.admin.mirrors.pause(mirrorName)
+      await a.send(["2", "3", "4", "5"])
+      await a.offload()
+      await a.admin.deleteRecords([{ topic, partition: 0, before: 4n }])
+      await b.admin.mirrors.resume(mirrorName)
+      await b.catchUp(a, 0)
+      await b.offload()
+      b.crash(1, "power")
+      await b.start(1)
+      assert.deepEqual(await b.offsets(), [0, 1, 4, 5])
+    },
+    { settings: tiering },
+  ))

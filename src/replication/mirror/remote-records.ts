@@ -1,0 +1,73 @@
+/** Gives an alignment what it needs from the records that are only in the object store. All errors are `Setback`. */
+import type { Offset } from "../../base/ids.js"
+import { ObjectStoreError } from "../../env/objects.js"
+import { Errors } from "../../protocol/errors.js"
+import type { ReadResult } from "../../storage/log.js"
+import { ProducerState } from "../../storage/producer-state.js"
+import type { LocalStartState } from "../../storage/tiered/local-start.js"
+import type { Partition } from "../partition.js"
+import { failedRead } from "../partition-reads.js"
+import { MetadataError } from "../tiered/tier-context.js"
+import type { Tiering } from "../tiered/tiering.js"
+import { Setback } from "./setback.js"
+import type { MirrorHome } from "./step.js"
+
+/** A read has no records while the quota of remote reads is used up. */
+const emptyReadsMax = 600
+const emptyReadPauseMs = 100
+
+const unreadable = (reason: string) =>
+  new Setback("counted", `The records that differ from the source cannot be read from the object store: ${reason}.`)
+
+function tieringOf(home: MirrorHome): Tiering {
+  const tiering = home.tiering()
+  if (tiering === undefined) throw unreadable("this broker lacks remote.log.storage.system.enable=true")
+  return tiering
+}
+
+/** Returns at least one batch. */
+export async function readRemote(
+  home: MirrorHome,
+  partition: Partition,
+  fetchOffset: Offset,
+  maxBytes: number,
+): Promise<ReadResult> {
+  const tiering = tieringOf(home)
+  const replica = tiering.replicaOf(partition)
+  const request = { fetchOffset, maxBytes, minOneMessage: true, currentLeaderEpoch: -1, lastFetchedEpoch: -1 }
+  for (let tries = 0; tries < emptyReadsMax && partition.isLeader; tries++) {
+    const frame = { ...failedRead(Errors.NONE), readableOffset: partition.log.logEndOffset }
+    const { errorCode, records } = await tiering.reads.read(replica, request, "read_uncommitted", frame, 0)
+    if (records !== undefined) return records
+    if (errorCode !== Errors.NONE) break
+    await tiering.context.pause(emptyReadPauseMs)
+  }
+  throw unreadable(replica.problems.get("read") ?? replica.problems.get("metadata") ?? "they are not available now")
+}
+
+/** The state at the end of the last object that has only records below `offset`. Undefined: there is none. */
+export async function stateBefore(
+  home: MirrorHome,
+  partition: Partition,
+  offset: Offset,
+): Promise<LocalStartState | undefined> {
+  const tiering = tieringOf(home)
+  const { context } = tiering
+  const { log } = partition
+  const replica = tiering.replicaOf(partition)
+  try {
+    await context.options.lists.sync(replica)
+    const pieces = [...replica.lineage.chain(log, log.logStartOffset)]
+    const segment = pieces.findLast(({ segment, to }) => to <= offset && to === segment.endOffset)?.segment
+    if (segment === undefined) return undefined
+    // The snapshot is between the batches and the trailer.
+    const producers = Buffer.allocUnsafe(segment.trailerPosition - segment.bytes)
+    const { key } = context.objectOf(replica, segment)
+    await context.options.store.get(key, segment.bytes, producers)
+    if (ProducerState.decodeSnapshot(producers) === undefined) throw unreadable(`${key} is damaged`)
+    const epochs = log.epochs.entries.filter(({ startOffset }) => startOffset < segment.endOffset)
+    return { logStartOffset: log.logStartOffset, offset: segment.endOffset, epochs, producers }
+  } catch (error) {
+    throw error instanceof MetadataError || error instanceof ObjectStoreError ? unreadable(error.message) : error
+  }
+}
