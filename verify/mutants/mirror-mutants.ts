@@ -77,7 +77,7 @@ export const mirrorMutants: readonly Mutant[] = [
   mutant(
     "forgets the reset of the producers in a recovery",
     "",
-    edit("storage/producer-snapshots", "producers.reset();", ";"),
+    edit("storage/producer-snapshots", "isProducerReset(bytes, at) && ", "false && "),
   ),
   mutant(
     "leaves transactions open at the stop",
