@@ -95,6 +95,8 @@ class TieredRun {
     await this.#steps(5)
     await this.#settle()
     if (story === "slow-store") this.#bucket.faults.latencyMs = 700
+    else if (this.options.hasStoreFaults)
+      Object.assign(this.#bucket.faults, { corruptReadChance: 0.2, spuriousMissingChance: 0.1 })
     await this.#checkRecords()
     Object.assign(this.#bucket.faults, healthyBucket)
     await this.#checkObjects()

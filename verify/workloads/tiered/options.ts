@@ -28,7 +28,7 @@ export function drawOptions(random: SeededRandom) {
     hasTransactions: story !== "unclean-election" && random.chance(0.6),
     hasStoreFaults: random.chance(0.7),
     /** Large records fill several blocks of an object. */
-    isLarge: random.chance(0.1),
+    isLarge: random.chance(0.1) && story !== "unclean-election",
     localSegments: random.pick([0, 1, 3]),
     cacheBytes: random.pick([1, 2000, 1 << 30]),
     skipsCopied: random.chance(0.3),
