@@ -50,7 +50,7 @@ export class ProducerIds {
     this.#next = this.#end
     this.options.log.log(
       "warn",
-      "producer ids are in use that the metadata has not assigned: the metadata is an older copy, or a client has invented an id",
+      "producer ids are in use that the metadata has not assigned: the metadata is an older copy, a client has invented an id, or the records are from a mirror",
       {
         largestInUse: used,
         nextProducerId,

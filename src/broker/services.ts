@@ -114,6 +114,8 @@ export interface MirrorTasks {
 
 export interface TieredServices {
   readonly storeName: string
+  /** Tests whether the store answers, so that wrong settings are found before the first segment is full. */
+  storeProblem(): Promise<string | undefined>
   readonly tiering: Tiering
   readonly segments: SegmentCoordinator
 }

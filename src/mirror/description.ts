@@ -6,6 +6,9 @@ import { type Progress, silenceMsMax, type StoredState } from "./stored-state.js
 /** A runner's transaction can take some seconds. */
 const reportAgeMsMax = 2 * silenceMsMax
 
+/** From this age on, a report does not show what would be lost. */
+const reportLateMs = silenceMsMax + 1000
+
 export const noRunner = (name: string): string => `no runner is alive. Keep this running: ottla mirror run ${name}`
 
 export const hasRunner = ({ report }: StoredState, nowMs: number): boolean =>
@@ -38,9 +41,11 @@ export function descriptionOf(
 ): MirrorDescription {
   const { name, id, settings, secrets } = definition
   const { report } = stored
+  const silentMs = isAlive && report !== undefined ? nowMs - report.timeMs : 0
+  const isLate = silentMs > reportLateMs
   // The next runner follows the orders before it copies anything.
   const progress = [...stored.progress.values()].map((each): Progress => {
-    if (isAlive) return each
+    if (isAlive) return isLate ? { ...each, completeMs: each.completeMs ?? report!.timeMs } : each
     const wanted = registry.wanted(id, each.sourceTopic)
     const isPaused = wanted.state === "paused" && each.state === "MIRRORING"
     const state = isActive(wanted) ? (isPaused ? "PAUSED" : each.state) : "STOPPED"
@@ -60,6 +65,10 @@ export function descriptionOf(
     ...{ name, mode: "translated", source: settings["bootstrap.servers"] ?? "", topics: mirroredTopics.length },
     ...{ partitionsByState, mirroredTopics, tasks, skipped: stored.skipped },
     settings: { ...settings, ...Object.fromEntries(secrets.map((secret) => [secret, "(given to the runner)"])) },
-    sourceProblem: isAlive ? (report?.sourceProblem ?? null) : noRunner(name),
+    sourceProblem: !isAlive
+      ? noRunner(name)
+      : isLate
+        ? `the runner has not reported for ${Math.round(silentMs / 1000)} s`
+        : (report?.sourceProblem ?? null),
   }
 }

@@ -388,6 +388,15 @@ export class BrokerRole {
     this.#groups.onMetadata(this.#metadata.image)
     this.#transactions.onMetadata()
     this.#tiered?.onMetadata()
+    const remote = this.#tiered ? undefined : [...logs.logs()].find((log) => log.localStartOffset > log.logStartOffset)
+    if (remote !== undefined)
+      node.env.log.log(
+        "error",
+        "records in the object store cannot be read, because this broker has no tiered storage",
+        {
+          log: remote.name,
+        },
+      )
     this.replicas.resumeMoves()
   }
 

@@ -191,6 +191,15 @@ tiered("a damaged local segment is not copied and not removed", async (t) => {
   assert.deepEqual([t.bucket.objects.size, (await t.describe()).localStartOffset], [0, 0])
 })
 
+tiered("a store that cannot be used is reported before a segment is full", async (t) => {
+  t.bucket.faults.refuse = "no-bucket"
+  await t.restart()
+  await t.site.until("it is logged", () => t.world.logLines.some(({ message }) => message.includes("cannot be used")))
+  assert.match((await t.describe()).problem!, /no-bucket/)
+  t.bucket.faults.refuse = undefined
+  await t.site.until("the problem ends", async () => (await t.describe()).problem === null)
+})
+
 tiered("an upload whose response was lost is not repeated", async (t) => {
   t.bucket.faults.lostAnswerChance = 1
   await t.write(1, 100)

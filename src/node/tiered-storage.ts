@@ -2,6 +2,7 @@
 import type { BrokerId } from "../base/ids.js"
 import type { InternalTopicCreation, InternalTopicSettings } from "../broker/internal-topic-creation.js"
 import { isInternalTopic } from "../broker/internal-topics.js"
+import { atMost } from "../broker/published-metadata.js"
 import { TokenBucket } from "../broker/quotas/token-bucket.js"
 import type { NodeServices, TieredServices } from "../broker/services.js"
 import type { TieredStorageConfig } from "../config/tiered-storage.js"
@@ -39,6 +40,9 @@ export interface TieredStorageOptions {
 /** Apache Kafka ignores a folder with this name in a log directory. */
 const cacheFolder = "remote-log-index-cache"
 const quotaBurstMs = 1000
+/** The store is tested at most once in this time, and a request waits this long for the result. */
+const probeIntervalMs = 1000
+const probeWaitMs = 2000
 
 export const remoteMetadataTopicSettings = ({ metadataTopic }: TieredStorageConfig): InternalTopicSettings => ({
   numPartitions: metadataTopic.partitions,
@@ -66,6 +70,10 @@ export class TieredStorage implements TieredServices {
   readonly #peers: BrokerPeers
   #image: MetadataImage | undefined
   #cleanupTimer: Timer | undefined
+  /** The request that is testing the store. */
+  #probe: Promise<void> | undefined
+  #probedMs = Number.NEGATIVE_INFINITY
+  #storeProblem: string | undefined
   #isStopped = false
 
   constructor(private readonly options: TieredStorageOptions) {
@@ -114,6 +122,28 @@ export class TieredStorage implements TieredServices {
     return this.#store.name
   }
 
+  async storeProblem(): Promise<string | undefined> {
+    const { env } = this.options.node
+    if (this.#probe === undefined && env.clock.monotonicMs() - this.#probedMs >= probeIntervalMs)
+      this.#probe = this.#store
+        .list(`${this.options.settings.keyPrefix}${this.options.node.clusterId}/probe/`)
+        .then(
+          () => undefined,
+          (error: unknown) => (error as Error).message,
+        )
+        .then((problem) => {
+          if (problem !== undefined && problem !== this.#storeProblem && !this.#isStopped)
+            env.log.log("error", "the object store cannot be used", { problem })
+          this.#storeProblem = problem
+          this.#probedMs = env.clock.monotonicMs()
+          this.#probe = undefined
+        })
+    if (this.#probe !== undefined) await atMost(env.timers, probeWaitMs, this.#probe)
+    return this.#probe === undefined
+      ? this.#storeProblem
+      : (this.#storeProblem ?? `${this.storeName} does not answer yet`)
+  }
+
   get #intervalMs(): number {
     return this.options.node.configs.brokerNumber("remote.log.manager.task.interval.ms")
   }
@@ -156,8 +186,10 @@ export class TieredStorage implements TieredServices {
     const image = (this.#image = this.options.image())
     this.segments.shards.followLeaderships()
     this.tiering.onMetadata()
-    if (before === undefined) this.#cleanUpLater()
-    else if (image.topicNames !== before.topicNames || image.configs !== before.configs) this.#cleanup.followTopics()
+    if (before === undefined) {
+      this.#cleanUpLater()
+      void this.storeProblem()
+    } else if (image.topicNames !== before.topicNames || image.configs !== before.configs) this.#cleanup.followTopics()
   }
 
   #cleanUpLater(): void {

@@ -38,6 +38,8 @@ export const readLocalStartHandler = handler(readLocalStart, async (services, re
 export const describeRemoteLogsHandler = handler(describeRemoteLogs, async (services, request, context) => {
   const access = accessOf(services, context)
   const topics = []
+  let probe: Promise<string | undefined> | undefined
+  const storeProblem = () => (probe ??= services.tiered!.storeProblem())
   for (const { name, partitions } of request.topics) {
     const isAllowed = access.may("describe", "topic", name)
     const answers = []
@@ -45,7 +47,8 @@ export const describeRemoteLogsHandler = handler(describeRemoteLogs, async (serv
       const found = isAllowed
         ? locateLeader(services, name, partitionIndex, -1)
         : { error: Errors.TOPIC_AUTHORIZATION_FAILED }
-      const facts = "error" in found ? { errorCode: found.error } : await describe(services, found.partition)
+      const facts =
+        "error" in found ? { errorCode: found.error } : await describe(services, found.partition, storeProblem)
       answers.push({ partitionIndex, ...facts })
     }
     topics.push({ name, partitions: answers })
@@ -53,7 +56,7 @@ export const describeRemoteLogsHandler = handler(describeRemoteLogs, async (serv
   return { store: services.tiered?.storeName ?? null, topics }
 })
 
-async function describe({ tiered }: Services, partition: Partition) {
+async function describe({ tiered }: Services, partition: Partition, storeProblem: () => Promise<string | undefined>) {
   const { log } = partition
   const { logStartOffset, localStartOffset, highWatermark } = log
   const isTiered = log.config.remoteStorage
@@ -75,5 +78,9 @@ async function describe({ tiered }: Services, partition: Partition) {
     }
   const replica = tiered.tiering.replicaOf(partition)
   const usage = await tiered.tiering.usage(replica)
-  return { ...local, ...usage, problem: [...new Set(replica.problems.values())].join("; ") || null }
+  return {
+    ...local,
+    ...usage,
+    problem: [...new Set(replica.problems.values())].join("; ") || ((await storeProblem()) ?? null),
+  }
 }

@@ -42,10 +42,14 @@ export async function warningsOf(admin: Admin, state: ClusterState): Promise<str
   ]
 }
 
-export function tooFewReplicas({ partitions }: ClusterState): string[] {
+export function tooFewReplicas({ partitions, brokers }: ClusterState): string[] {
+  // The brokers create this topic with as many replicas as they can, and with the minimum for three.
+  const isAtItsBest = (topic: string, replicas: number) =>
+    topic === "__remote_log_metadata" && replicas >= brokers.length
   const topics = new Map<string, string>()
   for (const { topic, replicas, wantedMinIsr } of partitions)
-    if (replicas.length < wantedMinIsr) topics.set(topic, `${topic} (${replicas.length} of ${wantedMinIsr})`)
+    if (replicas.length < wantedMinIsr && !isAtItsBest(topic, replicas.length))
+      topics.set(topic, `${topic} (${replicas.length} of ${wantedMinIsr})`)
   if (topics.size === 0) return []
   const names = topicList([...topics.values()])
   return [

@@ -253,7 +253,10 @@ export class MirrorLink {
       topics.map(({ name }) => name),
     )
     const gone = topics.find((topic) => !isAtSource(topic, source))
-    if (gone !== undefined) throw new Error(`the source does not show the topic ${gone.name}. Stop it instead`)
+    if (gone !== undefined)
+      throw new Error(
+        `the source does not show the topic ${gone.name}. Check that the mirror's user may read it. If it was deleted there, stop it instead`,
+      )
     const countOf = (topic: string) => source.topics.get(topic)!.partitions
     const partitions = topics.flatMap(({ name: topic }) =>
       Array.from({ length: countOf(topic) }, (_, partition) => ({ topic, partition })),
