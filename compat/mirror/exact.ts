@@ -94,6 +94,8 @@ const fromKafka: Check = {
       expectEqual(await source.mirror("list"), "no mirrors\n", "the mirrors of Apache Kafka")
       expect(!/InvalidRequestException|Unexpected api key/.test(kafka.output), "Apache Kafka got a request of Ottla")
 
+      const early = await copy.mirror("fence", "east", "--yes").catch((error: Error) => error.message)
+      expect(early.includes("has no ACL in the source"), `a fence that would refuse the mirror: ${early}`)
       await copy.mirror("promote", "east")
       const [table] = await copy.admin.describeConfigs([{ type: "topic", name: "table", keys: ["cleanup.policy"] }])
       expectEqual(table!.error ?? table!.configs[0]!.value, "compact", "the policy of the copy")

@@ -19,6 +19,7 @@ import type { Topology } from "../streams/dsl/topology.js"
 import type { TestCluster, WorldTime } from "./cluster.js"
 import { type Duration, durationMs } from "../client/duration.js"
 import type { Faults } from "./faults.js"
+import { copyObjects, putObjects, type StoredObjects } from "./stored-objects.js"
 import { Observer, type RecordsOptions, type TopicSpec, type TopicState } from "./observer.js"
 import type { RealWorld } from "./real-world.js"
 import { manualClientDefaults, manualProducerDefaults } from "./short-pauses.js"
@@ -67,6 +68,7 @@ export class BrokerState {
   constructor(
     readonly disks: readonly Names[],
     readonly wallMs: number,
+    readonly objects: StoredObjects = new Map(),
   ) {}
 }
 
@@ -309,7 +311,7 @@ export class Broker implements AsyncDisposable {
   async snapshot(): Promise<BrokerState> {
     this.#mustBeOpen()
     this.#mustBeInMemory("snapshot")
-    return new BrokerState(this.parts.cluster.copyDisks(), this.clock.nowMs)
+    return new BrokerState(this.parts.cluster.copyDisks(), this.clock.nowMs, copyObjects(this.parts.world))
   }
 
   /**
@@ -326,6 +328,7 @@ export class Broker implements AsyncDisposable {
       )
     await this.crash()
     cluster.putDisks(state.disks)
+    putObjects(this.parts.world, state.objects)
     await cluster.start()
   }
 

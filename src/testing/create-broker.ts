@@ -27,6 +27,7 @@ import {
   usersOf,
 } from "./security.js"
 import { ignoredSettings, type TestSettings, textsOf } from "./settings.js"
+import { putObjects } from "./stored-objects.js"
 import { type PortTls, TcpPort } from "./tcp-port.js"
 
 export interface BrokerOptions extends SecurityOptions {
@@ -83,6 +84,8 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
   const hasRealWork = storage !== "memory" || port !== false || hasHttp
   const wallMs = state?.wallMs ?? real.wallMs()
   const world = quietWorld(seed, wallMs)
+  const store = settings["rsm.config.storage.root"]
+  if (store !== undefined) Object.assign(world.objects.bucket(store).faults, instantStore)
   const live = new LiveTime(world.scheduler, real, options.clock === "manual", hasRealWork)
   const time = liveWorldTime(live, () => cluster)
   const track = <T>(call: Promise<T>) => live.track(call)
@@ -123,6 +126,7 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
   healDisks(cluster, noTime)
   try {
     if (state !== undefined) cluster.putDisks(state.disks)
+    if (state !== undefined) putObjects(world, state.objects)
     const startedMs = live.nowMs
     await cluster.start()
     // The start of the nodes moves the virtual time forward. Set the clocks back, so that the broker's date equals the
@@ -170,6 +174,9 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
 }
 
 const noTime = { latencyNs: { least: 0, spread: 0 }, syncLatencyNs: { least: 0, spread: 0 } } as const
+
+/** Neither a manual clock nor the harness's own reads wait for the world's time. */
+const instantStore = { latencyMs: 0, latencyJitterMs: 0, bytesPerSecond: Number.POSITIVE_INFINITY } as const
 
 /** A world without faults and latencies. A test can add them. */
 function quietWorld(seed: string | number, wallMs: number): World {

@@ -1,6 +1,6 @@
 /** Declares `ottla config`: its commands, options and help. The work of a command is loaded when it is called. */
 import { buildCommand, buildRouteMap } from "@stricli/core"
-import { dryRun, listing, listingAliases } from "../flags.js"
+import { dryRun, listing, listingAliases, yes } from "../flags.js"
 import type { GetFlags, SetFlags } from "./configs.js"
 
 const resource = {
@@ -40,8 +40,8 @@ const set = buildCommand({
       "Changes all given settings or none. Sizes and durations may have units.\nExamples:\n  ottla config set topic/orders retention.ms=7d segment.bytes=64MiB --dry-run\n  ottla config set broker log.cleaner.threads=2",
   },
   parameters: {
-    flags: { ...listing, dryRun },
-    aliases: listingAliases,
+    flags: { ...listing, dryRun, yes },
+    aliases: { ...listingAliases, y: "yes" },
     positional: withNames("resource|name=value", "settings"),
   },
   loader: async () => {
@@ -56,8 +56,8 @@ const unset = buildCommand({
     fullDescription: "Example: ottla config unset topic/orders retention.ms",
   },
   parameters: {
-    flags: { ...listing, dryRun },
-    aliases: listingAliases,
+    flags: { ...listing, dryRun, yes },
+    aliases: { ...listingAliases, y: "yes" },
     positional: withNames("resource|name", "names of settings"),
   },
   loader: async () => {

@@ -4,6 +4,7 @@ import { NotFoundError, UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
 import { printListing, printChanges } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
+import { confirmTieringOff, sayHowToTier, sayOverwritten, switchesTieringOff } from "../topic/consequences.js"
 import { parseSetting } from "../units.js"
 import { changesOf, differences, parseResource } from "./settings.js"
 
@@ -15,6 +16,7 @@ export interface GetFlags extends SessionFlags {
 export interface SetFlags extends SessionFlags {
   readonly output: OutputForm
   readonly dryRun: boolean
+  readonly yes: boolean
 }
 
 export const get = (flags: GetFlags, target: string, names: readonly string[]): Promise<void> =>
@@ -79,7 +81,10 @@ const change = (
     if (changes.length === 0) throw new UsageError("name at least one setting")
     const [before] = await admin.describeConfigs([resource])
     if (before!.error !== undefined) throw before!.error
-    const [altered] = await admin.incrementalAlterConfigs([{ ...resource, changes }], { validateOnly: dryRun })
+    const alter = (validateOnly: boolean) => admin.incrementalAlterConfigs([{ ...resource, changes }], { validateOnly })
+    if (!dryRun && switchesTieringOff(before!.configs, changes) && (await alter(true))[0]!.error === undefined)
+      await confirmTieringOff(resource.name, flags.yes)
+    const [altered] = await alter(dryRun)
     const results = differences(before!.configs, changes).map(({ setting, before: was, after }, index) => ({
       name: target,
       done: `${target} ${setting}: ${was ?? "(none)"} -> ${after}${dryRun ? " (not done)" : ""}`,
@@ -89,5 +94,7 @@ const change = (
     }))
     const exitCode = printChanges(altered!.error === undefined ? results : results.slice(0, 1), flags.output, say)
     if (altered!.error !== undefined) await sayMeant(resource.type, changes, say)
+    else await sayOverwritten({ admin, say }, before!.configs, changes)
+    sayHowToTier([altered!.error], say)
     return exitCode
   })

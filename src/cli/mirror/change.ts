@@ -2,9 +2,10 @@
 import { patternsOf } from "../../client/admin/mirror-rules.js"
 import type { MirrorDescription, Mirrors } from "../../client/admin/mirror-types.js"
 import { confirm } from "../confirm.js"
-import { exitCodes, NotFoundError, UsageError } from "../errors.js"
+import { CommandError, exitCodes, NotFoundError, UsageError } from "../errors.js"
 import { runSession, type Session } from "../session.js"
 import { mirrorsWith } from "./modes.js"
+import { mirrorCommand } from "./next-command.js"
 import * as report from "./report.js"
 import { printResult, type ShowFlags } from "./show.js"
 
@@ -34,6 +35,30 @@ export function requireTopics(mirror: MirrorDescription, patterns: readonly stri
   if (unmatched !== undefined) throw new NotFoundError(`no topic of the mirror ${mirror.name} matches ${unmatched}`)
 }
 
+/** Errors: CommandError. */
+export function requireAnyTopic(mirror: MirrorDescription, flags: ShowFlags): void {
+  if (mirror.mirroredTopics.length > 0) return
+  const next = mirrorCommand(flags, report.isHindered(mirror) ? "describe" : "start", mirror.name)
+  throw new CommandError(`the mirror ${mirror.name} has not copied any topic. First run: ${next}`)
+}
+
+/** Says where a start copies less than its user may expect. */
+function startNotes(mirror: MirrorDescription, patterns: readonly string[] | undefined): string[] {
+  const notes: string[] = []
+  const stored = patternsOf(mirror.settings["mirror.topics.include"])
+  if (patterns === undefined && stored.length > 0 && !stored.includes(".*"))
+    notes.push(`only the topics of earlier starts are copied: ${stored.join(",")}. --topic '.*' adds all others`)
+  for (const pattern of patterns ?? [".*"]) {
+    if (/[\w-]\*$/.test(pattern) && !/\\\w\*$/.test(pattern))
+      notes.push(`${pattern} is a regular expression. For a prefix, write ${pattern.slice(0, -1)}.*`)
+    if (report.selectedTopics(mirror, [pattern]).length === 0 && !report.isHindered(mirror))
+      notes.push(
+        `no topic ${patterns ? `matches ${pattern}` : "is copied"} yet. Topics that match later will be copied`,
+      )
+  }
+  return notes
+}
+
 async function apply({ say }: Session, mirrors: Mirrors, what: Change, flags: AnyFlags, name: string) {
   const topics = topicPatterns(flags)
   const mirror = await mirrors[what](name, {
@@ -49,8 +74,11 @@ async function apply({ say }: Session, mirrors: Mirrors, what: Change, flags: An
   lines.push(...report.problemLines(rows), ...report.skippedLines(mirror))
   const names = selected.map((topic) => topic.name)
   printResult(flags.output, mirror, names, lines)
-  if (what === "start" && selected.length === 0) say("no topic is copied yet. Topics that match later will be copied")
-  for (const { task, problem } of mirror.tasks) if (problem !== null && what !== "stop") say(`${task}: ${problem}`)
+  if (what === "start") for (const note of startNotes(mirror, topics)) say(note)
+  for (const problem of new Set(what === "stop" ? [] : mirror.tasks.flatMap(({ problem }) => problem ?? []))) {
+    const tasks = mirror.tasks.filter((each) => each.problem === problem).map(({ task }) => task)
+    say(`${tasks.join(", ")}: ${problem}`)
+  }
   const failed = rows.filter(({ state }) => state === "FAILED").length
   const isSkipped = what === "start" && mirror.skipped.some(({ kind }) => kind === "topic")
   if (what === "start" && mirror.mode === "exact" && rows.some(({ state }) => state === "STOPPED"))
@@ -78,7 +106,14 @@ export const end = (what: "promote" | "stop", flags: EndFlags & AnyFlags, name: 
     requireTopics(mirror, topicPatterns(flags))
     const loss = report.lossOf(mirror, topicPatterns(flags))
     const topics = [...new Set(loss.partitions.map(({ topic }) => topic))]
-    const fence = `ottla mirror fence ${name} makes its topics read-only`
+    if (what === "promote") requireAnyTopic(mirror, flags)
+    const selection = (flags.topic ?? []).flatMap((list) => ["--topic", list])
+    const fence = `To make its topics read-only: ${mirrorCommand(flags, "fence", name, ...selection)}`
+    if (what === "stop" && topics.length > 0) session.say(report.groupsText(mirror))
+    if (what === "promote" && topics.length > 0 && mirror.sourceProblem) {
+      const stop = mirrorCommand(flags, "stop", name, ...selection)
+      session.say(`${mirror.sourceProblem}. A promotion needs the source. If it is lost for good: ${stop}`)
+    }
     if (flags.dryRun) {
       const title = what === "stop" ? "Lost by a stop now" : "Still to copy"
       const lines = [`${title}: ${report.lossText(loss)}`, ...report.problemLines(loss.partitions)]
@@ -95,6 +130,6 @@ export const end = (what: "promote" | "stop", flags: EndFlags & AnyFlags, name: 
       await confirm(`${lost} Stop copying ${report.counted(topics.length, "topic")}?`, flags.yes === true)
     }
     const code = await apply(session, mirrors, what, flags, name)
-    if (what === "promote") session.say(`move the clients now. Later records of the source are not copied; ${fence}`)
+    if (what === "promote") session.say(`move the clients now. Later records of the source are not copied. ${fence}`)
     return code
   })

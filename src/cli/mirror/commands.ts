@@ -18,6 +18,7 @@ const source = {
   sourceConfig: text("file", "Client properties for the source, with the names of Kafka or librdkafka"),
   sourceProfile: text("name", "Saved addresses and properties of the source; see ottla profile"),
 } as const
+const check = { kind: "boolean", brief: "Check from this machine that the source responds", default: true } as const
 const set = texts("name=value", "A setting of the mirror, such as mirror.groups.include=billing.*")
 const topic = texts("pattern", "Regular expression for whole names of the source's topics; default: all")
 const changing = {
@@ -50,7 +51,7 @@ const create = buildCommand({
         brief: "exact keeps the offsets; default: exact if the destination is Ottla",
         optional: true,
       },
-      check: { kind: "boolean", brief: "Check from this machine that the source responds", default: true },
+      check,
     },
     aliases: listingAliases,
     positional,
@@ -67,7 +68,7 @@ const alter = buildCommand({
     fullDescription: "Example: ottla mirror alter east --source-config client.properties",
   },
   parameters: {
-    flags: { ...listing, ...source, set, unset: texts("name", "A setting to remove") },
+    flags: { ...listing, ...source, set, unset: texts("name", "A setting to remove"), check },
     aliases: listingAliases,
     positional,
   },
@@ -90,7 +91,8 @@ const change = (what: Change, brief: string) =>
 const start = buildCommand({
   docs: {
     brief: "Copy the topics that match, also those that are created later",
-    fullDescription: "Examples:\n  ottla mirror start east --topic 'orders.*'\n  ottla mirror start west --fail-back",
+    fullDescription:
+      "Each start adds its patterns. Without --topic, only the first start copies all topics.\nExamples:\n  ottla mirror start east --topic 'orders.*'\n  ottla mirror start west --fail-back",
   },
   parameters: {
     flags: {
@@ -154,10 +156,10 @@ const fence = buildCommand({
   docs: {
     brief: "Make the topics of a mirror read-only in its source",
     fullDescription:
-      "The options of the source must name a user with Alter on its cluster. A source that is not Ottla gets ACLs that deny writing to all users. With allow.everyone.if.no.acl.found, a topic that had no ACL can then not be read either.\nExample: ottla mirror fence east --source-profile east-admin",
+      "The options of the source must name a user with Alter on its cluster. A source that is not Ottla gets ACLs that deny writing to all users. A topic that has no ACL can then not be read either, so it is fenced only after its promotion. After ottla mirror delete, --undo needs --source and --topic.\nExample: ottla mirror fence east --source-profile east-admin",
   },
   parameters: {
-    flags: { ...listing, ...source, topic, undo: toggle("Remove these ACLs again"), yes },
+    flags: { ...listing, ...source, topic, undo: toggle("Make the topics writable again"), yes },
     aliases: { ...changingAliases, y: "yes" },
     positional,
   },

@@ -5,8 +5,9 @@ import { Client } from "../../client/index.js"
 import { clientOptionsFor } from "../connection/connection.js"
 import { CommandError, UsageError } from "../errors.js"
 import { printChanges } from "../output.js"
-import { commandTimeoutMs, runSession, type Session } from "../session.js"
+import { commandTimeoutMs, reasonOf, runSession, type Session } from "../session.js"
 import { allMirrors, mirrorsOf, mirrorsWith } from "./modes.js"
+import { mirrorCommand } from "./next-command.js"
 import type { ShowFlags } from "./show.js"
 import { isSecuritySetting, portableSettings, type SourceFlags, sourceProperties } from "./source.js"
 
@@ -17,6 +18,7 @@ export interface CreateFlags extends ShowFlags, SourceFlags {
 
 export interface AlterFlags extends ShowFlags, SourceFlags {
   readonly unset?: readonly string[]
+  readonly check: boolean
 }
 
 /** Runs `use` with a client of the source. Errors: CommandError, which names the source. */
@@ -32,10 +34,19 @@ export async function withSource<T>(
   } catch (error) {
     if (error instanceof ConfigError) throw new UsageError(error.message.replace(/^bootstrap:/, "--source:"))
     if (!(error instanceof ClientError)) throw error
-    throw new CommandError(`the source ${properties.get("bootstrap.servers")}: ${error.message}`)
+    const reason = reasonOf(error).replace("--command-config", "--source-config")
+    throw new CommandError(`the source ${properties.get("bootstrap.servers")}: ${reason}`)
   } finally {
     await client?.close()
   }
+}
+
+/** Errors: CommandError. */
+async function checkSource(session: Session, settings: Readonly<Record<string, string>>): Promise<void> {
+  const { clusterId } = await withSource(session, new Map(Object.entries(settings)), (of) => of.describeCluster())
+  if (clusterId !== (await session.admin.describeCluster()).clusterId) return
+  const source = settings["bootstrap.servers"]
+  throw new CommandError(`the source ${source} is the destination itself: both have the cluster id ${clusterId}`)
 }
 
 export const create = (flags: CreateFlags, name: string): Promise<void> =>
@@ -49,14 +60,20 @@ export const create = (flags: CreateFlags, name: string): Promise<void> =>
     if (mode === "exact" && !isOttla) throw new CommandError("only Ottla stores exact copies: use --mode translated")
     const other = (await allMirrors(session).catch(() => [])).find((each) => each.name === name && each.mode !== mode)
     if (other !== undefined) throw new CommandError(`the mirror ${name} exists already, in the mode ${other.mode}`)
-    if (flags.check) {
-      const { clusterId } = await withSource(session, new Map(Object.entries(settings)), (of) => of.describeCluster())
-      if (clusterId === (await admin.describeCluster()).clusterId)
-        throw new CommandError(`the source ${source} is the destination itself: both have the cluster id ${clusterId}`)
-    }
+    if (flags.check) await checkSource(session, settings)
     await mirrorsOf(session, mode).create({ name, settings })
-    const runner = mode === "translated" ? `, and keep this running: ottla mirror run ${name}` : ""
-    const done = `mirror ${name} (${mode}) of ${source} was created. To copy topics: ottla mirror start ${name}${runner}`
+    const secrets = Object.entries({ "--source-config": flags.sourceConfig, "--source-profile": flags.sourceProfile })
+    const run = mirrorCommand(
+      flags,
+      "run",
+      name,
+      ...secrets.flatMap(([option, value]) => (value ? [option, value] : [])),
+    )
+    const done = [
+      `mirror ${name} (${mode}) of ${source} was created`,
+      ...(mode === "translated" ? [`Keep this running: ${run}`] : []),
+      `To copy topics: ${mirrorCommand(flags, "start", name)}`,
+    ].join("\n")
     return printChanges([{ name, done, data: { mode, source } }], flags.output, say)
   })
 
@@ -68,7 +85,12 @@ export const alter = (flags: AlterFlags, name: string): Promise<void> =>
     const set = isConnection ? await portableSettings(session.env, given) : Object.fromEntries(given)
     if (given.size === 0 && flags.unset === undefined) throw new UsageError("give --set, --unset or another source")
     const mirrors = await mirrorsWith(session, name)
-    const before = isConnection ? Object.keys((await mirrors.describe(name)).settings).filter(isSecuritySetting) : []
+    const { source, settings } = await mirrors.describe(name)
+    const before = isConnection ? Object.keys(settings).filter(isSecuritySetting) : []
+    // Stored secrets cannot be read, so a new address alone is checked only for a source without security.
+    const isPlain = (settings["security.protocol"] ?? "PLAINTEXT") === "PLAINTEXT"
+    if (flags.check && (isConnection || (isPlain && given.has("bootstrap.servers"))))
+      await checkSource(session, { "bootstrap.servers": source, ...set })
     const removed = [...before, ...(flags.unset ?? [])].map((key) => [key, null])
     await mirrors.alter(name, { ...Object.fromEntries(removed), ...set })
     return printChanges([{ name, done: `mirror ${name} was changed` }], flags.output, session.say)

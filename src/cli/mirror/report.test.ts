@@ -43,16 +43,17 @@ test("the loss is the sum of records and the longest time, without stopped parti
     { state: "STOPPED", lagRecords: 7 },
   ] as const
   assert.equal(
-    describeLines(mirrorOf([...partitions]), false)[0],
+    describeLines(mirrorOf([...partitions]), false, "")[0],
     "Lost if the source fails now: 1,005 records of the last 2.5s",
   )
 })
 
-test("the loss is a lower bound if the source is silent, or a partition does not ask it", () => {
+test("the loss is a lower bound if the source is silent, a partition does not ask it, or a topic is left out", () => {
   for (const mirror of [
     mirrorOf([{}], { sourceProblem: "silent" }),
     mirrorOf([{ state: "PAUSED" }]),
     mirrorOf([{ lagRecords: null }]),
+    mirrorOf([{}], { skipped: [{ kind: "topic", name: "other", reason: "it exists here" }] }),
   ])
     assert.match(lossText(lossOf(mirror)), /^at least 0 records; this is only a lower bound/)
   assert.equal(lossText(lossOf(mirrorOf([{}]))), "no record")
@@ -65,4 +66,10 @@ test("text from the source has no control characters, and long lists are cut", (
   const lines = describeLines(mirrorOf([{ problem: text }], { skipped, tasks, sourceProblem: text }), true)
   assert.doesNotMatch(lines.join(""), /\p{Cc}/u)
   assert.ok(lines.includes("  and 10 more; see -o json"))
+})
+
+test("describe suggests a start only if nothing hinders the mirror", () => {
+  const firstLine = (rest: Partial<MirrorDescription>) => describeLines(mirrorOf([], rest), false, "START")[0]!
+  assert.match(firstLine({}), /START/)
+  assert.doesNotMatch(firstLine({ tasks: [{ task: "topics", sinceSuccessMs: null, problem: "no runner" }] }), /START/)
 })

@@ -48,10 +48,13 @@ export function lossOf(mirror: MirrorDescription, patterns?: readonly string[]):
   const partitions = rowsOf(selectedTopics(mirror, patterns)).filter(({ state }) => state !== "STOPPED")
   const unsure = partitions.filter(({ state, lagRecords }) => lagRecords === null || state !== "MIRRORING").length
   const stalled = unsure === 0 ? null : `the source's end is not known for ${counted(unsure, "partition")}`
+  const isSelected = matching(patterns ?? [".*"])
+  const left = mirror.skipped.filter(({ kind, name }) => kind === "topic" && isSelected(name)).length
+  const uncounted = left === 0 ? null : `the mirror does not copy ${counted(left, "topic")}`
   return {
     records: partitions.reduce((sum, { lagRecords }) => sum + (lagRecords ?? 0), 0),
     ms: partitions.reduce((most, { lagMs }) => Math.max(most, lagMs ?? 0), 0),
-    lowerBoundBecause: partitions.length === 0 ? null : (mirror.sourceProblem ?? stalled),
+    lowerBoundBecause: partitions.length === 0 ? null : (mirror.sourceProblem ?? stalled ?? uncounted),
     partitions,
   }
 }
@@ -60,6 +63,13 @@ export function lossText({ records, ms, lowerBoundBecause }: Loss): string {
   const amount = `${counted(records, "record")}${records > 0 && ms > 0 ? ` of the last ${durationText(ms)}` : ""}`
   if (lowerBoundBecause === null) return records === 0 ? "no record" : amount
   return `at least ${amount}; this is only a lower bound: ${visible(lowerBoundBecause)}`
+}
+
+/** What a stop means for consumers. */
+export function groupsText({ tasks }: MirrorDescription): string {
+  const sinceMs = tasks.find(({ task }) => task === "groups")?.sinceSuccessMs ?? null
+  const when = sinceMs === null ? "at an unknown time, or never" : `${durationText(sinceMs)} ago`
+  return `offsets of groups were last copied ${when}. A group without offsets here starts at its auto.offset.reset`
 }
 
 const numberText = (value: number | null): string => (value === null ? "?" : String(value))
@@ -95,7 +105,12 @@ export const skippedLines = ({ skipped }: MirrorDescription): string[] =>
     skipped.map(({ kind, name, reason }) => `${kind} ${name}: ${reason}`),
   )
 
-export function describeLines(mirror: MirrorDescription, showsPartitions: boolean): string[] {
+/** True if the mirror reports why it copies less than it should. */
+export const isHindered = ({ skipped, tasks }: MirrorDescription): boolean =>
+  skipped.some(({ kind }) => kind === "topic") || tasks.some(({ problem }) => problem !== null)
+
+/** `start`: the command that starts the mirror. */
+export function describeLines(mirror: MirrorDescription, showsPartitions: boolean, start: string): string[] {
   const { name, mode, source, mirroredTopics, tasks, settings } = mirror
   const loss = lossOf(mirror)
   const rows = rowsOf(mirroredTopics)
@@ -112,7 +127,7 @@ export function describeLines(mirror: MirrorDescription, showsPartitions: boolea
       ? `Lost if the source fails now: ${lossText(loss)}`
       : rows.length > 0
         ? "All topics are stopped."
-        : visible(`No topic is being copied. To begin: ottla mirror start ${name}`),
+        : visible(`No topic is being copied.${isHindered(mirror) ? "" : ` To add topics: ${start}`}`),
     ...problemLines(rows),
     ...skippedLines(mirror),
     ...section(

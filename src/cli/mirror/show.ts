@@ -3,6 +3,7 @@ import type { OutputForm } from "../forms.js"
 import { jsonText, printLines, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { allMirrors, mirrorsWith } from "./modes.js"
+import { mirrorCommand } from "./next-command.js"
 import { describeLines, lossOf, statesText } from "./report.js"
 
 export interface ShowFlags extends SessionFlags {
@@ -42,6 +43,7 @@ export const describe = (flags: DescribeFlags, name: string): Promise<void> =>
     const mirror = await (await mirrorsWith(session, name)).describe(name)
     const { partitions: _, ...loss } = lossOf(mirror)
     const names = mirror.mirroredTopics.map((topic) => topic.name)
-    printResult(flags.output, { loss, ...mirror }, names, describeLines(mirror, flags.partitions))
+    const lines = describeLines(mirror, flags.partitions, mirrorCommand(flags, "start", name))
+    printResult(flags.output, { loss, ...mirror }, names, lines)
     return undefined
   })

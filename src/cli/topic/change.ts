@@ -7,11 +7,12 @@ import { Errors } from "../../protocol/errors.js"
 import { sayMeant } from "../config/configs.js"
 import { changesOf, differences } from "../config/settings.js"
 import { confirm } from "../confirm.js"
-import { NotFoundError, UsageError } from "../errors.js"
+import { CommandError, NotFoundError, UsageError } from "../errors.js"
 import { type Change, printChanges } from "../output.js"
 import { locate } from "../../client/admin/positions.js"
 import { parsePosition } from "../position.js"
 import { runSession, type Session } from "../session.js"
+import { confirmTieringOff, mirrorsOfTopics, sayHowToTier, sayOverwritten, switchesTieringOff } from "./consequences.js"
 import type { AlterFlags, DeleteFlags, TrimFlags } from "./topics.js"
 
 export const alter = (flags: AlterFlags, name: string): Promise<void> =>
@@ -38,7 +39,11 @@ export const alter = (flags: AlterFlags, name: string): Promise<void> =>
       return grown!.error
     }
     // If the partitions cannot be changed, the settings must not change either.
-    const error = (await change({ validateOnly: true })) ?? (dryRun ? undefined : await change({ validateOnly: false }))
+    let error = await change({ validateOnly: true })
+    if (error === undefined && !dryRun) {
+      if (switchesTieringOff(before!.configs, changes)) await confirmTieringOff(name, flags.yes)
+      error = await change({ validateOnly: false })
+    }
     const done = [`topic ${name} ${dryRun ? "would be" : "was"} changed:`, ...lines].join("\n")
     const data = {
       partitions: count ?? topic!.partitions.length,
@@ -47,6 +52,8 @@ export const alter = (flags: AlterFlags, name: string): Promise<void> =>
     }
     const exitCode = printChanges([{ name, done, data, error }], flags.output, say)
     if (error !== undefined) await sayMeant("topic", changes, say)
+    else await sayOverwritten({ admin, say }, before!.configs, changes)
+    sayHowToTier([error], say)
     return exitCode
   })
 
@@ -55,6 +62,8 @@ export const remove = (flags: DeleteFlags, names: readonly string[]): Promise<vo
     const { dryRun, ifExists } = flags
     const isGone = (error: ClientError | undefined) =>
       error instanceof BrokerError && error.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION
+    for (const [name, mirror] of await mirrorsOfTopics(admin, names))
+      say(`the mirror ${mirror} copies ${name} again after a deletion, unless it is in its mirror.topics.exclude`)
     if (!dryRun) await confirm(`Delete ${names.join(", ")} with all records?`, flags.yes)
     const results = dryRun ? await admin.describeTopics(names) : await admin.deleteTopics(names)
     const changes = results.map(({ name, error }): Change => {
@@ -75,6 +84,9 @@ export const trim = (flags: TrimFlags, topic: string): Promise<void> =>
     const { dryRun } = flags
     const position = parsePosition(flags.before, env.clock.wallMs())
     const located = await locate(admin, await partitionsOf(session, topic, flags.partition), position)
+    const mirror = (await mirrorsOfTopics(admin, [topic])).get(topic)
+    if (mirror !== undefined)
+      throw new CommandError(`${topic} is read-only, because the mirror ${mirror} copies it. Trim it in the source`)
     const records = located.reduce((sum, { offset, start }) => sum + (offset - start), 0n)
     if (!dryRun) await confirm(`Delete ${records} records of ${topic}?`, flags.yes)
     const results = dryRun

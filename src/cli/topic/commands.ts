@@ -65,7 +65,7 @@ const alter = buildCommand({
   docs: {
     brief: "Change the number of partitions or the settings of a topic",
     fullDescription:
-      "Shows each setting before and after the change.\nExamples:\n  ottla topic alter orders -c retention.ms=1d -c cleanup.policy=compact --dry-run\n  ottla topic alter orders --partitions 12 --unset retention.ms",
+      "Shows each setting before and after the change. Asks for confirmation before it switches tiered storage off.\nExamples:\n  ottla topic alter orders -c retention.ms=1d -c cleanup.policy=compact --dry-run\n  ottla topic alter orders --partitions 12 --unset retention.ms",
   },
   parameters: {
     flags: {
@@ -74,8 +74,9 @@ const alter = buildCommand({
       config: { ...texts("name=value", "A setting, as name=value; may be given several times"), parse: parseSetting },
       unset: texts("name", "Remove a setting, so that the inherited value applies"),
       dryRun,
+      yes,
     },
-    aliases: { ...listingAliases, p: "partitions", c: "config" },
+    aliases: { ...listingAliases, p: "partitions", c: "config", y: "yes" },
     positional: oneName("topic", "Name of the topic"),
   },
   loader: async () => {

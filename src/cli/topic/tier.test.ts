@@ -28,7 +28,7 @@ async function tierUntil(isReached: (ran: Ran) => boolean): Promise<Ran> {
   }
 }
 
-test("topic tier shows what is stored where, and why copying fails", async () => {
+test("topic tier shows what is stored where, and why copying fails; switching off needs a confirmation", async () => {
   assert.equal((await broker.run(["topic", "tier", "events"])).code, 3)
   await broker.shell("ottla topic create events -c local.retention.bytes=0; seq 10 | ottla produce events")
   assert.match((await tierUntil(() => true)).out, /^topic events is not tiered; .*\n.*\n0 +1 +none +0 +0 B +0-9 /)
@@ -45,4 +45,13 @@ test("topic tier shows what is stored where, and why copying fails", async () =>
   const [row] = JSON.parse((await broker.run(["topic", "tier", "events", "-o", "json"])).out)
   assert.deepEqual(Object.keys(row), jsonKeys["topic tier"])
   assert.deepEqual([row.localStartOffset, row.remote.endOffset], [10, 10])
+
+  const off = ["remote.storage.enable=false", "remote.log.delete.on.disable=true"]
+  const alter = ["topic", "alter", "events", ...off.flatMap((each) => ["-c", each])]
+  for (const { code, err } of await Promise.all([
+    broker.run(alter),
+    broker.run(["config", "set", "topic/events", ...off]),
+  ]))
+    assert.deepEqual([code, /only in the object store.*add --yes/.test(err)], [2, true])
+  assert.match((await broker.run([...alter, "--yes"])).out, /remote\.storage\.enable: true -> false/)
 })

@@ -1,6 +1,6 @@
 /** `ottla topic tier`: shows which records of a topic are on the leaders' disks, and which in the object store. */
 import type { RemoteLog } from "../../client/index.js"
-import { exitCodes } from "../errors.js"
+import { CommandError, exitCodes } from "../errors.js"
 import { type Column, exitCodeOfAll, listingLines, printLines } from "../output.js"
 import { runSession } from "../session.js"
 import { sizeText } from "../text.js"
@@ -27,6 +27,8 @@ export const tier = (flags: DescribeFlags, topic: string): Promise<void> =>
   runSession(flags, async ({ admin, say }) => {
     const [described] = await admin.describeTopics([topic])
     if (described!.error !== undefined) throw described!.error
+    if (!(await admin.mirrors.isSupported()))
+      throw new CommandError("only Ottla reports this. With Apache Kafka: kafka-get-offsets.sh --time earliest-local")
     const logs = await admin.describeRemoteLogs(described!.partitions.map(({ partition }) => ({ topic, partition })))
     const rows = logs.flatMap((each) => (each.error === undefined ? [each] : []))
     const nameOf = ({ partition }: Row) => `${topic}-${partition}`

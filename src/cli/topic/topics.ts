@@ -7,6 +7,7 @@ import { exitCodeOfAll, jsonText, printLines, printListing, printChanges } from 
 import { runSession, type Session, type SessionFlags } from "../session.js"
 import { table } from "../text.js"
 import { settingValue } from "../units.js"
+import { sayHowToTier } from "./consequences.js"
 
 export interface ListFlags extends SessionFlags {
   readonly output: OutputForm
@@ -28,6 +29,7 @@ export interface AlterFlags extends DescribeFlags {
   readonly partitions?: number
   readonly config?: readonly (readonly [string, string])[]
   readonly unset?: readonly string[]
+  readonly yes: boolean
   readonly dryRun: boolean
 }
 
@@ -84,12 +86,17 @@ export const create = (flags: CreateFlags, names: readonly string[]): Promise<vo
       }
     })
     const exitCode = printChanges(changes, flags.output, say)
-    if (made.some(({ error }) => error !== undefined))
+    if (made.some(({ error }) => error !== undefined)) {
       await sayMeant(
         "topic",
         config.map(([name]) => ({ name })),
         say,
       )
+      sayHowToTier(
+        made.map(({ error }) => error),
+        say,
+      )
+    }
     return exitCode
   })
 

@@ -529,7 +529,10 @@ export class Fetcher {
       this.cluster.refresh()
     // Like Kafka's consumer: the next attempt may succeed.
     else if (errorCode === Errors.UNKNOWN_SERVER_ERROR)
-      this.env.log.log("warn", `the broker does not return ${what}: ${info!.message}`, { topic, partition })
+      this.env.log.log("warn", `${topic}-${partition}: the broker does not return ${what}: ${info!.message}`, {
+        topic,
+        partition,
+      })
     else if (info?.retriable !== true)
       this.events.failed(new BrokerError(errorCode, `${topic}-${partition}: the broker does not return ${what}`))
   }
