@@ -35,6 +35,9 @@ export const rememberedLogConfigsMax = 1000
 /** Key for all topics without their own settings. */
 const noTopic = ""
 
+/** Only the coordinator of remote segments knows which of its records are not needed any more. */
+const keepingAll = Object.entries({ "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1" })
+
 export class ConfigView {
   readonly #logConfigs = new Map<string, LogConfig>()
   #logConfigsOf: MetadataImage["configs"] | undefined
@@ -60,7 +63,8 @@ export class ConfigView {
       this.#logConfigs.clear()
       this.#logConfigsOf = image.configs
     }
-    const overrides = configOverrides(image, resourceTypes.topic, topic)
+    const own = configOverrides(image, resourceTypes.topic, topic)
+    const overrides = topic === "__remote_log_metadata" ? new Map([...own, ...keepingAll]) : own
     const key = overrides.size === 0 ? noTopic : topic
     let config = this.#logConfigs.get(key)
     if (config === undefined) this.#logConfigs.set(key, (config = logConfigOf(this.#layers(), overrides)))

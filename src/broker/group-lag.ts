@@ -15,6 +15,7 @@ import {
   batchMaxTimestamp,
 } from "../protocol/batch-header.js"
 import type { Partition } from "../replication/partition.js"
+import type { Tiering } from "../replication/tiered/tiering.js"
 
 export interface Lag {
   /** End of the readable records. -1: unknown on this broker, like the other fields. */
@@ -26,11 +27,16 @@ export interface Lag {
 const unknownLag: Lag = { endOffset: -1, records: -1, ms: -1 }
 
 /** `partition` is undefined if this broker has no replica. */
-export async function lagOf(partition: Partition | undefined, committedOffset: Offset, nowMs: number): Promise<Lag> {
+export async function lagOf(
+  partition: Partition | undefined,
+  committedOffset: Offset,
+  nowMs: number,
+  tiering?: Tiering,
+): Promise<Lag> {
   const records = recordsBehind(partition, committedOffset)
   if (partition === undefined || records < 0) return unknownLag
   const endOffset = partition.lastStableOffset
-  return { endOffset, records, ms: records === 0 ? 0 : await msBehind(partition, committedOffset, nowMs) }
+  return { endOffset, records, ms: records === 0 ? 0 : await msBehind(partition, committedOffset, nowMs, tiering) }
 }
 
 /** Cheap. -1: unknown on this broker. */
@@ -39,9 +45,18 @@ export function recordsBehind(partition: Partition | undefined, committedOffset:
   return Math.max(0, partition.lastStableOffset - Math.max(committedOffset, partition.logStartOffset))
 }
 
-/** For a group with a lag; may read from the disk. -1: unreadable. */
-export async function msBehind(partition: Partition, committedOffset: Offset, nowMs: number): Promise<number> {
-  const timestampMs = await timestampAt(partition, Math.max(committedOffset, partition.logStartOffset))
+/** For a group with a lag; may read from the disk. -1: unreadable. A remote offset counts as the end of its segment. */
+export async function msBehind(
+  partition: Partition,
+  committedOffset: Offset,
+  nowMs: number,
+  tiering?: Tiering,
+): Promise<number> {
+  const offset = Math.max(committedOffset, partition.logStartOffset)
+  const timestampMs =
+    tiering !== undefined && offset < partition.log.localStartOffset
+      ? tiering.replicaOf(partition).maxTimestampAt(offset)
+      : await timestampAt(partition, offset)
   return timestampMs < 0 ? -1 : Math.max(0, nowMs - timestampMs)
 }
 

@@ -51,6 +51,8 @@ export const lateWriteMsMax = 5 * 60_000
 export interface ObjectStore {
   /** For messages, such as `s3://events`. */
   readonly name: string
+  /** It depends on the server whether `put` rejects with `exists`. */
+  readonly mayIgnoreConditions?: boolean
   /**
    * Creates an object. When it resolves, the store has all bytes durably. After an error the object may exist, or
    * appear within `lateWriteMsMax`. Calls wait for memory, so their number is not limited.

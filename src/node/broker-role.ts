@@ -447,7 +447,7 @@ export class BrokerRole {
     await collectPartitions(samples, this.replicas, slices)
     this.#mirroring.collect(samples)
     await this.#tiered?.collect(samples, slices)
-    await collectGroups(samples, this.#groups, this.replicas, env.clock.wallMs(), slices)
+    await collectGroups(samples, this.#groups, this.replicas, env.clock.wallMs(), slices, this.#tiered?.tiering)
     await collectTransactions(samples, this.#transactions, env.clock.wallMs())
   }
 

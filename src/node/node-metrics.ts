@@ -7,6 +7,7 @@ import type { Samples } from "../observe/exposition.js"
 import type { WorkSlices } from "../observe/work-slices.js"
 import type { Partition, TopicTraffic } from "../replication/partition.js"
 import type { ReplicaManager } from "../replication/replica-manager.js"
+import type { Tiering } from "../replication/tiered/tiering.js"
 import type { GroupCoordinator } from "../coordinator/group/group-coordinator.js"
 import type { TransactionCoordinator } from "../coordinator/transaction/transaction-coordinator.js"
 import { endReasons } from "../coordinator/transaction/transaction-shard.js"
@@ -101,6 +102,7 @@ export async function collectGroups(
   replicas: ReplicaManager,
   nowMs: number,
   slices: WorkSlices,
+  tiering?: Tiering,
 ): Promise<void> {
   const { groups: listed } = await groups.listGroups()
   let left = lagLookupsMax
@@ -120,7 +122,7 @@ export async function collectGroups(
           samples.leaveOut("ottla_group_lag_seconds")
           continue
         }
-        const ms = records === 0 ? 0 : await msBehind(partition, offset, nowMs)
+        const ms = records === 0 ? 0 : await msBehind(partition, offset, nowMs, tiering)
         if (ms >= 0) samples.add("ottla_group_lag_seconds", ms / 1000, labels)
       }
   }

@@ -1,118 +1,14 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { metadataPartitionOf } from "../coordinator/tiered/segment-records.js"
-import { batchBaseOffset } from "../protocol/batch-header.js"
 import { Errors } from "../protocol/errors.js"
 import { alterReplicaLogDirs } from "../protocol/messages/alter-replica-log-dirs.js"
 import { deleteTopics } from "../protocol/messages/delete-topics.js"
 import { describeRemoteLogs } from "../protocol/messages/describe-remote-logs.js"
-import { fetch } from "../protocol/messages/fetch.js"
 import { syncRemoteSegments } from "../protocol/messages/sync-remote-segments.js"
-import { buildBatch } from "../protocol/record-batch.js"
-import type { SimulatedBucket } from "../sim/objects.js"
-import { World } from "../sim/world.js"
-import { noTrailer } from "../storage/tiered/remote-segment.js"
-import { MirrorSite, topic } from "./fixtures/mirror-site.js"
-
-type Settings = Record<string, string>
-
-class Tiered {
-  readonly site: MirrorSite
-  readonly bucket: SimulatedBucket
-  readonly written: Buffer[] = []
-
-  constructor(
-    readonly world: World,
-    settings: Settings,
-  ) {
-    this.bucket = world.objects.bucket("bucket")
-    this.site = new MirrorSite(world, "a", 1, {
-      "remote.log.storage.system.enable": "true",
-      "rsm.config.storage.s3.bucket.name": "bucket",
-      "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
-      "remote.log.manager.task.interval.ms": "200",
-      "ottla.remote.delete.delay.ms": "2000",
-      ...settings,
-    })
-  }
-
-  get disk() {
-    return this.site.machines.get(1)!.env.disk
-  }
-
-  async write(count: number, bytes: number, index = 0): Promise<void> {
-    for (let left = count; left > 0; left--) {
-      const timestamp = this.site.machines.get(1)!.clock.wallMs()
-      const batch = buildBatch({ timestamp, records: [{ key: null, value: Buffer.alloc(bytes, left) }] })
-      await this.site.until("a write", async () => (await this.site.write(index, batch))?.errorCode === Errors.NONE)
-      if (index === 0) this.written.push(batch)
-    }
-  }
-
-  async describe(index = 0) {
-    const answer = await this.site.ask(1, describeRemoteLogs, { topics: [{ name: topic, partitions: [index] }] })
-    return answer!.topics[0]!.partitions[0]!
-  }
-
-  async allRemote(index = 0): Promise<void> {
-    await this.site.until("all records are remote", async () => {
-      const { localStartOffset, highWatermark } = await this.describe(index)
-      return localStartOffset === highWatermark && highWatermark > 0
-    })
-  }
-
-  async fetch(offsets: readonly number[], partitionMaxBytes = 1 << 20) {
-    const partitions = offsets.map((fetchOffset, partition) => ({ partition, fetchOffset, partitionMaxBytes }))
-    const topics = [{ topic, topicId: this.site.topicId, partitions }]
-    const answer = await this.site.ask(1, fetch, { maxWaitMs: 100, minBytes: 1, topics, forgottenTopicsData: [] })
-    return answer!.responses[0]!.partitions
-  }
-
-  async expectAllRecords(): Promise<void> {
-    const batches: Buffer[] = []
-    await this.site.until("all is read", async () => {
-      const { records } = (await this.fetch([batches.length]))[0]!
-      for (let at = 0; at < (records?.length ?? 0); at += this.written[batches.length - 1]!.length) {
-        assert.equal(batchBaseOffset(records!, at), batches.length)
-        batches.push(Buffer.from(records!.subarray(at, at + this.written[batches.length]!.length)))
-      }
-      return batches.length === this.written.length
-    })
-    assert.ok(batches.every((batch, offset) => batch.subarray(16).equals(this.written[offset]!.subarray(16))))
-  }
-
-  async restart(between: () => Promise<void> = async () => {}): Promise<void> {
-    await this.site.nodes.get(1)!.stop()
-    await between()
-    this.site.crash(1)
-    await this.site.start(1)
-  }
-}
-
-function tiered(
-  name: string,
-  story: (t: Tiered) => Promise<void>,
-  {
-    broker = {},
-    segmentBytes = 1000,
-    partitions = 1,
-  }: { broker?: Settings; segmentBytes?: number; partitions?: number } = {},
-): void {
-  test(name, async () => {
-    const world = new World(1)
-    await world.run(async () => {
-      const t = new Tiered(world, broker)
-      await t.site.startAll()
-      await t.site.createTopic(partitions, {
-        "remote.storage.enable": "true",
-        "internal.segment.bytes": String(segmentBytes),
-        "local.retention.ms": "1000",
-      })
-      await story(t)
-      assert.deepEqual(t.site.fatal, [])
-    })
-  })
-}
+import { noTrailer, type RemoteSegment } from "../storage/tiered/remote-segment.js"
+import { topic } from "./fixtures/mirror-site.js"
+import { tiered } from "./fixtures/tiered-site.js"
 
 tiered(
   "consumers of a segment with several chunks share one download of each, and a seek needs two requests",
@@ -253,7 +149,7 @@ tiered("the metadata refuses former leaders and stale changes, and its log is re
   await t.allRemote()
   await t.restart()
   const { leaderEpoch } = t.site.partition(0)
-  const sync = async (epoch: number, changes: { fromState: number; segment: typeof junk }[]) => {
+  const sync = async (epoch: number, changes: { fromState: number; segment: RemoteSegment }[]) => {
     const partitions = [{ topicId: t.site.topicId, partition: 0, leaderEpoch: epoch, knownVersion: -1, changes }]
     return (await t.site.ask(1, syncRemoteSegments, { brokerId: 1, partitions }))!.partitions[0]!
   }

@@ -205,7 +205,7 @@ export class TieredStorage implements TieredServices {
     let doubted = 0
     for (const replica of [...this.tiering.replicas()]) {
       await slices.next()
-      doubted += replica.doubted.size
+      doubted += replica.unreadableSegments
       const usage = replica.partition.isLeader ? await this.tiering.usage(replica) : undefined
       if (usage === undefined) continue
       const { topic } = replica.partition

@@ -4,6 +4,12 @@
  * Only whole segments are deleted, the oldest first, and only if all their records are below the high watermark.
  * Source: Kafka's UnifiedLog.deleteOldSegments.
  */
+import type { LogConfig } from "../config/log-config.js"
+
+/** As in Kafka, a tiered topic has its retention also with an empty `cleanup.policy`. */
+export const hasTieredRetention = ({ cleanupPolicy }: LogConfig): boolean =>
+  cleanupPolicy.delete || !cleanupPolicy.compact
+
 export interface RetainedSegment {
   readonly baseOffset: number
   readonly size: number

@@ -7,7 +7,7 @@
 import { isMissing, type LogCommon, nothing } from "./log-common.js"
 import type { LogWriter } from "./log-writer.js"
 import type { ReadPositions } from "./read-positions.js"
-import { planRetention, type RetentionPlan, type RetentionRules } from "./retention.js"
+import { hasTieredRetention, planRetention, type RetentionPlan, type RetentionRules } from "./retention.js"
 import { deletedSuffix, type Segment, segmentSuffixes } from "./segment.js"
 import type { SegmentIndexes } from "./segment-indexes.js"
 import type { SegmentSeals } from "./segment-seals.js"
@@ -53,7 +53,8 @@ export class SegmentDeletion {
     const { config, logStartOffset, localStartOffset } = this.#common
     // Earlier records in the object store may have later timestamps. `replication/tiered` deletes these first.
     const retentionMs = logStartOffset < localStartOffset ? -1 : config.retentionMs
-    const plan = await this.#plan({ retentionMs, retentionBytes: config.retentionBytes }, nowMs, trustedMs)
+    const rules = { retentionMs, retentionBytes: config.retentionBytes, deleteByPolicy: config.cleanupPolicy.delete }
+    const plan = await this.#plan(rules, nowMs, trustedMs)
     if (plan.count === 0) return 0
     const going = this.#common.segments.slice(0, plan.count)
     if (plan.rollFirst && !(await this.#rollAtEnd(plan.logEndOffset, nowMs))) return 0
@@ -74,9 +75,17 @@ export class SegmentDeletion {
   /** See `LocalSegments.expiredEnd`. The caller runs it serially. */
   async locallyExpiredEnd(nowMs: number, trustedMs: number): Promise<number> {
     const { localRetentionMs: retentionMs, localRetentionBytes: retentionBytes } = this.#common.config
-    const { count, rollFirst, logEndOffset } = await this.#plan({ retentionMs, retentionBytes }, nowMs, trustedMs)
+    const rules = { retentionMs, retentionBytes, deleteByPolicy: hasTieredRetention(this.#common.config) }
+    const { count, rollFirst, logEndOffset } = await this.#plan(rules, nowMs, trustedMs)
     const isRolled = rollFirst && (await this.#rollAtEnd(logEndOffset, nowMs))
     return this.#common.segments[rollFirst && !isRolled ? count - 1 : count]!.baseOffset
+  }
+
+  /** See `LocalSegments.isOldestExpired`. The caller runs it serially. */
+  async isOldestExpired(nowMs: number, trustedMs: number): Promise<boolean> {
+    const { config } = this.#common
+    const rules = { retentionMs: config.retentionMs, retentionBytes: -1, deleteByPolicy: hasTieredRetention(config) }
+    return (await this.#plan(rules, nowMs, trustedMs)).count > 0
   }
 
   /** False: the log has grown, or has records that are not written. */
@@ -88,12 +97,15 @@ export class SegmentDeletion {
   }
 
   async #plan(
-    { retentionMs, retentionBytes }: Pick<RetentionRules, "retentionMs" | "retentionBytes">,
+    {
+      retentionMs,
+      retentionBytes,
+      deleteByPolicy,
+    }: Pick<RetentionRules, "retentionMs" | "retentionBytes" | "deleteByPolicy">,
     nowMs: number,
     trustedMs: number,
   ): Promise<RetentionPlan & { logEndOffset: number }> {
-    const { cleanupPolicy } = this.#common.config
-    const unknownSizes = retentionBytes >= 0 && cleanupPolicy.delete
+    const unknownSizes = retentionBytes >= 0 && deleteByPolicy
     if (unknownSizes) await this.#loadSizes()
     const known = new Map<Segment, number>()
     const monotonicMs = this.#common.home.env.clock.monotonicMs()
@@ -111,7 +123,7 @@ export class SegmentDeletion {
         {
           retentionMs,
           retentionBytes,
-          deleteByPolicy: cleanupPolicy.delete,
+          deleteByPolicy,
           logStartOffset: this.#common.localStartOffset,
           logEndOffset: this.#common.logEndOffset,
           highWatermark: this.#common.highWatermark,
@@ -120,7 +132,7 @@ export class SegmentDeletion {
         },
       )
       const next = segments[plan.count]
-      if (next !== undefined && cleanupPolicy.delete && retentionMs >= 0) {
+      if (next !== undefined && deleteByPolicy && retentionMs >= 0) {
         if (!next.timestampKnown) {
           await this.#common.withFile(next, (file) => this.#indexes.load(next, file))
           continue

@@ -85,7 +85,12 @@ async function topicsOf(services: Services, { offsets }: GroupExplanation, nowMs
   for (const [name, partitions] of offsets) {
     const answers = []
     for (const [partitionIndex, { offset, commitTimestamp }] of [...partitions].sort(([a], [b]) => a - b)) {
-      const lag = await lagOf(services.replicas.partition(name, partitionIndex), offset, nowMs)
+      const lag = await lagOf(
+        services.replicas.partition(name, partitionIndex),
+        offset,
+        nowMs,
+        services.tiered?.tiering,
+      )
       answers.push({
         partitionIndex,
         committedOffset: offset,

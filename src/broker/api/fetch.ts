@@ -257,7 +257,7 @@ class FetchRound implements AdvanceListener {
     return {
       fetchOffset: request.fetchOffset,
       maxBytes: Math.min(request.partitionMaxBytes, Math.max(0, this.#maxBytes - used)),
-      minOneMessage: this.#bytes === 0 && this.#remote === undefined,
+      minOneMessage: this.#bytes === 0,
       currentLeaderEpoch: request.currentLeaderEpoch,
       lastFetchedEpoch: request.lastFetchedEpoch,
     }
@@ -297,7 +297,8 @@ class FetchRound implements AdvanceListener {
 
   #took(read: PartitionRead, { request, partition }: Target): void {
     if (read.isRemote === true) {
-      const wanted = this.#wanted(request)
+      // A later local partition may still get its first batch, because this read can fail for a long time.
+      const wanted = { ...this.#wanted(request), ...(this.#remote && { minOneMessage: false }) }
       this.#remote ??= { targets: [], bytes: 0 }
       this.#remote.targets.push({ slot: this.#reads.length, partition: partition!, request: wanted, frame: read })
       this.#remote.bytes += wanted.maxBytes

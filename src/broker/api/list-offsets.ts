@@ -11,6 +11,7 @@
  * Versions: v2+ isolation levels, v4+ leader epochs, v7+ -3 (KIP-734), v8+ -4 (KIP-405), v9+ -5 (KIP-1005), v11+ -6
  *           (KIP-1023).
  */
+import { Slots } from "../../base/slots.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import { listOffsets } from "../../protocol/messages/list-offsets.js"
 import type { Partition } from "../../replication/partition.js"
@@ -39,6 +40,9 @@ const sinceVersion = new Map([
   [earliestPendingUpload, 11],
 ])
 
+/** Partitions of one request that are searched in the object store at the same time. */
+const remoteSearchesMax = 16
+
 export const listOffsetsHandler = handler(listOffsets, async (services, request, context) => {
   const { version } = context
   const access = accessOf(services, context)
@@ -55,6 +59,8 @@ export const listOffsetsHandler = handler(listOffsets, async (services, request,
   const deadlineMs = () =>
     context.beganMs + (limitMs ?? services.configs.brokerNumber("remote.list.offsets.request.timeout.ms"))
   const topics: { name: string; partitions: Answer[] }[] = []
+  const searches: Promise<void>[] = []
+  let slots: Slots | undefined
   for (const { name, partitions } of request.topics) {
     const answers: Answer[] = []
     const isAllowed = access.may("describe", "topic", name)
@@ -68,16 +74,28 @@ export const listOffsetsHandler = handler(listOffsets, async (services, request,
       } else if (timestamp < 0 && version < (sinceVersion.get(timestamp) ?? Number.POSITIVE_INFINITY)) {
         answers.push(failed(partitionIndex, Errors.UNSUPPORTED_VERSION))
       } else {
-        const found = locateLeader(services, name, partitionIndex, currentLeaderEpoch)
-        answers.push(
-          "error" in found
+        const find = () => {
+          const found = locateLeader(services, name, partitionIndex, currentLeaderEpoch)
+          return "error" in found
             ? failed(partitionIndex, found.error)
-            : await lookUp(services, found.partition, timestamp, readerOf(request), deadlineMs),
-        )
+            : lookUp(services, found.partition, timestamp, readerOf(request), deadlineMs)
+        }
+        if (timestamp < 0 || !hasRemoteRecords(services.replicas.partition(name, partitionIndex)))
+          answers.push(await find())
+        else {
+          const at = answers.push(failed(partitionIndex, Errors.REQUEST_TIMED_OUT)) - 1
+          const search = (slots ??= new Slots(remoteSearchesMax)).run(async () => {
+            if (services.env.clock.monotonicMs() < deadlineMs()) answers[at] = await find()
+          })
+          // It may fail before it is awaited.
+          search.catch(() => {})
+          searches.push(search)
+        }
       }
     }
     topics.push({ name, partitions: answers })
   }
+  if (searches.length > 0) await Promise.all(searches)
   if (version < 5)
     for (const { partitions } of topics)
       for (const answer of partitions)
@@ -86,6 +104,9 @@ export const listOffsetsHandler = handler(listOffsets, async (services, request,
   if (version < 4) for (const { partitions } of topics) for (const answer of partitions) answer.leaderEpoch = -1
   return { topics }
 })
+
+const hasRemoteRecords = (partition: Partition | undefined): boolean =>
+  partition !== undefined && partition.log.logStartOffset < partition.log.localStartOffset
 
 const readerOf = ({ replicaId, isolationLevel }: { replicaId: number; isolationLevel: number }): Isolation =>
   replicaId >= 0 ? "written" : isolationLevel === 1 ? "read_committed" : "read_uncommitted"

@@ -310,7 +310,9 @@ export function createPartitions(
 }
 
 const hasTieredTopic = (image: MetadataImage): boolean =>
-  [...image.configs.entries()].some(([, settings]) => settings.get("remote.storage.enable") === "true")
+  [...image.configs.entries()].some(
+    ([, settings]) => settings.get("remote.storage.enable")?.trim().toLowerCase() === "true",
+  )
 
 export const withLeaderEpoch = (record: MetadataRecord, leaderEpoch: number): MetadataRecord =>
   record.type === "PartitionRecord" ? { ...record, value: { ...record.value, leaderEpoch } } : record

@@ -5,7 +5,7 @@
  * the prefix of a deleted topic. The delay lets running reads end and late uploads arrive. A new coordinator waits for
  * the whole delay again.
  */
-import type { BrokerId } from "../../base/ids.js"
+import type { BrokerId, Uuid } from "../../base/ids.js"
 import { Slots } from "../../base/slots.js"
 import type { Env } from "../../env/env.js"
 import { type ObjectStore, ObjectStoreError } from "../../env/objects.js"
@@ -119,6 +119,9 @@ export class ObjectCleanup {
     const due = [...deleting].filter(([, sinceMs]) => env.clock.monotonicMs() - sinceMs >= deleteDelayMs)
     // The decisions must be committed: a later coordinator would not know them otherwise.
     if (due.length === 0 || !(await this.#write(shard, partition, []))) return
+    // A store that refuses to abort uploads must not keep the expired objects.
+    const isUnfinished = (segmentId: Uuid) => Number(segments.get(segmentId)?.segment.trailerBytes === 0)
+    due.sort(([a], [b]) => isUnfinished(a) - isUnfinished(b))
     await this.#each(shard, due, async ([segmentId]) => {
       const segment = segments.get(segmentId)?.segment
       if (segment === undefined) return
@@ -141,7 +144,7 @@ export class ObjectCleanup {
     if (beganMs - (sweep.emptySinceMs ?? Number.NEGATIVE_INFINITY) < deleteDelayMs) return
     if (!(await this.#write(shard, partition, []))) return
     const prefix = partitionPrefix(clusterPrefix, partition)
-    let found = await store.abortUploads(prefix)
+    let found = 0
     for (let objects = await store.list(prefix); objects.length > 0 && shard.isActive; ) {
       // A topic with the same id, from a mirror, writes objects again when another coordinator has ended the deletion.
       if (!(await this.#write(shard, partition, []))) return
@@ -150,6 +153,8 @@ export class ObjectCleanup {
       found += objects.length
       objects = await store.list(prefix, objects.at(-1)!.key)
     }
+    if (!(await this.#write(shard, partition, []))) return
+    found += await store.abortUploads(prefix)
     if (found === 0 && sweep.emptySinceMs !== undefined)
       await this.#write(shard, partition, [{ kind: "partition", state: partitionStates.deleted }])
     else sweep.emptySinceMs = found === 0 ? env.clock.monotonicMs() : undefined

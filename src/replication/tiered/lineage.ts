@@ -79,6 +79,25 @@ export class Lineage {
     }
   }
 
+  /** The first offset after `offset` at which a segment of the log begins. */
+  nextStart(log: LogHistory, offset: Offset): Offset | undefined {
+    const { segments } = this
+    for (let slot = countBefore(segments, ({ startOffset }) => startOffset <= offset); slot < segments.length; slot++) {
+      const { startOffset } = segments[slot]!
+      if (commonEnd(segments[slot]!, log, startOffset) > startOffset) return startOffset
+    }
+    return undefined
+  }
+
+  /** Like `chain`, but it continues after records that no segment has. */
+  *chainAcrossGaps(log: LogHistory, offset: Offset): Generator<Piece> {
+    for (let from: Offset | undefined = offset; from !== undefined; from = this.nextStart(log, from))
+      for (const piece of this.chain(log, from)) {
+        yield piece
+        from = piece.to
+      }
+  }
+
   /** Where `chain` ends. */
   end(log: LogHistory, offset: Offset, accepts?: (segment: RemoteSegment) => boolean): Offset {
     let end = offset

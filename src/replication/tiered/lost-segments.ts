@@ -17,7 +17,8 @@ export async function findLostSegments(context: TierContext, replica: TieredRepl
   const { partition, log } = replica
   const { leaderEpoch } = partition
   const gap = () => replica.lineage.end(log, log.logStartOffset)
-  if (gap() >= log.localStartOffset || env.clock.monotonicMs() - replica.searchedMs < searchIntervalMs) return
+  if (gap() >= log.localStartOffset) return void replica.problems.delete("gap")
+  if (env.clock.monotonicMs() - replica.searchedMs < searchIntervalMs) return
   const prefix = partitionPrefix(clusterPrefix, partition)
   for (let page = await store.list(prefix); page.length > 0; page = await store.list(prefix, page.at(-1)!.key))
     for (const { key } of page) {
@@ -34,5 +35,8 @@ export async function findLostSegments(context: TierContext, replica: TieredRepl
       env.log.log("warn", "an object that the metadata lacked is used again", { partition: partition.name, key })
     }
   replica.searchedMs = env.clock.monotonicMs()
-  if (gap() < log.localStartOffset) throw new MissingSegmentError(gap())
+  if (gap() >= log.localStartOffset) return
+  const missing = new MissingSegmentError(gap())
+  replica.problems.set("gap", missing.message)
+  throw missing
 }

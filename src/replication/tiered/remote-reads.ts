@@ -99,7 +99,7 @@ export class RemoteReads {
       }
       const [known] = replica.piecesAt(offset)
       if (known?.segment.hasAborted === false) {
-        offset = known.to
+        offset = replica.unmarkedEnd(offset)
         continue
       }
       const { piece, aborted } = await this.#fromAny(replica, offset, async (object, each) => ({

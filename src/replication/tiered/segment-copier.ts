@@ -7,6 +7,7 @@ import { ObjectStoreError } from "../../env/objects.js"
 import type { SegmentToCopy } from "../../storage/tiered/local-segments.js"
 import { DamagedSegmentError, ObjectContent } from "../../storage/tiered/object-content.js"
 import { noTrailer, type RemoteSegment, segmentStates, type TrailerPlace } from "../../storage/tiered/remote-segment.js"
+import { testConditions } from "./condition-test.js"
 import { commonEnd } from "./lineage.js"
 import { isAboutObject, MetadataError, type TierContext } from "./tier-context.js"
 import type { TieredReplica } from "./tiered-replica.js"
@@ -27,13 +28,15 @@ export class SegmentCopier {
   readonly #running = new Map<TieredReplica, Promise<void>>()
   /** Above 0 while the store fails. Then one upload at a time tries it, so that few segments must be cleaned up. */
   #pauseMs = 0
+  #hasTestedStore = false
   #isStopped = false
 
   constructor(private readonly context: TierContext) {}
 
   /** Copies what the replica has to copy, if anything. */
   wake(replica: TieredReplica): void {
-    if (this.#running.has(replica) || !this.#hasWork(replica)) return
+    if (this.#running.has(replica)) return
+    if (!this.#hasWork(replica)) return void replica.problems.delete("copy")
     this.#queue.add(replica)
     this.#startNext()
   }
@@ -72,6 +75,10 @@ export class SegmentCopier {
       await this.#copy(replica, local, leaderEpoch, truncations)
       this.#pauseMs = 0
       replica.problems.delete("copy")
+      if (this.context.options.store.mayIgnoreConditions === true && !this.#hasTestedStore) {
+        this.#hasTestedStore = true
+        await testConditions(this.context, replica, leaderEpoch)
+      }
       return true
     } catch (error) {
       if (error instanceof LeadershipEnded) return false

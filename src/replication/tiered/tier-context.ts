@@ -62,7 +62,9 @@ export class TierContext {
   /** Runs something that uses the object of a copied segment, and remembers whether the object is usable. */
   async using<T>(replica: TieredReplica, segmentId: Uuid, use: () => Promise<T>): Promise<T> {
     try {
-      return await use()
+      const result = await use()
+      replica.doubted.delete(segmentId)
+      return result
     } catch (error) {
       if (isAboutObject(error)) replica.doubted.add(segmentId)
       throw error

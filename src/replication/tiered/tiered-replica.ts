@@ -15,6 +15,9 @@ export interface SegmentList {
 
 export type Activity = "metadata" | "copy" | "read" | "verify"
 
+/** One for each position at which consumers read. */
+const unmarkedRangesMax = 16
+
 export class TieredReplica {
   /** -1: the list is not known yet. */
   version = -1
@@ -25,10 +28,13 @@ export class TieredReplica {
   searchedMs = Number.NEGATIVE_INFINITY
   /** Copied segments whose objects were missing or damaged when they were last used. */
   readonly doubted = new Set<Uuid>()
-  readonly problems = new Map<Activity, string>()
+  /** `gap`: records are neither local nor in the store. */
+  readonly problems = new Map<Activity | "gap", string>()
   /** Those that are copying or copied. */
   readonly #segments = new Map<Uuid, RemoteSegment>()
   #lineage: Lineage | undefined
+  /** Ranges of the log without markers of aborted transactions. The last used one is first. */
+  #unmarked: { readonly log: Log; readonly truncations: number; readonly from: Offset; readonly to: Offset }[] = []
 
   constructor(readonly partition: Partition) {}
 
@@ -59,6 +65,45 @@ export class TieredReplica {
   piecesAt(offset: Offset): Piece[] {
     const pieces = this.lineage.piecesAt(this.log, offset)
     return pieces.sort((a, b) => Number(this.isTrusted(b.segment)) - Number(this.isTrusted(a.segment)))
+  }
+
+  /** Skips the remote segments from `from` on that have no markers of aborted transactions. */
+  unmarkedEnd(from: Offset): Offset {
+    const { log } = this
+    const { truncations } = log.local
+    let others = this.#unmarked.filter((each) => each.log === log && each.truncations === truncations)
+    const range = { log, truncations, from, to: from }
+    while (range.to < log.localStartOffset) {
+      const known = others.find((each) => each.from <= range.to && range.to < each.to)
+      if (known !== undefined) {
+        others = others.filter((each) => each !== known)
+        range.from = Math.min(range.from, known.from)
+        range.to = known.to
+        continue
+      }
+      const [piece] = this.piecesAt(range.to)
+      if (piece?.segment.hasAborted !== false) break
+      range.to = piece.to
+    }
+    if (range.to > from) this.#unmarked = [range, ...others].slice(0, unmarkedRangesMax)
+    return range.to
+  }
+
+  /** The number of doubted segments with records that no trusted one has. */
+  get unreadableSegments(): number {
+    const { log, lineage, isTrusted } = this
+    return [...this.doubted].filter((segmentId) => {
+      const segment = this.segment(segmentId)
+      if (segment === undefined || segment.endOffset <= log.logStartOffset) return false
+      for (const { to } of lineage.chain(log, Math.max(segment.startOffset, log.logStartOffset), isTrusted))
+        if (to >= segment.endOffset) return false
+      return true
+    }).length
+  }
+
+  /** No record at the remote `offset` has a later timestamp. -1: unknown. */
+  maxTimestampAt(offset: Offset): number {
+    return this.piecesAt(offset)[0]?.segment.maxTimestamp ?? -1
   }
 
   /** The first local offset that must still be copied. */

@@ -5,7 +5,7 @@
  * have stored. A local segment is removed only right after its object was found in the store.
  */
 import type { Offset } from "../../base/ids.js"
-import { planRetention } from "../../storage/retention.js"
+import { hasTieredRetention, planRetention } from "../../storage/retention.js"
 import { segmentStates } from "../../storage/tiered/remote-segment.js"
 import type { Piece } from "./lineage.js"
 import type { TierContext } from "./tier-context.js"
@@ -18,25 +18,33 @@ const deletionsPerRoundMax = 1000
 export function skipDeleted({ partition, log, lineage, deletedBelow }: TieredReplica): void {
   const limit = Math.min(deletedBelow, log.localStartOffset)
   if (log.logStartOffset >= limit || lineage.piecesAt(log, log.logStartOffset).length > 0) return
-  const next = lineage.segments.find(
-    ({ startOffset }) => lineage.piecesAt(log, startOffset).length > 0 && startOffset > log.logStartOffset,
-  )
-  partition.offsets.deleteBefore(Math.min(limit, next?.startOffset ?? limit))
+  partition.offsets.deleteBefore(Math.min(limit, lineage.nextStart(log, log.logStartOffset) ?? limit))
 }
 
 /** Bytes that the piece certainly adds to those of the pieces before it. */
 export const bytesOf = ({ segment, from, to }: Piece, logStartOffset: Offset): number =>
   (from === segment.startOffset || from === logStartOffset) && to === segment.endOffset ? segment.bytes : 0
 
-/** Raises the log start offset over the remote records that have expired. The log itself expires its local records. */
+/**
+ * Raises the log start offset over the remote records that have expired. The log itself expires its local records.
+ * Records that a search has not found in the store expire with the segment after them.
+ */
 export async function expireRemote(context: TierContext, replica: TieredReplica): Promise<void> {
   const { log, partition } = replica
-  const { retentionMs, retentionBytes, cleanupPolicy } = log.config
+  const { retentionMs, retentionBytes } = log.config
   const { logStartOffset, localStartOffset } = log
   if (logStartOffset >= localStartOffset || (retentionMs < 0 && retentionBytes < 0)) return
-  const pieces = [...replica.lineage.chain(log, logStartOffset)].filter(({ from }) => from < localStartOffset)
+  const { lineage } = replica
+  const wasSearched = Number.isFinite(replica.searchedMs)
+  const chain = wasSearched ? lineage.chainAcrossGaps(log, logStartOffset) : lineage.chain(log, logStartOffset)
+  const pieces = [...chain].filter(({ from }) => from < localStartOffset)
   const remoteEnd = pieces.at(-1)?.to
-  if (remoteEnd === undefined) return
+  const [nowMs, trustedMs] = [context.options.env.clock.wallMs(), context.options.trustedWallMs()]
+  if (remoteEnd === undefined) {
+    if (wasSearched && (await log.local.isOldestExpired(nowMs, trustedMs)) && replica.isInformedLeader)
+      partition.offsets.deleteBefore(localStartOffset)
+    return
+  }
   const localBytes = retentionBytes < 0 ? 0 : (await log.local.sizeFrom(remoteEnd))?.bytes
   if (localBytes === undefined || !replica.isInformedLeader) return
   const kept = { baseOffset: remoteEnd, size: localBytes, maxTimestamp: Number.POSITIVE_INFINITY }
@@ -48,10 +56,8 @@ export async function expireRemote(context: TierContext, replica: TieredReplica)
   const { count } = planRetention(
     [...remote, kept].map((each) => ({ ...each, modifiedMs: Number.POSITIVE_INFINITY, quietMs: 0 })),
     {
-      ...{ retentionMs, retentionBytes, deleteByPolicy: cleanupPolicy.delete, logStartOffset },
-      ...{ logEndOffset: Number.POSITIVE_INFINITY, highWatermark: log.highWatermark },
-      nowMs: context.options.env.clock.wallMs(),
-      trustedMs: context.options.trustedWallMs(),
+      ...{ retentionMs, retentionBytes, deleteByPolicy: hasTieredRetention(log.config), logStartOffset },
+      ...{ logEndOffset: Number.POSITIVE_INFINITY, highWatermark: log.highWatermark, nowMs, trustedMs },
     },
   )
   if (count > 0) partition.offsets.deleteBefore(pieces[count - 1]!.to)
@@ -83,11 +89,9 @@ export async function removeCopied(context: TierContext, replica: TieredReplica,
       if (piece === undefined) break
       const { segment, to } = piece
       await context.using(replica, segment.segmentId, () => reader.verify(context.objectOf(replica, segment)))
-      replica.doubted.delete(segment.segmentId)
       verified.add(segment.segmentId)
       from = to
     }
-    replica.problems.delete("verify")
   } finally {
     const verifiedEnd = () => replica.lineage.end(log, log.localStartOffset, ({ segmentId }) => verified.has(segmentId))
     if (verified.size > 0) await log.local.remove(() => Math.min(expiredEnd, verifiedEnd()))

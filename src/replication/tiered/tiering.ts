@@ -136,6 +136,8 @@ export class Tiering {
         if (this.#isStopped || replica.log !== log) return
         if (expiredEnd > log.localStartOffset) await removeCopied(context, replica, expiredEnd)
         if (replica.isInformedLeader) await findLostSegments(context, replica)
+        replica.problems.delete("verify")
+        if (log.logStartOffset >= log.localStartOffset) replica.problems.delete("read")
       }),
     )
     if (replica.isInformedLeader) await deleteExpired(context, replica)

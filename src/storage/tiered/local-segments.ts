@@ -113,6 +113,11 @@ export class LocalSegments {
     return (await this.#serially(() => this.parts.deletion.locallyExpiredEnd(nowMs, trustedMs))) ?? 0
   }
 
+  /** Whether the oldest segment exceeds `retention.ms`. */
+  async isOldestExpired(nowMs: number, trustedMs: number): Promise<boolean> {
+    return (await this.#serially(() => this.parts.deletion.isOldestExpired(nowMs, trustedMs))) ?? false
+  }
+
   /** Removes the full segments below `copiedEnd()`. It is called when no truncation can run. */
   async remove(copiedEnd: () => Offset): Promise<void> {
     const common = this.#common

@@ -40,7 +40,10 @@ const smallChunkBytes = 256 * 1024
 /** Largest download without the cache, unless one batch is larger. */
 const uncachedReadBytesMax = 1024 * 1024
 /** The trailer of a segment of 1 GiB has about 400 KiB. */
-const trailersBytesMax = 16 * 1024 * 1024
+const trailersBytesMax = 128 * 1024 * 1024
+/** Above this size, trailers are dropped that were not used for `trailerUnusedMs`. */
+const unusedTrailersBytesMax = 16 * 1024 * 1024
+const trailerUnusedMs = 30_000
 const trailerOverheadBytes = 1024
 
 export class ObjectReader {
@@ -48,7 +51,7 @@ export class ObjectReader {
   readonly #chunkSlots = new Slots(chunkDownloadsMax)
   readonly #smallSlots = new Slots(smallDownloadsMax)
   /** The least recently used one is first. */
-  readonly #trailers = new Map<string, { readonly bytes: number; readonly trailer: Promise<Trailer> }>()
+  readonly #trailers = new Map<string, { readonly bytes: number; readonly trailer: Promise<Trailer>; usedMs: number }>()
   #trailersBytes = 0
   /** Reads without the cache that are running, so that a repeated fetch does not start another one. */
   readonly #direct = new Map<string, Promise<Buffer>>()
@@ -66,20 +69,26 @@ export class ObjectReader {
     if (known !== undefined) {
       this.#trailers.delete(key)
       this.#trailers.set(key, known)
+      known.usedMs = this.env.clock.monotonicMs()
       return known.trailer
     }
     const trailer = this.#download(key, segment.trailerPosition, segment.trailerBytes).then((bytes) =>
       decodeTrailer(object, bytes),
     )
     const bytes = segment.trailerBytes + trailerOverheadBytes
-    for (const oldest of this.#trailers.keys()) {
-      if (this.#trailersBytes + bytes <= trailersBytesMax) break
-      this.#forgetTrailer(oldest)
-    }
-    this.#trailers.set(key, { bytes, trailer })
+    this.#trailers.set(key, { bytes, trailer, usedMs: this.env.clock.monotonicMs() })
     this.#trailersBytes += bytes
+    this.#limitTrailers()
     trailer.catch(() => this.#forgetTrailer(key))
     return trailer
+  }
+
+  #limitTrailers(): void {
+    for (const [key, { usedMs }] of this.#trailers) {
+      const isUnused = this.env.clock.monotonicMs() - usedMs > trailerUnusedMs
+      if (this.#trailersBytes <= (isUnused ? unusedTrailersBytesMax : trailersBytesMax)) return
+      this.#forgetTrailer(key)
+    }
   }
 
   #forgetTrailer(key: string): void {
@@ -273,6 +282,7 @@ export class ObjectReader {
   /** Frees what is not in use. */
   tidy(): void {
     this.#buffers = []
+    this.#limitTrailers()
     this.cache.expire()
   }
 }

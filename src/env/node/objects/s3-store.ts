@@ -56,6 +56,7 @@ const orIf =
 
 export class S3Store implements ObjectStore {
   readonly name: string
+  readonly mayIgnoreConditions = true
   readonly #calls: RunningCalls
   readonly #requests: S3Requests
   readonly #uploads: Uploads
