@@ -164,7 +164,13 @@ tiered("a group that is behind the local records has a lag in time", async (t) =
   await t.world.sleep(20_000)
   await t.site.ask(1, findCoordinator, { key: "", keyType: 0, coordinatorKeys: ["g"] })
   await t.site.until("the offset is committed", async () => {
-    const topics = [{ name: topic, topicId: t.site.topicId, partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: null }] }]
+    const topics = [
+      {
+        name: topic,
+        topicId: t.site.topicId,
+        partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: null }],
+      },
+    ]
     const answer = await t.site.ask(1, offsetCommit, { groupId: "g", memberId: "", topics })
     return answer!.topics[0]!.partitions[0]!.errorCode === Errors.NONE
   })
