@@ -63,7 +63,7 @@ test("text from the source has no control characters, and long lists are cut", (
   const text = "\x1b[2J\nforged"
   const skipped = Array.from({ length: 30 }, () => ({ kind: "group", name: text, reason: text }) as const)
   const tasks = [{ task: "acls", sinceSuccessMs: null, problem: text }] as const
-  const lines = describeLines(mirrorOf([{ problem: text }], { skipped, tasks, sourceProblem: text }), true)
+  const lines = describeLines(mirrorOf([{ problem: text }], { skipped, tasks, sourceProblem: text }), true, "")
   assert.doesNotMatch(lines.join(""), /\p{Cc}/u)
   assert.ok(lines.includes("  and 10 more; see -o json"))
 })
