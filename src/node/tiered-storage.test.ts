@@ -26,6 +26,23 @@ tiered(
 )
 
 tiered(
+  "records that are read once are not written to the disk, and no chunk is downloaded more than twice",
+  async (t) => {
+    await t.write(130, 500_000)
+    await t.allRemote()
+    await t.expectAllRecords()
+    assert.equal(await t.disk.stat("/data/remote-log-index-cache"), undefined)
+    await t.expectAllRecords()
+    await t.expectAllRecords()
+    const before = t.bucket.counts.getBytes
+    await t.expectAllRecords()
+    assert.equal(t.bucket.counts.getBytes, before)
+    assert.ok(before < 2.1 * 130 * 500_000)
+  },
+  { segmentBytes: 100_000_000 },
+)
+
+tiered(
   "one fetch reads all its remote partitions at the same time",
   async (t) => {
     const indexes = [0, 1, 2, 3, 4, 5]

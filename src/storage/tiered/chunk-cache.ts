@@ -1,11 +1,16 @@
 /**
- * Keeps downloaded chunks in files, so that one download serves all readers and the kernel can send the bytes.
+ * Keeps downloaded chunks in memory and in files, so that a download serves all readers.
+ *
+ * Most chunks are read once, and a file would cost more than the download. So a chunk gets a file only if the memory is
+ * in use, or if it was downloaded before.
  *
  * Sizes are in memory, and the files of an earlier process are deleted. A chunk that a reader still needs is not
  * evicted. If there is no room, the cache takes no new chunk, and readers download only what they return.
  */
+import { Slots } from "../../base/slots.js"
 import { DiskError, type Env, type File } from "../../env/env.js"
 import { nothing } from "../log-common.js"
+import { chunkBytesMax } from "./block-index.js"
 
 export interface ChunkCacheOptions {
   readonly env: Env
@@ -14,7 +19,14 @@ export interface ChunkCacheOptions {
   readonly bytesMax: number
 }
 
-/** Each has an open file. */
+const downloadsMax = 4
+/** Enough for one reader and the chunks ahead of it. */
+const memoryBytesMax = 5 * chunkBytesMax
+/** Larger chunks use buffers of `chunkBytesMax`, which are used again. */
+const unpooledBytesMax = 1024 * 1024
+/** Chunks that have left the memory and are remembered. */
+const droppedKeysMax = 4096
+/** Each may have an open file. */
 export const cachedChunksMax = 512
 /** A chunk that was not read to its end is evicted after this time without a reader. */
 const abandonedMs = 30_000
@@ -25,21 +37,30 @@ const diskPauseMs = 60_000
 
 export class CachedChunk {
   /** Resolves with undefined if the disk has refused the chunk. Rejects if the download has failed. */
-  file!: Promise<File | undefined>
+  content!: Promise<Buffer | File | undefined>
   isLoading = true
   isReadToEnd = false
   users = 0
 
   constructor(
     readonly bytes: number,
+    /** 0: it is in a file. */
+    readonly memoryBytes: number,
     public usedMs: number,
   ) {}
 }
 
+const isDone = ({ isReadToEnd, usedMs }: CachedChunk, nowMs: number): boolean =>
+  isReadToEnd || nowMs - usedMs > abandonedMs
+
 export class ChunkCache {
   /** The least recently used one is first. */
   readonly #chunks = new Map<string, CachedChunk>()
+  readonly downloads = new Slots(downloadsMax)
+  readonly #droppedKeys = new Set<string>()
+  #spareBuffers: Buffer[] = []
   #bytes = 0
+  #memoryBytes = 0
   #files = 0
   #prepared: Promise<void> | undefined
   #pausedUntilMs = Number.NEGATIVE_INFINITY
@@ -54,7 +75,7 @@ export class ChunkCache {
     return this.#chunks.has(key)
   }
 
-  /** The caller decrements `users` when it does not need the file any more. */
+  /** The caller decrements `users` when it does not need the content any more. */
   use(key: string): CachedChunk | undefined {
     const chunk = this.#chunks.get(key)
     if (chunk === undefined) return undefined
@@ -70,26 +91,40 @@ export class ChunkCache {
     const nowMs = this.options.env.clock.monotonicMs()
     if (nowMs < this.#pausedUntilMs || bytes > this.options.bytesMax) return false
     const hasRoom = () => this.#bytes + bytes <= this.options.bytesMax && this.#chunks.size < cachedChunksMax
-    this.#evict((chunk) => chunk.isReadToEnd || nowMs - chunk.usedMs > abandonedMs, hasRoom)
+    this.#evict((chunk) => isDone(chunk, nowMs), hasRoom)
     return hasRoom()
   }
 
-  /** `load` downloads the chunk and passes it to `store`, which needs the bytes until it resolves. */
-  add(key: string, bytes: number, load: (store: (content: Buffer) => Promise<void>) => Promise<void>): void {
-    const chunk = new CachedChunk(bytes, this.options.env.clock.monotonicMs())
+  /** `download` fills its target. */
+  add(key: string, bytes: number, download: (target: Buffer) => Promise<void>): void {
+    const nowMs = this.options.env.clock.monotonicMs()
+    const size = bytes > unpooledBytesMax ? Math.max(bytes, chunkBytesMax) : bytes
+    const fits = () => this.#memoryBytes + size <= Math.min(memoryBytesMax, this.options.bytesMax / 2)
+    const isRepeated = this.#droppedKeys.delete(key)
+    if (!isRepeated) this.#evict((each) => each.memoryBytes > 0 && isDone(each, nowMs), fits)
+    const chunk = new CachedChunk(bytes, !isRepeated && fits() ? size : 0, nowMs)
     this.#chunks.set(key, chunk)
     this.#bytes += bytes
-    let file: File | undefined
-    chunk.file = load(async (content) => {
-      file = await this.#write(content)
-    })
-      .then(() => file)
-      .finally(() => {
+    this.#memoryBytes += chunk.memoryBytes
+    let content: Buffer | File | undefined
+    chunk.content = this.downloads.run(async () => {
+      const buffer = (size === chunkBytesMax && this.#spareBuffers.pop()) || Buffer.allocUnsafeSlow(size)
+      try {
+        await download(buffer.subarray(0, bytes))
+        content = chunk.memoryBytes > 0 ? buffer : await this.#write(buffer.subarray(0, bytes))
+        return content
+      } finally {
         chunk.isLoading = false
-        if (file === undefined) void this.#remove(key, chunk)
-      })
+        if (content !== buffer) this.#spare(buffer)
+        if (content === undefined) this.#forget(key, chunk)
+      }
+    })
     // A chunk that is read ahead has no reader yet.
-    chunk.file.catch(nothing)
+    chunk.content.catch(nothing)
+  }
+
+  #spare(buffer: Buffer): void {
+    if (buffer.length === chunkBytesMax && this.#spareBuffers.length < downloadsMax) this.#spareBuffers.push(buffer)
   }
 
   async #write(content: Buffer): Promise<File | undefined> {
@@ -119,9 +154,11 @@ export class ChunkCache {
     await env.disk.makeDirectory(path)
   }
 
+  /** Frees what is not in use. */
   expire(): void {
+    this.#spareBuffers = []
     const nowMs = this.options.env.clock.monotonicMs()
-    this.#evict((chunk) => nowMs - chunk.usedMs > expiryMs)
+    this.#evict((chunk) => nowMs - chunk.usedMs > (chunk.memoryBytes > 0 ? abandonedMs : expiryMs))
   }
 
   #evict(mayGo: (chunk: CachedChunk) => boolean, isEnough = () => false): void {
@@ -131,11 +168,20 @@ export class ChunkCache {
     }
   }
 
-  #remove(key: string, chunk: CachedChunk): Promise<void> {
-    if (this.#chunks.get(key) !== chunk) return Promise.resolve()
+  #forget(key: string, chunk: CachedChunk): void {
+    if (this.#chunks.get(key) !== chunk) return
     this.#chunks.delete(key)
     this.#bytes -= chunk.bytes
-    return chunk.file.then((file) => file && this.#delete(file), nothing)
+    this.#memoryBytes -= chunk.memoryBytes
+  }
+
+  async #remove(key: string, chunk: CachedChunk): Promise<void> {
+    this.#forget(key, chunk)
+    if (chunk.memoryBytes > 0) this.#droppedKeys.add(key)
+    if (this.#droppedKeys.size > droppedKeysMax) this.#droppedKeys.delete(this.#droppedKeys.values().next().value!)
+    const content = await chunk.content.catch(() => undefined)
+    if (Buffer.isBuffer(content)) this.#spare(content)
+    else if (content !== undefined) await this.#delete(content)
   }
 
   async #delete(file: File): Promise<void> {

@@ -6,7 +6,7 @@
  */
 import type { Offset } from "../../base/ids.js"
 import { Slots } from "../../base/slots.js"
-import { DiskError, type Env, type File } from "../../env/env.js"
+import { DiskError, type Env, isFileRegion, type Payload } from "../../env/env.js"
 import { type ObjectStore, ObjectStoreError } from "../../env/objects.js"
 import { batchBytes, batchLastOffset, batchMaxTimestamp } from "../../protocol/batch-header.js"
 import { nothing } from "../log-common.js"
@@ -28,8 +28,6 @@ export interface WantedBatches {
   readonly minOneMessage: boolean
 }
 
-/** Each has a buffer of `chunkBytesMax`. */
-const chunkDownloadsMax = 4
 /** Downloads of trailers and of single reads. */
 const smallDownloadsMax = 16
 /** More than the partitions that the consumers of a broker read at once. */
@@ -48,14 +46,12 @@ const trailerOverheadBytes = 1024
 
 export class ObjectReader {
   readonly counts = { requests: 0, bytes: 0, cacheHits: 0, cacheMisses: 0 }
-  readonly #chunkSlots = new Slots(chunkDownloadsMax)
   readonly #smallSlots = new Slots(smallDownloadsMax)
   /** The least recently used one is first. */
   readonly #trailers = new Map<string, { readonly bytes: number; readonly trailer: Promise<Trailer>; usedMs: number }>()
   #trailersBytes = 0
   /** Reads without the cache that are running, so that a repeated fetch does not start another one. */
   readonly #direct = new Map<string, Promise<Buffer>>()
-  #buffers: Buffer[] = []
 
   constructor(
     private readonly env: Env,
@@ -168,14 +164,17 @@ export class ObjectReader {
     const release = once(() => chunk.users--)
     let isKept = false
     try {
-      const file = await chunk.file
-      if (file === undefined) return undefined
+      const content = await chunk.content
+      if (content === undefined) return undefined
       const position = index.position(blocks.from) - index.position(range.from)
       const isWhole = blocks.to > blocks.from && wanted.offset === index.offset(blocks.from)
       const bytes = index.size(atLeastOne(blocks))
+      const payload = Buffer.isBuffer(content)
+        ? content.subarray(position, position + bytes)
+        : { file: content, position, length: bytes }
       const batches = isWhole
-        ? { ...noBatches(index.offset(blocks.to)), payloads: [{ file, position, length: bytes }], bytes, release }
-        : cut(await readExactly(file, position, bytes), wanted)
+        ? { ...noBatches(index.offset(blocks.to)), payloads: [payload], bytes, release }
+        : cut(await copyOf(payload), wanted)
       isKept = isWhole
       chunk.isReadToEnd = batches === undefined || batches.nextOffset >= index.offset(range.to)
       return batches ?? "none"
@@ -192,18 +191,10 @@ export class ObjectReader {
   #load(object: RemoteObject, index: BlockIndex, range: BlockRange): void {
     const [key, bytes] = [chunkKey(object, range), index.size(range)]
     if (this.cache.has(key) || !this.cache.makeRoom(bytes)) return
-    this.cache.add(key, bytes, (store) =>
-      this.#chunkSlots.run(async () => {
-        const isPooled = bytes > smallChunkBytes && bytes <= chunkBytesMax
-        const buffer = (isPooled && this.#buffers.pop()) || Buffer.allocUnsafeSlow(isPooled ? chunkBytesMax : bytes)
-        try {
-          await this.#get(object.key, index.position(range.from), buffer.subarray(0, bytes))
-          await store(verified(object, index, range, buffer.subarray(0, bytes)))
-        } finally {
-          if (isPooled) this.#buffers.push(buffer)
-        }
-      }),
-    )
+    this.cache.add(key, bytes, async (target) => {
+      await this.#get(object.key, index.position(range.from), target)
+      verified(object, index, range, target)
+    })
   }
 
   /** A failure is reported when a reader needs these bytes. */
@@ -214,7 +205,7 @@ export class ObjectReader {
     following: Iterable<RemoteObject>,
   ): Promise<void> {
     const load = (owner: RemoteObject, ownIndex: BlockIndex, ranges: readonly BlockRange[]) => {
-      for (const range of ranges) if (this.#chunkSlots.hasFree) this.#load(owner, ownIndex, range)
+      for (const range of ranges) if (this.cache.downloads.hasFree) this.#load(owner, ownIndex, range)
     }
     const own = index.chunks.slice(next, next + chunksAhead)
     load(object, index, own)
@@ -281,7 +272,6 @@ export class ObjectReader {
 
   /** Frees what is not in use. */
   tidy(): void {
-    this.#buffers = []
     this.#limitTrailers()
     this.cache.expire()
   }
@@ -296,7 +286,9 @@ function verified({ key }: RemoteObject, index: BlockIndex, range: BlockRange, b
   throw new DamagedObjectError(key, `a checksum after byte ${index.position(range.from)} does not match`)
 }
 
-async function readExactly(file: File, position: number, length: number): Promise<Buffer> {
+async function copyOf(payload: Payload): Promise<Buffer> {
+  if (!isFileRegion(payload)) return Buffer.from(payload)
+  const { file, position, length } = payload
   const bytes = Buffer.allocUnsafe(length)
   if ((await file.read(bytes, 0, length, position)) < length) throw new DiskError("EIO", "read", file.path)
   return bytes
