@@ -64,12 +64,15 @@ try {
   mkdirSync(join(repository, "bench", ".work"), { recursive: true })
   const folder = mkdtempSync(join(repository, "bench", ".work", "tiered-"))
   atEnd(() => rmSync(folder, { recursive: true, force: true }))
-  const server = await S3Server.start(product)
+  // A real store does not share the disk of the broker.
+  const objects = mkdtempSync("/dev/shm/ottla-bench-")
+  atEnd(() => rmSync(objects, { recursive: true, force: true }))
+  const server = await S3Server.start(product, objects)
   const direct = await measure(server, server.port, folder, sizes)
   const [port, program] = [await freePort(), fileURLToPath(new URL("delay-proxy.js", import.meta.url))]
   await once(start(process.execPath, [program, ...[port, server.port, delayMs].map(String)]).stdout!, "data")
   const delayed = await measure(server, port, folder, sizes)
-  const section = `\`npm run bench:tiered\` measures one broker with ${product} ${s3Products[product].version} as its store. The store and the client run on the same machine, so they use the same processors and the same disk. Records have 1 KB, segments ${segmentBytes >> 20} MiB. Figures are medians of ${runs} alternating runs.
+  const section = `\`npm run bench:tiered\` measures one broker with ${product} ${s3Products[product].version} as its store. The store and the client run on the same machine, so they use the same processors. The store keeps its objects in memory. Records have 1 KB, segments ${segmentBytes >> 20} MiB. Figures are medians of ${runs} alternating runs.
 
 ${machineLine(folder)}, ${new Date().toISOString().slice(0, 10)}.
 

@@ -106,9 +106,9 @@ export class S3Server {
     private readonly args: readonly string[],
   ) {}
 
-  static async start(name: S3Product): Promise<S3Server> {
+  static async start(name: S3Product, folder = temporaryDirectory(name)): Promise<S3Server> {
     const program = await s3Products[name].install()
-    const [port, folder] = [await freePort(), temporaryDirectory(name)]
+    const port = await freePort()
     mkdirSync(join(folder, "data"))
     const server = new S3Server(port, folder, program, await s3Products[name].args(port, join(folder, "data")))
     await server.start(true)

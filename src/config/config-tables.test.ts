@@ -20,7 +20,7 @@ for (const scope of ["broker", "topic", "group", "client-metrics"] as const) {
       .filter((entry) => entry.scope === scope)
       .map(({ scope: _, required, ...entry }) => ({ ...entry, default: required ? undefined : entry.default }))
     const ours = configTables[scope].filter(
-      ({ name }) => !/^(ottla\.|confluent\.|rsm\.|rlmm\.|super\.users$|allow\.everyone\.)/.test(name),
+      ({ name }) => !/^(ottla\.|confluent\.|mirror\.|rsm\.|rlmm\.|super\.users$|allow\.everyone\.)/.test(name),
     )
     assert.deepEqual(ours, theirs)
     assert.equal(new Set(configTables[scope].map(({ name }) => name)).size, configTables[scope].length)

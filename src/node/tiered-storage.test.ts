@@ -1,6 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { metadataPartitionOf } from "../coordinator/tiered/segment-records.js"
+import { exposition } from "../observe/exposition.js"
+import { metrics } from "../observe/metrics.js"
 import { Errors } from "../protocol/errors.js"
 import { alterReplicaLogDirs } from "../protocol/messages/alter-replica-log-dirs.js"
 import { deleteTopics } from "../protocol/messages/delete-topics.js"
@@ -111,6 +113,15 @@ tiered("a store that cannot be used is reported before a segment is full", async
   assert.match((await t.describe()).problem!, /no-bucket/)
   t.bucket.faults.refuse = undefined
   await t.site.until("the problem ends", async () => (await t.describe()).problem === null)
+})
+
+tiered("a broker with a tiered topic has every metric of tiered storage", async (t) => {
+  await t.write(1, 100)
+  await t.allRemote()
+  const text = exposition(await t.site.nodes.get(1)!.metrics()).toString()
+  for (const name of Object.keys(metrics))
+    if (name.startsWith("ottla_remote_")) assert.ok(text.includes(`${name}{`), name)
+  assert.match(text, /^ottla_remote_log_segments\{.*topic="t".*\} 1$/m)
 })
 
 tiered("an upload whose response was lost is not repeated", async (t) => {
