@@ -88,7 +88,7 @@ export class Copy {
     if (this.progress.state !== "STOPPED") this.enter("FAILED", orders, failure)
   }
 
-  /** Only the search for topics starts a stopped copy again, and one that must begin anew. */
+  /** Only the search for topics starts a stopped copy again, and one that must begin as a new topic. */
   follow(wanted: Wanted, orders: number): void {
     const { progress } = this
     const { state, failure, loss, stateSince } = progress

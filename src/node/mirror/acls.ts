@@ -61,7 +61,7 @@ export async function copyAcls(run: LinkRun): Promise<void> {
     run,
     missing.filter(([key]) => !own.has(key)).map(([key, acl]) => [key, JSON.stringify(acl)]),
   )
-  // Those that deny come first, so that nobody has more rights than in the source for a moment.
+  // Those that deny come first, so that no user ever has more rights than in the source.
   const ordered = missing
     .map(([, acl]) => acl)
     .sort((a, b) => Number(b.permission === "deny") - Number(a.permission === "deny"))
