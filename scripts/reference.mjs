@@ -23,7 +23,7 @@ const isSupported = {
   broker: ({ name }) => supportedConfigs.has(name) || name.includes(".throttled.rate"),
   topic: ({ name, serverDefault }) =>
     !unsupportedTopicConfigs.test(name) && (serverDefault === undefined || supportedConfigs.has(serverDefault)),
-  group: ({ name }) => /^(consumer|streams)\./.test(name),
+  group: () => true,
 }
 const changes = { "read-only": "restart", "per-broker": "per broker", "cluster-wide": "cluster or broker" }
 const defaultOf = (entry) =>
@@ -73,7 +73,7 @@ ${broker.used}
 
 ${topic.used}
 
-## Consumer groups and streams groups
+## Groups
 
 ${group.used}
 
@@ -88,10 +88,6 @@ ${broker.unused}
 ### Of topics
 
 ${topic.unused}
-
-### Of groups
-
-${group.unused}
 `
 }
 

@@ -18,7 +18,7 @@ import {
   describeMirrorName,
   describeTopic,
 } from "../config/describe.js"
-import { groupOverrideProblem } from "../config/group-limits.js"
+import { groupOverrideProblem, groupOverridesConflict } from "../config/group-limits.js"
 import { type LogConfig, logConfigOf, topicConfigConflict } from "../config/log-config.js"
 import { overruledSettings, overruledText } from "../config/overruled.js"
 import { parseConfig } from "../config/parse.js"
@@ -171,7 +171,9 @@ export class ConfigView {
     conflict: (resourceType, values, previous) =>
       resourceType === resourceTypes.topic
         ? (topicConfigConflict(this.#layers(), values) ?? tieredTopicConflict(this.#layers(), values, previous))
-        : undefined,
+        : resourceType === resourceTypes.group
+          ? groupOverridesConflict(values, (name) => this.brokerNumber(name))
+          : undefined,
     isPerBroker: (name) => entryOf(resourceTypes.broker, name)?.updateMode === "per-broker",
     isList: (resourceType, name) => entryOf(resourceType, name)?.type === "list",
     inherited: (resourceType, name) =>

@@ -6,6 +6,7 @@
  * data of Ottla. Some levels belong to features that Ottla does not have. Clients do not use them, because they also
  * check in ApiVersions which requests exist.
  */
+import type { MetadataImage } from "../metadata/image.js"
 import { metadataVersion } from "../metadata/records.js"
 
 export const supportedFeatures = [
@@ -49,3 +50,6 @@ export const bootstrapFeatures: readonly { name: string; featureLevel: number }[
   { name: "streams.version", featureLevel: 1 },
   { name: "transaction.version", featureLevel: 2 },
 ]
+
+/** Whether the cluster's features allow share groups. */
+export const hasShareGroups = (image: MetadataImage): boolean => (image.features.get("share.version") ?? 0) >= 1

@@ -9,16 +9,19 @@ import type { ServerConfig } from "../config/server-config.js"
 import type { GroupSettings } from "../coordinator/group/contract.js"
 import { configOverrides, type MetadataImage, resourceTypes } from "../metadata/image.js"
 import type { ConfigView } from "./config-view.js"
+import { hasShareGroups } from "./features.js"
 
 const minuteMs = 60_000
 
+/** The effective value of a numeric setting, for a group with the values `own`. */
+export function groupNumber(configs: ConfigView, own: ReadonlyMap<string, string>, name: string): number {
+  const brokerNumber = (brokerName: string) => configs.brokerNumber(brokerName)
+  return limitedGroupValue(name, Number(own.get(name) ?? brokerNumber(`group.${name}`)), brokerNumber)
+}
+
 export function groupSettings(config: ServerConfig, configs: ConfigView, image: () => MetadataImage): GroupSettings {
-  const brokerNumber = (name: string) => configs.brokerNumber(name)
-  const forGroup = (groupId: string, name: string): number => {
-    const own = configOverrides(image(), resourceTypes.group, groupId).get(name)
-    const value = own === undefined ? brokerNumber(`group.${name}`) : Number(own)
-    return limitedGroupValue(name, value, brokerNumber)
-  }
+  const forGroup = (groupId: string, name: string): number =>
+    groupNumber(configs, configOverrides(image(), resourceTypes.group, groupId), name)
   const isEnabled = (protocol: string, feature: string): boolean =>
     config.list("group.coordinator.rebalance.protocols").includes(protocol) && (image().features.get(feature) ?? 0) >= 1
   return {
@@ -48,6 +51,13 @@ export function groupSettings(config: ServerConfig, configs: ConfigView, image: 
     streamsAssignmentIntervalMs: (groupId) => forGroup(groupId, "streams.assignment.interval.ms"),
     streamsInitialDelayMs: (groupId) => forGroup(groupId, "streams.initial.rebalance.delay.ms"),
     streamsStandbyReplicas: (groupId) => forGroup(groupId, "streams.num.standby.replicas"),
+    shareMaxSize: config.int("group.share.max.size"),
+    get isShareProtocolEnabled() {
+      return hasShareGroups(image())
+    },
+    shareSessionTimeoutMs: (groupId) => forGroup(groupId, "share.session.timeout.ms"),
+    shareHeartbeatIntervalMs: (groupId) => forGroup(groupId, "share.heartbeat.interval.ms"),
+    shareAssignmentIntervalMs: (groupId) => forGroup(groupId, "share.assignment.interval.ms"),
   }
 }
 

@@ -30,6 +30,7 @@ import type { MetadataController } from "../controller/metadata-controller.js"
 import type { ProducerIds } from "./producer-ids.js"
 import type { ClientQuotas } from "./quotas/client-quotas.js"
 import type { RequestCounts } from "./request-counts.js"
+import type { ShareSettingsOf } from "./share-settings.js"
 import type { StreamsTopicCreation } from "./streams-topic-creation.js"
 import type { TopicCreation } from "./topic-creation.js"
 import type { TransactionConfirmations } from "./transaction-confirmations.js"
@@ -84,6 +85,7 @@ export interface Services extends NodeServices {
   readonly transactionConfirmations: TransactionConfirmations
   readonly internalTopics: InternalTopicCreation
   readonly streamsTopics: StreamsTopicCreation
+  readonly shareSettings: ShareSettingsOf
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds
   readonly doubtfulLeaders: DoubtfulLeaders

@@ -28,6 +28,15 @@ test("contradicting settings of groups are refused with both names", () => {
       overrides: { "group.coordinator.rebalance.protocols": "consumer" },
       names: ["group.coordinator.rebalance.protocols"],
     },
+    {
+      overrides: { "group.share.record.lock.duration.ms": "1000" },
+      names: ["group.share.min.record.lock.duration.ms", "group.share.record.lock.duration.ms"],
+    },
+    {
+      overrides: { "group.share.max.share.sessions": "100" },
+      names: ["group.share.max.size", "group.share.max.share.sessions"],
+    },
+    { overrides: { "group.share.assignors": "range" }, names: ["group.share.assignors", "range"] },
     { overrides: { "offsets.topic.compression.codec": "5" }, names: ["offsets.topic.compression.codec"] },
   ]
   for (const { overrides, names } of cases) {

@@ -12,7 +12,7 @@ export interface GroupLimitValues {
   list(name: string): readonly string[]
 }
 
-const protocols = ["consumer", "streams"]
+const protocols = ["consumer", "share", "streams"]
 
 /** Settings of groups, with the names of their limits on the broker. Their default is `group.<name>`. */
 const limits = new Map<string, { readonly min?: string; readonly max: string }>([
@@ -21,6 +21,9 @@ const limits = new Map<string, { readonly min?: string; readonly max: string }>(
       const names = { min: `group.${protocol}.min.${name}`, max: `group.${protocol}.max.${name}` }
       return [`${protocol}.${name}`, names] as const
     }),
+  ),
+  ...["record.lock.duration.ms", "delivery.count.limit", "partition.max.record.locks"].map(
+    (name) => [`share.${name}`, { min: `group.share.min.${name}`, max: `group.share.max.${name}` }] as const,
   ),
   ["streams.num.standby.replicas", { max: "group.streams.max.standby.replicas" }],
 ])
@@ -35,6 +38,8 @@ const assignors: ReadonlyMap<string, string> = new Map([
 
 /** The short name of an assignor. Undefined if there is none. */
 export const assignorName = (text: string): string | undefined => assignors.get(text)
+
+const shareAssignors = ["simple", "org.apache.kafka.coordinator.group.assignor.SimpleAssignor"]
 
 const compressionCodecMax = 4
 
@@ -62,6 +67,10 @@ export function groupLimitErrors(config: GroupLimitValues): string[] {
     if (assignorName(name) === undefined)
       errors.push(`group.consumer.assignors: ${name} is unknown; use uniform or range`)
   }
+  atMost("group.share.max.size", "group.share.max.share.sessions")
+  const share = config.list("group.share.assignors")
+  if (share.length !== 1 || !shareAssignors.includes(share[0]!))
+    errors.push(`group.share.assignors: ${share.join(",")} is not supported; use simple`)
   if (!config.list("group.coordinator.rebalance.protocols").includes("classic"))
     errors.push("group.coordinator.rebalance.protocols must contain classic, which cannot be disabled")
   const codec = config.int("offsets.topic.compression.codec")
@@ -79,6 +88,19 @@ export function groupOverrideProblem(
   const { min, max } = limits.get(name) ?? {}
   if (min !== undefined && value < brokerNumber(min)) return `${name} must be greater than or equal to ${min}`
   if (max !== undefined && value > brokerNumber(max)) return `${name} must be less than or equal to ${max}`
+  return undefined
+}
+
+/** Why a group cannot have these values together. Undefined if it can. */
+export function groupOverridesConflict(
+  values: ReadonlyMap<string, string>,
+  brokerNumber: (name: string) => number,
+): string | undefined {
+  const value = (name: string) => Number(values.get(name) ?? brokerNumber(`group.${name}`))
+  for (const protocol of protocols) {
+    const [heartbeat, session] = [`${protocol}.heartbeat.interval.ms`, `${protocol}.session.timeout.ms`]
+    if (value(session) <= value(heartbeat)) return `${session} must be greater than ${heartbeat}`
+  }
   return undefined
 }
 

@@ -49,6 +49,7 @@ import { appliedWaitMs, atMost, PublishedMetadata } from "../broker/published-me
 import { quorumGone, type QuorumWatchOptions } from "./quorum-watch.js"
 import { type RequestDispatch, requestDispatch } from "../broker/request-dispatch.js"
 import type { NodeFacts, NodeServices, RequestConnection, Services } from "../broker/services.js"
+import { shareSettings } from "../broker/share-settings.js"
 import { StreamsTopicCreation } from "../broker/streams-topic-creation.js"
 import { TopicCreation } from "../broker/topic-creation.js"
 import { TransactionConfirmations } from "../broker/transaction-confirmations.js"
@@ -267,6 +268,7 @@ export class BrokerRole {
       groups: this.#groups,
       transactions: this.#transactions,
       transactionConfirmations: this.#confirmations,
+      shareSettings: shareSettings(configs, () => this.#metadata.image),
       streamsTopics: new StreamsTopicCreation(topics, env),
       internalTopics,
       tiered: this.#tiered,

@@ -314,10 +314,10 @@ test("all metadata records of Kafka are declared", () => {
   assert.deepEqual(metadataRecords.map(({ name }) => name as string).sort(), kafka.sort())
 })
 
-test("all group records of Kafka are declared, except those of share groups", () => {
-  const kafka = readdirSync(join(root, "group"))
-    .map((file) => (JSON.parse(readFileSync(join(root, "group", file), "utf8")) as KafkaMessage).name)
-    .filter((name) => !name.startsWith("ShareGroup"))
+test("all group records of Kafka are declared", () => {
+  const kafka = readdirSync(join(root, "group")).map(
+    (file) => (JSON.parse(readFileSync(join(root, "group", file), "utf8")) as KafkaMessage).name,
+  )
   const declared = groupRecords.flatMap(({ key, value }): string[] => [key.name, value.name])
   assert.deepEqual(declared.sort(), kafka.sort())
 })

@@ -49,6 +49,11 @@ export interface GroupSettings {
   streamsAssignmentIntervalMs(groupId: string): number
   streamsInitialDelayMs(groupId: string): number
   streamsStandbyReplicas(groupId: string): number
+  readonly shareMaxSize: number
+  readonly isShareProtocolEnabled: boolean
+  shareSessionTimeoutMs(groupId: string): number
+  shareHeartbeatIntervalMs(groupId: string): number
+  shareAssignmentIntervalMs(groupId: string): number
 }
 
 export interface ShardContext {

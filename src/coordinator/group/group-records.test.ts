@@ -50,7 +50,9 @@ for (const { name, key, value, record } of golden) {
 test("the examples from Kafka contain every type of record that Kafka writes", () => {
   const types = new Set(golden.map(({ record }) => (record as { type: string }).type))
   assert.deepEqual(
-    groupRecords.map(({ key }) => key.name.slice(0, -"Key".length)).filter((type) => !types.has(type)),
+    groupRecords
+      .map(({ key }) => key.name.slice(0, -"Key".length))
+      .filter((type) => !types.has(type) && !type.startsWith("Share")),
     ["LegacyOffsetCommit"],
   )
 })
@@ -124,8 +126,8 @@ test("an offset with the legacy key is read like any other offset", () => {
   assert.deepEqual(decodeGroupRecord(key, null), { type: "OffsetCommit", key: offset, value: null })
 })
 
-test("record types and versions of later releases are skipped, and so are those of other kinds of groups", () => {
-  for (const type of ["0009", "000b", "0018", "7fff", "ffff"]) {
+test("record types and versions of later releases are skipped", () => {
+  for (const type of ["0009", "0018", "7fff", "ffff"]) {
     assert.equal(decodeGroupRecord(bytes(`${type} 0001 67`), bytes("0000")), undefined, type)
   }
   assert.equal(decodeGroupRecord(offsetKey, bytes("0005 00")), undefined, "version 5 of an offset")

@@ -31,6 +31,7 @@ import type { GroupRecordOf } from "./group-records.js"
 import { type GroupWithRules, OffsetRequests } from "./offset-requests.js"
 import { OffsetStore, offsetTombstone, type TopicOffsets } from "./offset-store.js"
 import { PendingOffsets } from "./pending-offsets.js"
+import { isShareRecord, type ShareRecord } from "./share/records.js"
 import type { DescribedStreamsGroup } from "./streams/describe.js"
 import type { HeartbeatRequest as StreamsHeartbeat, HeartbeatResult } from "./streams/heartbeat-request.js"
 import { isStreamsRecord, type StreamsRecord } from "./streams/records.js"
@@ -61,7 +62,10 @@ export interface ClassicRules extends ClassicRequests {
   newGroup(groupId: string): GroupBase
 }
 
-type ConsumerRecord = Exclude<GroupRecord, GroupRecordOf<"GroupMetadata" | "OffsetCommit"> | StreamsRecord>
+type ConsumerRecord = Exclude<
+  GroupRecord,
+  GroupRecordOf<"GroupMetadata" | "OffsetCommit"> | StreamsRecord | ShareRecord
+>
 
 export interface ConsumerRules {
   readonly ofGroup: GroupProtocol<GroupBase>
@@ -164,7 +168,7 @@ export class GroupShard implements ShardState<GroupRecord> {
       this.#pendingOffsets.replay(record)
     } else if (record.type === "GroupMetadata") this.#classic.replay(record)
     else if (isStreamsRecord(record)) this.#streams.replay(record)
-    else this.#consumer.replay(record)
+    else if (!isShareRecord(record)) this.#consumer.replay(record)
   }
 
   replayPending(record: GroupRecord, producerId: number): void {

@@ -6,6 +6,7 @@
  */
 import { array, bytes, int32, int64, int8, string, struct, uuid } from "../field.js"
 import { record } from "../message.js"
+import { shareGroupRecords } from "./share-group-records.js"
 import { streamsGroupRecords } from "./streams-group-records.js"
 
 const offsetKey = { group: string(), topic: string(), partition: int32() } as const
@@ -286,6 +287,7 @@ export const groupRecords = [
   { key: consumerGroupTargetAssignmentMetadataKey, value: consumerGroupTargetAssignmentMetadataValue },
   { key: consumerGroupTargetAssignmentMemberKey, value: consumerGroupTargetAssignmentMemberValue },
   { key: consumerGroupCurrentMemberAssignmentKey, value: consumerGroupCurrentMemberAssignmentValue },
+  ...shareGroupRecords,
   { key: consumerGroupRegularExpressionKey, value: consumerGroupRegularExpressionValue },
   ...streamsGroupRecords,
 ] as const

@@ -77,6 +77,9 @@ import { saslAuthenticate } from "./sasl-authenticate.js"
 import { saslHandshake } from "./sasl-handshake.js"
 import { shareAcknowledge } from "./share-acknowledge.js"
 import { shareFetch } from "./share-fetch.js"
+import { shareGroupDescribe } from "./share-group-describe.js"
+import { shareGroupHeartbeat } from "./share-group-heartbeat.js"
+import { alterShareGroupOffsets, deleteShareGroupOffsets, describeShareGroupOffsets } from "./share-group-offsets.js"
 import { streamsGroupDescribe } from "./streams-group-describe.js"
 import { streamsGroupHeartbeat } from "./streams-group-heartbeat.js"
 import { syncMirror } from "./sync-mirror.js"
@@ -179,7 +182,15 @@ const declared: readonly Api[] = [
 export const apis: readonly Api[] = [...declared].sort((a, b) => a.key - b.key)
 
 /** APIs of Kafka that Ottla's brokers do not support. For programs that read the traffic of other brokers. */
-export const foreignApis: readonly Api[] = [shareFetch, shareAcknowledge]
+export const foreignApis: readonly Api[] = [
+  shareGroupHeartbeat,
+  shareGroupDescribe,
+  describeShareGroupOffsets,
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
+  shareFetch,
+  shareAcknowledge,
+]
 
 /** APIs that only Ottla has. ApiVersions does not return them to Kafka's clients. */
 export const ottlaApis: readonly Api[] = [
