@@ -15,7 +15,7 @@ import {
   compressionTypes,
   isOldFormat,
 } from "../protocol/batch-header.js"
-import { buildBatch, type RecordInput, recordsOf, type RecordView } from "../protocol/record-batch.js"
+import { buildBatch, type RecordInput, recordsOf } from "../protocol/record-batch.js"
 
 /** Consecutive offsets of the source. */
 export interface Span {
@@ -36,7 +36,7 @@ const combinedBytesMax = 256 << 10
 const recordOverheadBytes = 24
 const needsDecoding = attributeBits.logAppendTime | attributeBits.deleteHorizon
 
-const sizeOf = ({ key, value, headers }: RecordView): number =>
+const sizeOf = ({ key, value, headers = [] }: RecordInput): number =>
   headers.reduce(
     (sum, header) => sum + header.key.length + (header.value?.length ?? 0) + 4,
     recordOverheadBytes + (key?.length ?? 0) + (value?.length ?? 0),
@@ -86,17 +86,17 @@ function isWhole(batch: Buffer, from: number, to: number): boolean {
 }
 
 /** Returns batches with these records of the mirror itself. */
-export function batchesOf(entries: readonly (readonly [string, Buffer | null])[], timestamp: number): Outgoing[] {
+export function batchesOf(records: readonly RecordInput[], timestamp: number): Outgoing[] {
   const groups: RecordInput[][] = []
   let bytes = Infinity
-  for (const [key, value] of entries) {
-    const size = recordOverheadBytes + key.length + (value?.length ?? 0)
+  for (const record of records) {
+    const size = sizeOf(record)
     bytes += size
     if (bytes > combinedBytesMax) {
       groups.push([])
       bytes = size
     }
-    groups.at(-1)!.push({ key: Buffer.from(key), value })
+    groups.at(-1)!.push(record)
   }
   return groups.map((records) => ({ bytes: buildBatch({ records, timestamp }), spans: [] }))
 }

@@ -10,13 +10,13 @@ import { ClosedError } from "../client/errors.js"
 import { thrownText } from "../client/thrown-text.js"
 import { batchMaxTimestamp, batchRecordCount } from "../protocol/batch-header.js"
 import { type BatchWriter, type Delivery, DeliveryError } from "./batch-writer.js"
-import { batchesOf, outgoingOf } from "./batches.js"
+import { outgoingOf } from "./batches.js"
 import type { Copy, Fetched } from "./copy.js"
 import { Lifetime } from "./lifetime.js"
 import type { Link } from "./link.js"
 import { areDifferentIds, SourceReader } from "./source-reader.js"
-import { keys, progressPartition, type RunnerReport, reportEveryMs, runsPartition } from "./stored-state.js"
-import { stateTopicOf } from "./stored-state.js"
+import type { StateWriter } from "./state-writer.js"
+import { type Entries, json, keys, type RunnerReport, reportEveryMs } from "./stored-state.js"
 
 /** With so many bytes waiting, a transaction begins before the commit interval is over. */
 const eagerBytes = 4 << 20
@@ -34,14 +34,6 @@ interface Load extends Delivery {
   readonly fetched: Fetched
 }
 
-export type Entries = (readonly [key: string, value: Buffer | null])[]
-export const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value))
-
-export function stateDelivery(link: Link, partition: number, entries: Entries): Delivery {
-  const batches = batchesOf(entries, Math.floor(link.env.clock.wallMs()))
-  return { topic: stateTopicOf(link.definition), partition, batches, offsets: [] }
-}
-
 export class Copier {
   readonly reader: SourceReader
   readonly #idle: Lifetime
@@ -55,6 +47,7 @@ export class Copier {
   constructor(
     private readonly link: Link,
     private readonly writer: BatchWriter,
+    private readonly state: StateWriter,
     private readonly report: (applied: number) => RunnerReport,
   ) {
     this.#idle = new Lifetime(link.env)
@@ -102,14 +95,12 @@ export class Copier {
       for (const load of loads) this.#advance(load)
       const copies = isReported ? [...link.copies.values()] : loads.map(({ copy }) => copy)
       if (isReported) this.#limitPages(copies)
-      const pages = stateDelivery(link, runsPartition, copies.flatMap(pagesOf))
+      const pages = copies.flatMap(pagesOf)
       const texts = copies.map((copy) => [copy, copy.changedText(link.env.clock.wallMs())] as const)
       const entries: Entries = texts.flatMap(([{ key }, text]) => (text ? [[key, Buffer.from(text)]] : []))
-      const progress = stateDelivery(link, progressPartition, [...entries, ...(isReported ? this.#reports() : [])])
-      // Without a transaction, progress must not be stored before its runs.
-      if (!link.settings.isExactlyOnce) await writer.write([pages])
-      await writer.write(link.settings.isExactlyOnce ? [pages, progress] : [progress])
-      if (loads.length > 0 || progress.batches.length > 0) await writer.commit()
+      const progress = [...entries, ...(isReported ? this.#reports() : [])]
+      await this.state.write(pages, progress)
+      if (loads.length > 0 || progress.length > 0) await writer.commit()
       for (const [copy, text] of texts) copy.stored = text ?? copy.stored
       for (const { batches } of loads) for (const { bytes } of batches) link.counters.bytes += bytes.length
     } catch (error) {

@@ -58,12 +58,18 @@ export class Groups {
     const skipped = new Map<string, string>()
     const translated = new Map<string, Translated[]>()
     const found = await source.admin.listOffsetsOfGroups(groups.map(({ groupId }) => groupId))
+    await this.committed()
     for (const [index, group] of found.entries()) {
       const { groupId } = group
       if (group.error !== undefined) errors.push(group.error)
       for (const { offset, metadata, ...at } of group.error === undefined ? group.offsets : []) {
         const { copy, start } = known.get(nameOf(at)) ?? {}
         if (copy === undefined) continue
+        // A replaced runner can begin a copy after the records of its successor, but it cannot store it.
+        if (copy.stored === undefined) {
+          errors.push(new Error(`the copy of ${nameOf(at)} is not stored yet`))
+          continue
+        }
         const to = copy.runs.translate(Number(offset), start!)
         const each = { ...copy.destination, offset: BigInt(to ?? 0), metadata, upstream: Number(offset) }
         if (to === undefined) skipped.set(groupId, `its offset in ${nameOf(at)} is older than the stored translations`)

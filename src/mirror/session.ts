@@ -7,7 +7,7 @@ import type { MirrorTask } from "../client/admin/mirror-types.js"
 import { within } from "../client/consumer/group/waiting.js"
 import { thrownText } from "../client/thrown-text.js"
 import { BatchWriter } from "./batch-writer.js"
-import { Copier, json, stateDelivery } from "./copier.js"
+import { Copier } from "./copier.js"
 import { Copy } from "./copy.js"
 import { Groups } from "./groups.js"
 import { Lifetime } from "./lifetime.js"
@@ -15,14 +15,8 @@ import type { Link } from "./link.js"
 import { isHeartbeats } from "./mirror-maker.js"
 import { MirrorMakerTopics } from "./mirror-maker-topics.js"
 import { Runs } from "./runs.js"
-import {
-  keys,
-  progressPartition,
-  type RunnerReport,
-  runsPartition,
-  type StoredState,
-  transactionalIdOf,
-} from "./stored-state.js"
+import { StateWriter } from "./state-writer.js"
+import { json, type RunnerReport, type StoredState, transactionalIdOf } from "./stored-state.js"
 import { copyAcls, copySettings } from "./topic-rules.js"
 import { Topics } from "./topics.js"
 
@@ -37,6 +31,7 @@ type TaskState = { -readonly [Name in keyof RunnerReport["tasks"][number]]: Runn
 
 export class Session {
   readonly #writer: BatchWriter
+  readonly #state: StateWriter
   readonly #copier: Copier
   readonly #topics: Topics
   readonly #groups: Groups
@@ -59,7 +54,8 @@ export class Session {
   ) {
     const { destination, settings, definition } = link
     this.#writer = new BatchWriter(destination, settings.isExactlyOnce ? transactionalIdOf(definition) : null)
-    this.#copier = new Copier(link, this.#writer, (applied) => this.#report(applied))
+    this.#state = new StateWriter(link, this.#writer)
+    this.#copier = new Copier(link, this.#writer, this.#state, (applied) => this.#report(applied))
     const committed = () => this.#copier.committed()
     this.#topics = new Topics(link)
     this.#mirrorMaker = new MirrorMakerTopics(link, committed)
@@ -108,16 +104,16 @@ export class Session {
     }
   }
 
-  /** Everything that earlier runners have stored is before this runner's first records. */
   async #load(): Promise<void> {
     const { link, stored } = this
-    await this.#writer.begin()
-    const progress = stateDelivery(link, progressPartition, [[keys.runner, json(this.#report(-1))]])
-    const pages = stateDelivery(link, runsPartition, [[keys.runner, null]])
-    await this.#writer.write([progress, pages])
-    await this.#writer.commit()
-    await stored.read(progress.offsets[0]! + 1)
-    const found = await stored.readPages(pages.offsets[0]! + 1)
+    const { pagesEnd, progressEnd } = await this.#state.begin(json(this.#report(-1)))
+    await stored.read(progressEnd)
+    const { found, covered } = await stored.readPages(pagesEnd)
+    // Compaction keeps the last record of a key, even if it does not count.
+    if (covered.length + stored.covered.length > 0) {
+      await this.#state.write(covered, stored.covered)
+      await this.#writer.commit()
+    }
     await link.registry.read()
     for (const [key, each] of stored.progress) {
       const runs = new Runs(found.get(key))

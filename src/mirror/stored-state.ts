@@ -4,6 +4,7 @@
  * Partition 0 has the progress and the reports, which commands read. Partition 1 has the pages of runs.
  */
 import type { MirrorDescription, MirrorState, MirrorTask } from "../client/admin/mirror-types.js"
+import type { ConsumerRecord } from "../client/consumer/record.js"
 import type { Definition } from "./registry.js"
 import type { Side } from "./side.js"
 
@@ -12,6 +13,14 @@ export const stateTopicOf = ({ name, id }: Definition): string => `__ottla-mirro
 export const transactionalIdOf = ({ name, id }: Definition): string => `ottla-mirror-${name}-${id}`
 export const progressPartition = 0
 export const runsPartition = 1
+/** A record with this header counts only at the offset that the header names. See `state-writer.ts`. */
+export const expectedOffsetHeader = "offset"
+
+export type Entries = (readonly [key: string, value: Buffer | null])[]
+export const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value))
+
+const counts = ({ headers, offset }: ConsumerRecord): boolean =>
+  headers.every(({ key, value }) => key !== expectedOffsetHeader || String(value) === String(offset))
 
 /** A runner writes its record this often. */
 export const reportEveryMs = 1000
@@ -80,6 +89,8 @@ export class StoredState {
   /** Offset of the report. */
   reportOffset = -1
   skipped: Skipped = []
+  /** Keys whose last record does not count. */
+  readonly #covered = new Set<string>()
   #next = 0
 
   constructor(
@@ -95,7 +106,10 @@ export class StoredState {
     const next = await this.side.scan(
       at,
       this.#next,
-      ({ key, value, offset }) => {
+      (record) => {
+        const { key, value, offset } = record
+        if (!counts(record)) return void this.#covered.add(String(key))
+        this.#covered.delete(String(key))
         // A view would keep the whole response in memory.
         latest.set(String(key), value && Buffer.from(value))
         if (String(key) === keys.runner) reportOffset = Number(offset)
@@ -112,21 +126,31 @@ export class StoredState {
     this.reportOffset = reportOffset
   }
 
-  /** Returns the pages by the key of their progress and their number. */
-  async readPages(end: number): Promise<Map<string, Map<number, string>>> {
+  /** The progress that is followed by a record with its key that does not count. */
+  get covered(): Entries {
+    return [...this.#covered].flatMap((key) => (this.progress.has(key) ? [[key, json(this.progress.get(key))]] : []))
+  }
+
+  /** `found`: the pages by the key of their progress and their number. `covered`: as for the progress. */
+  async readPages(end: number): Promise<{ found: Map<string, Map<number, string>>; covered: Entries }> {
     const found = new Map<string, Map<number, string>>()
+    const covered = new Map<string, Buffer | null>()
     await this.side.scan(
       { topic: this.topic, partition: runsPartition },
       0,
-      ({ key, value }) => {
-        const [, owner, number] = /^(.+) (\d+)$/.exec(String(key)) ?? []
-        if (owner === undefined) return
+      (record) => {
+        const { value } = record
+        const [key, owner, number] = /^(.+) (\d+)$/.exec(String(record.key)) ?? []
+        if (key === undefined || owner === undefined) return
         const pages = found.get(owner) ?? new Map<number, string>()
+        const before = pages.get(Number(number))
+        if (!counts(record)) return void covered.set(key, before === undefined ? null : Buffer.from(before, "latin1"))
+        covered.delete(key)
         if (value === null) pages.delete(Number(number))
         else found.set(owner, pages.set(Number(number), value.toString("latin1")))
       },
       end,
     )
-    return found
+    return { found, covered: [...covered] }
   }
 }
