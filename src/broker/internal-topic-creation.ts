@@ -1,5 +1,5 @@
 /**
- * Creates the topics `__consumer_offsets` and `__transaction_state` when they are first needed.
+ * Creates the topics of the coordinators, such as `__consumer_offsets`, when they are first needed.
  *
  * There is one creation of each at a time, and all requests wait for it. Kafka's AutoTopicCreationManager responds at
  * once that there is no coordinator; here the first request waits instead. If the replication factor is the default,

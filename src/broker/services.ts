@@ -7,6 +7,7 @@
 import type { BrokerId, Uuid } from "../base/ids.js"
 import type { MirrorProgress } from "../replication/mirror/progress.js"
 import type { GroupCoordinator } from "../coordinator/group/group-coordinator.js"
+import type { ShareStates } from "../coordinator/share/contract.js"
 import type { SegmentCoordinator } from "../coordinator/tiered/segment-coordinator.js"
 import type { TransactionCoordinator } from "../coordinator/transaction/transaction-coordinator.js"
 import type { Env } from "../env/env.js"
@@ -31,6 +32,7 @@ import type { ProducerIds } from "./producer-ids.js"
 import type { ClientQuotas } from "./quotas/client-quotas.js"
 import type { RequestCounts } from "./request-counts.js"
 import type { ShareSettingsOf } from "./share-settings.js"
+import type { ShareStateClient } from "./share/state-client.js"
 import type { StreamsTopicCreation } from "./streams-topic-creation.js"
 import type { TopicCreation } from "./topic-creation.js"
 import type { TransactionConfirmations } from "./transaction-confirmations.js"
@@ -83,6 +85,9 @@ export interface Services extends NodeServices {
   readonly groups: GroupCoordinator
   readonly transactions: TransactionCoordinator
   readonly transactionConfirmations: TransactionConfirmations
+  /** Has only the share partitions that this broker coordinates. `shareState` reaches all. */
+  readonly shareCoordinator: ShareStates
+  readonly shareState: ShareStateClient
   readonly internalTopics: InternalTopicCreation
   readonly streamsTopics: StreamsTopicCreation
   readonly shareSettings: ShareSettingsOf

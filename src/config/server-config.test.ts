@@ -41,13 +41,14 @@ transaction.state.log.replication.factor=1
 transaction.state.log.min.isr=1
 share.coordinator.state.topic.replication.factor=1
 share.coordinator.state.topic.min.isr=1
+share.coordinator.threads=1
 group.initial.rebalance.delay.ms=0
 `
 
 test("the file of a combined Kafka node is accepted, with warnings for settings without effect", () => {
   const { config, warnings, errors } = loadServerConfig({ properties: combinedNode })
   assert.deepEqual(errors, [])
-  assert.ok(warnings.some((warning) => warning.startsWith("share.coordinator.state.topic.min.isr is set")))
+  assert.ok(warnings.some((warning) => warning.startsWith("share.coordinator.threads is set")))
   const supported = ["num.partitions", "group.initial.rebalance.delay.ms", "transaction.state.log.replication.factor"]
   for (const name of supported) assert.ok(!warnings.some((warning) => warning.startsWith(name)), name)
   assert.deepEqual(

@@ -10,6 +10,7 @@ import { consumerOffsetsTopic, GroupCoordinator } from "../coordinator/group/gro
 import { MarkerSender } from "../coordinator/transaction/marker-sender.js"
 import { TransactionCoordinator, transactionStateTopic } from "../coordinator/transaction/transaction-coordinator.js"
 import { groupRules } from "../coordinator/group/rules.js"
+import { shareStateTopic } from "../coordinator/share/contract.js"
 import { remoteLogMetadataTopic } from "../coordinator/tiered/segment-records.js"
 import { hasOwnRetention } from "../client/admin/mirror-rules.js"
 import { tieredStorageOf } from "../config/tiered-storage.js"
@@ -58,6 +59,7 @@ import { alterConfigs } from "../protocol/messages/alter-configs.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
 import { MirrorLinks } from "./mirror/links.js"
 import { remoteMetadataTopicSettings, TieredStorage } from "./tiered-storage.js"
+import { ShareState, shareStateTopicSettings } from "./share-state.js"
 import { LazySchemaChecks } from "./schema-checks.js"
 import type { ListenerCertificates } from "./security/listener-certificates.js"
 
@@ -102,6 +104,7 @@ export class BrokerRole {
   readonly #markers: MarkerSender
   readonly #transactions: TransactionCoordinator
   readonly #confirmations: TransactionConfirmations
+  readonly #shareState: ShareState
   readonly #producerIds: ProducerIds
   readonly #schemaChecks: LazySchemaChecks
   readonly #links: MirrorLinks
@@ -253,12 +256,22 @@ export class BrokerRole {
       env,
       settings: {
         ...internalTopicSettings(config),
+        [shareStateTopic]: shareStateTopicSettings(config),
         ...(tiered && { [remoteLogMetadataTopic]: remoteMetadataTopicSettings(tiered) }),
       },
     })
     this.#tiered =
       tiered &&
       new TieredStorage({ ...peers, settings: tiered, node, logs, replicas: this.replicas, internalTopics, onBroken })
+    this.#shareState = new ShareState({
+      ...peers,
+      config,
+      node,
+      metadata: this.#metadata,
+      replicas: this.replicas,
+      internalTopics,
+      onBroken,
+    })
     const services: Services = {
       ...node,
       image: () => this.#metadata.image,
@@ -269,6 +282,8 @@ export class BrokerRole {
       transactions: this.#transactions,
       transactionConfirmations: this.#confirmations,
       shareSettings: shareSettings(configs, () => this.#metadata.image),
+      shareCoordinator: this.#shareState.coordinator,
+      shareState: this.#shareState.client,
       streamsTopics: new StreamsTopicCreation(topics, env),
       internalTopics,
       tiered: this.#tiered,
@@ -344,12 +359,14 @@ export class BrokerRole {
       void this.#producerIds.onMetadata(image.nextProducerId)
     this.#metadata.publish(image)
     this.#links.onMetadata()
+    this.#shareState.client.onMetadata()
     // Groups are loaded when the log exists, and after this start has given the partition its leader epoch. Otherwise
     // they would be loaded twice.
     void this.replicas.applied().then(() => {
       if (!this.#isServing) return
       this.#groups.onMetadata(image)
       this.#transactions.onMetadata()
+      this.#shareState.coordinator.onMetadata()
       this.#tiered?.onMetadata()
     })
   }
@@ -389,6 +406,7 @@ export class BrokerRole {
     this.#isServing = true
     this.#groups.onMetadata(this.#metadata.image)
     this.#transactions.onMetadata()
+    this.#shareState.coordinator.onMetadata()
     this.#tiered?.onMetadata()
     const remote = this.#tiered ? undefined : [...logs.logs()].find((log) => log.localStartOffset > log.logStartOffset)
     if (remote !== undefined)
@@ -429,6 +447,7 @@ export class BrokerRole {
     this.#mirroring.stop()
     this.#groups.stop()
     this.#transactions.stop()
+    this.#shareState.stop()
     this.#markers.stop()
     this.#confirmations.stop()
     await this.#tiered?.stop()

@@ -41,7 +41,7 @@ interface KafkaMessage {
 
 const root = join(process.cwd(), "src/protocol/testdata/kafka-messages")
 const definitions = new Map<string, KafkaMessage>()
-for (const folder of ["clients", "group", "metadata", "storage", "transaction"]) {
+for (const folder of ["clients", "group", "metadata", "share", "storage", "transaction"]) {
   for (const file of readdirSync(join(root, folder))) {
     const definition = JSON.parse(readFileSync(join(root, folder, file), "utf8")) as KafkaMessage
     definitions.set(definition.name, definition)
@@ -301,6 +301,11 @@ test("a broker accepts and advertises the expected versions", () => {
       "80 AddRaftVoter 0-1",
       "81 RemoveRaftVoter 0",
       "82 UpdateRaftVoter 0",
+      "83 InitializeShareGroupState 0",
+      "84 ReadShareGroupState 0",
+      "85 WriteShareGroupState 0-1",
+      "86 DeleteShareGroupState 0",
+      "87 ReadShareGroupStateSummary 0-1",
       "88 StreamsGroupHeartbeat 0",
       "89 StreamsGroupDescribe 0",
     ].map((line) => line.replace(/ (\d+)$/, " $1-$1")),

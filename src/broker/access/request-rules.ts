@@ -88,6 +88,7 @@ import { saslAuthenticate } from "../../protocol/messages/sasl-authenticate.js"
 import { saslHandshake } from "../../protocol/messages/sasl-handshake.js"
 import { streamsGroupDescribe } from "../../protocol/messages/streams-group-describe.js"
 import { streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.js"
+import { shareStateApis } from "../../protocol/messages/share-state.js"
 import { syncGroup } from "../../protocol/messages/sync-group.js"
 import { syncMirror } from "../../protocol/messages/sync-mirror.js"
 import { syncRemoteSegments } from "../../protocol/messages/sync-remote-segments.js"
@@ -336,6 +337,14 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
         partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode })),
       })),
   })),
+  ...shareStateApis.map((api) =>
+    rule(api, clusterAction, ({ topics }) => ({
+      results: topics.map(({ topicId, partitions }) => ({
+        topicId,
+        partitions: partitions.map(({ partition }) => ({ partition, ...refusals.cluster })),
+      })),
+    })),
+  ),
   rule(readLocalStart, clusterAction),
   rule(syncRemoteSegments, clusterAction, ({ partitions }, { errorCode }) => ({
     partitions: partitions.map(() => ({ errorCode, isWholeList: false, deletedBelow: 0, segments: [] })),

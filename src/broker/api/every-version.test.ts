@@ -48,6 +48,14 @@ function requests(name: string, topicId: string): Request[] {
       return [{}]
     case "SyncRemoteSegments":
       return places.map(({ topicId, partition }) => ({ partitions: [{ topicId, partition }] }))
+    case "InitializeShareGroupState":
+    case "ReadShareGroupState":
+    case "WriteShareGroupState":
+    case "DeleteShareGroupState":
+    case "ReadShareGroupStateSummary":
+      return ["g", ""].flatMap((groupId) =>
+        places.map(({ topicId, partition }) => ({ groupId, topics: [{ topicId, partitions: [{ partition }] }] })),
+      )
     case "ReadLocalStart":
       return places.map(({ topicId, partition }) => ({ topicId, partition, currentLeaderEpoch: -1 }))
     case "DescribeRemoteLogs":

@@ -1,13 +1,14 @@
 /**
- * FindCoordinator: returns the broker that coordinates a group or a transactional id.
+ * FindCoordinator: returns the broker that coordinates a group, a transactional id or a share partition.
  *
- * Behaviour: it is the leader of the partition of `__consumer_offsets` or `__transaction_state` to which the id hashes.
- *            The first request creates the topic and waits for it. An empty group id has a coordinator too, for commits
- *            without a group. There are no coordinators of share groups in this version.
+ * Behaviour: it is the leader of the partition of `__consumer_offsets`, `__transaction_state` or `__share_group_state`
+ *            to which the key hashes. The first request creates the topic and waits for it. An empty group id has a
+ *            coordinator too, for commits without a group.
  * Versions: v1+ has key types and error messages (KIP-98), v4+ several keys (KIP-699), v6+ share groups (KIP-932).
  */
 import { coordinatorPartition } from "../../coordinator/coordinator-key.js"
 import { consumerOffsetsTopic } from "../../coordinator/group/group-coordinator.js"
+import { shareStateTopic } from "../../coordinator/share/contract.js"
 import { transactionStateTopic } from "../../coordinator/transaction/transaction-coordinator.js"
 import { isAlive } from "../../metadata/image.js"
 import { errorByCode, Errors, type ErrorCode } from "../../protocol/errors.js"
@@ -22,6 +23,7 @@ const shareKeysSince = 6
 const topics: ReadonlyMap<number, string> = new Map([
   [keyTypes.group, consumerOffsetsTopic],
   [keyTypes.transaction, transactionStateTopic],
+  [keyTypes.share, shareStateTopic],
 ])
 
 interface Found {
@@ -37,20 +39,11 @@ export const findCoordinatorHandler = handler(findCoordinator, async (services, 
   const { version } = context
   const { keyType } = request
   const keys = version < 4 ? [request.key] : request.coordinatorKeys
-  const isKnownType = Object.values<number>(keyTypes).includes(keyType)
   const topic = topics.get(keyType)
   const access = accessOf(services, context)
   const refused = new Map(keys.map((key) => [key, refusalOf(access, keyType, key, version)]))
   if (topic !== undefined && [...refused.values()].includes(undefined)) await services.internalTopics.ensure(topic)
-  const find = (key: string): Found => refused.get(key) ?? locate(key)
-  const locate = (key: string): Found =>
-    topic !== undefined
-      ? coordinatorOf(services, context, topic, key)
-      : nowhere(
-          !isKnownType || (keyType === keyTypes.share && (version < shareKeysSince || !isShareKey(key)))
-            ? Errors.INVALID_REQUEST
-            : Errors.COORDINATOR_NOT_AVAILABLE,
-        )
+  const find = (key: string): Found => refused.get(key) ?? coordinatorOf(services, context, topic!, key)
   if (version < 4) {
     const found = find(request.key)
     return {
@@ -61,15 +54,18 @@ export const findCoordinatorHandler = handler(findCoordinator, async (services, 
   }
   const coordinators = keys.map((key) => {
     const found = find(key)
-    return { key, ...found, errorMessage: isKnownType ? "" : meaning(found.errorCode) }
+    return { key, ...found, errorMessage: topic !== undefined ? "" : meaning(found.errorCode) }
   })
   return { errorCode: Errors.NONE, errorMessage: null, nodeId: 0, host: "", port: 0, coordinators }
 })
 
 function refusalOf(access: Access, keyType: number, key: string, version: number): Found | undefined {
-  if (keyType === keyTypes.share && version >= shareKeysSince)
-    return access.mayCluster("clusterAction") ? undefined : nowhere(refusals.cluster.errorCode)
-  if (!topics.has(keyType)) return undefined
+  if (!topics.has(keyType)) return nowhere(Errors.INVALID_REQUEST)
+  if (keyType === keyTypes.share) {
+    if (version < shareKeysSince) return nowhere(Errors.INVALID_REQUEST)
+    if (!access.mayCluster("clusterAction")) return nowhere(refusals.cluster.errorCode)
+    return isShareKey(key) ? undefined : nowhere(Errors.INVALID_REQUEST)
+  }
   const type = keyType === keyTypes.group ? "group" : "transactionalId"
   return access.may("describe", type, key) ? undefined : nowhere(refusals[type].errorCode)
 }

@@ -167,7 +167,7 @@ test("FindCoordinator responds in the form of each version, with Kafka's texts w
     assert.equal((await find(t, "tx", 3, 1)).nodeId, 1)
     assert.equal((await find(t, "g", 5, 2)).coordinators[0]!.errorCode, Errors.INVALID_REQUEST)
     assert.equal((await find(t, "g", 6, 2)).coordinators[0]!.errorCode, Errors.INVALID_REQUEST)
-    assert.equal((await find(t, `g:${unknownId}:0`, 6, 2)).coordinators[0]!.errorCode, Errors.COORDINATOR_NOT_AVAILABLE)
+    assert.equal((await find(t, `g:${unknownId}:0`, 6, 2)).coordinators[0]!.nodeId, 1)
     const many = await t.client.send(findCoordinator, 4, { key: "", keyType: 0, coordinatorKeys: ["g", "g", ""] })
     assert.deepEqual(
       many.coordinators.map(({ key, nodeId, errorMessage }) => [key, nodeId, errorMessage]),

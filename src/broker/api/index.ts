@@ -81,6 +81,7 @@ import { unregisterBrokerHandler } from "./unregister-broker.js"
 import { syncMirrorHandler } from "./sync-mirror.js"
 import { txnOffsetCommitHandler } from "./txn-offset-commit.js"
 import { updateFeaturesHandler } from "./update-features.js"
+import { shareStateHandlers } from "./share-state.js"
 import { writeTxnMarkersHandler } from "./write-txn-markers.js"
 import { changeDelegationTokenHandlers, describeDelegationTokenHandler } from "./delegation-tokens.js"
 import { relayClientHandler } from "./relay-client.js"
@@ -132,6 +133,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     endTxnHandler,
     txnOffsetCommitHandler,
     writeTxnMarkersHandler,
+    ...shareStateHandlers,
     describeTransactionsHandler,
     listTransactionsHandler,
     describeMirrorsHandler,

@@ -7,6 +7,7 @@
  * Versions: v2+ has the transaction version (KIP-1228).
  */
 import { consumerOffsetsTopic } from "../../coordinator/group/group-coordinator.js"
+import { shareStateTopic } from "../../coordinator/share/contract.js"
 import { transactionStateTopic } from "../../coordinator/transaction/transaction-coordinator.js"
 import { partitionMirror } from "../../metadata/mirrors.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
@@ -59,8 +60,8 @@ function writeMarker(
   index: number,
   marker: TransactionMarker,
 ): Promise<ErrorCode> | ErrorCode {
-  // No transaction has records in this topic, and only its coordinator writes to it.
-  if (topic === transactionStateTopic) return Errors.NONE
+  // No transaction has records in these topics, and only their coordinators write to them.
+  if (topic === transactionStateTopic || topic === shareStateTopic) return Errors.NONE
   const partition = services.replicas.partition(topic, index)
   if (partition === undefined) return Errors.UNKNOWN_TOPIC_OR_PARTITION
   if (topic === consumerOffsetsTopic) return endGroupTransaction(services, index, marker)

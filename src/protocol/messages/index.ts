@@ -80,6 +80,7 @@ import { shareFetch } from "./share-fetch.js"
 import { shareGroupDescribe } from "./share-group-describe.js"
 import { shareGroupHeartbeat } from "./share-group-heartbeat.js"
 import { alterShareGroupOffsets, deleteShareGroupOffsets, describeShareGroupOffsets } from "./share-group-offsets.js"
+import { shareStateApis } from "./share-state.js"
 import { streamsGroupDescribe } from "./streams-group-describe.js"
 import { streamsGroupHeartbeat } from "./streams-group-heartbeat.js"
 import { syncMirror } from "./sync-mirror.js"
@@ -176,6 +177,7 @@ const declared: readonly Api[] = [
   alterClientQuotas,
   describeUserScramCredentials,
   alterUserScramCredentials,
+  ...shareStateApis,
 ]
 
 /** In ascending order of the keys. */

@@ -7,6 +7,7 @@ import { apis, foreignApis, ottlaApis } from "../messages/index.js"
 import { metadataRecords } from "../messages/metadata-records.js"
 import { producerSnapshot } from "../messages/producer-snapshot.js"
 import * as remoteLogRecords from "../messages/remote-log-records.js"
+import * as shareStateRecords from "../messages/share-state-records.js"
 import { transactionLogKey, transactionLogValue } from "../messages/transaction-records.js"
 import { defaultPrincipalData } from "../messages/default-principal-data.js"
 
@@ -20,6 +21,7 @@ export const kafkaMessages: readonly Message[] = [
   consumerProtocolAssignment,
   producerSnapshot,
   ...Object.values(remoteLogRecords),
+  ...Object.values(shareStateRecords),
   defaultPrincipalData,
   transactionLogKey,
   transactionLogValue,
