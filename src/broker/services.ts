@@ -32,6 +32,7 @@ import type { ProducerIds } from "./producer-ids.js"
 import type { ClientQuotas } from "./quotas/client-quotas.js"
 import type { RequestCounts } from "./request-counts.js"
 import type { ShareSettingsOf } from "./share-settings.js"
+import type { SharePartitions } from "./share/share-partitions.js"
 import type { ShareStateClient } from "./share/state-client.js"
 import type { StreamsTopicCreation } from "./streams-topic-creation.js"
 import type { TopicCreation } from "./topic-creation.js"
@@ -90,6 +91,7 @@ export interface Services extends NodeServices {
   readonly shareState: ShareStateClient
   readonly internalTopics: InternalTopicCreation
   readonly streamsTopics: StreamsTopicCreation
+  readonly shares: SharePartitions
   readonly shareSettings: ShareSettingsOf
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds

@@ -149,7 +149,10 @@ test("/metrics has every declared metric, with a label for each broker of a mach
   const text = await (await fetch(`${url}/metrics`)).text()
   const types = [...text.matchAll(/^# TYPE (\w+) (\w+)$/gm)].map(([, name, kind]) => [name, kind])
   const always = Object.entries(metrics).filter(
-    ([name]) => !/^ottla_(group_lag|series_dropped|certificate_expiry|quota_client|mirror_|remote_)/.test(name),
+    ([name]) =>
+      !/^ottla_(group_lag|series_dropped|certificate_expiry|quota_client|mirror_|remote_|share_(?!sessions))/.test(
+        name,
+      ),
   )
   assert.deepEqual(types.sort(), always.map(([name, { kind }]) => [name, kind]).sort())
   assert.match(text, /^ottla_connections\{node="1"\} \d+$/m)

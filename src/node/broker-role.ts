@@ -50,6 +50,7 @@ import { appliedWaitMs, atMost, PublishedMetadata } from "../broker/published-me
 import { quorumGone, type QuorumWatchOptions } from "./quorum-watch.js"
 import { type RequestDispatch, requestDispatch } from "../broker/request-dispatch.js"
 import type { NodeFacts, NodeServices, RequestConnection, Services } from "../broker/services.js"
+import { SharePartitions } from "../broker/share/share-partitions.js"
 import { shareSettings } from "../broker/share-settings.js"
 import { StreamsTopicCreation } from "../broker/streams-topic-creation.js"
 import { TopicCreation } from "../broker/topic-creation.js"
@@ -105,6 +106,7 @@ export class BrokerRole {
   readonly #transactions: TransactionCoordinator
   readonly #confirmations: TransactionConfirmations
   readonly #shareState: ShareState
+  readonly #shares: SharePartitions
   readonly #producerIds: ProducerIds
   readonly #schemaChecks: LazySchemaChecks
   readonly #links: MirrorLinks
@@ -272,6 +274,14 @@ export class BrokerRole {
       internalTopics,
       onBroken,
     })
+    this.#shares = new SharePartitions({
+      env,
+      states: this.#shareState.client,
+      settings: (groupId) => services.shareSettings(groupId),
+      sessionsMax: config.int("group.share.max.share.sessions"),
+      services: () => services,
+      onBroken,
+    })
     const services: Services = {
       ...node,
       image: () => this.#metadata.image,
@@ -282,6 +292,7 @@ export class BrokerRole {
       transactions: this.#transactions,
       transactionConfirmations: this.#confirmations,
       shareSettings: shareSettings(configs, () => this.#metadata.image),
+      shares: this.#shares,
       shareCoordinator: this.#shareState.coordinator,
       shareState: this.#shareState.client,
       streamsTopics: new StreamsTopicCreation(topics, env),
@@ -360,6 +371,7 @@ export class BrokerRole {
     this.#metadata.publish(image)
     this.#links.onMetadata()
     this.#shareState.client.onMetadata()
+    this.#shares.onMetadata()
     // Groups are loaded when the log exists, and after this start has given the partition its leader epoch. Otherwise
     // they would be loaded twice.
     void this.replicas.applied().then(() => {
@@ -447,6 +459,7 @@ export class BrokerRole {
     this.#mirroring.stop()
     this.#groups.stop()
     this.#transactions.stop()
+    this.#shares.stop()
     this.#shareState.stop()
     this.#markers.stop()
     this.#confirmations.stop()
@@ -467,6 +480,7 @@ export class BrokerRole {
     const slices = new WorkSlices(env.timers)
     await collectPartitions(samples, this.replicas, slices)
     this.#mirroring.collect(samples)
+    this.#shares.collect(samples)
     await this.#tiered?.collect(samples, slices)
     await collectGroups(samples, this.#groups, this.replicas, env.clock.wallMs(), slices, this.#tiered?.tiering)
     await collectTransactions(samples, this.#transactions, env.clock.wallMs())

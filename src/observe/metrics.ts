@@ -193,6 +193,32 @@ export const metrics = {
     ["node", "group", "topic", "partition"],
     "Age of the first record that a group has not committed yet.",
   ),
+  ottla_share_sessions: metric("gauge", ["node"], "Members of share groups that fetch from this broker."),
+  ottla_share_locked_records: metric(
+    "gauge",
+    ["node", "group", "topic"],
+    "Records in flight: members of a share group have acquired them and not acknowledged them yet.",
+  ),
+  ottla_share_delayed_records: metric(
+    "gauge",
+    ["node", "group", "topic"],
+    "Records that a share group has reached and that wait for their `ottla-not-before` time.",
+  ),
+  ottla_share_deliveries_total: metric(
+    "counter",
+    ["node", "group", "topic"],
+    "Deliveries of records to a share group.",
+  ),
+  ottla_share_redeliveries_total: metric(
+    "counter",
+    ["node", "group", "topic"],
+    "Retries: deliveries after the first one of a record.",
+  ),
+  ottla_share_outcomes_total: metric(
+    "counter",
+    ["node", "group", "topic", "outcome"],
+    "Records that were `accepted`, `released` or `rejected`, whose lock has `expired`, or that have `exhausted` the delivery limit. Rejected and exhausted records are set aside.",
+  ),
   ottla_http_requests_total: metric(
     "counter",
     ["route", "status"],

@@ -41,6 +41,7 @@ import { describeClientQuotas } from "../../protocol/messages/describe-client-qu
 import { describeCluster } from "../../protocol/messages/describe-cluster.js"
 import { describeConfigs } from "../../protocol/messages/describe-configs.js"
 import { describeDelegationToken } from "../../protocol/messages/describe-delegation-token.js"
+import { describeDeliveries } from "../../protocol/messages/describe-deliveries.js"
 import { describeGroups } from "../../protocol/messages/describe-groups.js"
 import { describeLoad } from "../../protocol/messages/describe-load.js"
 import { describeLogDirs } from "../../protocol/messages/describe-log-dirs.js"
@@ -86,6 +87,8 @@ import { removeRaftVoter } from "../../protocol/messages/remove-raft-voter.js"
 import { renewDelegationToken } from "../../protocol/messages/renew-delegation-token.js"
 import { saslAuthenticate } from "../../protocol/messages/sasl-authenticate.js"
 import { saslHandshake } from "../../protocol/messages/sasl-handshake.js"
+import { shareAcknowledge } from "../../protocol/messages/share-acknowledge.js"
+import { shareFetch } from "../../protocol/messages/share-fetch.js"
 import { streamsGroupDescribe } from "../../protocol/messages/streams-group-describe.js"
 import { streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.js"
 import { shareStateApis } from "../../protocol/messages/share-state.js"
@@ -147,6 +150,10 @@ const group =
   (operation: OperationName): Need<{ groupId: string }> =>
   (access, { groupId }) =>
     access.may(operation, "group", groupId) ? undefined : refusals.group
+
+/** The handlers refuse a request without a group. */
+const shareMember: Need<{ groupId: string | null }> = (access, { groupId }, context) =>
+  groupId === null ? undefined : group("read")(access, { groupId }, context)
 
 const transaction = (access: Access, { transactionalId }: { transactionalId: string | null }): Failure | undefined =>
   transactionalId !== null && access.may("write", "transactionalId", transactionalId)
@@ -337,6 +344,9 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
         partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode })),
       })),
   })),
+  rule(shareFetch, shareMember),
+  rule(shareAcknowledge, shareMember),
+  rule(describeDeliveries, group("describe"), onlyCode),
   ...shareStateApis.map((api) =>
     rule(api, clusterAction, ({ topics }) => ({
       results: topics.map(({ topicId, partitions }) => ({

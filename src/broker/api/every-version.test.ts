@@ -48,6 +48,17 @@ function requests(name: string, topicId: string): Request[] {
       return [{}]
     case "SyncRemoteSegments":
       return places.map(({ topicId, partition }) => ({ partitions: [{ topicId, partition }] }))
+    case "DescribeDeliveries":
+      return [{ groupId: "g" }]
+    case "ShareFetch":
+    case "ShareAcknowledge":
+      return [0, 1, -1].flatMap((shareSessionEpoch) =>
+        places.map(({ topicId, partition: partitionIndex }) => {
+          const batch = { firstOffset: 0, lastOffset: 0, acknowledgeTypes: [1] }
+          const partitions = [{ partitionIndex, acknowledgementBatches: shareSessionEpoch === 0 ? [] : [batch] }]
+          return { groupId: "g", memberId: "m", shareSessionEpoch, topics: [{ topicId, partitions }] }
+        }),
+      )
     case "InitializeShareGroupState":
     case "ReadShareGroupState":
     case "WriteShareGroupState":

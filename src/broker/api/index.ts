@@ -81,6 +81,9 @@ import { unregisterBrokerHandler } from "./unregister-broker.js"
 import { syncMirrorHandler } from "./sync-mirror.js"
 import { txnOffsetCommitHandler } from "./txn-offset-commit.js"
 import { updateFeaturesHandler } from "./update-features.js"
+import { describeDeliveriesHandler } from "./describe-deliveries.js"
+import { shareAcknowledgeHandler } from "./share-acknowledge.js"
+import { shareFetchHandler } from "./share-fetch.js"
 import { shareStateHandlers } from "./share-state.js"
 import { writeTxnMarkersHandler } from "./write-txn-markers.js"
 import { changeDelegationTokenHandlers, describeDelegationTokenHandler } from "./delegation-tokens.js"
@@ -133,6 +136,9 @@ export function brokerHandlers(): readonly ApiHandler[] {
     endTxnHandler,
     txnOffsetCommitHandler,
     writeTxnMarkersHandler,
+    shareFetchHandler,
+    shareAcknowledgeHandler,
+    describeDeliveriesHandler,
     ...shareStateHandlers,
     describeTransactionsHandler,
     listTransactionsHandler,

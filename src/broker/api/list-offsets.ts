@@ -78,7 +78,7 @@ export const listOffsetsHandler = handler(listOffsets, async (services, request,
           const found = locateLeader(services, name, partitionIndex, currentLeaderEpoch)
           return "error" in found
             ? failed(partitionIndex, found.error)
-            : lookUp(services, found.partition, timestamp, readerOf(request), deadlineMs)
+            : lookUpOffset(services, found.partition, timestamp, readerOf(request), deadlineMs)
         }
         if (timestamp < 0 || !hasRemoteRecords(services.replicas.partition(name, partitionIndex)))
           answers.push(await find())
@@ -121,7 +121,7 @@ const failed = (partitionIndex: number, errorCode: ErrorCode): Answer => ({
 
 const timedOut = (): ErrorCode => Errors.REQUEST_TIMED_OUT
 
-async function lookUp(
+export async function lookUpOffset(
   { tiered, env }: Services,
   partition: Partition,
   timestamp: number,

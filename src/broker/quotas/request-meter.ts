@@ -8,6 +8,7 @@ import { Reader } from "../../base/reader.js"
 import { Errors } from "../../protocol/errors.js"
 import type { Api, RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { fetch } from "../../protocol/messages/fetch.js"
+import { shareFetch } from "../../protocol/messages/share-fetch.js"
 import { produce } from "../../protocol/messages/produce.js"
 import type { QuotaEntity, QuotaName } from "../../protocol/quotas.js"
 import { decodeResponseHeader, type RequestHeader } from "../../protocol/request-header.js"
@@ -28,6 +29,8 @@ const requestDebtMsMax = 10_000
 /** The processor time that is one percent of a second. */
 const percentMs = 10
 
+type FetchRequest = RequestOf<typeof fetch> | RequestOf<typeof shareFetch>
+
 export class RequestMeter {
   readonly #client: QuotaEntity
   #busyMs = 0
@@ -47,10 +50,14 @@ export class RequestMeter {
   /** Call it before the handler. It may change the request. If it returns a response, the handler must not run. */
   begin(request: object, bytes: number): ResponseInputOf<Api> | undefined {
     if (this.header.apiKey === produce.key) this.#charge("producer_byte_rate", bytes)
-    return this.header.apiKey === fetch.key ? this.#limitFetch(request as RequestOf<typeof fetch>) : undefined
+    return this.#fetches ? this.#limitFetch(request as FetchRequest) : undefined
   }
 
-  #limitFetch(request: RequestOf<typeof fetch>): ResponseInputOf<Api> | undefined {
+  get #fetches(): boolean {
+    return this.header.apiKey === fetch.key || this.header.apiKey === shareFetch.key
+  }
+
+  #limitFetch(request: FetchRequest): ResponseInputOf<Api> | undefined {
     const account = this.quotas.account("consumer_byte_rate", this.#client)
     if (account === undefined) return undefined
     request.maxBytes = Math.min(request.maxBytes, Math.ceil(account.bucket.capacity))
@@ -59,6 +66,11 @@ export class RequestMeter {
     if (state.hasFetched === true) return undefined
     state.hasFetched = true
     if (account.bucket.waitMs() === 0) return undefined
+    if ("shareSessionEpoch" in request) {
+      // The session and the acknowledgements are still handled.
+      request.maxRecords = 0
+      return undefined
+    }
     const errorCode = request.sessionEpoch > 0 ? Errors.FETCH_SESSION_ID_NOT_FOUND : Errors.NONE
     return { errorCode, sessionId: 0, responses: [] }
   }
@@ -81,7 +93,7 @@ export class RequestMeter {
 
   /** Charges the time and the response. Returns `throttleTimeMs`: the rest of the wait. */
   end(responseBytes: number): number {
-    if (this.header.apiKey === fetch.key) this.#charge("consumer_byte_rate", responseBytes)
+    if (this.#fetches) this.#charge("consumer_byte_rate", responseBytes)
     const account = this.quotas.account("request_percentage", this.#client)
     if (account !== undefined) {
       const waitMs = account.bucket.take(this.#busyMs / percentMs, requestDebtMsMax)

@@ -28,6 +28,7 @@ import { deleteRecords } from "./delete-records.js"
 import { deleteTopics } from "./delete-topics.js"
 import { describeCluster } from "./describe-cluster.js"
 import { describeConfigs } from "./describe-configs.js"
+import { describeDeliveries } from "./describe-deliveries.js"
 import { describeGroups } from "./describe-groups.js"
 import { describeLoad } from "./describe-load.js"
 import { describeLogDirs } from "./describe-log-dirs.js"
@@ -177,6 +178,8 @@ const declared: readonly Api[] = [
   alterClientQuotas,
   describeUserScramCredentials,
   alterUserScramCredentials,
+  shareFetch,
+  shareAcknowledge,
   ...shareStateApis,
 ]
 
@@ -190,8 +193,6 @@ export const foreignApis: readonly Api[] = [
   describeShareGroupOffsets,
   alterShareGroupOffsets,
   deleteShareGroupOffsets,
-  shareFetch,
-  shareAcknowledge,
 ]
 
 /** APIs that only Ottla has. ApiVersions does not return them to Kafka's clients. */
@@ -210,6 +211,7 @@ export const ottlaApis: readonly Api[] = [
   syncRemoteSegments,
   readLocalStart,
   describeRemoteLogs,
+  describeDeliveries,
 ]
 
 const byKey = new Map([...apis, ...ottlaApis].map((api) => [api.key, api]))

@@ -1,0 +1,177 @@
+/**
+ * Decides which records of a chunk a member acquires.
+ *
+ * The rules are Kafka's. Without a strict limit, a member gets whole batches of the log and whole units. From half of
+ * the delivery limit on, a unit is delivered in ever smaller parts, and the last delivery of a record is alone. So a
+ * record that makes its member crash does not use up the deliveries of other records.
+ * Source: KIP-932, KIP-1206; Kafka's SharePartition.
+ */
+import type { Offset } from "../../base/ids.js"
+import { wholePayloadBytesMax } from "../../protocol/record-batch.js"
+import type { Chunk, Delay } from "./chunk.js"
+import type { DeliveryWindow } from "./delivery-window.js"
+import type { Lock, Unit } from "./runs.js"
+
+/**
+ * Unfinished delayed records of a share partition. Then later records wait. With `admittedMax` it keeps a snapshot of
+ * the state below 1 MB.
+ */
+export const delayedRecordsMax = 10_000
+/** Records of one large batch that enter the window at once. */
+const admittedMax = 10_000
+
+export interface Demand {
+  readonly maxRecords: number
+  /** `maxRecords` is a strict limit. */
+  readonly isStrict: boolean
+  /** The preferred size of a unit. */
+  readonly batchSize: number
+}
+
+export interface AcquireRules {
+  readonly deliveryLimit: number
+  readonly maxLocks: number
+}
+
+export interface AcquiredRange {
+  readonly firstOffset: Offset
+  lastOffset: Offset
+  readonly deliveryCount: number
+}
+
+export const hasRoom = (window: DeliveryWindow, { maxLocks }: AcquireRules): boolean =>
+  window.inFlight < maxLocks && window.delayedOpen < delayedRecordsMax
+
+export class Acquisition {
+  readonly ranges: AcquiredRange[] = []
+  count = 0
+  /** The earliest wall time of the records that it has found delayed. */
+  nextDelayMs = Number.POSITIVE_INFINITY
+  #decompressedBytes = 0
+
+  constructor(
+    private readonly window: DeliveryWindow,
+    private readonly chunk: Chunk,
+    private readonly demand: Demand,
+    private readonly rules: AcquireRules,
+    private readonly lock: Lock,
+    private readonly wallMs: number,
+  ) {}
+
+  /** Acquires from the window's next offset, which the chunk must have, up to `last` at most. */
+  run(last: Offset): this {
+    const { window, chunk, demand, rules } = this
+    let offset = window.nextOffset()
+    // Compaction has removed these records.
+    const { first } = chunk.batches[chunk.indexAt(offset)]!
+    if (first > offset) window.skip(offset, first - 1)
+    offset = Math.max(offset, first)
+    this.#skipAborted(offset, Math.min(last, window.runs.end - 1))
+    window.settle()
+    const room = rules.maxLocks - window.inFlight
+    const wanted = room > 0 ? Math.min(demand.maxRecords, room) : demand.maxRecords
+    while (this.count < wanted && offset <= last) {
+      const run = window.runs.at(offset)
+      offset = Math.max(offset, run?.first ?? window.runs.end)
+      if (offset > last) break
+      if (run === undefined || run.state === "unread") {
+        if (!this.#admit(offset, Math.min(last, run?.last ?? last), wanted - this.count)) break
+      } else if (run.state !== "available") offset = run.last + 1
+      else {
+        const unit = run.unit!
+        if (!this.#takeUnit(unit, offset, Math.min(last, unit.last), wanted - this.count)) break
+        offset = unit.last + 1
+      }
+    }
+    window.settle()
+    return this
+  }
+
+  /** Adds about `wanted` records from `first` on to the window. False: no more may be added now. */
+  #admit(first: Offset, lastMax: Offset, wanted: number): boolean {
+    const { window, chunk, demand, rules } = this
+    const isNew = first >= window.runs.end
+    if (this.#decompressedBytes >= wholePayloadBytesMax || (isNew && !hasRoom(window, rules))) return false
+    let last = Math.min(lastMax, first + (isNew ? Math.min(wanted, rules.maxLocks - window.inFlight) : wanted) - 1)
+    const lastBatch = chunk.batches[chunk.indexAt(last)]!
+    if (lastBatch.first <= last) last = Math.min(lastMax, lastBatch.last, Math.max(last, first + admittedMax - 1))
+    const delays: Delay[] = []
+    const unitStarts = [first]
+    for (let index = chunk.indexAt(first); (chunk.batches[index]?.first ?? last + 1) <= last; index++) {
+      const batch = chunk.batches[index]!
+      if (!demand.isStrict && batch.first - unitStarts.at(-1)! >= Math.max(1, demand.batchSize))
+        unitStarts.push(batch.first)
+      const found = chunk.delaysIn(batch)
+      for (const delay of found.delays) {
+        // Inside a loaded window, a record whose time has come may be far before the others.
+        if (delay.offset < first || delay.offset > last || (isNew && delay.notBeforeMs <= this.wallMs)) continue
+        if (delays.push(delay) + window.delayedOpen >= delayedRecordsMax && isNew) last = delay.offset
+      }
+      this.#decompressedBytes += found.decompressedBytes
+      if (this.#decompressedBytes >= wholePayloadBytesMax) last = Math.min(last, batch.last)
+    }
+    for (const [index, start] of unitStarts.entries()) window.admit(start, (unitStarts[index + 1] ?? last + 1) - 1)
+    this.#skipAborted(first, last)
+    for (const { offset, notBeforeMs } of delays) {
+      window.delay(offset, notBeforeMs, this.wallMs)
+      if (notBeforeMs > this.wallMs) this.nextDelayMs = Math.min(this.nextDelayMs, notBeforeMs)
+    }
+    window.settle()
+    return true
+  }
+
+  #skipAborted(first: Offset, last: Offset): void {
+    const { batches, aborted } = this.chunk
+    if (!aborted?.length || first > last) return
+    for (let index = this.chunk.indexAt(first); (batches[index]?.first ?? last + 1) <= last; index++) {
+      const batch = batches[index]!
+      if (batch.isAborted) this.window.skip(Math.max(first, batch.first), Math.min(last, batch.last))
+    }
+  }
+
+  /** Acquires available records in `[first, last]`. False: the response gets no further records. */
+  #takeUnit(unit: Unit, first: Offset, last: Offset, wanted: number): boolean {
+    const { window, ranges } = this
+    const { deliveryLimit } = this.rules
+    const reducedFrom = Math.max(2, Math.ceil(deliveryLimit / 2))
+    const isReduced = this.#highestCount(first, last) >= reducedFrom
+    if (isReduced && this.count > 0) return false
+    let limit = this.demand.isStrict ? wanted : Number.POSITIVE_INFINITY
+    let taken = 0
+    let wasReduced = false
+    for (let offset = first; offset <= last && taken < limit; ) {
+      const { state, deliveryCount, last: runLast } = window.runs.at(offset)!
+      let until = Math.min(runLast, last)
+      if (state === "available" && deliveryCount >= deliveryLimit) window.exhaust(offset, until)
+      else if (state === "available") {
+        if (deliveryLimit > 2 && deliveryCount === deliveryLimit - 1) {
+          if (taken > 0) break
+          limit = 1
+        } else if (deliveryCount >= reducedFrom && !wasReduced) {
+          wasReduced = true
+          limit = Math.min(limit, Math.max(taken + 1, unit.size >> (deliveryCount - reducedFrom + 1)))
+        }
+        until = Math.min(until, offset + limit - taken - 1)
+        window.acquire(offset, until, this.lock)
+        const before = taken > 0 ? ranges.at(-1)! : undefined
+        if (before?.lastOffset === offset - 1 && before.deliveryCount === deliveryCount + 1) before.lastOffset = until
+        else ranges.push({ firstOffset: offset, lastOffset: until, deliveryCount: deliveryCount + 1 })
+        taken += until - offset + 1
+      }
+      offset = until + 1
+    }
+    this.count += taken
+    return !isReduced || taken === 0
+  }
+
+  /** Of the available records. */
+  #highestCount(first: Offset, last: Offset): number {
+    const { runs } = this.window
+    let highest = 0
+    for (let index = runs.indexAt(first); (runs.all[index]?.first ?? last + 1) <= last; index++) {
+      const run = runs.all[index]!
+      if (run.state === "available") highest = Math.max(highest, run.deliveryCount)
+    }
+    return highest
+  }
+}

@@ -1,0 +1,71 @@
+/**
+ * Reads chunks of records for share partitions, and keeps the last chunk of each one.
+ *
+ * Members often acquire only a few records at a time. They are then served from memory.
+ */
+import type { Offset } from "../../base/ids.js"
+import { MalformedError } from "../../base/reader.js"
+import { DiskError } from "../../env/env.js"
+import { type ErrorCode, Errors } from "../../protocol/errors.js"
+import type { Partition } from "../../replication/partition.js"
+import { inMemory } from "../../replication/replica-copy.js"
+import type { ConsumerIsolation } from "../../replication/tiered/remote-reads.js"
+import { readRemote } from "../remote-fetch.js"
+import type { Services } from "../services.js"
+import { Chunk } from "./chunk.js"
+
+/** Of all share partitions of a broker. The oldest chunk is dropped first. */
+export const keptChunkBytesMax = 32 << 20
+
+export class ChunkReader {
+  readonly #kept = new Map<object, Chunk>()
+  #keptBytes = 0
+
+  constructor(private readonly services: () => Services) {}
+
+  kept(owner: object): Chunk | undefined {
+    return this.#kept.get(owner)
+  }
+
+  keep(owner: object, chunk: Chunk): void {
+    this.forget(owner)
+    for (const oldest of this.#kept.keys()) {
+      if (this.#keptBytes + chunk.bytes.length <= keptChunkBytesMax) break
+      this.forget(oldest)
+    }
+    this.#kept.set(owner, chunk)
+    this.#keptBytes += chunk.bytes.length
+  }
+
+  forget(owner: object): void {
+    this.#keptBytes -= this.#kept.get(owner)?.bytes.length ?? 0
+    this.#kept.delete(owner)
+  }
+
+  /** Returns NONE if there is nothing to read now. */
+  async read(
+    partition: Partition,
+    fetchOffset: Offset,
+    maxBytes: number,
+    isolation: ConsumerIsolation,
+  ): Promise<Chunk | ErrorCode> {
+    const request = { fetchOffset, maxBytes, minOneMessage: true, currentLeaderEpoch: -1, lastFetchedEpoch: -1 }
+    let read = await partition.read(request, isolation)
+    if (read.isRemote === true)
+      read = (await readRemote(this.services(), [{ slot: 0, partition, request, frame: read }], isolation))[0]!
+    const { records, errorCode } = read
+    // The start of the log has moved meanwhile.
+    if (records === undefined) return errorCode === Errors.OFFSET_OUT_OF_RANGE ? Errors.NONE : errorCode
+    try {
+      if (records.bytes === 0) return Errors.NONE
+      const aborted = isolation === "read_committed" ? (read.aborted ?? []) : undefined
+      return new Chunk(await inMemory(records.payloads, records.bytes), fetchOffset, aborted)
+    } catch (error) {
+      if (error instanceof MalformedError) return Errors.CORRUPT_MESSAGE
+      if (error instanceof DiskError) return Errors.KAFKA_STORAGE_ERROR
+      throw error
+    } finally {
+      records.release()
+    }
+  }
+}

@@ -1,0 +1,120 @@
+/** Consecutive record batches of a partition in memory, with what an acquisition must know about them. */
+import type { Offset } from "../../base/ids.js"
+import { MalformedError } from "../../base/reader.js"
+import { type AbortedTransaction, AbortedTransactions } from "../../client/consumer/aborted-transactions.js"
+import {
+  batchBaseOffset,
+  batchCompression,
+  batchLastOffset,
+  isControlBatch,
+  isOldFormat,
+} from "../../protocol/batch-header.js"
+import { DecompressError } from "../../protocol/compression/compression.js"
+import { notBeforeHeader, parseNotBefore } from "../../protocol/not-before.js"
+import { batchesIn, recordsOf, recordsPayload, wholePayloadBytesMax } from "../../protocol/record-batch.js"
+
+export interface ChunkBatch {
+  readonly first: Offset
+  readonly last: Offset
+  readonly start: number
+  readonly end: number
+  readonly isAborted: boolean
+}
+
+export interface Delay {
+  readonly offset: Offset
+  readonly notBeforeMs: number
+}
+
+const headerName = Buffer.from(notBeforeHeader)
+
+export class Chunk {
+  /** Not empty. */
+  readonly batches: ChunkBatch[] = []
+
+  /**
+   * `bytes` were read at the offset `from`. `aborted` is undefined unless only committed records were read.
+   *
+   * Errors: MalformedError.
+   */
+  constructor(
+    readonly bytes: Buffer,
+    readonly from: Offset,
+    readonly aborted: readonly AbortedTransaction[] | undefined,
+  ) {
+    const transactions = aborted?.length ? new AbortedTransactions(aborted) : undefined
+    for (const { start, end } of batchesIn(bytes)) {
+      this.batches.push({
+        // A compressed message of an old format shows only its last offset.
+        first: isOldFormat(bytes, start) ? (this.batches.at(-1)?.last ?? from - 1) + 1 : batchBaseOffset(bytes, start),
+        last: batchLastOffset(bytes, start),
+        start,
+        end,
+        isAborted: transactions?.passes(bytes, start, end) === true && !isControlBatch(bytes, start),
+      })
+    }
+    if (this.batches.length === 0) throw new MalformedError(`no complete batch at offset ${from}`)
+  }
+
+  get last(): Offset {
+    return this.batches.at(-1)!.last
+  }
+
+  has(offset: Offset): boolean {
+    return offset >= this.from && offset <= this.last
+  }
+
+  /** The index of the first batch that ends at or after `offset`. */
+  indexAt(offset: Offset): number {
+    return this.#search(({ last }) => last >= offset)
+  }
+
+  bytesFrom(offset: Offset): number {
+    return this.bytes.length - this.batches[this.indexAt(offset)]!.start
+  }
+
+  /** The last offset of the batches from `offset` on that fit into `maxBytes`. The first batch always fits. */
+  lastWithin(offset: Offset, maxBytes: number): Offset {
+    const index = this.indexAt(offset)
+    const { start } = this.batches[index]!
+    return this.batches[Math.max(index, this.#search(({ end }) => end - start > maxBytes) - 1)]!.last
+  }
+
+  /** The whole batches that contain `[first, last]`. */
+  slice(first: Offset, last: Offset): Buffer {
+    return this.bytes.subarray(this.batches[this.indexAt(first)]!.start, this.batches[this.indexAt(last)]!.end)
+  }
+
+  /**
+   * The records of a batch that have a readable `ottla-not-before`, and the bytes that were decompressed to find them.
+   * A batch above `wholePayloadBytesMax` is not searched.
+   */
+  delaysIn({ start, end, isAborted }: ChunkBatch): { delays: Delay[]; decompressedBytes: number } {
+    const delays: Delay[] = []
+    const { bytes } = this
+    if (isAborted || isOldFormat(bytes, start)) return { delays, decompressedBytes: 0 }
+    const payload = recordsPayload(bytes, start, end, wholePayloadBytesMax)
+    if (payload instanceof DecompressError) return { delays, decompressedBytes: wholePayloadBytesMax }
+    try {
+      for (const { offset, headers } of payload.includes(headerName) ? recordsOf(bytes, start) : []) {
+        const notBeforeMs = parseNotBefore(headers.findLast(({ key }) => key === notBeforeHeader)?.value)
+        if (notBeforeMs !== undefined) delays.push({ offset, notBeforeMs })
+      }
+    } catch (error) {
+      // The member gets a damaged batch and reports it.
+      if (!(error instanceof MalformedError)) throw error
+    }
+    return { delays, decompressedBytes: batchCompression(bytes, start) === 0 ? 0 : payload.length }
+  }
+
+  #search(isReached: (batch: ChunkBatch) => boolean): number {
+    let low = 0
+    let high = this.batches.length
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (isReached(this.batches[middle]!)) high = middle
+      else low = middle + 1
+    }
+    return low
+  }
+}

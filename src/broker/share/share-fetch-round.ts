@@ -1,0 +1,175 @@
+/**
+ * Acquires records for one ShareFetch request, and waits for them if there are none.
+ *
+ * Partitions take turns in being first. A waiting fetch is woken alone and then wakes the next one, so a new record
+ * costs the same with any number of members.
+ */
+import type { Timer } from "../../env/env.js"
+import { Errors } from "../../protocol/errors.js"
+import type { RequestOf } from "../../protocol/message.js"
+import type { shareFetch } from "../../protocol/messages/share-fetch.js"
+import type { Access } from "../access/access.js"
+import type { Services } from "../services.js"
+import type { ShareSettings } from "../share-settings.js"
+import type { Refusal } from "./delivery-window.js"
+import type { Delivery, SharePartition, Waiter } from "./share-partition.js"
+import type { SessionPartition, ShareSession } from "./share-sessions.js"
+
+export interface FetchTarget {
+  readonly entry: SessionPartition
+  readonly shared: SharePartition | undefined
+  refusal: Refusal | undefined
+  delivery: Delivery | undefined
+}
+
+const recordLimitMode = 1
+/** The pause of a fetch that does not take the records that exist: they are too few, or cannot be read now. */
+const lookAgainMs = 50
+/** Partitions that one fetch reads at the same time. */
+const readsMax = 32
+
+export class ShareFetchRound implements Waiter {
+  readonly #targets: FetchTarget[]
+  readonly #maxBytes: number
+  readonly #minBytes: number
+  #isInterrupted = false
+  #wake: (() => void) | undefined
+
+  constructor(
+    private readonly services: Services,
+    private readonly request: RequestOf<typeof shareFetch>,
+    private readonly session: ShareSession,
+    access: Access,
+  ) {
+    const { shares } = services
+    this.#maxBytes = Math.min(request.maxBytes, services.limits.fetchBytesMax)
+    this.#minBytes = Math.min(request.minBytes, this.#maxBytes)
+    const entries = [...session.partitions.values()]
+    this.#targets = entries.map((_, index): FetchTarget => {
+      const entry = entries[(index + request.shareSessionEpoch) % entries.length]!
+      const partition = shares.locate(access, entry.topicId, entry.partition)
+      if ("errorCode" in partition) return { entry, shared: undefined, refusal: partition, delivery: undefined }
+      const shared = shares.load(session.groupId, partition)
+      if (entry.mustReport) shared.verify()
+      return { entry, shared, refusal: undefined, delivery: undefined }
+    })
+  }
+
+  /** Resolves when the acquisitions are stored. */
+  async run(): Promise<readonly FetchTarget[]> {
+    const { session, request } = this
+    const interrupt = (): void => {
+      this.#isInterrupted = true
+      this.wake()
+    }
+    session.interrupt = interrupt
+    try {
+      if (request.maxRecords > 0 && this.#maxBytes > 0) await this.#acquireOrWait()
+    } finally {
+      if (session.interrupt === interrupt) session.interrupt = undefined
+      this.#offer()
+    }
+    for (const target of this.#targets) {
+      if (target.delivery === undefined) continue
+      target.refusal = await target.delivery.stored
+      if (target.refusal !== undefined) target.delivery = undefined
+    }
+    return this.#targets
+  }
+
+  wake(): void {
+    if (this.#wake === undefined) return
+    for (const { shared } of this.#targets) shared?.waiters.delete(this)
+    this.#wake()
+    this.#wake = undefined
+  }
+
+  async #acquireOrWait(): Promise<void> {
+    const { clock, timers } = this.services.env
+    const deadlineMs = clock.monotonicMs() + this.request.maxWaitMs
+    const served = this.#targets.filter(({ shared }) => shared !== undefined)
+    while (served.length > 0) {
+      const settings = this.services.shareSettings(this.session.groupId)
+      const reads = this.#prepare(served, settings)
+      const readsWork = reads.length === 0 || (await Promise.all(reads)).every(Boolean)
+      if (this.#isInterrupted) return
+      const leftMs = deadlineMs - clock.monotonicMs()
+      const mustWait = leftMs > 0 && this.#minBytes > 1 && this.#preparedBytes(served, settings) < this.#minBytes
+      const outcome = mustWait ? "none" : this.#acquire(served, settings)
+      let hasFailed = false
+      for (const target of served) {
+        target.refusal ??= target.shared!.droppedFor
+        hasFailed ||= target.refusal !== undefined
+      }
+      if (outcome === "acquired" || hasFailed || leftMs <= 0) return
+      if (served.every(({ shared }) => shared!.unseen(settings) === 0)) await this.#wait(leftMs, served)
+      else if (outcome === "skipped" || (readsWork && !mustWait)) await new Promise<void>((go) => timers.soon(go))
+      else {
+        this.#offer()
+        await this.#wait(Math.min(leftMs, lookAgainMs), [])
+      }
+      if (this.#isInterrupted) return
+    }
+  }
+
+  /** Starts the reads that the request needs. Each resolves with false if it has found nothing. */
+  #prepare(served: readonly FetchTarget[], settings: ShareSettings): Promise<boolean>[] {
+    const reads: Promise<boolean>[] = []
+    let records = this.request.maxRecords
+    for (const target of served) {
+      const unseen = target.shared!.unseen(settings)
+      if (unseen === 0) continue
+      const read = target.shared!.prepare(records, this.#maxBytes, this.#minBytes, settings)
+      if (read !== undefined)
+        reads.push(
+          read.then((errorCode) => {
+            if (errorCode !== undefined && errorCode !== Errors.NONE) target.refusal = { errorCode, errorMessage: null }
+            return errorCode === undefined
+          }),
+        )
+      records -= unseen
+      if ((records <= 0 && this.#minBytes <= 1) || reads.length >= readsMax) break
+      records = Math.max(records, 1)
+    }
+    return reads
+  }
+
+  #preparedBytes(served: readonly FetchTarget[], settings: ShareSettings): number {
+    return served.reduce((sum, { shared }) => sum + shared!.preparedBytes(settings), 0)
+  }
+
+  /** `skipped`: there were only records that are not delivered, such as aborted or delayed ones. */
+  #acquire(served: readonly FetchTarget[], settings: ShareSettings): "acquired" | "skipped" | "none" {
+    const { batchSize, shareAcquireMode } = this.request
+    let { maxRecords } = this.request
+    let maxBytes = this.#maxBytes
+    let outcome: "acquired" | "skipped" | "none" = "none"
+    for (const target of served) {
+      if (maxRecords <= 0 || maxBytes <= 0) break
+      if (target.refusal !== undefined) continue
+      const demand = { maxRecords, batchSize, isStrict: shareAcquireMode === recordLimitMode }
+      const room = { maxBytes, isFirst: outcome !== "acquired" }
+      const delivery = target.shared!.acquire(this.session.memberId, demand, room, settings)
+      if (delivery === undefined) continue
+      if (outcome !== "acquired") outcome = delivery.count > 0 ? "acquired" : "skipped"
+      if (delivery.count > 0) target.delivery = delivery
+      maxRecords -= delivery.count
+      maxBytes -= delivery.records.length
+    }
+    return outcome
+  }
+
+  #offer(): void {
+    for (const { shared } of this.#targets) shared?.offer()
+  }
+
+  async #wait(ms: number, watched: readonly FetchTarget[]): Promise<void> {
+    let timer: Timer | undefined
+    await new Promise<void>((resolve) => {
+      this.#wake = resolve
+      timer = this.services.env.timers.after(ms, () => this.wake())
+      for (const { shared } of watched) shared!.waiters.add(this)
+    })
+    timer?.cancel()
+  }
+}

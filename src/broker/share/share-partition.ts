@@ -1,0 +1,293 @@
+/**
+ * One partition of one share group on the partition's leader: connects its window with the log, the coordinator, the
+ * clock and the fetches that wait.
+ *
+ * The window changes at once, and a response waits until its changes are stored. The object lives for one leader epoch
+ * at most. When it is dropped, all locks end and the next fetch loads the stored state.
+ */
+import type { BagEntry } from "../../base/bag.js"
+import type { LeaderEpoch, Offset } from "../../base/ids.js"
+import type { Env, Timer } from "../../env/env.js"
+import { type ErrorCode, Errors } from "../../protocol/errors.js"
+import type { Partition } from "../../replication/partition.js"
+import type { AdvanceListener } from "../../replication/waiters.js"
+import type { ShareSettings, ShareSettingsOf } from "../share-settings.js"
+import { type AcquiredRange, Acquisition, type Demand, hasRoom } from "./acquisition.js"
+import { Chunk } from "./chunk.js"
+import type { ChunkReader } from "./chunk-reader.js"
+import type { DeliveryCounts } from "./delivery-counts.js"
+import { type AcknowledgedRange, acknowledgeTypes, DeliveryWindow, type Refusal } from "./delivery-window.js"
+import type { Lock } from "./runs.js"
+import type { ShareKey, ShareStateClient } from "./state-client.js"
+import { refusalOf, StateWriter, type Stored } from "./state-writer.js"
+
+export interface SharePartitionHome {
+  readonly env: Env
+  readonly states: ShareStateClient
+  readonly chunks: ChunkReader
+  readonly settings: ShareSettingsOf
+  /** Where a group without a stored offset begins. */
+  firstOffset(partition: Partition, settings: ShareSettings): Promise<Offset | Refusal>
+  onBroken(error: unknown): void
+}
+
+export interface Delivery {
+  readonly ranges: readonly AcquiredRange[]
+  readonly count: number
+  readonly records: Buffer
+  /** The member gets the records only after this. */
+  readonly stored: Stored
+}
+
+export interface Waiter {
+  wake(): void
+}
+
+/** A read gets at least this much, for the fetches that follow. */
+const readAheadBytes = 128 << 10
+/** Locks and delays that end within this time are found in one pass over the window. */
+const expiryStepMs = 10
+/** The wall clock may be set while a record is delayed. */
+const expiryWaitMsMax = 10_000
+
+const notLeading: Refusal = { errorCode: Errors.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
+
+export class SharePartition implements AdvanceListener {
+  readonly leaderEpoch: LeaderEpoch
+  /** In the order of their arrival. One is woken at a time, and it wakes the next one. */
+  readonly waiters = new Set<Waiter>()
+  /** Undefined while the state is loaded. */
+  #loaded: { readonly window: DeliveryWindow; readonly writer: StateWriter } | undefined
+  #droppedFor: Refusal | undefined
+  readonly #listening: BagEntry<AdvanceListener>
+  #reading: Promise<ErrorCode | undefined> | undefined
+  #bytesPerRecord = 1024
+  #timer: Timer | undefined
+  #timerMs = Number.POSITIVE_INFINITY
+
+  constructor(
+    private readonly home: SharePartitionHome,
+    readonly key: ShareKey,
+    readonly partition: Partition,
+    private readonly counts: DeliveryCounts,
+    private readonly onDropped: () => void,
+  ) {
+    this.leaderEpoch = partition.leaderEpoch
+    this.#listening = partition.addAdvanceListener(this, "consumer")
+    this.#load().catch(home.onBroken)
+  }
+
+  get window(): DeliveryWindow | undefined {
+    return this.#loaded?.window
+  }
+
+  get droppedFor(): Refusal | undefined {
+    return this.#droppedFor
+  }
+
+  async #load(): Promise<void> {
+    const { home, key, leaderEpoch } = this
+    const state = await home.states.read(key, leaderEpoch)
+    if (state.errorCode !== Errors.NONE) return this.drop(refusalOf(state))
+    const isNew = state.startOffset < 0
+    const start = isNew ? await home.firstOffset(this.partition, home.settings(key.groupId)) : state.startOffset
+    if (typeof start !== "number") return this.drop(start)
+    if (this.#droppedFor !== undefined) return
+    const window = new DeliveryWindow(start, state.batches, this.counts)
+    const writer = new StateWriter(
+      window,
+      home.env.timers,
+      (changes) => home.states.write(key, { stateEpoch: state.stateEpoch, leaderEpoch, ...changes }),
+      (refusal) => this.drop(refusal),
+    )
+    this.#loaded = { window, writer }
+    // Otherwise a group that begins at the end would miss the records that arrive before its next load.
+    if (isNew) void writer.confirm()
+    this.advanced(0)
+  }
+
+  drop(refusal: Refusal = notLeading): void {
+    if (this.#droppedFor !== undefined) return
+    this.#droppedFor = refusal
+    this.#loaded?.writer.stop(refusal)
+    this.#timer?.cancel()
+    this.home.chunks.forget(this)
+    this.partition.removeAdvanceListener(this.#listening, "consumer")
+    this.onDropped()
+    for (const waiter of [...this.waiters]) waiter.wake()
+  }
+
+  /** Drops it as soon as all changes are stored, if `isUnused` is still true then. */
+  async unload(isUnused: () => boolean): Promise<void> {
+    const writer = this.#loaded?.writer
+    while (writer?.isIdle === false) await writer.flush()
+    if (isUnused()) this.drop()
+  }
+
+  /** Drops it if the offsets of the group were reset since it was loaded. */
+  verify(): void {
+    void this.#loaded?.writer.confirm()
+  }
+
+  advanced(bytes: number): void {
+    if (bytes === 0) {
+      if (this.partition.checkLeader(this.leaderEpoch) !== Errors.NONE) this.drop()
+      else this.#followLogStart()
+    }
+    this.offer()
+  }
+
+  noted(): void {}
+
+  #followLogStart(): void {
+    const loaded = this.#loaded
+    if (loaded === undefined || loaded.window.runs.start >= this.partition.logStartOffset) return
+    loaded.window.forgetBelow(this.partition.logStartOffset)
+    void loaded.writer.flush()
+  }
+
+  /** Wakes the first waiting fetch if there is something for it. */
+  offer(): void {
+    if (this.waiters.size === 0 || this.unseen(this.home.settings(this.key.groupId)) === 0) return
+    this.waiters.values().next().value!.wake()
+  }
+
+  /** The number of offsets from the next one that may be acquired to the end of the log. 0: there is none. */
+  unseen(settings: ShareSettings): number {
+    const window = this.window
+    if (window === undefined || this.#droppedFor !== undefined) return 0
+    this.#followLogStart()
+    const next = window.nextOffset()
+    if (next === window.runs.end && !hasRoom(window, settings)) return 0
+    const { highWatermark, lastStableOffset } = this.partition
+    return Math.max(0, (settings.isolation === "read_committed" ? lastStableOffset : highWatermark) - next)
+  }
+
+  /** The kept chunk, if it has the next record. */
+  #chunk({ isolation }: ShareSettings): Chunk | undefined {
+    const chunk = this.home.chunks.kept(this)
+    const fits =
+      chunk?.has(this.window!.nextOffset()) && (isolation === "read_committed") === (chunk.aborted !== undefined)
+    return fits ? chunk : undefined
+  }
+
+  /**
+   * For a partition with unseen records: reads them, unless enough of them are in memory. A read that gets no records
+   * resolves with a code.
+   */
+  prepare(
+    maxRecords: number,
+    maxBytes: number,
+    minBytes: number,
+    settings: ShareSettings,
+  ): Promise<ErrorCode | undefined> | undefined {
+    const next = this.window!.nextOffset()
+    const chunk = this.#chunk(settings)
+    const unseen = this.unseen(settings)
+    const isEnough = (chunk: Chunk): boolean =>
+      chunk.last - next + 1 >= unseen ||
+      chunk.bytesFrom(next) >= maxBytes ||
+      (chunk.last - next + 1 >= maxRecords && chunk.bytesFrom(next) >= minBytes)
+    if (chunk !== undefined && isEnough(chunk)) return undefined
+    const expectedBytes = Math.min(maxRecords, settings.maxLocks) * this.#bytesPerRecord + readAheadBytes
+    const bytes = Math.max(readAheadBytes, Math.min(maxBytes, expectedBytes + minBytes))
+    this.#reading ??= this.#read(next, bytes, settings).finally(() => {
+      this.#reading = undefined
+    })
+    return this.#reading
+  }
+
+  async #read(offset: Offset, bytes: number, { isolation }: ShareSettings): Promise<ErrorCode | undefined> {
+    const chunk = await this.home.chunks.read(this.partition, offset, bytes, isolation)
+    if (!(chunk instanceof Chunk)) return chunk
+    this.#bytesPerRecord = Math.ceil(chunk.bytes.length / (chunk.last - chunk.batches[0]!.first + 1))
+    if (this.#droppedFor === undefined) this.home.chunks.keep(this, chunk)
+    return undefined
+  }
+
+  /** The bytes in memory from the next record on. Infinite: the log has more. */
+  preparedBytes(settings: ShareSettings): number {
+    const unseen = this.unseen(settings)
+    const chunk = unseen === 0 ? undefined : this.#chunk(settings)
+    if (chunk === undefined) return 0
+    const next = this.window!.nextOffset()
+    return chunk.last - next + 1 < unseen ? Number.POSITIVE_INFINITY : chunk.bytesFrom(next)
+  }
+
+  /**
+   * Acquires prepared records. The result has no ranges if all of them were skipped. Undefined: the next record is not
+   * in memory, or its batch is larger than `maxBytes` and `isFirst` is false.
+   */
+  acquire(
+    memberId: string,
+    demand: Demand,
+    { maxBytes, isFirst }: { maxBytes: number; isFirst: boolean },
+    settings: ShareSettings,
+  ): Delivery | undefined {
+    const chunk = this.unseen(settings) === 0 ? undefined : this.#chunk(settings)
+    if (chunk === undefined) return undefined
+    const { window, writer } = this.#loaded!
+    const { clock } = this.home.env
+    const next = window.nextOffset()
+    if (!isFirst && chunk.slice(next, next).length > maxBytes) return undefined
+    const lock: Lock = { memberId, deadlineMs: Number.POSITIVE_INFINITY, isAbandoned: false }
+    const wallMs = clock.wallMs()
+    const acquisition = new Acquisition(window, chunk, demand, settings, lock, wallMs)
+    const { ranges, count, nextDelayMs } = acquisition.run(chunk.lastWithin(next, maxBytes))
+    this.#expireIn(nextDelayMs - wallMs)
+    if (window.nextOffset() > chunk.last) this.home.chunks.forget(this)
+    const stored = writer.flush()
+    if (count === 0) return { ranges, count, records: chunk.bytes.subarray(0, 0), stored }
+    void stored.then(() => {
+      const lockMs = lock.isAbandoned ? 0 : settings.lockMs
+      lock.deadlineMs = clock.monotonicMs() + lockMs
+      this.#expireIn(lockMs)
+    })
+    return { ranges, count, records: chunk.slice(ranges[0]!.firstOffset, ranges.at(-1)!.lastOffset), stored }
+  }
+
+  acknowledge(memberId: string, ranges: readonly AcknowledgedRange[], settings: ShareSettings): Refusal | Stored {
+    if (this.#loaded === undefined)
+      return { errorCode: Errors.INVALID_RECORD_STATE, errorMessage: "The member has no locks in this partition." }
+    const { window, writer } = this.#loaded
+    const { lockMs, deliveryLimit, renewEnabled } = settings
+    const deadlineMs = this.home.env.clock.monotonicMs() + lockMs
+    const renewed = renewEnabled ? { memberId, deadlineMs, isAbandoned: false } : undefined
+    const refusal = window.acknowledge(memberId, ranges, { deliveryLimit, renewed })
+    if (refusal !== undefined) return refusal
+    const renews = ranges.some((range) => range.acknowledgeTypes.includes(acknowledgeTypes.renew))
+    if (renews) this.#expireIn(lockMs)
+    // A leader that was replaced must not renew a lock.
+    const stored = renews ? writer.confirm() : writer.flush()
+    this.offer()
+    return stored
+  }
+
+  releaseAll(memberId: string): void {
+    this.#loaded?.window.releaseAll(memberId, this.home.settings(this.key.groupId).deliveryLimit)
+    void this.#loaded?.writer.flush()
+    this.offer()
+  }
+
+  #expireIn(ms: number): void {
+    if (ms === Number.POSITIVE_INFINITY || this.#droppedFor !== undefined) return
+    const { clock, timers } = this.home.env
+    const waitMs = Math.min(Math.max(ms, expiryStepMs), expiryWaitMsMax)
+    if (clock.monotonicMs() + waitMs >= this.#timerMs) return
+    this.#timerMs = clock.monotonicMs() + waitMs
+    this.#timer?.cancel()
+    // After a pause of the process, acknowledgements that have arrived meanwhile are read first.
+    this.#timer = timers.after(waitMs, () => timers.soon(() => this.#expire()))
+  }
+
+  #expire(): void {
+    if (this.#droppedFor !== undefined) return
+    const { window, writer } = this.#loaded!
+    const { clock } = this.home.env
+    this.#timerMs = Number.POSITIVE_INFINITY
+    const { deliveryLimit } = this.home.settings(this.key.groupId)
+    this.#expireIn(window.expire(clock.monotonicMs(), clock.wallMs(), deliveryLimit))
+    void writer.flush()
+    this.offer()
+  }
+}

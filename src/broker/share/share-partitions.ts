@@ -1,0 +1,164 @@
+/**
+ * The share partitions and share sessions of a broker.
+ *
+ * A share partition is loaded by its first fetch. The partitions of a group are unloaded when its last session on this
+ * broker ends, so a broker without members of share groups has no work with them.
+ */
+import type { Offset, Uuid } from "../../base/ids.js"
+import type { Env } from "../../env/env.js"
+import { topicById } from "../../metadata/image.js"
+import type { Samples } from "../../observe/exposition.js"
+import { Errors } from "../../protocol/errors.js"
+import type { Partition } from "../../replication/partition.js"
+import type { Access } from "../access/access.js"
+import { lookUpOffset } from "../api/list-offsets.js"
+import { locateLeader } from "../leader-lookup.js"
+import type { Services } from "../services.js"
+import type { ShareSettings, ShareSettingsOf } from "../share-settings.js"
+import { ChunkReader } from "./chunk-reader.js"
+import { CountedTopics, type DeliveryCounts } from "./delivery-counts.js"
+import type { Refusal } from "./delivery-window.js"
+import { SharePartition, type SharePartitionHome } from "./share-partition.js"
+import { partitionKey, type ShareSession, ShareSessions } from "./share-sessions.js"
+import type { ShareStateClient } from "./state-client.js"
+
+export interface SharePartitionsOptions {
+  readonly env: Env
+  readonly states: ShareStateClient
+  readonly settings: ShareSettingsOf
+  readonly sessionsMax: number
+  readonly services: () => Services
+  readonly onBroken: (error: unknown) => void
+}
+
+/** The records of a group and a topic on this broker. */
+export interface TopicDeliveries extends DeliveryCounts {
+  readonly groupId: string
+  readonly topic: string
+  readonly locked: number
+  readonly delayed: number
+}
+
+const outcomes = ["accepted", "released", "rejected", "expired", "exhausted"] as const
+
+export class SharePartitions {
+  readonly sessions: ShareSessions
+  readonly #groups = new Map<string, Map<string, SharePartition>>()
+  readonly #counted = new CountedTopics()
+  readonly #home: SharePartitionHome
+  #isStopped = false
+
+  constructor(private readonly options: SharePartitionsOptions) {
+    this.sessions = new ShareSessions(options.sessionsMax, { onEnded: (session) => this.#ended(session) })
+    this.#home = {
+      ...options,
+      chunks: new ChunkReader(options.services),
+      firstOffset: (partition, settings) => this.#firstOffset(partition, settings),
+    }
+  }
+
+  /** The partition, if the sender may read it and this broker leads it. */
+  locate(access: Access, topicId: Uuid, index: number): Partition | Refusal {
+    const services = this.options.services()
+    const topic = topicById(services.image(), topicId)
+    if (topic === undefined) return { errorCode: Errors.UNKNOWN_TOPIC_ID, errorMessage: null }
+    if (!access.may("read", "topic", topic.name))
+      return { errorCode: Errors.TOPIC_AUTHORIZATION_FAILED, errorMessage: null }
+    const found = locateLeader(services, topic.name, index, -1)
+    if ("error" in found) return { errorCode: found.error, errorMessage: null }
+    const isServed = !this.#isStopped && found.partition.topicId === topicId
+    return isServed ? found.partition : { errorCode: Errors.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
+  }
+
+  loaded(groupId: string, { topicId, partition }: Partition): SharePartition | undefined {
+    return this.#groups.get(groupId)?.get(partitionKey(topicId, partition))
+  }
+
+  load(groupId: string, partition: Partition): SharePartition {
+    const known = this.loaded(groupId, partition)
+    if (known !== undefined) return known
+    const { topicId, topic, partition: index } = partition
+    const key = partitionKey(topicId, index)
+    const group = this.#groups.get(groupId) ?? new Map<string, SharePartition>()
+    const counts = this.#counted.of(groupId, topicId, topic)
+    const created = new SharePartition(this.#home, { groupId, topicId, partition: index }, partition, counts, () => {
+      group.delete(key)
+      if (group.size === 0) this.#groups.delete(groupId)
+    })
+    this.#groups.set(groupId, group.set(key, created))
+    return created
+  }
+
+  /** The limit of locks or the isolation level of a group may have changed. */
+  onMetadata(): void {
+    for (const each of this.#all()) each.offer()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    for (const each of this.#all()) each.drop()
+  }
+
+  /** Of one group, or of all. */
+  deliveries(onlyGroupId?: string): TopicDeliveries[] {
+    const image = this.options.services().image()
+    const open = new Map<string, { locked: number; delayed: number }>()
+    for (const { key, window } of this.#all()) {
+      const name = `${key.topicId}:${key.groupId}`
+      const { locked = 0, delayed = 0 } = open.get(name) ?? {}
+      open.set(name, {
+        locked: locked + (window?.sizes.acquired ?? 0),
+        delayed: delayed + (window?.sizes.delayed ?? 0),
+      })
+    }
+    return this.#counted
+      .all()
+      .filter(({ groupId, topicId }) => (onlyGroupId ?? groupId) === groupId && topicById(image, topicId) !== undefined)
+      .map(({ groupId, topicId, topic, counts }) => ({
+        groupId,
+        topic,
+        ...(open.get(`${topicId}:${groupId}`) ?? { locked: 0, delayed: 0 }),
+        ...counts,
+      }))
+  }
+
+  collect(samples: Samples): void {
+    samples.add("ottla_share_sessions", this.sessions.size)
+    for (const each of this.deliveries()) {
+      const labels = { group: each.groupId, topic: each.topic }
+      samples.add("ottla_share_locked_records", each.locked, labels)
+      samples.add("ottla_share_delayed_records", each.delayed, labels)
+      samples.add("ottla_share_deliveries_total", each.delivered, labels)
+      samples.add("ottla_share_redeliveries_total", each.redelivered, labels)
+      for (const outcome of outcomes) samples.add("ottla_share_outcomes_total", each[outcome], { ...labels, outcome })
+    }
+  }
+
+  #all(): SharePartition[] {
+    return [...this.#groups.values()].flatMap((group) => [...group.values()])
+  }
+
+  #ended({ groupId, memberId }: ShareSession): void {
+    const isUnused = (): boolean => !this.sessions.hasGroup(groupId)
+    for (const each of [...(this.#groups.get(groupId)?.values() ?? [])]) {
+      each.releaseAll(memberId)
+      if (isUnused()) each.unload(isUnused).catch(this.options.onBroken)
+    }
+  }
+
+  async #firstOffset(partition: Partition, { offsetReset }: ShareSettings): Promise<Offset | Refusal> {
+    if (offsetReset.type === "earliest") return partition.logStartOffset
+    const services = this.options.services()
+    const { clock } = services.env
+    const deadlineMs = clock.monotonicMs() + services.configs.brokerNumber("remote.list.offsets.request.timeout.ms")
+    const lookUp = (timestamp: number) =>
+      lookUpOffset(services, partition, timestamp, "read_uncommitted", () => deadlineMs)
+    const endOffset = partition.highWatermark
+    const { errorCode, offset } = await lookUp(
+      offsetReset.type === "duration" ? Math.max(0, clock.wallMs() - offsetReset.durationMs) : -1,
+    )
+    if (errorCode === Errors.NONE) return offset < 0 ? endOffset : offset
+    const mayPass = errorCode === Errors.OFFSET_NOT_AVAILABLE || errorCode === Errors.REQUEST_TIMED_OUT
+    return { errorCode: mayPass ? Errors.NOT_LEADER_OR_FOLLOWER : errorCode, errorMessage: null }
+  }
+}

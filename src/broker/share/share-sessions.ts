@@ -1,0 +1,102 @@
+/**
+ * The share sessions of a broker: for each member the partitions that it fetches, and the epoch of its next request.
+ *
+ * A session ends with its last request or with its connection. Source: KIP-932; Kafka's ShareSessionCache.
+ */
+import type { Uuid } from "../../base/ids.js"
+import { type ErrorCode, Errors } from "../../protocol/errors.js"
+import type { RequestConnection } from "../services.js"
+
+export const firstEpoch = 0
+export const finalEpoch = -1
+const epochMax = 0x7fffffff
+
+/** Five times the partitions of a large cluster. */
+export const sessionPartitionsMax = 50_000
+
+export interface SessionPartition {
+  readonly topicId: Uuid
+  readonly partition: number
+  /** The next response names it even if it has no records: it is new, or had an error. */
+  mustReport: boolean
+}
+
+export const partitionKey = (topicId: Uuid, partition: number): string => `${topicId}:${partition}`
+
+export class ShareSession {
+  /** Of the next request. */
+  epoch = 1
+  readonly partitions = new Map<string, SessionPartition>()
+  /** Ends the fetch that waits. */
+  interrupt: (() => void) | undefined
+  forgetConnection: () => void = () => {}
+
+  constructor(
+    readonly groupId: string,
+    readonly memberId: string,
+  ) {}
+}
+
+export interface SessionEvents {
+  /** A session has ended, and no newer one of its member has replaced it. */
+  onEnded(session: ShareSession): void
+}
+
+export class ShareSessions {
+  readonly #groups = new Map<string, Map<string, ShareSession>>()
+  #size = 0
+
+  constructor(
+    private readonly sizeMax: number,
+    private readonly events: SessionEvents,
+  ) {}
+
+  get size(): number {
+    return this.#size
+  }
+
+  hasGroup(groupId: string): boolean {
+    return this.#groups.has(groupId)
+  }
+
+  /** Replaces the previous session of the member. The member keeps its locks. */
+  open(groupId: string, memberId: string, connection: RequestConnection): ShareSession | ErrorCode {
+    const previous = this.#groups.get(groupId)?.get(memberId)
+    if (previous !== undefined) this.#remove(previous)
+    if (this.#size >= this.sizeMax) return Errors.SHARE_SESSION_LIMIT_REACHED
+    const session = new ShareSession(groupId, memberId)
+    this.#groups.set(groupId, (this.#groups.get(groupId) ?? new Map()).set(memberId, session))
+    this.#size++
+    session.forgetConnection = connection.onClosed(() => this.end(session))
+    return session
+  }
+
+  /** For every request after the first one. */
+  continue(groupId: string, memberId: string, epoch: number): ShareSession | ErrorCode {
+    const session = this.#groups.get(groupId)?.get(memberId)
+    if (session === undefined) return Errors.SHARE_SESSION_NOT_FOUND
+    if (epoch !== finalEpoch && epoch !== session.epoch) return Errors.INVALID_SHARE_SESSION_EPOCH
+    session.epoch = session.epoch === epochMax ? 1 : session.epoch + 1
+    session.interrupt?.()
+    return session
+  }
+
+  isOpen(session: ShareSession): boolean {
+    return this.#groups.get(session.groupId)?.get(session.memberId) === session
+  }
+
+  end(session: ShareSession): void {
+    if (!this.isOpen(session)) return
+    this.#remove(session)
+    this.events.onEnded(session)
+  }
+
+  #remove(session: ShareSession): void {
+    const members = this.#groups.get(session.groupId)!
+    members.delete(session.memberId)
+    if (members.size === 0) this.#groups.delete(session.groupId)
+    this.#size--
+    session.forgetConnection()
+    session.interrupt?.()
+  }
+}

@@ -1,0 +1,386 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { delayedRecordsMax } from "../broker/share/acquisition.js"
+import { acknowledgeTypes } from "../broker/share/delivery-window.js"
+import { exposition } from "../observe/exposition.js"
+import { Errors } from "../protocol/errors.js"
+import { deleteRecords } from "../protocol/messages/delete-records.js"
+import { describeDeliveries } from "../protocol/messages/describe-deliveries.js"
+import { findCoordinator } from "../protocol/messages/find-coordinator.js"
+import {
+  initializeShareGroupState,
+  readShareGroupState,
+  readShareGroupStateSummary,
+} from "../protocol/messages/share-state.js"
+import { notBeforeHeader, parseNotBefore } from "../protocol/not-before.js"
+import { type BatchInput, buildBatch } from "../protocol/record-batch.js"
+import { batchOf, type BrokerWorld, inBrokerWorld, recordsIn } from "./fixtures/broker-world.js"
+import { range, ShareMember } from "./fixtures/share-member.js"
+import { TransactionalProducer } from "./fixtures/transactional-producer.js"
+
+const { gap, accept, release, reject, renew } = acknowledgeTypes
+const groupResource = 32
+
+class Queue {
+  topicId = ""
+  #members = 0
+
+  constructor(readonly t: BrokerWorld) {}
+
+  async initialize(stateEpoch: number, startOffset: number, partition = 0): Promise<void> {
+    const coordinatorKeys = [`g:${this.topicId}:${partition}`]
+    const topics = [{ topicId: this.topicId, partitions: [{ partition, stateEpoch, startOffset }] }]
+    for (;;) {
+      await this.t.client.send(findCoordinator, 6, { key: "", keyType: 2, coordinatorKeys })
+      const { results } = await this.t.client.send(initializeShareGroupState, 0, { groupId: "g", topics })
+      if (results[0]!.partitions[0]!.errorCode === Errors.NONE) return
+      await this.t.passTime(10)
+    }
+  }
+
+  async member(partitions = [0]): Promise<ShareMember> {
+    return new ShareMember(await this.t.connect(), "g", `m${this.#members++}`, this.topicId, partitions)
+  }
+
+  /** One batch for each size. */
+  async produce(...sizes: number[]): Promise<void> {
+    for (const size of sizes) await this.t.produce(batchOf(Array.from({ length: size }, String)))
+  }
+
+  /** One batch. Each record is delayed by its number of milliseconds, if it has one. */
+  async produceDelayed(delays: (number | undefined)[], batch: Partial<BatchInput> = {}): Promise<void> {
+    const nowMs = this.t.node.env.clock.wallMs()
+    const records = delays.map((ms) => ({
+      value: Buffer.from("v"),
+      headers: ms === undefined ? [] : [{ key: notBeforeHeader, value: Buffer.from(String(Math.floor(nowMs + ms))) }],
+    }))
+    assert.equal((await this.t.produce(buildBatch({ records, timestamp: 1000, ...batch }))).errorCode, Errors.NONE)
+  }
+
+  get #stateRequest() {
+    return { groupId: "g", topics: [{ topicId: this.topicId, partitions: [{ partition: 0, leaderEpoch: -1 }] }] }
+  }
+
+  async summary() {
+    return (await this.t.client.send(readShareGroupStateSummary, 1, this.#stateRequest)).results[0]!.partitions[0]!
+  }
+
+  async storedBatches(): Promise<number> {
+    const { results } = await this.t.client.send(readShareGroupState, 0, this.#stateRequest)
+    return results[0]!.partitions[0]!.stateBatches.length
+  }
+}
+
+function rule(
+  name: string,
+  story: (q: Queue, t: BrokerWorld) => Promise<void>,
+  group: Record<string, string> = {},
+  broker: Record<string, string> = {},
+): void {
+  const settings = { "share.coordinator.state.topic.num.partitions": "1", ...broker }
+  test(name, () =>
+    inBrokerWorld(
+      async (t) => {
+        const q = new Queue(t)
+        q.topicId = await t.createTopic("t", 2, { "retention.ms": "-1" })
+        const configs = { "share.auto.offset.reset": "earliest", ...group }
+        assert.equal((await t.alter(groupResource, "g", configs)).errorCode, Errors.NONE)
+        for (const partition of [0, 1]) await q.initialize(1, -1, partition)
+        await story(q, t)
+        assert.deepEqual(t.fatal, [])
+        assert.deepEqual(
+          t.world.logLines.filter(({ level }) => level === "error"),
+          [],
+        )
+      },
+      { settings },
+    ),
+  )
+}
+
+rule("members get different records, in whole batches unless their limit is strict", async (q) => {
+  await q.produce(4, 4, 4, 4)
+  const [a, b] = [await q.member(), await q.member()]
+  assert.equal(await a.acquire({ maxRecords: 5, batchSize: 3 }), "0-3:1 4-7:1")
+  assert.equal(await b.take(2), "8-9:1")
+  const { records, acquiredRecords } = (await a.fetch({ maxRecords: 1 })).responses[0]!.partitions[0]!
+  assert.deepEqual(acquiredRecords, [{ firstOffset: 10, lastOffset: 11, deliveryCount: 1 }])
+  assert.deepEqual(recordsIn(records).offsets, [8, 9, 10, 11])
+})
+
+rule("a response has one batch at least, and otherwise no more than maxBytes", async (q) => {
+  await q.produce(1, 1, 1, 1)
+  const a = await q.member()
+  assert.equal(await a.acquire({ maxBytes: 1 }), "0:1")
+  assert.equal(await a.acquire({ maxBytes: 2 * batchOf(["undefined"]).length + 5 }), "1-2:1")
+})
+
+rule("only released records come again, with a higher count", async (q) => {
+  await q.produce(5)
+  const a = await q.member()
+  await a.acquire()
+  assert.equal(await a.acquire({ acknowledged: [range(0, 4, release, accept, reject, gap, release)] }), "0:2 4:2")
+  const { startOffset, deliveryCompleteCount } = await q.summary()
+  assert.deepEqual([startOffset, deliveryCompleteCount], [0, 3])
+  assert.equal(await a.acknowledge(range(0, 0, accept), range(4, 4, accept)), Errors.NONE)
+  assert.equal((await q.summary()).startOffset, 5)
+})
+
+rule("an acknowledgement with one record of another member changes nothing", async (q) => {
+  await q.produce(4)
+  const [a, b] = [await q.member(), await q.member()]
+  await a.take(2)
+  await b.take(2)
+  assert.equal(await a.acknowledge(range(0, 0, accept), range(1, 2, accept)), Errors.INVALID_RECORD_STATE)
+  for (const wrong of [range(0, 9, accept), range(1, 0, accept), range(0, 1), range(0, 1, 9), range(0, 0, 1, 1)])
+    assert.equal(await a.acknowledge(wrong), Errors.INVALID_REQUEST)
+  assert.equal(await a.acknowledge(range(0, 1, release)), Errors.NONE)
+  assert.equal(await b.acquire(), "0-1:2")
+})
+
+rule("a lock ends after its time unless it is renewed, and a waiting member gets the record at once", async (q, t) => {
+  await q.produce(2)
+  const [a, b] = [await q.member(), await q.member()]
+  await a.acquire()
+  const beganMs = t.world.nowMs
+  await t.passTime(20_000)
+  assert.equal(await a.acknowledge(range(1, 1, renew)), Errors.NONE)
+  assert.equal(await b.acquire({ maxWaitMs: 60_000 }), "0:2")
+  assert.ok(Math.abs(t.world.nowMs - beganMs - 30_000) < 100)
+  assert.equal(await a.acknowledge(range(0, 0, accept)), Errors.INVALID_RECORD_STATE)
+  assert.equal(await b.acquire({ maxWaitMs: 60_000 }), "1:2")
+  assert.ok(Math.abs(t.world.nowMs - beganMs - 50_000) < 100)
+})
+
+rule(
+  "a group can forbid renewals",
+  async (q) => {
+    await q.produce(1)
+    const a = await q.member()
+    await a.acquire()
+    assert.equal(await a.acknowledge(range(0, 0, renew)), Errors.INVALID_RECORD_STATE)
+  },
+  { "share.renew.acknowledge.enable": "false" },
+)
+
+rule("records that fail often come in smaller parts, at last alone, and are archived at the limit", async (q) => {
+  await q.produce(4)
+  const a = await q.member()
+  const seen: string[] = []
+  for (let got = await a.acquire(); got !== ""; got = await a.acquire()) {
+    seen.push(got)
+    const offsets = got.split(" ").flatMap((part) => part.split(":")[0]!.split("-").map(Number))
+    await a.acknowledge(range(offsets[0]!, offsets.at(-1)!, release))
+  }
+  assert.deepEqual(seen, ["0-3:1", "0-3:2", "0-3:3", "0-1:4", "0:5", "1:5", "2-3:4", "2:5", "3:5"])
+  assert.equal((await q.summary()).startOffset, 4)
+})
+
+rule(
+  "delivery counts survive crashes, so no record is delivered more often than the limit",
+  async (q, t) => {
+    await q.produce(2)
+    const first = await q.member()
+    assert.equal(await first.acquire(), "0-1:1")
+    await first.acknowledge(range(1, 1, accept))
+    for (const expected of ["0:2", ""]) {
+      await t.loseUnsynced()
+      assert.equal(await (await q.member()).acquire({ maxWaitMs: 2000 }), expected)
+    }
+    assert.equal((await q.summary()).startOffset, 2)
+  },
+  { "share.delivery.count.limit": "2" },
+)
+
+rule(
+  "the oldest unfinished record limits the records in flight",
+  async (q) => {
+    await q.produce(60, 60, 60)
+    const [a, b] = [await q.member(), await q.member()]
+    assert.equal(await a.acquire(), "0-119:1")
+    await a.acknowledge(range(1, 119, accept))
+    assert.equal(await b.acquire(), "")
+    const waiting = b.acquire({ maxWaitMs: 10_000 })
+    await a.acknowledge(range(0, 0, accept))
+    assert.equal(await waiting, "120-179:1")
+  },
+  { "share.partition.max.record.locks": "100" },
+)
+
+rule("the records of a member are released when its session or its connection ends", async (q) => {
+  await q.produce(3)
+  const [a, b, c] = [await q.member(), await q.member(), await q.member()]
+  await a.take(2)
+  await b.take(1)
+  assert.equal(await a.leave(range(0, 0, accept)), Errors.NONE)
+  assert.equal(await c.acquire(), "1:2")
+  b.client.close()
+  assert.equal(await c.acquire(), "2:2")
+})
+
+rule(
+  "sessions check their epochs and their number",
+  async (q) => {
+    const [a, b] = [await q.member(), await q.member()]
+    assert.equal(await a.acknowledge(), Errors.INVALID_SHARE_SESSION_EPOCH)
+    assert.equal(await a.acquire(), `error ${Errors.SHARE_SESSION_NOT_FOUND}`)
+    a.epoch = 0
+    assert.equal(await a.acquire(), "")
+    a.epoch = 7
+    assert.equal(await a.acquire(), `error ${Errors.INVALID_SHARE_SESSION_EPOCH}`)
+    assert.equal(await b.acquire(), `error ${Errors.SHARE_SESSION_LIMIT_REACHED}`)
+    await a.leave()
+    b.epoch = 0
+    assert.equal(await b.acquire(), "")
+  },
+  {},
+  { "group.share.max.share.sessions": "1", "group.share.max.size": "1" },
+)
+
+rule("every waiting member gets one of the records of a new batch, and all partitions get their turn", async (q, t) => {
+  const members = [await q.member(), await q.member(), await q.member()]
+  const waiting = Promise.all(members.map((member) => member.take(1, { maxWaitMs: 60_000 })))
+  await t.passTime(1000)
+  const beganMs = t.world.nowMs
+  await q.produce(9)
+  assert.deepEqual((await waiting).sort(), ["0:1", "1:1", "2:1"])
+  assert.ok(t.world.nowMs - beganMs < 100)
+  await t.produce(batchOf(["a", "b", "c"]), { partition: 1 })
+  const both = await q.member([0, 1])
+  assert.deepEqual([await both.take(1), await both.take(1), await both.take(1)], ["3:1", "0:1", "4:1"])
+})
+
+rule("a fetch waits for minBytes", async (q, t) => {
+  await q.produce(1)
+  const waiting = (await q.member()).acquire({ minBytes: 100, maxWaitMs: 5000 })
+  await t.passTime(1000)
+  await q.produce(1)
+  assert.equal(await waiting, "0-1:1")
+})
+
+rule(
+  "a group that begins at the end keeps this offset while it has no members",
+  async (q) => {
+    await q.produce(3)
+    const a = await q.member()
+    assert.equal(await a.acquire(), "")
+    await a.leave()
+    await q.produce(2)
+    assert.equal(await (await q.member()).acquire(), "3-4:1")
+  },
+  { "share.auto.offset.reset": "latest" },
+)
+
+rule(
+  "a group can begin at an age",
+  async (q, t) => {
+    const nowMs = Math.floor(t.node.env.clock.wallMs())
+    for (const ageMs of [7_200_000, 60_000]) await t.produce(batchOf(["a"], { timestamp: nowMs - ageMs }))
+    assert.equal(await (await q.member()).acquire(), "1:1")
+  },
+  { "share.auto.offset.reset": "by_duration:PT1H" },
+)
+
+rule("a reset takes effect although an old session is still open", async (q) => {
+  await q.produce(2)
+  const old = await q.member()
+  await old.acquire()
+  await old.acknowledge(range(0, 1, accept))
+  await q.initialize(2, 1)
+  const a = await q.member()
+  assert.equal(await a.acquire(), `error ${Errors.NOT_LEADER_OR_FOLLOWER}`)
+  assert.equal(await a.acquire(), "1:1")
+})
+
+rule("deleted records are not delivered again, and a deleted topic ends a wait", async (q, t) => {
+  await q.produce(4)
+  const a = await q.member()
+  await a.acquire()
+  const topics = [{ name: "t", partitions: [{ partitionIndex: 0, offset: 2 }] }]
+  await t.client.send(deleteRecords, 2, { topics, timeoutMs: 1000 })
+  assert.equal(await a.acquire({ acknowledged: [range(0, 3, release)] }), "2-3:2")
+  const waiting = a.acquire({ maxWaitMs: 20_000 })
+  await t.deleteTopic("t")
+  assert.match(await waiting, /^error/)
+  assert.equal(await a.acquire(), `error ${Errors.UNKNOWN_TOPIC_ID}`)
+})
+
+rule(
+  "read_committed waits for open transactions and skips aborted records",
+  async (q, t) => {
+    const producer = new TransactionalProducer(await t.connect(), "p", 2)
+    await t.client.send(findCoordinator, 4, { key: "", keyType: 1, coordinatorKeys: ["p"] })
+    while ((await producer.init()) !== Errors.NONE) await t.passTime(50)
+    await producer.produce(["a", "b"])
+    await q.produce(1)
+    const a = await q.member()
+    assert.equal(await a.acquire(), "")
+    await producer.end(false)
+    // Offset 3 is the marker, which the member acknowledges as a gap.
+    assert.equal(await a.acquire(), "2-3:1")
+  },
+  { "share.isolation.level": "read_committed" },
+  { "transaction.state.log.num.partitions": "1" },
+)
+
+for (const compression of ["none", "gzip"] as const)
+  rule(`a delayed record comes at its time, also after a restart (compression ${compression})`, async (q, t) => {
+    const beganMs = t.world.nowMs
+    await q.produceDelayed([60_000, undefined, -5, 20_000], { compression })
+    let a = await q.member()
+    assert.equal(await a.acquire(), "1-2:1")
+    assert.equal(await a.acquire({ acknowledged: [range(1, 2, accept)], maxWaitMs: 90_000 }), "3:1")
+    assert.ok(Math.abs(t.world.nowMs - beganMs - 20_000) < 100)
+    await a.acknowledge(range(3, 3, accept))
+    await t.crash("kill")
+    a = await q.member()
+    assert.equal(await a.acquire({ maxWaitMs: 90_000 }), "0:1")
+    assert.ok(Math.abs(t.world.nowMs - beganMs - 60_000) < 100)
+  })
+
+rule(
+  "any number of records can pass a delayed one, and the stored state stays small",
+  async (q) => {
+    await q.produceDelayed([3_000_000])
+    const a = await q.member()
+    for (let first = 1; first < 1000; first += 50) {
+      await q.produce(50)
+      assert.equal(await a.acquire(), `${first}-${first + 49}:1`)
+      await a.acknowledge(
+        range(first, first + 49, ...Array.from({ length: 50 }, (_, at) => (at % 2 ? accept : reject))),
+      )
+    }
+    assert.equal(await q.storedBatches(), 1)
+    assert.equal((await q.summary()).deliveryCompleteCount, 1000)
+  },
+  { "share.partition.max.record.locks": "100" },
+)
+
+rule("at the limit of delayed records, later records wait for a delayed one", async (q) => {
+  await q.produceDelayed([5000, ...Array.from({ length: delayedRecordsMax - 1 }, () => 3_000_000), undefined])
+  const a = await q.member()
+  assert.equal(await a.acquire(), "")
+  assert.equal(await a.acquire({ maxWaitMs: 9000 }), "0:1")
+  assert.equal(await a.acquire({ acknowledged: [range(0, 0, accept)] }), `${delayedRecordsMax}:1`)
+})
+
+rule("metrics and DescribeDeliveries count records in flight, retried and set aside", async (q, t) => {
+  await q.produceDelayed([undefined, undefined, undefined, 60_000])
+  const a = await q.member()
+  await a.acquire()
+  await a.acquire({ acknowledged: [range(0, 2, accept, release, reject)] })
+  const [{ locked, delayed, delivered, redelivered, accepted, released, rejected }] = (
+    await t.client.send(describeDeliveries, 0, { groupId: "g" })
+  ).topics as [never]
+  assert.deepEqual([locked, delayed, delivered, redelivered, accepted, released, rejected], [1, 1, 4, 1, 1, 1, 1])
+  const text = exposition(await t.broker.metrics()).toString()
+  assert.match(text, /^ottla_share_locked_records\{.*group="g".*\} 1$/m)
+  assert.match(text, /^ottla_share_outcomes_total\{.*outcome="rejected".*\} 1$/m)
+})
+
+test("the time of a delayed record is a number or a time with a zone", () => {
+  const times = ["1700000000000", "2023-11-14T22:13:20Z", " 2023-11-14T23:13:20.000+01:00\n"]
+  for (const text of times) assert.equal(parseNotBefore(Buffer.from(text)), 1_700_000_000_000)
+  for (const text of ["", "soon", "-5", "1e12", "2023-11-14T22:13:20", "2023-13-14T22:13:20Z", "9".repeat(99), null])
+    assert.equal(parseNotBefore(text), undefined)
+})
