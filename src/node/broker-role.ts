@@ -51,6 +51,7 @@ import { quorumGone, type QuorumWatchOptions } from "./quorum-watch.js"
 import { type RequestDispatch, requestDispatch } from "../broker/request-dispatch.js"
 import type { NodeFacts, NodeServices, RequestConnection, Services } from "../broker/services.js"
 import { SharePartitions } from "../broker/share/share-partitions.js"
+import { EndOffsets } from "../broker/share/end-offsets.js"
 import { shareSettings } from "../broker/share-settings.js"
 import { StreamsTopicCreation } from "../broker/streams-topic-creation.js"
 import { TopicCreation } from "../broker/topic-creation.js"
@@ -107,6 +108,7 @@ export class BrokerRole {
   readonly #confirmations: TransactionConfirmations
   readonly #shareState: ShareState
   readonly #shares: SharePartitions
+  readonly #endOffsets: EndOffsets
   readonly #producerIds: ProducerIds
   readonly #schemaChecks: LazySchemaChecks
   readonly #links: MirrorLinks
@@ -193,6 +195,7 @@ export class BrokerRole {
       replicas: this.replicas,
       settings: groupSettings(config, configs, () => this.#metadata.image),
       rules: groupRules,
+      shareStates: () => this.#shareState.client,
       expiryCheckIntervalMs: config.long("offsets.retention.check.interval.ms"),
       image: () => this.#metadata.image,
       trustedWallMs: () => logs.trustedClock.wallMs(),
@@ -282,6 +285,7 @@ export class BrokerRole {
       services: () => services,
       onBroken,
     })
+    this.#endOffsets = new EndOffsets({ ...peers, replicas: this.replicas })
     const services: Services = {
       ...node,
       image: () => this.#metadata.image,
@@ -294,6 +298,7 @@ export class BrokerRole {
       shareSettings: shareSettings(configs, () => this.#metadata.image),
       shares: this.#shares,
       shareCoordinator: this.#shareState.coordinator,
+      endOffsets: this.#endOffsets,
       shareState: this.#shareState.client,
       streamsTopics: new StreamsTopicCreation(topics, env),
       internalTopics,
@@ -461,6 +466,7 @@ export class BrokerRole {
     this.#transactions.stop()
     this.#shares.stop()
     this.#shareState.stop()
+    this.#endOffsets.stop()
     this.#markers.stop()
     this.#confirmations.stop()
     await this.#tiered?.stop()

@@ -3,9 +3,9 @@
  * declare.
  */
 import type { Api } from "./message.js"
-import { apis, foreignApis, ottlaApis } from "./messages/index.js"
+import { apis, ottlaApis } from "./messages/index.js"
 
-const declared = new Map<number, Api>([...apis, ...foreignApis, ...ottlaApis].map((api) => [api.key, api]))
+const declared = new Map<number, Api>([...apis, ...ottlaApis].map((api) => [api.key, api]))
 
 const undeclared: Readonly<Record<number, string>> = {
   4: "LeaderAndIsr",
@@ -28,16 +28,11 @@ const undeclared: Readonly<Record<number, string>> = {
   66: "ListTransactions",
   71: "GetTelemetrySubscriptions",
   72: "PushTelemetry",
-  76: "ShareGroupHeartbeat",
-  77: "ShareGroupDescribe",
   88: "StreamsGroupHeartbeat",
   89: "StreamsGroupDescribe",
-  90: "DescribeShareGroupOffsets",
-  91: "AlterShareGroupOffsets",
-  92: "DeleteShareGroupOffsets",
 }
 
-/** All declared APIs, also those that only other servers support. */
+/** All declared APIs. */
 export const declaredApi = (key: number): Api | undefined => declared.get(key)
 
 /** Undefined for a key that Kafka 4.3 does not have. */

@@ -5,7 +5,7 @@ import { test } from "node:test"
 import { apiName } from "./api-names.js"
 import { emptyDefault, type Field, type Fields } from "./field.js"
 import { RecordMessage } from "./message.js"
-import { apis, foreignApis } from "./messages/index.js"
+import { apis } from "./messages/index.js"
 import { groupRecords } from "./messages/group-records.js"
 import { metadataRecords } from "./messages/metadata-records.js"
 import { kafkaMessages } from "./testdata/all-messages.js"
@@ -200,7 +200,7 @@ test("fields that Ottla adds to Kafka's messages are tagged, have a default and 
 })
 
 test("keys, listeners and version ranges are those of Kafka", () => {
-  for (const api of [...apis, ...foreignApis]) {
+  for (const api of apis) {
     const request = definitions.get(`${api.name}Request`)!
     const response = definitions.get(`${api.name}Response`)!
     assert.deepEqual(
@@ -298,6 +298,10 @@ test("a broker accepts and advertises the expected versions", () => {
       "73 AssignReplicasToDirs 0",
       "74 ListConfigResources 0-1",
       "75 DescribeTopicPartitions 0",
+      "76 ShareGroupHeartbeat 1",
+      "77 ShareGroupDescribe 1",
+      "78 ShareFetch 1-2",
+      "79 ShareAcknowledge 1-2",
       "80 AddRaftVoter 0-1",
       "81 RemoveRaftVoter 0",
       "82 UpdateRaftVoter 0",
@@ -308,6 +312,9 @@ test("a broker accepts and advertises the expected versions", () => {
       "87 ReadShareGroupStateSummary 0-1",
       "88 StreamsGroupHeartbeat 0",
       "89 StreamsGroupDescribe 0",
+      "90 DescribeShareGroupOffsets 0-1",
+      "91 AlterShareGroupOffsets 0",
+      "92 DeleteShareGroupOffsets 0",
     ].map((line) => line.replace(/ (\d+)$/, " $1-$1")),
   )
 })

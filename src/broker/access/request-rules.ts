@@ -91,6 +91,13 @@ import { shareAcknowledge } from "../../protocol/messages/share-acknowledge.js"
 import { shareFetch } from "../../protocol/messages/share-fetch.js"
 import { streamsGroupDescribe } from "../../protocol/messages/streams-group-describe.js"
 import { streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.js"
+import { shareGroupDescribe } from "../../protocol/messages/share-group-describe.js"
+import { shareGroupHeartbeat } from "../../protocol/messages/share-group-heartbeat.js"
+import {
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
+  describeShareGroupOffsets,
+} from "../../protocol/messages/share-group-offsets.js"
 import { shareStateApis } from "../../protocol/messages/share-state.js"
 import { syncGroup } from "../../protocol/messages/sync-group.js"
 import { syncMirror } from "../../protocol/messages/sync-mirror.js"
@@ -170,6 +177,14 @@ const hasTransactionalRecords = ({ topicData }: RequestOf<typeof produce>): bool
     ),
   )
 
+const subscriber: Need<{ groupId: string; subscribedTopicNames: readonly string[] | null }> = (
+  access,
+  request,
+  context,
+) =>
+  group("read")(access, request, context) ??
+  (request.subscribedTopicNames?.some((name) => !access.may("describe", "topic", name)) ? refusals.topic : undefined)
+
 const onlyCode = (_: unknown, { errorCode }: Failure) => ({ errorCode })
 
 const failedCommit = <Topic extends { partitions: readonly { partitionIndex: number }[] }>(
@@ -202,6 +217,8 @@ const checkedByHandler: readonly Api[] = [
   alterUserScramCredentials,
   consumerGroupDescribe,
   streamsGroupDescribe,
+  shareGroupDescribe,
+  describeShareGroupOffsets,
   createDelegationToken,
   createPartitions,
   createTopics,
@@ -280,15 +297,10 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
   rule(syncGroup, group("read")),
   rule(heartbeat, group("read")),
   rule(leaveGroup, group("read")),
-  rule(
-    consumerGroupHeartbeat,
-    (access, request, context) =>
-      group("read")(access, request, context) ??
-      (request.subscribedTopicNames?.some((name) => !access.may("describe", "topic", name))
-        ? refusals.topic
-        : undefined),
-    onlyCode,
-  ),
+  rule(consumerGroupHeartbeat, subscriber, onlyCode),
+  rule(shareGroupHeartbeat, subscriber, onlyCode),
+  rule(alterShareGroupOffsets, group("read")),
+  rule(deleteShareGroupOffsets, group("delete")),
   rule(streamsGroupHeartbeat, group("read"), onlyCode),
   rule(offsetCommit, group("read"), failedCommit),
   rule(offsetDelete, group("delete")),

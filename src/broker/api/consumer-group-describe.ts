@@ -17,12 +17,14 @@ export const consumerGroupDescribeHandler = handler(consumerGroupDescribe, async
   return {
     groups: await Promise.all(
       [...new Set(request.groupIds)].map(async (groupId): Promise<Answer> => {
-        if (!access.may("describe", "group", groupId)) return failed(groupId, Errors.GROUP_AUTHORIZATION_FAILED, null)
-        if (groupId === "") return failed(groupId, Errors.INVALID_GROUP_ID, null)
+        if (!access.may("describe", "group", groupId))
+          return notDescribed(groupId, Errors.GROUP_AUTHORIZATION_FAILED, null)
+        if (groupId === "") return notDescribed(groupId, Errors.INVALID_GROUP_ID, null)
         const found = await services.groups.describeConsumerGroup(groupId)
         if (typeof found === "number")
-          return failed(groupId, found, await whyNotDescribed(services, groupId, found, "consumer"))
-        if (hasHiddenTopic(access, found)) return failed(groupId, Errors.TOPIC_AUTHORIZATION_FAILED, hiddenTopicMessage)
+          return notDescribed(groupId, found, await whyNotDescribed(services, groupId, found, "consumer"))
+        if (hasHiddenTopic(access, found))
+          return notDescribed(groupId, Errors.TOPIC_AUTHORIZATION_FAILED, hiddenTopicMessage)
         if (!request.includeAuthorizedOperations) return found
         return { ...found, authorizedOperations: access.authorizedOperations("group", groupId) }
       }),
@@ -30,7 +32,7 @@ export const consumerGroupDescribeHandler = handler(consumerGroupDescribe, async
   }
 })
 
-const hiddenTopicMessage = "The group has described topic(s) that the client is not authorized to describe."
+export const hiddenTopicMessage = "The group has described topic(s) that the client is not authorized to describe."
 
 const hasHiddenTopic = (access: Access, { members }: Answer): boolean =>
   members
@@ -41,14 +43,14 @@ export async function whyNotDescribed(
   services: Services,
   groupId: string,
   errorCode: ErrorCode,
-  kind: "consumer" | "streams",
+  kind: "consumer" | "streams" | "share",
 ): Promise<string | null> {
   if (errorCode !== Errors.GROUP_ID_NOT_FOUND) return null
   const isOther = typeof (await services.groups.describeGroup(groupId)) !== "number"
   return isOther ? `Group ${groupId} is not a ${kind} group.` : `Group ${groupId} not found.`
 }
 
-const failed = (groupId: string, errorCode: ErrorCode, errorMessage: string | null): Answer => ({
+export const notDescribed = (groupId: string, errorCode: ErrorCode, errorMessage: string | null) => ({
   errorCode,
   errorMessage,
   groupId,

@@ -215,11 +215,18 @@ function requests(name: string, topicId: string): Request[] {
       )
     case "ConsumerGroupHeartbeat":
     case "StreamsGroupHeartbeat":
+    case "ShareGroupHeartbeat":
       return ["g", ""].map((groupId) => ({ groupId, memberId: "x", memberEpoch: 7 }))
+    case "DescribeShareGroupOffsets":
+      return [null, [{ topicName: "nope", partitions: [0] }]].map((topics) => ({ groups: [{ groupId: "g", topics }] }))
+    case "AlterShareGroupOffsets":
+    case "DeleteShareGroupOffsets":
+      return ["g", ""].map((groupId) => ({ groupId, topics: [{ topicName: "nope", partitions: [] }] }))
     case "ExplainGroup":
       return ["g", "nope", ""].map((groupId) => ({ groupId }))
     case "ConsumerGroupDescribe":
     case "StreamsGroupDescribe":
+    case "ShareGroupDescribe":
       return [{ groupIds: ["g", "nope", "", "g"], includeAuthorizedOperations: true }, { groupIds: [] }]
     case "ApiVersions":
       return [

@@ -74,6 +74,11 @@ import { offsetFetchHandler } from "./offset-fetch.js"
 import { offsetForLeaderEpochHandler } from "./offset-for-leader-epoch.js"
 import { produceHandler } from "./produce.js"
 import { readClusterMetadataHandler } from "./read-cluster-metadata.js"
+import { shareGroupHeartbeatHandler } from "./share-group-heartbeat.js"
+import { shareGroupDescribeHandler } from "./share-group-describe.js"
+import { describeShareGroupOffsetsHandler } from "./describe-share-group-offsets.js"
+import { alterShareGroupOffsetsHandler } from "./alter-share-group-offsets.js"
+import { deleteShareGroupOffsetsHandler } from "./delete-share-group-offsets.js"
 import { streamsGroupDescribeHandler } from "./streams-group-describe.js"
 import { streamsGroupHeartbeatHandler } from "./streams-group-heartbeat.js"
 import { syncGroupHandler } from "./sync-group.js"
@@ -129,6 +134,11 @@ export function brokerHandlers(): readonly ApiHandler[] {
     consumerGroupDescribeHandler,
     streamsGroupHeartbeatHandler,
     streamsGroupDescribeHandler,
+    shareGroupHeartbeatHandler,
+    shareGroupDescribeHandler,
+    describeShareGroupOffsetsHandler,
+    alterShareGroupOffsetsHandler,
+    deleteShareGroupOffsetsHandler,
     listConfigResourcesHandler,
     describeTopicPartitionsHandler,
     addPartitionsToTxnHandler,

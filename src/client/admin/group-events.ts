@@ -24,6 +24,8 @@ const eventTexts: Readonly<Record<string, string>> = {
   "partitions-revoked": "was asked to give up partitions",
   "offsets-expired": "committed offsets expired",
   "offsets-deleted": "committed offsets were deleted",
+  "offsets-reset": "start offsets were set",
+  "state-change-failed": "the states of partitions could not be changed",
 }
 
 /** `word`: see `generationWord`. */

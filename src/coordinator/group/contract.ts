@@ -10,6 +10,7 @@ import type { ErrorCode } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
 import type { describeGroups } from "../../protocol/messages/describe-groups.js"
 import type { Now, ShardOutcome, ShardTimers } from "../shard.js"
+import type { ShareStates } from "../share/contract.js"
 import type { Respond } from "../shards.js"
 import type { GroupRecord } from "./group-records.js"
 
@@ -61,6 +62,8 @@ export interface ShardContext {
   readonly timers: GroupTimers
   readonly random: Random
   readonly log: Logger
+  /** Reaches the share coordinators of all brokers. */
+  readonly shareStates: Pick<ShareStates, "initialize" | "delete" | "summary">
   /** The committed cluster metadata. */
   image(): MetadataImage
   /** The clock that decides whether offsets have expired. It does not follow a jump of the wall clock at once. */
@@ -100,6 +103,8 @@ export type GroupEventType =
   | "partitions-revoked"
   | "offsets-expired"
   | "offsets-deleted"
+  | "offsets-reset"
+  | "state-change-failed"
 
 /** One event in a group's timeline. Fields that do not apply are absent. */
 export interface GroupEvent {
@@ -124,7 +129,7 @@ export interface GroupEvent {
 
 export interface GroupBase {
   readonly groupId: string
-  readonly kind: "classic" | "consumer" | "streams"
+  readonly kind: "classic" | "consumer" | "streams" | "share"
 }
 
 /** The groups of a shard by id. Includes classic groups that have no record in the log yet. */

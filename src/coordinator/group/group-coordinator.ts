@@ -18,7 +18,7 @@ import type { ProducerIdentity } from "../../replication/partition-transactions.
 import type { TransactionMarker } from "../../storage/producer-state.js"
 import type { Shard } from "../shard.js"
 import { Shards } from "../shards.js"
-import type { ClientInfo, GroupSettings } from "./contract.js"
+import type { ClientInfo, GroupSettings, ShardContext } from "./contract.js"
 import { decodeGroupRecordAt, type GroupRecord, writeGroupRecord } from "./group-records.js"
 import {
   type DescribedConsumerGroup,
@@ -36,6 +36,7 @@ import type {
   FetchGroupRequest,
   FetchGroupResponse,
 } from "./offset-requests.js"
+import { ShareGroupRequests } from "./share/requests.js"
 import type { DescribedStreamsGroup } from "./streams/describe.js"
 import {
   type HeartbeatRequest as StreamsHeartbeat,
@@ -50,6 +51,7 @@ export interface GroupCoordinatorOptions {
   readonly replicas: ReplicaManager
   readonly settings: GroupSettings
   readonly rules: GroupRules
+  readonly shareStates: () => ShardContext["shareStates"]
   /** `offsets.retention.check.interval.ms` */
   readonly expiryCheckIntervalMs: number
   readonly image: () => MetadataImage
@@ -68,6 +70,7 @@ type ConsumerHeartbeatResponse = ResponseInputOf<typeof consumerGroupHeartbeat>
 type DescribedClassicGroup = NonNullable<ReturnType<GroupShard["describe"]>>
 
 export class GroupCoordinator {
+  readonly share: ShareGroupRequests
   readonly #shards: Shards<GroupShard, GroupRecord>
   #image: MetadataImage | undefined
 
@@ -84,12 +87,13 @@ export class GroupCoordinator {
       newState: (shard) => this.#newState(shard),
       onBroken,
     })
+    this.share = new ShareGroupRequests(this.#shards, settings)
   }
 
   #newState(shard: Shard<GroupShard, GroupRecord>): GroupShard {
-    const { env, settings, image, trustedWallMs, rules, expiryCheckIntervalMs } = this.options
+    const { env, settings, image, trustedWallMs, rules, expiryCheckIntervalMs, shareStates } = this.options
     return new GroupShard(
-      { settings, timers: shard, random: env.random, log: env.log, image, trustedWallMs },
+      { settings, timers: shard, random: env.random, log: env.log, image, trustedWallMs, shareStates: shareStates() },
       rules,
       (decide) => shard.submit(decide),
       expiryCheckIntervalMs,

@@ -1,8 +1,8 @@
 /**
  * The groups of one partition of `__consumer_offsets`: passes each request to the rules that apply to its group.
  *
- * The rules are in `classic/` for classic groups, `consumer/` for consumer groups, `streams/` for streams groups and
- * `offset-requests.ts` for offsets. Only `replay` changes state that is in the log.
+ * The rules are in `classic/` for classic groups, `consumer/` for consumer groups, `streams/` for streams groups,
+ * `share/` for share groups and `offset-requests.ts` for offsets. Only `replay` changes state that is in the log.
  */
 import type { ErrorCode } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
@@ -32,6 +32,7 @@ import { type GroupWithRules, OffsetRequests } from "./offset-requests.js"
 import { OffsetStore, offsetTombstone, type TopicOffsets } from "./offset-store.js"
 import { PendingOffsets } from "./pending-offsets.js"
 import { isShareRecord, type ShareRecord } from "./share/records.js"
+import { ShareProtocol } from "./share/share-protocol.js"
 import type { DescribedStreamsGroup } from "./streams/describe.js"
 import type { HeartbeatRequest as StreamsHeartbeat, HeartbeatResult } from "./streams/heartbeat-request.js"
 import { isStreamsRecord, type StreamsRecord } from "./streams/records.js"
@@ -120,6 +121,7 @@ export type GroupOffsets = Pick<GroupExplanation, "groupId" | "offsets">
 
 export class GroupShard implements ShardState<GroupRecord> {
   readonly offsets: OffsetRequests
+  readonly share: ShareProtocol
   readonly #groups = new Map<string, GroupBase>()
   readonly #offsets = new OffsetStore()
   readonly #pendingOffsets = new PendingOffsets()
@@ -151,6 +153,7 @@ export class GroupShard implements ShardState<GroupRecord> {
     this.#classic = classic
     this.#consumer = consumer
     this.#streams = streams
+    this.share = new ShareProtocol(this.#context, groups, (groupId) => this.#hasOffsets(groupId))
     this.offsets = new OffsetRequests(this.#context, this.#offsets, this.#pendingOffsets, (groupId) =>
       this.find(groupId),
     )
@@ -168,7 +171,8 @@ export class GroupShard implements ShardState<GroupRecord> {
       this.#pendingOffsets.replay(record)
     } else if (record.type === "GroupMetadata") this.#classic.replay(record)
     else if (isStreamsRecord(record)) this.#streams.replay(record)
-    else if (!isShareRecord(record)) this.#consumer.replay(record)
+    else if (isShareRecord(record)) this.share.replay(record)
+    else this.#consumer.replay(record)
   }
 
   replayPending(record: GroupRecord, producerId: number): void {
@@ -191,15 +195,19 @@ export class GroupShard implements ShardState<GroupRecord> {
   }
 
   #rulesOf(group: GroupBase): GroupProtocol<GroupBase> {
+    if (group.kind === "share") return this.share
     if (group.kind === "streams") return this.#streams.ofGroup
     return (group.kind === "classic" ? this.#classic : this.#consumer).ofGroup
   }
 
   /** Returns the group with its rules. A group that only has offsets is included. */
   find(groupId: string): GroupWithRules | undefined {
-    const hasOffsets = () => this.#offsets.has(groupId) || this.#pendingOffsets.hasGroup(groupId)
-    const group = this.#groups.get(groupId) ?? (hasOffsets() ? this.#classic.newGroup(groupId) : undefined)
+    const group = this.#groups.get(groupId) ?? (this.#hasOffsets(groupId) ? this.#classic.newGroup(groupId) : undefined)
     return group === undefined ? undefined : { group, rules: this.#rulesOf(group) }
+  }
+
+  #hasOffsets(groupId: string): boolean {
+    return this.#offsets.has(groupId) || this.#pendingOffsets.hasGroup(groupId)
   }
 
   #classicRequests(groupId: string): ClassicRequests {
@@ -287,6 +295,8 @@ export class GroupShard implements ShardState<GroupRecord> {
             now,
           )
         }
+    if (deleted.size > 0)
+      for (const groupId of this.#groups.keys()) records.push(...this.share.withoutDeletedTopics(groupId))
     return { records, mayBeSplit: true }
   }
 
@@ -313,6 +323,8 @@ export class GroupShard implements ShardState<GroupRecord> {
 
   /** Deletes one of the groups of a DeleteGroups request. */
   delete(groupId: string, respond: Respond<ErrorCode>): GroupOutcome {
+    const shareGroup = this.share.find(groupId)
+    if (shareGroup !== undefined) return this.share.administration.deleteGroup(shareGroup, respond)
     const records = this.offsets.deleteGroup(groupId)
     if (typeof records === "number") {
       respond(records)

@@ -1,5 +1,5 @@
 /**
- * Connects the rules of the three group protocols with the group shard.
+ * Connects the rules of classic, consumer and streams groups with the group shard.
  *
  * The consumer protocol uses the classic rules, because it converts classic groups and serves their members. The rules
  * of a protocol must be called only for groups of that protocol.
@@ -24,8 +24,9 @@ export const groupRules: GroupRules = (context, groups) => {
       ofGroup: classic,
       join(request, client, respond, now) {
         const group = groups.get(request.groupId)
-        if (!(group instanceof StreamsGroup)) return classic.join(request, client, respond, now)
-        if (group.isEmpty) return classic.join(request, client, respond, now, streams.tombstones(group))
+        if (group?.kind !== "streams" && group?.kind !== "share") return classic.join(request, client, respond, now)
+        if (group instanceof StreamsGroup && group.isEmpty)
+          return classic.join(request, client, respond, now, streams.tombstones(group))
         const { memberId } = request
         respond(joinResponse(client.version, { errorCode: Errors.INCONSISTENT_GROUP_PROTOCOL, memberId }))
         return nothingToWrite

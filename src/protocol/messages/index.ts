@@ -1,8 +1,7 @@
 /**
- * The lists of all declared APIs: those of Kafka that Ottla supports, those that it only decodes, and its own ones.
+ * The lists of all declared APIs: those of Kafka that Ottla supports, and its own ones.
  *
- * ApiVersions, documentation and generated tests use these lists. `apiByKey` does not find the APIs that Ottla only
- * decodes, so brokers refuse them.
+ * ApiVersions, documentation and generated tests use these lists.
  */
 import type { Api } from "../message.js"
 import { allocateProducerIds } from "./allocate-producer-ids.js"
@@ -140,6 +139,11 @@ const declared: readonly Api[] = [
   consumerGroupDescribe,
   streamsGroupHeartbeat,
   streamsGroupDescribe,
+  shareGroupHeartbeat,
+  shareGroupDescribe,
+  describeShareGroupOffsets,
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
   alterPartitionReassignments,
   listPartitionReassignments,
   alterPartition,
@@ -185,15 +189,6 @@ const declared: readonly Api[] = [
 
 /** In ascending order of the keys. */
 export const apis: readonly Api[] = [...declared].sort((a, b) => a.key - b.key)
-
-/** APIs of Kafka that Ottla's brokers do not support. For programs that read the traffic of other brokers. */
-export const foreignApis: readonly Api[] = [
-  shareGroupHeartbeat,
-  shareGroupDescribe,
-  describeShareGroupOffsets,
-  alterShareGroupOffsets,
-  deleteShareGroupOffsets,
-]
 
 /** APIs that only Ottla has. ApiVersions does not return them to Kafka's clients. */
 export const ottlaApis: readonly Api[] = [

@@ -3,7 +3,7 @@ import * as controlRecords from "../messages/control-records.js"
 import { consumerProtocolAssignment, consumerProtocolSubscription } from "../messages/consumer-protocol.js"
 import { groupRecords } from "../messages/group-records.js"
 import { requestHeader, responseHeader } from "../messages/headers.js"
-import { apis, foreignApis, ottlaApis } from "../messages/index.js"
+import { apis, ottlaApis } from "../messages/index.js"
 import { metadataRecords } from "../messages/metadata-records.js"
 import { producerSnapshot } from "../messages/producer-snapshot.js"
 import * as remoteLogRecords from "../messages/remote-log-records.js"
@@ -13,7 +13,7 @@ import { defaultPrincipalData } from "../messages/default-principal-data.js"
 
 /** All declared messages of any kind that Kafka has too. */
 export const kafkaMessages: readonly Message[] = [
-  ...[...apis, ...foreignApis].flatMap((api) => [api.request, api.response]),
+  ...apis.flatMap((api) => [api.request, api.response]),
   ...metadataRecords,
   ...groupRecords.flatMap(({ key, value }) => [key, value]),
   ...Object.values(controlRecords),

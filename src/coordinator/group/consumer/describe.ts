@@ -61,7 +61,8 @@ function heldBy({ assigned, pendingRevocation }: ConsumerMember): OwnedPartition
   return held
 }
 
-const named = (image: MetadataImage, partitions: OwnedPartitions | Assignment): DescribedPartitions =>
+/** Topics that no longer exist are omitted. */
+export const named = (image: MetadataImage, partitions: OwnedPartitions | Assignment) =>
   topicPartitionsOf(partitions).flatMap(({ topicId, partitions: held }) => {
     const topic = topicById(image, topicId)
     return topic === undefined ? [] : [{ topicId, topicName: topic.name, partitions: held }]

@@ -1,0 +1,75 @@
+/**
+ * DescribeShareGroupOffsets: returns the start offsets of share groups (KIP-932).
+ *
+ * Behaviour: a partition without a state has the start offset -1 and no error, also in a missing group or topic. The
+ *            lag is the number of offsets from the start offset to the high watermark that are not finished.
+ *            Versions: v1+ has the lag (KIP-1226).
+ */
+import { zeroUuid } from "../../base/ids.js"
+import { named } from "../../coordinator/group/consumer/describe.js"
+import { failure, type ShareKey } from "../../coordinator/share/contract.js"
+import { type ErrorCode, Errors } from "../../protocol/errors.js"
+import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
+import { describeShareGroupOffsets } from "../../protocol/messages/share-group-offsets.js"
+import { type Access, accessOf } from "../access/access.js"
+import { hasShareGroups } from "../features.js"
+import { handler, type Services } from "../services.js"
+
+type Asked = RequestOf<typeof describeShareGroupOffsets>["groups"][number]
+type Answer = ResponseInputOf<typeof describeShareGroupOffsets>["groups"][number]
+type PartitionAnswer = Answer["topics"][number]["partitions"][number]
+
+/** States that one request reads at the same time. */
+const summariesMax = 1000
+
+export const describeShareGroupOffsetsHandler = handler(
+  describeShareGroupOffsets,
+  async (services, request, context) => {
+    const access = accessOf(services, context)
+    const groups: Answer[] = []
+    for (const group of request.groups) groups.push(await describe(services, access, group))
+    return { groups }
+  },
+)
+
+async function describe(services: Services, access: Access, { groupId, topics: asked }: Asked): Promise<Answer> {
+  const failed = (errorCode: ErrorCode): Answer => ({ groupId, topics: [], ...failure(errorCode) })
+  if (!hasShareGroups(services.image())) return failed(Errors.UNSUPPORTED_VERSION)
+  if (!access.may("describe", "group", groupId)) return failed(Errors.GROUP_AUTHORIZATION_FAILED)
+  const initialized = await services.groups.share.partitions(groupId)
+  if (typeof initialized === "number") return failed(initialized)
+  const image = services.image()
+  const wanted =
+    asked ?? named(image, initialized).filter(({ topicName }) => access.allows("describe", "topic", topicName))
+  const unread: { readonly topic: string; readonly key: ShareKey; readonly answer: PartitionAnswer }[] = []
+  const topics = wanted.map(({ topicName, partitions }) => {
+    const isAllowed = access.may("describe", "topic", topicName)
+    const topicId = (isAllowed && image.topics.get(topicName)?.topicId) || zeroUuid
+    const withState = new Set(initialized.get(topicId))
+    const answers = partitions.map((partition) => {
+      const error = isAllowed ? { errorCode: Errors.NONE } : failure(Errors.TOPIC_AUTHORIZATION_FAILED)
+      const answer = { partitionIndex: partition, startOffset: -1, leaderEpoch: 0, lag: -1, ...error }
+      if (withState.has(partition)) unread.push({ topic: topicName, key: { groupId, topicId, partition }, answer })
+      return answer
+    })
+    return { topicName, topicId, partitions: answers }
+  })
+  for (let at = 0; at < unread.length; at += summariesMax) {
+    const some = unread.slice(at, at + summariesMax)
+    const summaries = await Promise.all(some.map(({ key }) => services.shareState.summary(key)))
+    const endOf = await services.endOffsets.of(some.map(({ topic, key }) => ({ topic, partition: key.partition })))
+    some.forEach(({ topic, key, answer }, index) => {
+      const { errorCode, errorMessage, startOffset, leaderEpoch, deliveryCompleteCount } = summaries[index]!
+      const end = endOf(topic, key.partition)
+      if (errorCode !== Errors.NONE) Object.assign(answer, { errorCode, errorMessage })
+      else if (startOffset === -1 || deliveryCompleteCount === -1) Object.assign(answer, { startOffset, leaderEpoch })
+      else if (end.errorCode !== Errors.NONE)
+        Object.assign(answer, { startOffset, leaderEpoch }, failure(end.errorCode))
+      else {
+        const lag = Math.max(0, end.offset - startOffset - deliveryCompleteCount)
+        Object.assign(answer, { startOffset, leaderEpoch, lag })
+      }
+    })
+  }
+  return { groupId, topics, errorCode: Errors.NONE }
+}
