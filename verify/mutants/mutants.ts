@@ -10,6 +10,7 @@ import { groupMutants } from "./group-mutants.js"
 import { mirrorMutants } from "./mirror-mutants.js"
 import { operationsMutants } from "./operations-mutants.js"
 import { readingMutants } from "./reading-mutants.js"
+import { shareMutants } from "./share-mutants.js"
 import { streamsMutants } from "./streams-mutants.js"
 import { tieredMutants } from "./tiered-mutants.js"
 import { transactionMutants } from "./transaction-mutants.js"
@@ -37,6 +38,7 @@ export interface Mutant {
     | "streams"
     | "mirror"
     | "tiered"
+    | "share"
     | "translated-mirror"
   /** Runs only seeds whose options contain these words, such as a story of the operations workload. */
   readonly story?: string
@@ -285,6 +287,7 @@ export const mutants: readonly Mutant[] = [
   ...readingMutants,
   ...mirrorMutants,
   ...tieredMutants,
+  ...shareMutants,
   ...transactionMutants,
   ...streamsMutants,
   ...translatedMirrorMutants,

@@ -26,6 +26,7 @@ const shares: Readonly<Record<string, number>> = {
   cluster: 5,
   mirror: 1,
   tiered: 1,
+  share: 1,
   operations: 3,
 }
 const failuresMaxDefault = 5

@@ -11,6 +11,7 @@ import { logWorkload } from "../workloads/log-workload.js"
 import { operationsWorkload } from "../workloads/operations-workload.js"
 import { mirrorWorkload } from "../workloads/mirror-workload.js"
 import { readingWorkload } from "../workloads/reading-workload.js"
+import { shareWorkload } from "../workloads/share-workload.js"
 import { streamsWorkload } from "../workloads/streams-workload.js"
 import { tieredWorkload } from "../workloads/tiered-workload.js"
 import { transactionWorkload } from "../workloads/transaction-workload.js"
@@ -32,6 +33,7 @@ export const workloads: readonly Workload[] = [
   clusterWorkload,
   mirrorWorkload,
   tieredWorkload,
+  shareWorkload,
   operationsWorkload({
     recover: async (admin, env) =>
       (await recover({ admin, env, say() {} }, { dryRun: false, acceptMissing: false })).exitCode === 0,
