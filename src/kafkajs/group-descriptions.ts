@@ -44,7 +44,12 @@ export async function describedGroups(admin: Admin, groupIds: readonly string[])
         return { errorCode: 0, groupId, protocolType: "", protocol: "", state: "Dead", members: [] }
       if (error !== undefined) throw asKafkaJSError(error)
       return {
-        ...{ errorCode: 0, groupId, protocolType: "consumer", protocol: result.assignor },
+        ...{
+          errorCode: 0,
+          groupId,
+          protocolType: result.type === "share" ? "share" : "consumer",
+          protocol: result.assignor,
+        },
         state: result.state as ConsumerGroupState,
         members: result.members.map(({ memberId, clientId, clientHost, assignment }) => ({
           ...{ memberId, clientId, clientHost, memberMetadata: Buffer.alloc(0) },

@@ -2,8 +2,8 @@
  * DescribeShareGroupOffsets: returns the start offsets of share groups (KIP-932).
  *
  * Behaviour: a partition without a state has the start offset -1 and no error, also in a missing group or topic. The
- *            lag is the number of offsets from the start offset to the high watermark that are not finished.
- *            Versions: v1+ has the lag (KIP-1226).
+ *            lag is the number of offsets from the start offset to the high watermark that are not finished, or -1
+ *            if the leader does not respond. Versions: v1+ has the lag (KIP-1226).
  */
 import { zeroUuid } from "../../base/ids.js"
 import { named } from "../../coordinator/group/consumer/describe.js"
@@ -27,12 +27,16 @@ export const describeShareGroupOffsetsHandler = handler(
   async (services, request, context) => {
     const access = accessOf(services, context)
     const groups: Answer[] = []
-    for (const group of request.groups) groups.push(await describe(services, access, group))
+    for (const group of request.groups) groups.push(await shareOffsets(services, access, group))
     return { groups }
   },
 )
 
-async function describe(services: Services, access: Access, { groupId, topics: asked }: Asked): Promise<Answer> {
+export async function shareOffsets(
+  services: Services,
+  access: Access,
+  { groupId, topics: asked }: Asked,
+): Promise<Answer> {
   const failed = (errorCode: ErrorCode): Answer => ({ groupId, topics: [], ...failure(errorCode) })
   if (!hasShareGroups(services.image())) return failed(Errors.UNSUPPORTED_VERSION)
   if (!access.may("describe", "group", groupId)) return failed(Errors.GROUP_AUTHORIZATION_FAILED)
@@ -61,14 +65,9 @@ async function describe(services: Services, access: Access, { groupId, topics: a
     some.forEach(({ topic, key, answer }, index) => {
       const { errorCode, errorMessage, startOffset, leaderEpoch, deliveryCompleteCount } = summaries[index]!
       const end = endOf(topic, key.partition)
-      if (errorCode !== Errors.NONE) Object.assign(answer, { errorCode, errorMessage })
-      else if (startOffset === -1 || deliveryCompleteCount === -1) Object.assign(answer, { startOffset, leaderEpoch })
-      else if (end.errorCode !== Errors.NONE)
-        Object.assign(answer, { startOffset, leaderEpoch }, failure(end.errorCode))
-      else {
-        const lag = Math.max(0, end.offset - startOffset - deliveryCompleteCount)
-        Object.assign(answer, { startOffset, leaderEpoch, lag })
-      }
+      const isKnown = end !== -1 && startOffset !== -1 && deliveryCompleteCount !== -1
+      const lag = isKnown ? Math.max(0, end - startOffset - deliveryCompleteCount) : -1
+      Object.assign(answer, errorCode === Errors.NONE ? { startOffset, leaderEpoch, lag } : { errorCode, errorMessage })
     })
   }
   return { groupId, topics, errorCode: Errors.NONE }

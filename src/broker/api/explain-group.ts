@@ -13,6 +13,7 @@ import { type Access, accessOf } from "../access/access.js"
 import { lagOf } from "../group-lag.js"
 import { isInternalTopic } from "../internal-topics.js"
 import { handler, type Services } from "../services.js"
+import { shareOffsets } from "./describe-share-group-offsets.js"
 
 type Answer = ResponseInputOf<typeof explainGroup>
 
@@ -31,7 +32,13 @@ export const explainGroupHandler = handler(explainGroup, async (services, { grou
     }
   const access = accessOf(services, context)
   const visible = access.isUnrestricted ? explained : visiblePart(explained, access, services.image())
-  return answer(visible, await topicsOf(services, visible, context.nowMs))
+  const { nowMs } = context
+  return answer(
+    visible,
+    await (visible.kind === "share"
+      ? shareTopicsOf(services, access, groupId, nowMs)
+      : topicsOf(services, visible, nowMs)),
+  )
 })
 
 /** The parts of a reason that come from a client: its own reason or its regular expression. They can name any topic. */
@@ -99,6 +106,27 @@ async function topicsOf(services: Services, { offsets }: GroupExplanation, nowMs
         lag: lag.records,
         lagMs: lag.ms,
       })
+    }
+    topics.push({ name, partitions: answers })
+  }
+  return topics
+}
+
+/** The start offset takes the place of the committed offset. */
+async function shareTopicsOf(
+  services: Services,
+  access: Access,
+  groupId: string,
+  nowMs: number,
+): Promise<Answer["topics"]> {
+  const topics: Answer["topics"][number][] = []
+  for (const { topicName: name, partitions } of (await shareOffsets(services, access, { groupId, topics: null }))
+    .topics) {
+    const answers = []
+    for (const { partitionIndex, startOffset, lag = -1 } of partitions.filter((each) => each.startOffset >= 0)) {
+      const partition = services.replicas.partition(name, partitionIndex)
+      const { endOffset, ms } = await lagOf(partition, startOffset, nowMs, services.tiered?.tiering)
+      answers.push({ partitionIndex, committedOffset: startOffset, commitTimestampMs: -1, endOffset, lag, lagMs: ms })
     }
     topics.push({ name, partitions: answers })
   }

@@ -3,7 +3,7 @@ import type { BrokerId, Offset } from "../../base/ids.js"
 import type { MetadataImage } from "../../metadata/image.js"
 import { BrokerPeers } from "../../net/broker-peers.js"
 import { type ConnectPeer, type PeerAddress, PeerError } from "../../net/peer.js"
-import { type ErrorCode, Errors } from "../../protocol/errors.js"
+import { Errors } from "../../protocol/errors.js"
 import { listOffsets } from "../../protocol/messages/list-offsets.js"
 import type { ReplicaManager } from "../../replication/replica-manager.js"
 
@@ -14,16 +14,10 @@ export interface EndOffsetsOptions {
   readonly endpointOf: (brokerId: BrokerId) => PeerAddress | undefined
 }
 
-export interface EndOffset {
-  readonly errorCode: ErrorCode
-  readonly offset: Offset
-}
-
 type Partitions = Map<string, Set<number>>
 
 const requestTimeoutMs = 5000
 const latestTimestamp = -1
-const noLeader: EndOffset = { errorCode: Errors.LEADER_NOT_AVAILABLE, offset: -1 }
 
 export class EndOffsets {
   readonly #peers: BrokerPeers
@@ -32,16 +26,16 @@ export class EndOffsets {
     this.#peers = new BrokerPeers(options)
   }
 
-  /** Sends one request to each other leader. Returns a function that gives the result of each partition. */
+  /** Sends one request to each other leader. Returns a function that gives the offset of each partition, or -1. */
   async of(
     wanted: readonly { readonly topic: string; readonly partition: number }[],
-  ): Promise<(topic: string, partition: number) => EndOffset> {
+  ): Promise<(topic: string, partition: number) => Offset> {
     const { image, replicas } = this.options
-    const found = new Map<string, EndOffset>()
+    const found = new Map<string, Offset>()
     const remote = new Map<BrokerId, Partitions>()
     for (const { topic, partition } of wanted) {
       const local = replicas.partition(topic, partition)
-      if (local?.isLeader) found.set(`${partition} ${topic}`, { errorCode: Errors.NONE, offset: local.highWatermark })
+      if (local?.isLeader) found.set(`${partition} ${topic}`, local.highWatermark)
       else {
         const leader = image().topics.get(topic)?.partitions[partition]?.leader ?? -1
         const topics: Partitions = remote.get(leader) ?? new Map()
@@ -51,8 +45,8 @@ export class EndOffsets {
     for (const topics of await Promise.all([...remote].map(([leader, partitions]) => this.#ask(leader, partitions))))
       for (const { name, partitions } of topics)
         for (const { partitionIndex, errorCode, offset } of partitions)
-          found.set(`${partitionIndex} ${name}`, { errorCode: errorCode as ErrorCode, offset })
-    return (topic, partition) => found.get(`${partition} ${topic}`) ?? noLeader
+          if (errorCode === Errors.NONE) found.set(`${partitionIndex} ${name}`, offset)
+    return (topic, partition) => found.get(`${partition} ${topic}`) ?? -1
   }
 
   async #ask(leader: BrokerId, wanted: Partitions) {

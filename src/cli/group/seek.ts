@@ -20,17 +20,22 @@ export const seek = (flags: SeekFlags, groupId: string): Promise<void> =>
     const { topic, partition, dryRun } = flags
     if (partition !== undefined && topic === undefined) throw new UsageError("--partition needs --topic")
     const position = parsePosition(flags.to, env.clock.wallMs())
-    const committed = await admin.listGroupOffsets(groupId)
+    const [group] = await admin.describeGroups([groupId])
+    const isShare = group!.error === undefined && group!.type === "share"
+    const committed = await (isShare ? admin.listShareGroupOffsets : admin.listGroupOffsets)(groupId)
     if (topic === undefined && committed.length === 0) {
-      const [group] = await admin.describeGroups([groupId])
       if (group!.error !== undefined) throw group!.error
       throw new UsageError(`group ${groupId} has no committed offsets: name the topic with --topic`)
     }
     const partitions = topic === undefined ? committed : await partitionsOf({ admin }, topic, partition)
     const located = await locate(admin, partitions, position)
-    const results = dryRun ? undefined : await admin.alterGroupOffsets(groupId, located)
+    const results = dryRun
+      ? undefined
+      : await (isShare ? admin.alterShareGroupOffsets : admin.alterGroupOffsets)(groupId, located)
     const changes = located.map((each, index): Change => {
-      const before = committed.find((old) => old.topic === each.topic && old.partition === each.partition)?.offset
+      const before = committed.find(
+        (old) => old.topic === each.topic && old.partition === each.partition && old.offset >= 0n,
+      )?.offset
       const name = `${each.topic}-${each.partition}`
       return {
         name,

@@ -87,9 +87,13 @@ function validate(expression: string): void {
   )
 }
 
+/** Share groups have their own tool. */
+export const allGroups = async (admin: Admin): Promise<string[]> =>
+  (await admin.listGroups()).flatMap(({ groupId, type }) => (type === "share" ? [] : groupId))
+
 /** Returns the ids of the chosen groups. Errors: OptionError if no group is given. */
 async function meant(admin: Admin, options: Options): Promise<readonly string[]> {
-  if (options.has("all-groups")) return (await admin.listGroups()).map(({ groupId }) => groupId)
+  if (options.has("all-groups")) return allGroups(admin)
   required(options, "group")
   return options.values("group")
 }
@@ -127,6 +131,7 @@ async function describe({ admin }: Session, options: Options): Promise<undefined
   const { brokers } = await admin.describeCluster()
   for (const group of await admin.describeGroups(await meant(admin, options))) {
     if (group.error !== undefined) throw group.error
+    if (group.type === "share") throw new Error(`Group ${group.groupId} is a share group. Use kafka-share-groups.sh.`)
     if (group.members.length === 0) process.stderr.write(`\nConsumer group '${group.groupId}' has no active members.\n`)
     const lines = options.has("state")
       ? stateLines(group, brokers, options.has("verbose"))

@@ -10,8 +10,9 @@ import { visible } from "../text.js"
 const none = "-"
 const widthMin = 15
 
-const width = (texts: readonly string[]): number => Math.max(widthMin, ...texts.map((text) => visible(text).length))
-const row = (cells: readonly string[], widths: readonly number[]): string =>
+export const width = (texts: readonly string[]): number =>
+  Math.max(widthMin, ...texts.map((text) => visible(text).length))
+export const row = (cells: readonly string[], widths: readonly number[]): string =>
   cells.map((cell, index) => visible(cell).padEnd(widths[index] ?? 0)).join(" ")
 
 export function lagLines(rows: readonly LagRow[], isVerbose = false): string[] {

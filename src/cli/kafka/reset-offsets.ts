@@ -10,7 +10,7 @@ import { locate, offsetOf, type Position } from "../../client/admin/positions.js
 import type { Session } from "../session.js"
 import { dateTimeMs } from "../units.js"
 import { readText } from "./client-properties.js"
-import { topicPartitions } from "./consumer-groups.js"
+import { allGroups, topicPartitions } from "./consumer-groups.js"
 import { type ResetRow, resetLines } from "./group-tables.js"
 import { OptionError, type Options, required } from "./options.js"
 import { print } from "./tool.js"
@@ -37,9 +37,7 @@ export async function resetOffsets({ admin, env }: Session, options: Options): P
       "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require either --dry-run or --execute to be specified. You should add the --dry-run option explicitly if you are scripting this command and want to keep the current default behavior without prompting.\n",
     )
   if (!options.has("all-groups")) required(options, "group")
-  const groups = options.has("all-groups")
-    ? (await admin.listGroups()).map(({ groupId }) => groupId)
-    : [...new Set(options.values("group"))]
+  const groups = options.has("all-groups") ? await allGroups(admin) : [...new Set(options.values("group"))]
   const path = options.value("from-file")
   const rows = path === undefined ? undefined : parseRows(readText(path), groups)
   const planned: ResetRow[] = []

@@ -19,6 +19,7 @@ const tools: Readonly<Record<string, () => Promise<Tool>>> = {
   "console-producer": async () => (await import("./console-producer.js")).consoleProducer,
   "console-consumer": async () => (await import("./console-consumer.js")).consoleConsumer,
   "consumer-groups": async () => (await import("./consumer-groups.js")).consumerGroups,
+  "share-groups": async () => (await import("./share-groups.js")).shareGroups,
   configs: async () => (await import("./configs.js")).configs,
   acls: async () => (await import("./acls.js")).acls,
   "delegation-tokens": async () => (await import("./delegation-tokens.js")).delegationTokens,

@@ -29,6 +29,7 @@ import * as recovery from "./recovery.js"
 import { describeRemoteLogs } from "./remote-logs.js"
 import * as replicas from "./replicas.js"
 import { Routing } from "./routing.js"
+import * as shareGroups from "./share-groups.js"
 import { describeStreamsGroups } from "./streams-groups.js"
 import * as topics from "./topics.js"
 import * as transactions from "./transactions.js"
@@ -102,7 +103,7 @@ export class Admin {
 
   /** Lists the groups of all brokers. */
   readonly listGroups = this.#method(groups.listGroups)
-  /** Describes groups of the classic, the consumer and the streams protocol in the same format. */
+  /** Describes classic groups, consumer groups, streams groups and share groups in the same format. */
   readonly describeGroups = this.#method(groups.describeGroups)
   /** Describes the topology, members and tasks of streams groups. */
   readonly describeStreamsGroups = this.#method(describeStreamsGroups)
@@ -114,12 +115,23 @@ export class Admin {
   readonly explainGroup = this.#method(groups.explainGroup)
   /** Returns all committed offsets of a group. */
   readonly listGroupOffsets = this.#method(groupOffsets.listGroupOffsets)
-  /** Returns for each partition how many records the group has not committed. */
+  /** Returns for each partition how many records the group has not committed, or a share group not finished. */
   readonly groupLag = this.#method(groupLag)
   /** Commits offsets for a group without members. */
   readonly alterGroupOffsets = this.#method(groupOffsets.alterGroupOffsets)
   /** Deletes committed offsets of a group. */
   readonly deleteGroupOffsets = this.#method(groupOffsets.deleteGroupOffsets)
+  /** Returns the start offsets of a share group, with its lag. */
+  readonly listShareGroupOffsets = this.#method(shareGroups.listShareGroupOffsets)
+  /** Sets start offsets of a share group without members. The group receives all records from there on again. */
+  readonly alterShareGroupOffsets = this.#method(shareGroups.alterShareGroupOffsets)
+  /** Deletes the progress of a share group without members in these topics. */
+  readonly deleteShareGroupOffsets = this.#method(shareGroups.deleteShareGroupOffsets)
+  /**
+   * Returns the start offsets of many share groups.
+   * @internal
+   */
+  readonly listOffsetsOfShareGroups = this.#method(shareGroups.listOffsetsOfShareGroups)
   /**
    * Like `describeGroups`, with subscriptions and the rights of the user.
    * @internal

@@ -1,10 +1,11 @@
-/** Describes groups of the classic, the consumer and the streams protocol in one format. */
+/** Describes classic groups, consumer groups, streams groups and share groups in one format. */
 import { MalformedError, Reader } from "../../base/reader.js"
 import { Errors } from "../../protocol/errors.js"
 import type { ResponseOf } from "../../protocol/message.js"
 import { consumerGroupDescribe } from "../../protocol/messages/consumer-group-describe.js"
 import { consumerProtocolAssignment, consumerProtocolSubscription } from "../../protocol/messages/consumer-protocol.js"
 import { describeGroups as describeGroupsApi } from "../../protocol/messages/describe-groups.js"
+import { shareGroupDescribe } from "../../protocol/messages/share-group-describe.js"
 import { BrokerError } from "../errors.js"
 import type { GroupDescription, GroupId, GroupMember } from "./groups.js"
 import {
@@ -51,7 +52,7 @@ export async function describeGroupDetails(
   const items = ids(groupIds)
   const outcomes = await routing.byCoordinator(items, routing.begin(options), async (nodeId, batch, call) => {
     let found = await describeConsumerGroups(routing, nodeId, batch, call, withOperations)
-    for (const describe of [describeClassicGroups, describeStreamsDetails]) {
+    for (const describe of [describeClassicGroups, describeStreamsDetails, describeShareGroups]) {
       const rest = batch.filter((_, index) => isOther(found[index]!))
       if (rest.length === 0) break
       const others = (await describe(routing, nodeId, rest, call, withOperations)).values()
@@ -66,6 +67,13 @@ export async function describeGroupDetails(
 const isOther = ({ error }: ItemOutcome<unknown>): boolean =>
   error instanceof BrokerError &&
   (error.errorCode === Errors.GROUP_ID_NOT_FOUND || error.errorCode === Errors.UNSUPPORTED_VERSION)
+
+const partitionsOf = (assignment: {
+  topicPartitions: { topicName: string; partitions: number[] }[]
+}): TopicPartition[] =>
+  assignment.topicPartitions.flatMap(({ topicName: topic, partitions }) =>
+    partitions.map((partition) => ({ topic, partition })),
+  )
 
 async function describeConsumerGroups(
   routing: Routing,
@@ -82,10 +90,6 @@ async function describeConsumerGroups(
     if (!(error instanceof BrokerError)) throw error
     return items.map(() => ({ error }))
   }
-  const partitions = (of: (typeof answer)["groups"][number]["members"][number]["assignment"]): TopicPartition[] =>
-    of.topicPartitions.flatMap(({ topicName, partitions: indexes }) =>
-      indexes.map((partition) => ({ topic: topicName, partition })),
-    )
   return matched(
     items,
     keyOf,
@@ -107,8 +111,8 @@ async function describeConsumerGroups(
             clientId: member.clientId,
             clientHost: member.clientHost,
             epoch: member.memberEpoch,
-            assignment: partitions(member.assignment),
-            targetAssignment: partitions(member.targetAssignment),
+            assignment: partitionsOf(member.assignment),
+            targetAssignment: partitionsOf(member.targetAssignment),
           })),
           details: {
             protocolType: "consumer",
@@ -184,9 +188,7 @@ async function describeStreamsDetails(
   const merged = found.flatMap(({ value }) => [...(value?.inputs.values() ?? [])].filter(({ length }) => length > 1))
   const known = merged.length === 0 ? [] : (await routing.topics([...new Set(merged.flat())], call)).topics
   const counts = new Map(known.map(({ name, partitions }) => [name ?? "", partitions.length]))
-  return found.map((each, index) => {
-    const item = items[index]!
-    if (isOther(each)) return outcome(Errors.GROUP_ID_NOT_FOUND, what(item), noGroup, absent(item))
+  return found.map((each) => {
     if (each.error !== undefined) return { error: each.error }
     const { group, inputs, authorizedOperations } = each.value
     const { state, epoch, assignmentEpoch, coordinator } = group
@@ -200,6 +202,64 @@ async function describeStreamsDetails(
     return {
       value: { type: "streams", state, assignor: "sticky", epoch, assignmentEpoch, coordinator, members, details },
     }
+  })
+}
+
+async function describeShareGroups(
+  routing: Routing,
+  nodeId: number,
+  items: readonly GroupId[],
+  call: Call,
+  includeAuthorizedOperations: boolean,
+): Promise<ItemOutcome<DetailedGroup>[]> {
+  const missing = (item: GroupId) => outcome(Errors.GROUP_ID_NOT_FOUND, what(item), noGroup, absent(item))
+  let answer: ResponseOf<typeof shareGroupDescribe>
+  try {
+    answer = await routing.node(
+      nodeId,
+      shareGroupDescribe,
+      { groupIds: items.map(keyOf), includeAuthorizedOperations },
+      call,
+    )
+  } catch (error) {
+    if (error instanceof BrokerError && isOther({ error })) return items.map(missing)
+    throw error
+  }
+  const answers = answer.groups.map((group) => [group.groupId, group] as const)
+  return matched(items, keyOf, answers, (group, item) => {
+    const {
+      groupState: state,
+      assignorName: assignor,
+      groupEpoch: epoch,
+      assignmentEpoch,
+      authorizedOperations,
+    } = group
+    const members = group.members.map(({ memberId, clientId, clientHost, memberEpoch, ...member }): GroupMember => {
+      const assignment = partitionsOf(member.assignment)
+      return {
+        memberId,
+        groupInstanceId: null,
+        clientId,
+        clientHost,
+        epoch: memberEpoch,
+        assignment,
+        targetAssignment: assignment,
+      }
+    })
+    const subscribedTopics = [...new Set(group.members.flatMap(({ subscribedTopicNames }) => subscribedTopicNames))]
+    const details = { protocolType: "share", subscribedTopics, authorizedOperations }
+    const value: DetailedGroup = {
+      type: "share",
+      state,
+      assignor,
+      epoch,
+      assignmentEpoch,
+      coordinator: nodeId,
+      members,
+      details,
+    }
+    const found = outcome(group.errorCode, what(item), value, group.errorMessage)
+    return isOther(found) ? missing(item) : found
   })
 }
 

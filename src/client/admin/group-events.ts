@@ -2,7 +2,7 @@
 import type { GroupExplanation } from "./groups.js"
 
 export const generationWord = (groupType: string): string =>
-  groupType === "consumer" || groupType === "streams" ? "epoch" : "generation"
+  ["consumer", "streams", "share"].includes(groupType) ? "epoch" : "generation"
 
 const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? "" : "s"}`
 

@@ -1,13 +1,15 @@
 /**
  * Counts the records that a group has not committed, in all partitions of the topics that it reads or has offsets for.
  *
- * A partition without a commit counts from its first record. Deleted records do not count.
+ * A partition without a commit counts from its first record. Deleted records do not count. For a share group, the start
+ * offset takes the place of the commit, and finished records after it do not count.
  */
 import type { ClientError } from "../errors.js"
 import { listGroupOffsets } from "./group-offsets.js"
 import { describeGroups, type GroupMember } from "./groups.js"
 import { listOffsets } from "./records.js"
 import type { CallOptions, Routing, TopicPartition } from "./routing.js"
+import { listShareGroupOffsets } from "./share-groups.js"
 import { describeTopics } from "./topics.js"
 
 export type PartitionLag = TopicPartition & {
@@ -15,7 +17,7 @@ export type PartitionLag = TopicPartition & {
   readonly committed: bigint
   /** Leader epoch of the commit. -1: not known. */
   readonly leaderEpoch: number
-  /** The member that reads the partition. */
+  /** The member that reads the partition. In a share group, one of them. */
   readonly member: GroupMember | undefined
 } & (
     | { readonly error?: undefined; readonly end: bigint; readonly lag: bigint }
@@ -42,7 +44,10 @@ export async function groupLag(
   const group = (await describeGroups(routing, [groupId], options))[0]!
   if (group.error !== undefined && (group.error.code !== "GROUP_ID_NOT_FOUND" || topics.length === 0)) throw group.error
   const members = group.error === undefined ? group.members : []
-  const commits = await listGroupOffsets(routing, groupId, options)
+  const isShare = group.error === undefined && group.type === "share"
+  const commits: (TopicPartition & { offset: bigint; leaderEpoch: number; lag?: bigint })[] = await (isShare
+    ? listShareGroupOffsets
+    : listGroupOffsets)(routing, groupId, options)
   const known = [...commits, ...members.flatMap((member) => [...member.assignment, ...member.targetAssignment])]
   const names = [...new Set([...topics, ...known.map(({ topic }) => topic)])].sort()
   const partitions = (await describeTopics(routing, names, options)).flatMap((each) => {
@@ -55,11 +60,12 @@ export async function groupLag(
   const commitOf = new Map(commits.map((each) => [keyOf(each), each]))
   const readerOf = new Map(members.flatMap((member) => member.assignment.map((each) => [keyOf(each), member] as const)))
   return partitions.map((each, index): PartitionLag => {
-    const { offset: committed = -1n, leaderEpoch = -1 } = commitOf.get(keyOf(each)) ?? {}
+    const { offset: committed = -1n, leaderEpoch = -1, lag = -1n } = commitOf.get(keyOf(each)) ?? {}
     const place = { ...each, committed, leaderEpoch, member: readerOf.get(keyOf(each)) }
     const [start, end] = [found[index]!, found[partitions.length + index]!]
     if (end.error !== undefined) return { ...place, error: end.error }
     if (start.error !== undefined) return { ...place, error: start.error }
-    return { ...place, end: end.offset, lag: larger(0n, end.offset - larger(committed, start.offset)) }
+    const distance = larger(0n, end.offset - larger(committed, start.offset))
+    return { ...place, end: end.offset, lag: lag >= 0n && lag < distance ? lag : distance }
   })
 }

@@ -22,7 +22,7 @@ import {
 
 export interface ListedGroup {
   readonly groupId: string
-  /** "classic", "consumer" or "streams". "" if the broker does not report it. */
+  /** "classic", "consumer", "streams" or "share". "" if the broker does not report it. */
   readonly type: string
   readonly state: string
   /** "consumer" for groups of consumers. "" for groups that only have offsets. */
@@ -40,13 +40,14 @@ export interface GroupMember {
   /** In a streams group, the partitions that the active tasks read. */
   readonly assignment: readonly TopicPartition[]
   /**
-   * The partitions that the member will have after the current rebalance. In a classic group, the same as `assignment`.
+   * The partitions that the member will have after the current rebalance. In a classic group or a share group, the
+   * same as `assignment`.
    */
   readonly targetAssignment: readonly TopicPartition[]
 }
 
 export interface GroupDescription {
-  readonly type: "classic" | "consumer" | "streams"
+  readonly type: "classic" | "consumer" | "streams" | "share"
   readonly state: string
   /** Name of the assignor, such as "range". */
   readonly assignor: string

@@ -263,6 +263,25 @@ test("groups of types that have no description are listed and have a page", () =
     lookup.close()
   }))
 
+test("a share group has the lag of its start offsets", () =>
+  inWorld(async (c, client) => {
+    await client.admin().alterShareGroupOffsets(
+      "jobs",
+      [7n, 10n].map((offset, partition) => ({ topic: "t", partition, offset })),
+    )
+    const listed = (await c.call("groups.list", {})).rows.find(({ id }) => id === "jobs")!
+    assert.deepEqual([listed.type, listed.members, listed.topics, listed.lag], ["share", 0, ["t"], 3])
+    const { partitions, findings } = await c.call("groups.describe", { group: "jobs" })
+    assert.deepEqual(
+      partitions.map(({ committed }) => committed),
+      [7, 10],
+    )
+    assert.deepEqual(
+      findings.map(({ title }) => title),
+      ["No members"],
+    )
+  }))
+
 test("the facts of a list grow with the commits, give the results of the pages, and are collected with pauses", () =>
   inWorld(async (c, client) => {
     const { t } = c.g

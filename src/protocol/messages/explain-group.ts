@@ -17,7 +17,7 @@ export const explainGroup = api({
   },
   response: {
     errorCode: int16(),
-    // classic or consumer
+    // classic, consumer, streams or share
     groupType: string(),
     groupState: string(),
     // the chosen protocol of a classic group, or the assignor of a consumer group

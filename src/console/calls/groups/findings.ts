@@ -257,11 +257,22 @@ const rules: readonly Rule[] = [
   onlyMarkers,
 ]
 
+const unfinished: Rule = ({ state, partitions }) => {
+  if (state === "Empty" || partitions.length === 0 || partitions.some(({ lag }) => lag === null)) return false
+  const found = partitions.filter(isBehind)
+  if (found.length === 0) return { title: "Up to date", tone: "good", text: "The group has finished all records." }
+  const text = `Not finished in ${placesText(found)}: ${plural(lagOf(found), "record")}. Such a record waits for a member, is in work, or is delayed.`
+  return { title: "Unfinished records", tone: null, text, records: recordsOf(found) }
+}
+
+/** A share group has no commits, and its start offset waits for the slowest record. So the other rules do not apply. */
+const shareRules: readonly Rule[] = [failure, withoutLeader, noMembers, withoutResponse, noSubscription, unfinished]
+
 const tones: readonly Finding["tone"][] = ["bad", "warn", "good", null]
 
 /** Returns at least one finding. Problems come first. */
 export function findingsOf(group: GroupFacts): Finding[] {
-  const findings = rules.flatMap((rule) => rule(group) || [])
+  const findings = (group.type === "share" ? shareRules : rules).flatMap((rule) => rule(group) || [])
   if (findings.length > 0) return findings.sort((a, b) => tones.indexOf(a.tone) - tones.indexOf(b.tone))
   const text = `This ${group.type} group has no committed offsets and no assigned partitions that the console can see.`
   return [{ title: "No offsets", tone: null, text }]

@@ -1,7 +1,7 @@
 /** Collects the facts of any number of groups, with a constant number of requests per broker. */
 import type { DetailedGroup } from "../../../client/admin/group-details.js"
 import type { GroupMember, ListedGroup } from "../../../client/admin/groups.js"
-import { nameOf } from "../../../client/admin/routing.js"
+import { nameOf, type Result } from "../../../client/admin/routing.js"
 import { perUser, type UserClients } from "../../handler.js"
 import { WorkTime } from "../../records/work-time.js"
 import type { Member, Place } from "../../shared/groups.js"
@@ -14,7 +14,7 @@ import { Untouched } from "./untouched.js"
 
 export const observationsOf = perUser(() => new Observations())
 
-/** The members of share groups have no description. */
+/** Without a description, the members are unknown. */
 export interface KnownGroup extends ListedGroup {
   readonly described: DetailedGroup | undefined
 }
@@ -36,6 +36,8 @@ interface Reading {
   readonly memberId: string | null
   /** Where the group continues. */
   readonly offset: number
+  /** The lag that the broker reports for a share group. */
+  unfinished?: number
 }
 
 /** By topic and partition. */
@@ -48,11 +50,28 @@ const readingOf = (log: Log, committed: number | null = null, memberId: string |
   offset: Math.max(committed ?? 0, log.start),
 })
 
+type Offsets = Result<
+  object,
+  { readonly offsets: readonly (Place & { readonly offset: bigint; readonly lag?: bigint })[] }
+>
+
+/** In the order of the groups. A share group has start offsets in the place of commits. */
+async function offsetsOf(clients: UserClients, groups: readonly KnownGroup[]): Promise<Offsets[]> {
+  const admin = quickAdmin(clients)
+  const idsOf = (isShare: boolean) =>
+    groups.flatMap(({ groupId, type }) => ((type === "share") === isShare ? groupId : []))
+  const found = await Promise.all([
+    admin.listOffsetsOfGroups(idsOf(false)),
+    admin.listOffsetsOfShareGroups(idsOf(true)),
+  ])
+  const byId = new Map<string, Offsets>(found.flat().map((each) => [each.groupId, each]))
+  return groups.map(({ groupId }) => byId.get(groupId)!)
+}
+
 export async function gather(clients: UserClients, groups: readonly KnownGroup[], scope: Scope): Promise<GroupFacts[]> {
-  const commits = await quickAdmin(clients).listOffsetsOfGroups(groups.map(({ groupId }) => groupId))
+  const commits = await offsetsOf(clients, groups)
   const work = new WorkTime(clients.env)
   const offsets = commits.map((each) => (each.error === undefined ? each.offsets : []))
-  // Apache Kafka does not have such offsets for a share group.
   const failures = commits.map(({ error }) => (error?.code === "GROUP_ID_NOT_FOUND" ? undefined : error?.message))
   const topicsOfGroups = await work.map(groups, ({ described }, index) => {
     if (failures[index] !== undefined) return []
@@ -69,9 +88,13 @@ export async function gather(clients: UserClients, groups: readonly KnownGroup[]
       if (log) ofTopic?.set(partition, readingOf(log, committed ?? ofTopic.get(partition)?.committed, memberId))
     }
     if (!scope.isSummary) for (const topic of own.keys()) for (const log of logs.get(topic) ?? []) set(log, null, null)
-    for (const each of offsets[index]!) set(each, Number(each.offset), null)
+    for (const each of offsets[index]!) set(each, each.offset < 0n ? null : Number(each.offset), null)
     for (const { memberId, assignment } of described?.members ?? [])
       for (const each of assignment) set(each, null, memberId)
+    for (const { topic, partition, lag = -1n } of offsets[index]!) {
+      const reading = lag < 0n ? undefined : own.get(topic)?.get(partition)
+      if (reading !== undefined) reading.unfinished = Number(lag)
+    }
     return own
   })
   const partial = new Map<string, Reading[]>()
@@ -123,11 +146,15 @@ export async function gather(clients: UserClients, groups: readonly KnownGroup[]
   })
 }
 
-function factsOf({ log, committed, memberId, offset }: Reading, next: NextRecord | undefined, nowMs: number) {
+function factsOf(
+  { log, committed, memberId, offset, unfinished }: Reading,
+  next: NextRecord | undefined,
+  nowMs: number,
+) {
   const { topic, partition, start, end, stable, leader } = log
   const { offset: first = offset, timestamp = -1 } = next ?? {}
   const isKnown = end >= 0
-  const distance = Math.max(0, end - offset)
+  const distance = Math.min(Math.max(0, end - offset), unfinished ?? Number.POSITIVE_INFINITY)
   const lag = first >= end ? 0 : distance
   return {
     topic,
