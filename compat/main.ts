@@ -68,6 +68,7 @@ import { tlsScan } from "./security/tls-scan.js"
 import { securityDataDirectory } from "./security/data-directory.js"
 import { securityMatrixChecks } from "./security/matrix.js"
 import { ownClientChecks } from "./security/own-clients/check.js"
+import { shareChecks } from "./share/checks.js"
 import { streamsKillLoop } from "./streams-kill-loop.js"
 import { tieredKillLoopCommand, tieredStorageChecks } from "./tiered/checks.js"
 import { transactionChecks } from "./transactions/checks.js"
@@ -105,6 +106,7 @@ const checks: readonly Check[] = [
   ...groupChecks,
   kafkajsGroups,
   ...transactionChecks,
+  ...shareChecks,
   ...groupToolChecks,
   ...ownToolChecks,
   toolsCompared,

@@ -1,24 +1,20 @@
 /**
  * The check `answers`: sends the same requests to Ottla and to Apache Kafka, and compares the responses.
  *
- * The scenarios define the requests. `differences.ts` lists the allowed differences and their reasons. The variable
- * OTTLA_ANSWERS_ONLY selects the scenarios whose names contain it.
+ * The scenarios define the requests. `differences.ts` lists the allowed differences and their reasons.
  */
-import { mkdirSync } from "node:fs"
-import { join } from "node:path"
 import { findCoordinator } from "../../src/protocol/messages/find-coordinator.js"
 import { listGroups } from "../../src/protocol/messages/list-groups.js"
-import { BrokerProcess } from "../broker-process.js"
 import type { Check } from "../check.js"
 import { type Address, WireClient } from "../client.js"
-import { KafkaProcess, kafkaVersion } from "../kafka.js"
-import { freePort, temporaryDirectory } from "../work.js"
+import { kafkaVersion } from "../kafka.js"
 import { classicScenarios } from "./classic-scenarios.js"
+import { compareAnswers } from "./comparison.js"
 import { consumerScenarios } from "./consumer-scenarios.js"
 import { differences } from "./differences.js"
 import { otherTopic, topic } from "./offsets.js"
 import { recordScenarios } from "./record-scenarios.js"
-import { type Scenario, Session, type Step } from "./session.js"
+import type { Scenario } from "./session.js"
 import { streamsScenarios } from "./streams-scenarios.js"
 import { transactionErrorScenarios } from "./transaction-error-scenarios.js"
 import { transactionScenarios } from "./transaction-scenarios.js"
@@ -44,7 +40,6 @@ const settings = {
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": "100",
 }
 
-const shownMax = 40
 const coordinatorMs = 60_000
 
 async function prepare(address: Address): Promise<void> {
@@ -65,78 +60,9 @@ async function prepare(address: Address): Promise<void> {
   }
 }
 
-async function transcript(address: Address, { name, run }: Scenario): Promise<readonly Step[]> {
-  const session = new Session(address)
-  session.section(name)
-  const named = { section: session.section.bind(session) }
-  session.section = (part) => named.section(`${name}, ${part}`)
-  try {
-    await run(session)
-  } finally {
-    session.close()
-  }
-  return session.steps
-}
-
-interface Difference {
-  readonly label: string
-  readonly ottla: string
-  readonly kafka: string
-}
-
-function compare(ottla: readonly Step[], kafka: readonly Step[]): Difference[] {
-  const found: Difference[] = []
-  for (let index = 0; index < Math.max(ottla.length, kafka.length); index++) {
-    const [own, other] = [ottla[index], kafka[index]]
-    if (own?.label !== other?.label) {
-      found.push({
-        label: `${other?.label}`,
-        ottla: `the next request was "${own?.label}"`,
-        kafka: "the next request was this one",
-      })
-      break
-    }
-    if (own!.answer !== other!.answer) found.push({ label: own!.label, ottla: own!.answer, kafka: other!.answer })
-  }
-  return found
-}
-
 export const answers: Check = {
   name: "answers",
   about: `Apache Kafka ${kafkaVersion}: the same requests must have the same responses`,
   needsBroker: false,
-  async run() {
-    const directory = temporaryDirectory("answers")
-    const [own, other] = [join(directory, "ottla"), join(directory, "kafka")]
-    mkdirSync(own)
-    mkdirSync(other)
-    const kafka = await KafkaProcess.start(other, settings)
-    const ottla = await BrokerProcess.start({ port: await freePort(), dataDirectory: own, settings })
-    const addresses = [ottla, kafka].map(({ port }) => ({ host: "127.0.0.1", port }))
-    const unexplained: Difference[] = []
-    const explained = new Set<string>()
-    let asked = 0
-    try {
-      await Promise.all(addresses.map(prepare))
-      for (const scenario of scenarios) {
-        if (!scenario.name.includes(process.env.OTTLA_ANSWERS_ONLY ?? "")) continue
-        const [steps, theirs] = await Promise.all(addresses.map((address) => transcript(address, scenario)))
-        asked += theirs!.length
-        for (const difference of compare(steps!, theirs!)) {
-          const known = differences.find(({ matches }) => matches(difference))
-          if (known === undefined) unexplained.push(difference)
-          else explained.add(known.reason)
-        }
-      }
-    } finally {
-      await Promise.all([ottla.kill(), kafka.kill()])
-    }
-    if (unexplained.length > 0) {
-      const shown = unexplained.slice(0, Number(process.env.OTTLA_ANSWERS_SHOWN ?? shownMax))
-      throw new Error(
-        `${unexplained.length} of ${asked} responses differ\n${shown.map(({ label, ottla: a, kafka: b }) => `${label}\n  ottla ${a}\n  kafka ${b}`).join("\n")}`,
-      )
-    }
-    return `${asked} responses compared, ${explained.size} known kinds of difference`
-  },
+  run: () => compareAnswers({ scenarios, settings, differences, prepare }),
 }

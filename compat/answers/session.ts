@@ -39,7 +39,7 @@ export class Session {
   readonly #connections = new Map<string, WireClient>()
   #prefix = ""
 
-  constructor(private readonly address: Address) {}
+  constructor(readonly address: Address) {}
 
   /** The labels of all following steps begin with this prefix. */
   section(prefix: string): void {

@@ -91,6 +91,11 @@ const groups: readonly Group[] = [
     // The test counts assignments, so members that join together must be in the same rebalance.
     settings: { "group.initial.rebalance.delay.ms": "300" },
   })),
+  {
+    name: "share",
+    tests: words("0170 0171 0172 0173 0174 0175 0176 0177 0178 0179 0180 0181 0184 0185"),
+    settings: { "group.share.min.record.lock.duration.ms": "1000" },
+  },
   { name: "acls", tests: words("0109 0115 0119"), settings: withAcls },
   ...Object.entries(loginTests).map(([login, tests]) => ({
     name: "security",

@@ -1,0 +1,119 @@
+/**
+ * `npm run bench:queues`: measures share groups beside Apache Kafka, and writes the section in docs/performance.md.
+ * Words select parts: `throughput`, `memory`, `fail-over`. Options: `--runs N`, `--quick`, `--no-write`.
+ */
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
+import { join } from "node:path"
+import { parseArgs } from "node:util"
+import { jars } from "../../compat/kafka.js"
+import { killUnderLoad } from "../../compat/share/kills.js"
+import { atEnd, endEverything, expect, repository } from "../../compat/work.js"
+import { machineLine } from "../machine.js"
+import { writeSection } from "../page.js"
+import { Processes } from "../processes.js"
+import { median } from "../statistics.js"
+import { deletesSoon, kafka, ottla, type Server, type System } from "../systems.js"
+import { heldPerPartition, hold, type Mode, prepareHolding, recordsPerBatch, recordsPerPoll } from "./loads.js"
+import { type Throughput, throughput, workerCount } from "./loads.js"
+
+const { values: options, positionals: words } = parseArgs({
+  allowPositionals: true,
+  options: { runs: { type: "string" }, quick: { type: "boolean" }, "no-write": { type: "boolean" } },
+})
+const runs = Number(options.runs ?? (options.quick ? 1 : 3))
+expect(Number.isInteger(runs) && runs > 0, `--runs ${options.runs}: use a positive number`)
+
+const warmUps = options.quick ? 1 : 2
+const loads: readonly { readonly mode: Mode; readonly records: number; readonly title: string }[] = [
+  { mode: "poll", records: 400_000, title: "acknowledgements go with the next poll" },
+  { mode: "commit", records: 32_000, title: "one commit per record" },
+]
+const heldPartitions = options.quick ? 100 : 1000
+const kills = options.quick ? 2 : 6
+
+const settings = [
+  deletesSoon,
+  "share.coordinator.state.topic.replication.factor=1",
+  "share.coordinator.state.topic.min.isr=1",
+]
+const processes = new Processes(endEverything)
+
+const text = (value: number): string => (value >= 100 ? Math.round(value).toLocaleString("en") : value.toPrecision(3))
+const verdict = (isMet: boolean): string => (isMet ? "met" : "missed")
+
+async function started(system: System, directory: string): Promise<Server> {
+  await system.prepare(directory)
+  return system.start(directory)
+}
+
+async function throughputText(folder: string): Promise<string> {
+  const systems = [ottla(processes, repository, { settings }), kafka(processes, await jars(), { settings })]
+  const servers = await Promise.all(systems.map((system) => started(system, join(folder, system.name))))
+  const lines: string[] = []
+  for (const { mode, records, title } of loads) {
+    const results: Throughput[][] = servers.map(() => [])
+    for (let run = -warmUps; run < runs; run++)
+      for (const index of run % 2 === 0 ? [0, 1] : [1, 0]) {
+        const result = await throughput(servers[index]!, `${mode}-${run + warmUps}`, mode, records)
+        process.stderr.write(`${title}, ${systems[index]!.title}: ${text(result.recordsPerSecond)} records/s\n`)
+        if (run >= 0) results[index]!.push(result)
+      }
+    const row = (work: string, name: keyof Throughput, hasTarget: boolean) => {
+      const [own = 0, other = 0] = results.map((all) => median(all.map((each) => each[name])))
+      const target = hasTarget ? `>= 2 x (${verdict(own >= 2 * other)})` : ""
+      lines.push(`| ${work} | ${text(own)} | ${text(other)} | ${(own / other).toFixed(2)} | ${target} |`)
+    }
+    row(`${title}, records/s`, "recordsPerSecond", true)
+    row("CPU of the broker, µs per record", "cpuMicrosPerRecord", false)
+  }
+  await Promise.all(servers.map((server) => server.kill()))
+  return `${workerCount} workers share one partition and accept each record. They take ${recordsPerPoll} records per poll. Records have 1 KB, and are in batches of ${recordsPerBatch}. Both brokers get the same small client, on the same machine. Ottla syncs each delivery and each acknowledgement to the disk before it responds. Apache Kafka does not store deliveries and does not sync. Figures are medians of ${runs} alternating runs, after ${warmUps} that are not counted.
+
+| work | Ottla | ${systems[1]!.title} | ratio | target |
+|---|---|---|---|---|
+${lines.join("\n")}`
+}
+
+async function memoryText(folder: string): Promise<string> {
+  const [system, directory] = [ottla(processes, repository), join(folder, "memory")]
+  const first = await started(system, directory)
+  const queue = await prepareHolding(first, heldPartitions)
+  // The next process has no unused memory from producing, which would hide the growth.
+  await first.stop()
+  const server = await system.start(directory)
+  const { beforeBytes, afterBytes } = await hold(server, queue)
+  await server.kill()
+  const [growthMb, allMb] = [(afterBytes - beforeBytes) / 1e6, afterBytes / 1e6]
+  return `With ${text(heldPartitions * heldPerPartition)} records in flight over ${text(heldPartitions)} partitions, the resident memory of the broker grows by ${text(growthMb)} MB to ${text(allMb)} MB. This includes the share coordinator. Target: at most 200 MB more (${verdict(growthMb <= 200)}).`
+}
+
+async function failOverText(folder: string): Promise<string> {
+  const { gapsMs } = await killUnderLoad(3, kills, join(folder, "cluster"))
+  const longestMs = Math.max(...gapsMs)
+  return `In a cluster of three nodes, the leader of the partition and its share coordinator get \`kill -9\` in turn, ${kills} times in all. No acknowledgement is confirmed for ${text(median(gapsMs)!)} ms in the median, and for ${text(longestMs)} ms at most. Target: 1,000 ms (${verdict(longestMs <= 1000)}). No record is lost or delivered more often than its limit.`
+}
+
+const parts = { throughput: throughputText, memory: memoryText, "fail-over": failOverText }
+for (const word of words) expect(Object.hasOwn(parts, word), `${word}: use ${Object.keys(parts).join(", ")}`)
+
+try {
+  mkdirSync(join(repository, "bench", ".work"), { recursive: true })
+  const folder = mkdtempSync(join(repository, "bench", ".work", "queues-"))
+  atEnd(() => rmSync(folder, { recursive: true, force: true }))
+  const paragraphs = [
+    "`npm run bench:queues` measures share groups.",
+    `${machineLine(folder)}, ${new Date().toISOString().slice(0, 10)}.`,
+  ]
+  for (const [name, measure] of Object.entries(parts))
+    if (words.length === 0 || words.includes(name)) paragraphs.push(await measure(folder))
+  const section = `${paragraphs.join("\n\n")}\n`
+  process.stdout.write(section)
+  if (!options["no-write"] && !options.quick && words.length === 0) writeSection(repository, "Queues", section)
+} catch (error) {
+  process.stderr.write(`bench: ${error instanceof Error ? error.stack : error}\n`)
+  process.exitCode = 1
+} finally {
+  endEverything()
+}
+// Ends the brokers that still run.
+process.exit()

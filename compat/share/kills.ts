@@ -1,0 +1,203 @@
+/**
+ * Kills brokers with `kill -9` while workers use a queue, and checks the deliveries afterwards.
+ *
+ * The workers always release some records and release others once. No accepted record may return, no record may be
+ * lost, and none may be delivered more often than its limit or twice with the same count.
+ */
+import { mkdirSync } from "node:fs"
+import { join } from "node:path"
+import { setTimeout as sleep } from "node:timers/promises"
+import { BrokerProcess } from "../broker-process.js"
+import type { Address } from "../client.js"
+import { expect, freePort, temporaryDirectory } from "../work.js"
+import { accept, batchOf, coordinatorOf, createQueue, joinGroup, newMemberId, numbers } from "./setup.js"
+import { type Queue, release, shareSettings, topicMetadata, until, untilFinished, withClient } from "./setup.js"
+import { type Delivery, Worker } from "./worker.js"
+
+const deliveryLimit = 5
+const workerCount = 5
+/** Each worker takes at most this many records every `pauseMs`, so the records last through all kills. */
+const recordsPerPoll = 4
+const pauseMs = 10
+const recordsPerKill = 10_000
+
+export class History {
+  /** By offset. */
+  readonly #counts = new Map<number, number[]>()
+  readonly #acceptedWith = new Map<number, number>()
+  readonly #maybeAccepted = new Set<number>()
+  deliveries = 0
+
+  delivered({ offset, count }: Delivery): void {
+    this.#counts.set(offset, [...(this.#counts.get(offset) ?? []), count])
+    this.deliveries++
+  }
+
+  accepted({ offset, count }: Delivery, isConfirmed: boolean): void {
+    this.#maybeAccepted.add(offset)
+    if (isConfirmed && !this.#acceptedWith.has(offset)) this.#acceptedWith.set(offset, count)
+  }
+
+  /** A kill can cost a record one delivery: it is counted, and no worker receives it. */
+  problems(records: number, kills: number): string[] {
+    return numbers(records).flatMap((offset) => {
+      const counts = this.#counts.get(offset) ?? []
+      const problem = counts.some((count) => count > (this.#acceptedWith.get(offset) ?? count))
+        ? "returned after it was accepted"
+        : counts.some((count) => count > deliveryLimit) || new Set(counts).size < counts.length
+          ? "was delivered too often"
+          : !this.#maybeAccepted.has(offset) && counts.length < Math.max(1, deliveryLimit - kills)
+            ? "is lost"
+            : undefined
+      return problem === undefined ? [] : [`record ${offset} ${problem}; its delivery counts: ${counts.join(" ")}`]
+    })
+  }
+}
+
+class Nodes {
+  readonly #processes = new Map<number, BrokerProcess>()
+
+  private constructor(
+    readonly addresses: readonly Address[],
+    private readonly controllerPorts: readonly number[],
+    private readonly directory: string,
+  ) {}
+
+  static async start(count: number, directory: string): Promise<Nodes> {
+    const ports: number[] = []
+    while (ports.length < 2 * count) ports.push(await freePort())
+    const addresses = ports.slice(0, count).map((port) => ({ host: "127.0.0.1", port }))
+    const nodes = new Nodes(addresses, ports.slice(count), directory)
+    await Promise.all(numbers(count, 1).map((id) => nodes.start(id)))
+    return nodes
+  }
+
+  async start(id: number): Promise<void> {
+    const { port } = this.addresses[id - 1]!
+    const dataDirectory = join(this.directory, `node-${id}`)
+    mkdirSync(dataDirectory, { recursive: true })
+    const settings = {
+      ...shareSettings,
+      "node.id": String(id),
+      "process.roles": "broker,controller",
+      listeners: `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${this.controllerPorts[id - 1]}`,
+      "controller.quorum.voters": this.controllerPorts.map((each, at) => `${at + 1}@127.0.0.1:${each}`).join(),
+    }
+    this.#processes.set(id, await BrokerProcess.start({ port, dataDirectory, settings }))
+  }
+
+  async kill(id: number): Promise<void> {
+    const process = this.#processes.get(id)!
+    expect(process.isAlive, `node ${id} ended by itself:\n${process.output}`)
+    await process.kill()
+  }
+
+  async killAll(): Promise<void> {
+    await Promise.all([...this.#processes.keys()].map((id) => this.kill(id)))
+  }
+}
+
+class Load {
+  readonly history = new History()
+  /** When acknowledgements were confirmed. */
+  readonly confirmedMs: number[] = []
+  isHurried = false
+  #isOver = false
+  readonly #working: Promise<unknown>
+
+  constructor(addresses: readonly Address[], queue: Queue) {
+    this.#working = Promise.all(numbers(workerCount).map(() => this.#work(new Worker(addresses, queue))))
+    this.#working.catch(() => {})
+  }
+
+  async #work(worker: Worker): Promise<void> {
+    while (!this.#isOver) {
+      const deliveries = await worker.poll({ maxRecords: this.isHurried ? 400 : recordsPerPoll, isStrict: true })
+      if (deliveries.length === 0) continue
+      for (const delivery of deliveries) this.history.delivered(delivery)
+      if (!this.isHurried) await sleep(pauseMs)
+      const fails = ({ offset, count }: Delivery) => offset % 97 === 0 || (offset % 7 === 0 && count === 1)
+      const acknowledgements = deliveries.map((each) => ({ offset: each.offset, type: fails(each) ? release : accept }))
+      const isConfirmed = await worker.acknowledge(acknowledgements)
+      for (const delivery of deliveries) if (!fails(delivery)) this.history.accepted(delivery, isConfirmed)
+      if (isConfirmed) this.confirmedMs.push(performance.now())
+    }
+    worker.close()
+  }
+
+  /** Resolves when the workers make progress, with the longest time without a confirmation since `sinceMs`. */
+  async longestGapMs(sinceMs: number): Promise<number> {
+    const wanted = this.confirmedMs.length + 10 * workerCount
+    await until("the workers continue", () => this.confirmedMs.length >= wanted || undefined)
+    const times = [sinceMs, ...this.confirmedMs.filter((ms) => ms > sinceMs)]
+    return Math.max(...times.slice(1).map((ms, at) => ms - times[at]!))
+  }
+
+  async end(): Promise<void> {
+    this.#isOver = true
+    await this.#working
+  }
+}
+
+export interface KillResult {
+  readonly deliveries: number
+  /** For each kill in a cluster. The leader of the partition and the share coordinator are killed in turn. */
+  readonly gapsMs: readonly number[]
+}
+
+/** Errors: throws if the deliveries break a rule. */
+export async function killUnderLoad(
+  nodeCount: number,
+  kills: number,
+  directory = temporaryDirectory("share-kills"),
+): Promise<KillResult> {
+  const nodes = await Nodes.start(nodeCount, directory)
+  const first = nodes.addresses[0]!
+  const records = (kills + 1) * recordsPerKill
+  const queue = await withClient(first, async (client) => {
+    const created = await createQueue(client, "jobs", { replicas: nodeCount })
+    const batches = numbers(records / 50).map(() => batchOf(numbers(50).map(String)))
+    for (const batch of batches) await client.produceToLeader("jobs", 0, batch)
+    await joinGroup(client, created, newMemberId())
+    return created
+  })
+  const load = new Load(nodes.addresses, queue)
+  const gapsMs: number[] = []
+  try {
+    for (let kill = 0; kill < kills; kill++) {
+      await load.longestGapMs(0)
+      const victim = await victimOf(first, queue, kill % 2 === 0 ? "leader" : "coordinator")
+      const killedMs = performance.now()
+      await nodes.kill(victim)
+      if (nodeCount > 1) gapsMs.push(await load.longestGapMs(killedMs))
+      await nodes.start(victim)
+      await untilInSync(first, nodeCount)
+    }
+    load.isHurried = true
+    await withClient(first, (client) => untilFinished(client, queue))
+  } finally {
+    await load.end()
+    await nodes.killAll()
+  }
+  const problems = load.history.problems(records, kills)
+  expect(problems.length === 0, `${problems.length} records break a rule:\n${problems.slice(0, 10).join("\n")}`)
+  return { deliveries: load.history.deliveries, gapsMs }
+}
+
+const victimOf = (address: Address, { name, topicId }: Queue, role: "leader" | "coordinator") =>
+  withClient(address, async (client) =>
+    role === "leader"
+      ? (await topicMetadata(client, name)).topics[0]!.partitions[0]!.leaderId
+      : (await coordinatorOf(client, `${name}:${topicId}:0`, 2)).nodeId,
+  )
+
+const untilInSync = (address: Address, nodeCount: number) =>
+  until("all replicas are in sync", () =>
+    withClient(address, async (client) => {
+      for (const name of ["jobs", "__share_group_state"]) {
+        const { partitions } = (await topicMetadata(client, name)).topics[0]!
+        if (partitions.some(({ isrNodes }) => isrNodes.length < nodeCount)) return undefined
+      }
+      return true
+    }),
+  )
