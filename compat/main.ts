@@ -35,6 +35,7 @@ import { nodeRdkafka } from "./clients/node-rdkafka.js"
 import { openapi, schemathesis } from "./clients/openapi.js"
 import { ottlaClient } from "./clients/ottla-client.js"
 import { ottlaClientUnderFaults } from "./clients/ottla-client-under-faults.js"
+import { ottlaQueue } from "./clients/ottla-queue.js"
 import { platformaticKafka } from "./clients/platformatic-kafka.js"
 import { readmeChecks } from "./clients/manual-clients.js"
 import { streamsWordCount } from "./clients/streams.js"
@@ -88,6 +89,7 @@ const checks: readonly Check[] = [
   ottlaClient,
   unknownOutcomes,
   ottlaClientUnderFaults,
+  ottlaQueue,
   openapi,
   schemathesis,
   dashboardBrowser,
@@ -162,6 +164,7 @@ const brokerSettings = {
   "group.consumer.heartbeat.interval.ms": "1000",
   "group.consumer.min.session.timeout.ms": "6000",
   "group.consumer.session.timeout.ms": "6000",
+  "group.share.min.record.lock.duration.ms": "1000",
 }
 
 const usage = `npm run compat [-- names...] [--cluster | --against kafka | --bootstrap HOST:PORT [--data-directory DIR]]

@@ -17,6 +17,7 @@ const page = (name: string): string => readFileSync(name === "README" ? "README.
 const pagesWithPrograms = [
   "getting-started",
   "client",
+  "queues",
   "kafkajs",
   "testing",
   "schema-registry",

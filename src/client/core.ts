@@ -35,6 +35,10 @@ import { refuseUnknownOptions } from "./option-names.js"
 import { type Observer, unobserved } from "./observer.js"
 import { Producer, type ProducerOptions } from "./producer/producer.js"
 import { TransactionalProducer } from "./producer/transactional-producer.js"
+import { DeadLetters, type DeadLetterOptions } from "./queue/dead-letters.js"
+import { type FetchWaits, fetchWaits } from "./queue/fetch-plan.js"
+import { type QueueConfig, queueOptions, type QueueTopic, type RecordOf } from "./queue/options.js"
+import { Queue } from "./queue/queue.js"
 import { connectionSecurity } from "./security-options.js"
 
 /** Pauses and timeouts of 0 are accepted, but must not lead to a busy loop. */
@@ -182,6 +186,32 @@ export class ClientCore implements AsyncDisposable {
     return consumer
   }
 
+  /**
+   * Creates a member of a share group. The members of a group share the records of its topics, also those of one
+   * partition, and acknowledge each record separately. Errors: ConfigError.
+   */
+  queue<const T extends QueueTopic>(config: QueueConfig<T>): Queue<RecordOf<T>> {
+    if (this.#isClosed) throw new ClosedError("the client")
+    const options = { ...queueOptions(config, answerBytesMax), waits: this.fetchWaits }
+    const queue: Queue<RecordOf<T>> = new Queue(this.env, this.#cluster, options, {
+      producer: () => this.#deadLetterProducer(),
+      closed: () => this.#open.delete(queue),
+    })
+    this.#open.add(queue)
+    return queue
+  }
+
+  /** @internal */
+  protected get fetchWaits(): FetchWaits {
+    return fetchWaits
+  }
+
+  /** The records that a group has set aside: shows them and sends them back. Errors: ConfigError. */
+  deadLetters(options: DeadLetterOptions): DeadLetters {
+    if (this.#isClosed) throw new ClosedError("the client")
+    return new DeadLetters(this, () => this.#deadLetterProducer(), options)
+  }
+
   #clusterWithoutCreation(): Cluster {
     const { options, observer } = this.#cluster
     return new Cluster(this.env, { ...options, allowAutoTopicCreation: false }, observer, this.#log)
@@ -249,7 +279,7 @@ export class ClientCore implements AsyncDisposable {
     return this.#cluster
   }
 
-  /** Number of producers and consumers that are not closed. */
+  /** Number of producers, consumers and queues that are not closed. */
   get openCount(): number {
     return this.#open.size
   }

@@ -15,6 +15,8 @@ import type {
   ProducerConfig,
   TransactionalProducerConfig,
 } from "./options.js"
+import type { DeadLetterOptions, RedriveOptions } from "./queue/dead-letters.js"
+import type { QueueConfig, QueueRunOptions, ReceiveOptions } from "./queue/options.js"
 import type { SchemaOptions } from "./schema/options.js"
 import type { RegistryOptions } from "./schema/transport.js"
 import type { TlsOptions } from "./security-options.js"
@@ -102,6 +104,29 @@ const groupConsumer: Names<GroupConsumerConfig> = {
 
 const retry: Names<RetryOptions> = { attempts: true, delayMs: true, delayMaxMs: true, when: true }
 
+const queue: Names<QueueConfig> = {
+  group: true,
+  topics: true,
+  from: true,
+  isolationLevel: true,
+  maxBytes: true,
+  maxBlockMs: true,
+}
+
+const queueRun: Names<QueueRunOptions> = {
+  concurrency: true,
+  retry: true,
+  deadLetterTopic: true,
+  signal: true,
+  stopTimeoutMs: true,
+}
+
+const receive: Names<ReceiveOptions> = { max: true, wait: true, signal: true }
+
+const deadLetters: Names<DeadLetterOptions> = { group: true, deadLetterTopic: true }
+
+const redrive: Names<RedriveOptions> = { max: true, signal: true }
+
 const admin: Names<AdminConfig> = { timeoutMs: true }
 
 const acl: Names<Acl> = {
@@ -146,6 +171,11 @@ const all = {
   consumer,
   "consumer of a group": groupConsumer,
   retry,
+  queue,
+  "run of a queue": queueRun,
+  "call of receive": receive,
+  "call of deadLetters": deadLetters,
+  "call of peek or redrive": redrive,
   admin,
   "TLS connection": tlsOptionNames,
   "rule or filter of ACLs": acl,

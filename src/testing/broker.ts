@@ -11,6 +11,7 @@ import { ClosedError, ConfigError } from "../client/errors.js"
 import type { ClientOptions, ProducerConfig, TransactionalProducerConfig } from "../client/options.js"
 import type { Producer, ProducerRecord, RecordMetadata } from "../client/producer/producer.js"
 import type { TransactionalProducer } from "../client/producer/transactional-producer.js"
+import type { FetchWaits } from "../client/queue/fetch-plan.js"
 import type { Env } from "../env/env.js"
 import { defaultDiskOptions, type DiskOptions, type SimulatedDisk } from "../sim/disk.js"
 import type { Names } from "../sim/names.js"
@@ -22,7 +23,7 @@ import type { Faults } from "./faults.js"
 import { copyObjects, putObjects, type StoredObjects } from "./stored-objects.js"
 import { Observer, type RecordsOptions, type TopicSpec, type TopicState } from "./observer.js"
 import type { RealWorld } from "./real-world.js"
-import { manualClientDefaults, manualProducerDefaults } from "./short-pauses.js"
+import { manualClientDefaults, manualProducerDefaults, pauseMsMax } from "./short-pauses.js"
 import { TestStreams, type TestStreamsOptions } from "./streams.js"
 import { Until } from "./until.js"
 import type { RegistryClient } from "../client/schema/registry-client.js"
@@ -398,6 +399,10 @@ class BrokerClient extends ClientCore {
   override producer(config?: ProducerConfig & { readonly transactionalId?: undefined }): Producer
   override producer(config: ProducerConfig = {}): Producer | TransactionalProducer {
     return super.producer(this.isManual ? withDefaults(config, manualProducerDefaults) : config)
+  }
+
+  protected override get fetchWaits(): FetchWaits {
+    return this.isManual ? { ...super.fetchWaits, turnMs: pauseMsMax } : super.fetchWaits
   }
 
   override close(): Promise<void> {

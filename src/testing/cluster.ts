@@ -100,6 +100,8 @@ export const testSettings: Readonly<Record<string, string>> = {
   "group.streams.initial.rebalance.delay.ms": "0",
   "group.consumer.assignment.interval.ms": "0",
   "group.streams.assignment.interval.ms": "0",
+  "group.share.assignment.interval.ms": "0",
+  "share.coordinator.state.topic.num.partitions": "4",
   "ottla.hot.cache.bytes": String(16 << 20),
   "ottla.frame.buffer.pool.bytes": String(16 << 20),
 }

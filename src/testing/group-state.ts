@@ -1,5 +1,5 @@
 /**
- * Describes the present state of a consumer group, with the requests that any client can send.
+ * Describes the present state of a group, with the requests that any client can send.
  *
  * Returns state, members and assignments for all group protocols, and committed offsets with their lag. The first
  * request for a group creates the topic __consumer_offsets if it does not exist.
@@ -8,11 +8,14 @@ import { Reader } from "../base/reader.js"
 import { inputsOf, partitionsOfTasks, streamsGroupOf } from "../client/admin/streams-groups.js"
 import { BrokerError } from "../client/errors.js"
 import { Errors } from "../protocol/errors.js"
+import type { ResponseOf } from "../protocol/message.js"
 import { consumerGroupDescribe } from "../protocol/messages/consumer-group-describe.js"
 import { consumerProtocolAssignment } from "../protocol/messages/consumer-protocol.js"
 import { describeGroups } from "../protocol/messages/describe-groups.js"
 import { findCoordinator } from "../protocol/messages/find-coordinator.js"
 import { offsetFetch } from "../protocol/messages/offset-fetch.js"
+import { shareGroupDescribe } from "../protocol/messages/share-group-describe.js"
+import { describeShareGroupOffsets } from "../protocol/messages/share-group-offsets.js"
 import { streamsGroupDescribe } from "../protocol/messages/streams-group-describe.js"
 import type { Observer } from "./observer.js"
 
@@ -25,6 +28,7 @@ export interface GroupMemberState {
 export interface GroupOffset {
   readonly topic: string
   readonly partition: number
+  /** In a share group: the first offset that is not finished. */
   readonly committed: bigint
   /** -1: unknown, because the partition has no running leader. */
   readonly endOffset: bigint
@@ -62,6 +66,8 @@ export async function describeGroup(observer: Observer, groupId: string): Promis
   const found = await observer.askAny(findCoordinator, { keyType: 0, coordinatorKeys: [groupId], key: "" })
   const { errorCode, nodeId } = found.coordinators[0]!
   if (errorCode !== Errors.NONE) throw new BrokerError(errorCode, `the coordinator of group ${groupId}`)
+  const shared = await shareGroup(observer, groupId, nodeId)
+  if (shared !== undefined) return shared
   const commits = await committedOffsets(observer, groupId, nodeId)
   const group =
     (await newGroup(observer, groupId, nodeId)) ??
@@ -69,6 +75,40 @@ export async function describeGroup(observer: Observer, groupId: string): Promis
     (await classicGroup(observer, groupId, nodeId))
   return { groupId, ...group, ...(await lagsOf(observer, commits, group.members)) }
 }
+
+async function shareGroup(observer: Observer, groupId: string, nodeId: number): Promise<GroupState | undefined> {
+  const request = { groupIds: [groupId], includeAuthorizedOperations: false }
+  const described = (await observer.ask(nodeId, shareGroupDescribe, request)).groups[0]!
+  if (described.errorCode !== Errors.NONE) return undefined
+  const answer = await observer.ask(nodeId, describeShareGroupOffsets, { groups: [{ groupId, topics: null }] })
+  const { errorCode, topics } = answer.groups[0]!
+  if (errorCode !== Errors.NONE) throw new BrokerError(errorCode, `the offsets of group ${groupId}`)
+  const offsets: GroupOffset[] = []
+  const uncommitted: UncommittedPartition[] = []
+  for (const { topicName: topic, partitions } of topics) {
+    const [state] = await observer.topics(topic)
+    for (const { partition, startOffset, endOffset } of state!.partitions) {
+      const { lag = -1, startOffset: committed = -1 } =
+        partitions.find((each) => each.partitionIndex === partition) ?? {}
+      const unread = endOffset < 0n ? Number.POSITIVE_INFINITY : Number(endOffset - startOffset)
+      if (lag < 0) uncommitted.push({ topic, partition, startOffset, endOffset, lag: unread })
+      else offsets.push({ topic, partition, committed: BigInt(committed), endOffset, lag })
+    }
+  }
+  return { groupId, state: described.groupState, members: described.members.map(memberOf), offsets, uncommitted }
+}
+
+type DescribedMember = ResponseOf<typeof shareGroupDescribe>["groups"][number]["members"][number]
+
+const memberOf = ({
+  memberId,
+  clientId,
+  assignment,
+}: Pick<DescribedMember, "memberId" | "clientId" | "assignment">) => ({
+  memberId,
+  clientId,
+  assignment: assignment.topicPartitions.map(({ topicName, partitions }) => ({ topic: topicName, partitions })),
+})
 
 async function newGroup(
   observer: Observer,
@@ -81,14 +121,7 @@ async function newGroup(
   })
   const { errorCode, groupState, members } = answer.groups[0]!
   if (errorCode !== Errors.NONE) return undefined
-  return {
-    state: groupState,
-    members: members.map(({ memberId, clientId, assignment }) => ({
-      memberId,
-      clientId,
-      assignment: assignment.topicPartitions.map(({ topicName, partitions }) => ({ topic: topicName, partitions })),
-    })),
-  }
+  return { state: groupState, members: members.map(memberOf) }
 }
 
 async function streamsGroup(

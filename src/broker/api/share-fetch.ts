@@ -11,7 +11,7 @@ import { Errors } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { shareFetch } from "../../protocol/messages/share-fetch.js"
 import { accessOf } from "../access/access.js"
-import { handler } from "../services.js"
+import { handler, type RequestContext, type Services } from "../services.js"
 import type { Refusal } from "../share/delivery-window.js"
 import { acknowledge, invalidRequest, memberOf, PartitionAnswers } from "../share/member-requests.js"
 import { ShareFetchRound } from "../share/share-fetch-round.js"
@@ -30,7 +30,13 @@ type PartitionOf = Response["responses"][number]["partitions"][number]
 
 const noRecords = Buffer.alloc(0)
 
-export const shareFetchHandler = handler(shareFetch, async (services, request, context) => {
+export const shareFetchHandler = handler(shareFetch, (services, request, context) => ({
+  // The next request of the session starts at once and ends the wait, so that an acknowledgement is not delayed.
+  accepted: true,
+  reply: respond(services, request, context),
+}))
+
+async function respond(services: Services, request: Request, context: RequestContext): Promise<Response> {
   const member = memberOf(services, request)
   if ("errorCode" in member) return refused(member)
   const { sessions } = services.shares
@@ -81,7 +87,7 @@ export const shareFetchHandler = handler(shareFetch, async (services, request, c
     answer.acknowledgeErrorMessage = refusal.errorMessage
   }
   return answers.fields(member.groupId)
-})
+}
 
 /** The longest wait before a session is refused. */
 const refusalMsMax = 5000

@@ -9,9 +9,11 @@ import type { Env, Timer } from "../../env/env.js"
 import { Errors, errorByCode } from "../../protocol/errors.js"
 import { type Abortable, unlessAborted } from "../abort.js"
 import type { Cluster, TopicView } from "../cluster.js"
+import type { Duration } from "../duration.js"
 import { ClientError, ClosedError, ConfigError, notStored, TimeoutError } from "../errors.js"
 import { partitionOfKey } from "../../base/murmur2.js"
 import { AbortedSends } from "./aborted-sends.js"
+import { isDelayed, withNotBefore } from "./delayed-records.js"
 import {
   allStored,
   errorOfCall,
@@ -41,6 +43,10 @@ export interface ProducerRecord {
   readonly partition?: number
   /** Milliseconds since 1970. Default: now. */
   readonly timestamp?: number
+  /** Queues do not get the record before this time, in milliseconds since 1970. Consumers get it at once. */
+  readonly notBefore?: number | Date | undefined
+  /** Like `notBefore`, counted from now: "10m", or milliseconds. */
+  readonly delay?: Duration | undefined
 }
 
 export interface RecordMetadata {
@@ -214,7 +220,8 @@ export class Producer implements AsyncDisposable {
   }
 
   /** Adds the record to a batch, or to the waiting records. */
-  #take(record: ProducerRecord, wanted: QueuedDelivery, signal: AbortSignal | undefined): void {
+  #take(given: ProducerRecord, wanted: QueuedDelivery, signal: AbortSignal | undefined): void {
+    const record = isDelayed(given) ? withNotBefore(given, this.env.clock.wallMs()) : given
     const delivery = signal === undefined ? wanted : this.#aborted.watch(wanted, signal)
     if (!this.#waiting.hasOf(record.topic) && this.#put(record, delivery)) return
     this.#waiting.add(record, delivery, this.env.clock.monotonicMs())

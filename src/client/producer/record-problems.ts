@@ -3,6 +3,7 @@
  *
  * Invariant: a record without a problem can be encoded.
  */
+import { isDelayed, problemOfDelay } from "./delayed-records.js"
 import type { ProducerRecord } from "./producer.js"
 
 /** Returns a message that names the field and its allowed values. Undefined: the record is valid. */
@@ -17,7 +18,8 @@ export function problemOf(record: ProducerRecord): string | undefined {
     return `partition: ${String(partition)} is not a partition number. The first partition is 0`
   if (timestamp !== undefined && !(Number.isSafeInteger(timestamp) && timestamp >= 0))
     return `timestamp: ${String(timestamp)} is not a number of milliseconds since 1970`
-  return headers === undefined ? undefined : problemOfHeaders(headers)
+  const problem = isDelayed(record) ? problemOfDelay(record) : undefined
+  return problem ?? (headers === undefined ? undefined : problemOfHeaders(headers))
 }
 
 function problemOfHeaders(headers: unknown): string | undefined {

@@ -39,11 +39,13 @@ export interface FailedRecordsParts {
   producer(): Producer
 }
 
-const headerPrefix = "__dlq.errors."
+export const headerPrefix = "__dlq.errors."
 /** A longer message could make a dead letter too large for its topic. */
 const messageLengthMax = 1_000
 /** Further warnings within this time have the level `debug`. */
 const warningGapMs = 1_000
+
+type Place = Pick<ConsumerRecord, "topic" | "partition" | "offset">
 
 export class FailedRecords {
   readonly #attempts: number
@@ -92,20 +94,29 @@ export class FailedRecords {
     attempt: number,
     context: { readonly signal: AbortSignal },
   ): Promise<number | undefined> {
-    const { retry, deadLetterTopic } = this.options
-    if (attempt < this.#attempts && (retry?.when?.(error, record) ?? true)) {
-      const delayMs = Math.min(this.#delayMaxMs, this.#delayMs * 2 ** Math.min(31, attempt - 1))
-      this.#warn("a handler has failed and is called again", record, error, { attempt, delayMs })
-      return delayMs
-    }
+    const delayMs = this.delayAfter(record, error, attempt)
+    if (delayMs === undefined) await this.setAside(record, error, attempt, context.signal)
+    return delayMs
+  }
+
+  /** Returns the delay before the next attempt. Undefined: there is none. */
+  delayAfter(record: ConsumerRecord, error: unknown, attempt: number): number | undefined {
+    if (attempt >= this.#attempts || !(this.options.retry?.when?.(error, record) ?? true)) return undefined
+    const delayMs = Math.min(this.#delayMaxMs, this.#delayMs * 2 ** Math.min(31, attempt - 1))
+    this.warn("a handler has failed and is called again", record, error, { attempt, delayMs })
+    return delayMs
+  }
+
+  /** Resolves when the dead letter is stored. Errors: as `failed`. */
+  async setAside(record: ConsumerRecord, error: unknown, attempt: number, signal: AbortSignal): Promise<void> {
+    const { deadLetterTopic } = this.options
     if (deadLetterTopic === undefined) throw error
     const topic = typeof deadLetterTopic === "string" ? deadLetterTopic : this.#checked(deadLetterTopic(record))
-    await this.#sendDeadLetter(topic, record, error, attempt, context.signal)
-    this.#warn("a handler has failed, and its record is in the dead-letter topic", record, error, {
+    await this.#sendDeadLetter(topic, record, error, attempt, signal)
+    this.warn("a handler has failed, and its record is in the dead-letter topic", record, error, {
       attempt,
       deadLetterTopic: topic,
     })
-    return undefined
   }
 
   async #sendDeadLetter(
@@ -132,7 +143,7 @@ export class FailedRecords {
     }
   }
 
-  #warn(line: string, { topic, partition, offset }: ConsumerRecord, error: unknown, fields: object): void {
+  warn(line: string, { topic, partition, offset }: Place, error: unknown, fields: object): void {
     const { env, groupId } = this.parts
     const nowMs = env.clock.monotonicMs()
     const isDue = nowMs >= (this.#warnedMs.get(line) ?? Number.NEGATIVE_INFINITY) + warningGapMs

@@ -1,0 +1,27 @@
+/**
+ * A job queue: any number of workers make the invoices of one partition, and send a reminder a day later.
+ *
+ * A job that fails is tried again, and is then stored in the topic "billing.dead-letters".
+ */
+import { type Client, json, string, topic } from "ottla/client"
+
+export interface Job {
+  readonly kind: "invoice" | "reminder"
+  readonly order: number
+}
+
+export const jobs = topic("billing-jobs", { key: string, value: json<Job>() })
+
+/** Runs until `signal` aborts or the client is closed. A job can run twice, so `perform` must tolerate that. */
+export async function work(client: Client, perform: (job: Job) => Promise<void>, signal?: AbortSignal): Promise<void> {
+  await using producer = client.producer()
+  await using queue = client.queue({ group: "billing", topics: [jobs], from: "earliest" })
+  await queue.run(
+    async ({ value: job }) => {
+      if (job === null) return
+      await perform(job)
+      if (job.kind === "invoice") await jobs.send(producer, { value: { ...job, kind: "reminder" }, delay: "1 day" })
+    },
+    { concurrency: 32, retry: { attempts: 3, delayMs: 5_000 }, signal },
+  )
+}

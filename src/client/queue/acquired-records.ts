@@ -1,0 +1,96 @@
+/**
+ * Finds the acquired records in the batches of a ShareFetch response.
+ *
+ * The batches also contain records of other members. Invariant: each acquired offset is reported once, in ascending
+ * order: as a record, as part of a gap, or as unreadable.
+ */
+import { attributeBits, batchAttributes, batchLastOffset, isControlBatch } from "../../protocol/batch-header.js"
+import { DecompressError } from "../../protocol/compression/compression.js"
+import { batchEnd, hasValidChecksum, recordsOf } from "../../protocol/record-batch.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import { ClientError } from "../errors.js"
+
+export interface AcquiredRange {
+  readonly firstOffset: number
+  readonly lastOffset: number
+  readonly deliveryCount: number
+}
+
+export interface AcquiredSink {
+  /** With `error`, the record has neither key, value nor headers. */
+  record(record: ConsumerRecord, offset: number, deliveryCount: number, error?: ClientError): void
+  /** Offsets that compaction has removed or that end a transaction. */
+  gap(firstOffset: number, lastOffset: number): void
+}
+
+/** Brokers lock at most this number of records of a partition. Further unreadable offsets are not reported. */
+const unreadableMax = 10_000
+
+export function readAcquired(
+  { topic, index: partition }: { readonly topic: string; readonly index: number },
+  bytes: Buffer,
+  ranges: readonly AcquiredRange[],
+  sink: AcquiredSink,
+): void {
+  let rangeIndex = 0
+  /** The first offset that is not reported yet. */
+  let next = ranges[0]?.firstOffset ?? Number.POSITIVE_INFINITY
+  /** Set from a damaged batch up to the next record, because the offsets in its header may be wrong. */
+  let damage: unknown
+  let unreadable = 0
+  const passed = (offset: number) => {
+    next = offset + 1
+    if (next > ranges[rangeIndex]!.lastOffset) next = ranges[++rangeIndex]?.firstOffset ?? Number.POSITIVE_INFINITY
+  }
+  const skipTo = (endOffset: number) => {
+    while (next < endOffset) {
+      const { lastOffset, deliveryCount } = ranges[rangeIndex]!
+      const last = Math.min(lastOffset, endOffset - 1)
+      if (damage === undefined) sink.gap(next, last)
+      else
+        for (let offset = next; offset <= last && unreadable++ < unreadableMax; offset++) {
+          const empty = { topic, partition, offset: BigInt(offset), timestamp: -1, key: null, value: null, headers: [] }
+          sink.record(empty, offset, deliveryCount, unreadableError(empty, damage))
+        }
+      passed(last)
+    }
+  }
+  for (let at = 0; at < bytes.length && rangeIndex < ranges.length; ) {
+    const end = batchEnd(bytes, at)
+    if (typeof end === "string") {
+      damage = new Error("the bytes there are not a complete record batch")
+      break
+    }
+    try {
+      if (!hasValidChecksum(bytes, at, end)) throw new Error("the checksum of its record batch does not match")
+      const lastOffset = batchLastOffset(bytes, at)
+      const hasAppendTime = (batchAttributes(bytes, at) & attributeBits.logAppendTime) !== 0
+      const isControl = isControlBatch(bytes, at)
+      if (lastOffset >= next)
+        for (const { offset, timestamp, key, value, headers } of recordsOf(bytes, at)) {
+          skipTo(offset)
+          damage = undefined
+          if (offset === next && !isControl) {
+            const record = { topic, partition, offset: BigInt(offset), timestamp, key, value, headers }
+            const { deliveryCount } = ranges[rangeIndex]!
+            sink.record(hasAppendTime ? { ...record, timestampType: "LogAppendTime" } : record, offset, deliveryCount)
+            passed(offset)
+          }
+          if (next > lastOffset) break
+        }
+      skipTo(lastOffset + 1)
+    } catch (error) {
+      damage = error
+    }
+    at = end
+  }
+  skipTo(Number.POSITIVE_INFINITY)
+}
+
+function unreadableError({ topic, partition, offset }: ConsumerRecord, damage: unknown): ClientError {
+  const cause = damage instanceof Error ? damage.cause : undefined
+  const isMissing = cause instanceof DecompressError && cause.kind === "unavailable"
+  const why = damage instanceof Error ? damage.message : String(damage)
+  const message = `${topic}-${partition} cannot be read at offset ${offset}: ${why}`
+  return new ClientError(isMissing ? "UNSUPPORTED_COMPRESSION_TYPE" : "CORRUPT_MESSAGE", message, false, damage)
+}

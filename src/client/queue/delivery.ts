@@ -1,0 +1,117 @@
+/** A record that a queue has received, with the methods that tell the broker what has happened to it. */
+import type { Env } from "../../env/env.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import { type Duration, durationMs } from "../duration.js"
+import { ClientError, ConfigError } from "../errors.js"
+import { Ack, type AckListener, type Lock, LockLostError } from "./lock.js"
+import { holdMsMax, type LockKeeper } from "./lock-keeper.js"
+
+/**
+ * A record and its lock. While the lock lasts, no other member of the group receives the record. Call one of `accept`,
+ * `release` and `reject` before `lockedUntil`. Otherwise the record is delivered again.
+ *
+ * All methods resolve when the broker has confirmed. Errors: LockLostError; ClientError with the code
+ * `ALREADY_ACKNOWLEDGED` after an earlier `accept`, `release` or `reject`.
+ */
+export interface Delivery {
+  readonly record: ConsumerRecord
+  /** 1 for the first delivery. At the group's `share.delivery.count.limit`, this delivery is the last one. */
+  readonly deliveryCount: number
+  /**
+   * Why the record must not be processed. `CORRUPT_MESSAGE` and `UNSUPPORTED_COMPRESSION_TYPE`: it cannot be read, and
+   * `record` has neither key, value nor headers. `DELAY_TOO_LONG`: the broker has delivered it too early.
+   */
+  readonly error: ClientError | undefined
+  /** When the lock ends, in milliseconds since 1970. */
+  readonly lockedUntil: number
+  /** Aborts with a LockLostError when the lock is lost. */
+  readonly signal: AbortSignal
+  /** The record is processed. */
+  accept(): Promise<void>
+  /**
+   * The record is to be delivered again. With `delay`, the member keeps the lock for this time first, at most for a
+   * day, and the promise resolves afterwards. Closing the queue ends the delay.
+   */
+  release(options?: { readonly delay?: Duration }): Promise<void>
+  /** The record cannot be processed, and is not delivered again. This writes no dead letter. */
+  reject(): Promise<void>
+  /** Extends the lock by the group's `share.record.lock.duration.ms`, counted from now. */
+  renew(): Promise<void>
+}
+
+export class LockedRecord implements Delivery {
+  #aborts: AbortController | undefined
+  #isDecided = false
+
+  constructor(
+    private readonly env: Env,
+    private readonly keeper: LockKeeper,
+    readonly lock: Lock,
+    readonly record: ConsumerRecord,
+    readonly deliveryCount: number,
+    readonly error: ClientError | undefined,
+  ) {}
+
+  get lockedUntil(): number {
+    const { clock } = this.env
+    return Math.floor(clock.wallMs() + this.lock.endMs - clock.monotonicMs())
+  }
+
+  get signal(): AbortSignal {
+    if (this.#aborts !== undefined) return this.#aborts.signal
+    const aborts = new AbortController()
+    const { lost, onLost } = this.lock
+    this.#aborts = aborts
+    if (lost !== undefined) aborts.abort(lost)
+    this.lock.onLost = (error) => {
+      onLost?.(error)
+      aborts.abort(error)
+    }
+    return aborts.signal
+  }
+
+  /** Releases the record and aborts the signal. */
+  abandon(why: string): void {
+    if (!this.lock.isSettled) this.lock.acknowledge(Ack.release)
+    const { topic, partition, offset } = this.record
+    this.#aborts ??= new AbortController()
+    this.#aborts.abort(new LockLostError(topic, partition, offset, why))
+  }
+
+  accept(): Promise<void> {
+    return this.#acknowledge(Ack.accept)
+  }
+
+  async release({ delay = 0 }: { readonly delay?: Duration } = {}): Promise<void> {
+    const delayMs = durationMs(delay)
+    if (delayMs > holdMsMax)
+      throw new ConfigError(`delay: ${delay} is longer than a day. Send the record again with notBefore instead`)
+    return this.#acknowledge(Ack.release, delayMs)
+  }
+
+  reject(): Promise<void> {
+    return this.#acknowledge(Ack.reject)
+  }
+
+  renew(): Promise<void> {
+    return this.#acknowledge(Ack.renew)
+  }
+
+  #acknowledge(type: Ack, delayMs = 0): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.#isDecided) {
+        const { topic, partition, offset } = this.record
+        const what = `the record at offset ${offset} of ${topic}-${partition} is already accepted, released or rejected`
+        throw new ClientError("ALREADY_ACKNOWLEDGED", what, false)
+      }
+      if (this.lock.isSettled) {
+        const { topic, partition, offset } = this.record
+        throw new LockLostError(topic, partition, offset, "the queue is closed")
+      }
+      if (type !== Ack.renew) this.#isDecided = true
+      const listener: AckListener = (error) => (error === undefined ? resolve() : reject(error))
+      if (delayMs > 0) this.keeper.releaseAfter(this.lock, delayMs, [listener])
+      else this.lock.acknowledge(type, [listener])
+    })
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * Watches the time of a member's locks: renews those that are kept, ends those that are over, and holds records until
+ * a delay has passed.
+ *
+ * One timer serves all locks. Only a held record has a timer of its own.
+ */
+import type { Env, Timer } from "../../env/env.js"
+import { Ack, type AckListener, type Lock } from "./lock.js"
+import type { SharePartition } from "./share-partition.js"
+
+/** Longest time for which a record is held. */
+export const holdMsMax = 86_400_000
+/** A member that holds this number of records, or of bytes, fetches no more records. */
+const heldMax = 10_000
+const heldBytesMax = 64 << 20
+/** Locks are checked this often within their duration. */
+const checksPerLock = 6
+/** A kept lock is renewed when no more than this part of its duration is left. */
+const renewedBelow = 2 / 3
+
+export interface KeeperHost {
+  readonly env: Env
+  readonly lockMs: number
+  partitions(): Iterable<SharePartition>
+  stir(): void
+}
+
+export class LockKeeper {
+  /** The functions that end the holds. */
+  readonly #held = new Set<() => void>()
+  #heldBytes = 0
+  #timer: Timer | undefined
+  #isClosed = false
+
+  constructor(private readonly host: KeeperHost) {}
+
+  /** Number of further records that can be held. */
+  get room(): number {
+    return this.#heldBytes >= heldBytesMax ? 0 : heldMax - this.#held.size
+  }
+
+  /** There are new locks. */
+  watch(): void {
+    if (this.#timer === undefined && !this.#isClosed) this.#checkAfter(this.host.lockMs / checksPerLock)
+  }
+
+  #checkAfter(delayMs: number): void {
+    this.#timer = this.host.env.timers.after(Math.ceil(delayMs), () => this.#check())
+  }
+
+  #check(): void {
+    const { env, lockMs } = this.host
+    const nowMs = env.clock.monotonicMs()
+    let firstEndMs = Number.POSITIVE_INFINITY
+    for (const { locks } of this.host.partitions())
+      for (const lock of locks.values()) {
+        const leftMs = lock.endMs - nowMs
+        if (leftMs > 0) firstEndMs = Math.min(firstEndMs, lock.endMs)
+        else if (lock.awaitsResult) firstEndMs = Math.min(firstEndMs, nowMs + lockMs)
+        else lock.lose(`its ${lockMs} ms are over (share.record.lock.duration.ms of the group)`)
+        const isDue = leftMs <= lockMs * renewedBelow && lock.sent === undefined
+        if (isDue && lock.isKept && !lock.isSettled) lock.acknowledge(Ack.renew)
+      }
+    this.#timer = undefined
+    if (firstEndMs < Number.POSITIVE_INFINITY) this.#checkAfter(Math.min(lockMs / checksPerLock, firstEndMs - nowMs))
+  }
+
+  /** Keeps the lock. Calls `then` after the delay, when the lock is lost, or when the member closes. */
+  hold(lock: Lock, delayMs: number, bytes: number, then: () => void): void {
+    if (this.#isClosed || lock.lost !== undefined) {
+      then()
+      return
+    }
+    const { onLost } = lock
+    const end = () => {
+      if (!this.#held.delete(end)) return
+      timer.cancel()
+      this.#heldBytes -= bytes
+      lock.isKept = false
+      then()
+      this.host.stir()
+    }
+    const timer = this.host.env.timers.after(delayMs, end)
+    this.#held.add(end)
+    this.#heldBytes += bytes
+    lock.isKept = true
+    lock.onLost = (error) => {
+      onLost?.(error)
+      end()
+    }
+  }
+
+  releaseAfter(lock: Lock, delayMs: number, listeners?: readonly AckListener[]): void {
+    this.hold(lock, delayMs, 0, () => lock.acknowledge(Ack.release, listeners))
+  }
+
+  /** Ends all holds. */
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+    for (const end of [...this.#held]) end()
+  }
+}

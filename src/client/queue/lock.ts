@@ -1,0 +1,81 @@
+/**
+ * The lock that a broker gives a member for one record, and the acknowledgement that waits to be sent for it.
+ *
+ * Invariant: a lock gets at most one final acknowledgement, and each listener of an acknowledgement is called once.
+ */
+import { ClientError } from "../errors.js"
+import type { SharePartition } from "./share-partition.js"
+
+/** Kafka's codes. `gap`: the offsets have no records for programs. */
+export const Ack = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const
+export type Ack = (typeof Ack)[keyof typeof Ack]
+
+/** Called without an error when the broker has confirmed. */
+export type AckListener = (error: ClientError | undefined) => void
+
+/** The member no longer has the lock of a record. The record may be delivered again, also to another member. */
+export class LockLostError extends ClientError {
+  override name = "LockLostError"
+  constructor(
+    readonly topic: string,
+    readonly partition: number,
+    readonly offset: bigint,
+    why: string,
+  ) {
+    const what = `the lock of the record at offset ${offset} of ${topic}-${partition} is lost`
+    super("LOCK_LOST", `${what}: ${why}. The record may be delivered again`, false)
+  }
+}
+
+export class Lock {
+  /** The acknowledgement that is not sent yet. */
+  queued: Ack | undefined
+  listeners: AckListener[] | undefined
+  /** The acknowledgement in flight. */
+  sent: Ack | undefined
+  /** The final acknowledgement is queued, in flight or confirmed. */
+  isSettled = false
+  /** The member renews the lock in time. */
+  isKept = false
+  /** Why the lock is lost. */
+  lost: LockLostError | undefined
+  onLost: ((error: LockLostError) => void) | undefined
+
+  constructor(
+    readonly partition: SharePartition,
+    readonly offset: number,
+    /** Greater than `offset` only for a gap. */
+    readonly lastOffset: number,
+    /** Monotonic time. The broker's lock ends a little later. */
+    public endMs: number,
+  ) {}
+
+  /** A final acknowledgement replaces a renewal that is not sent yet. */
+  acknowledge(type: Ack, listeners?: readonly AckListener[]): void {
+    if (this.lost !== undefined) {
+      for (const listener of listeners ?? []) listener(this.lost)
+      return
+    }
+    if (listeners !== undefined) this.listeners = [...(this.listeners ?? []), ...listeners]
+    if (type !== Ack.renew) this.isSettled = true
+    if (this.queued === undefined) this.partition.enqueue(this)
+    if (this.queued === undefined || type !== Ack.renew) this.queued = type
+  }
+
+  /** Only the response can tell whether the record was finished in time. */
+  get awaitsResult(): boolean {
+    return this.sent !== undefined && this.sent !== Ack.renew
+  }
+
+  lose(why: string): void {
+    if (this.lost !== undefined) return
+    const { topic, index } = this.partition
+    const error = new LockLostError(topic, index, BigInt(this.offset), why)
+    const { listeners = [] } = this
+    this.lost = error
+    this.queued = this.listeners = undefined
+    this.partition.forget(this)
+    for (const listener of listeners) listener(error)
+    this.onLost?.(error)
+  }
+}

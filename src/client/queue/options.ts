@@ -1,0 +1,122 @@
+/** The options of queues. Checks those of `client.queue` and adds the defaults. */
+import { inspect } from "node:util"
+import type { RetryOptions } from "../consumer/group/failed-records.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import type { Duration } from "../duration.js"
+import { ConfigError } from "../errors.js"
+import { refuseUnknownOptions } from "../option-names.js"
+import { limitOption } from "../options.js"
+import type { GroupSettings } from "./group-settings.js"
+
+/** A typed topic. */
+export interface DecodingTopic<R = unknown> {
+  readonly name: string
+  decode(record: ConsumerRecord): Promise<R>
+}
+
+export type QueueTopic = string | DecodingTopic
+
+/** The records that a handler gets from such a topic. */
+export type RecordOf<T> = T extends DecodingTopic<infer R> ? R : ConsumerRecord
+
+export interface QueueConfig<T extends QueueTopic = QueueTopic> {
+  /** The name of the share group. No consumer group may have the same name. */
+  readonly group: string
+  /** Names, or typed topics. The handler of `run` gets the records of a typed topic decoded. */
+  readonly topics: readonly T[]
+  /**
+   * Where the group starts in a partition that it has never read. This sets `share.auto.offset.reset` of the group.
+   * Default: the group's setting, which is "latest" unless it was changed.
+   */
+  readonly from?: "earliest" | "latest" | undefined
+  /** Sets `share.isolation.level` of the group. Default: the group's setting, which is "read_uncommitted" at first. */
+  readonly isolationLevel?: "read_uncommitted" | "read_committed" | undefined
+  /** Size of a response. A single batch may be larger. Default: 50 MiB. */
+  readonly maxBytes?: number
+  /** How long the queue waits for a missing topic, and for the brokers when it starts. Default: 60,000. */
+  readonly maxBlockMs?: number
+}
+
+export interface ReceiveOptions {
+  /** Largest number of records. Ask for no more than the program processes at the same time. Default: 1. */
+  readonly max?: number | undefined
+  /** How long to wait for the first record. With 0, each broker is asked once. Default: no limit. */
+  readonly wait?: Duration | undefined
+  /** Ends the wait. The result is then empty. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface QueueContext {
+  /** Aborts when the lock of the record is lost, or when `stopTimeoutMs` is over. */
+  readonly signal: AbortSignal
+  /** How often the group has got this record: 1 the first time. Deliveries to workers that crashed count too. */
+  readonly attempt: number
+}
+
+export type QueueHandler<R = ConsumerRecord> = (record: R, context: QueueContext) => unknown
+
+export interface QueueRunOptions {
+  /** Number of handlers at the same time. Default: 8. */
+  readonly concurrency?: number | undefined
+  /**
+   * `attempts` must be below the group's `share.delivery.count.limit`, so that a record whose last worker crashes still
+   * reaches the dead-letter topic. Its default is 4, or the highest possible number if that is lower.
+   */
+  readonly retry?: RetryOptions | undefined
+  /** The topic for records whose last attempt has failed. Default: the group's name and ".dead-letters". */
+  readonly deadLetterTopic?: string | ((record: ConsumerRecord) => string) | undefined
+  /** Ends the run without an error, when the running handlers have finished. */
+  readonly signal?: AbortSignal | undefined
+  /** How long running handlers may continue when the run ends. Their records are then released. Default: 30,000. */
+  readonly stopTimeoutMs?: number | undefined
+}
+
+export interface CheckedQueueConfig {
+  readonly group: string
+  readonly topics: readonly string[]
+  readonly typedTopics: ReadonlyMap<string, DecodingTopic>
+  readonly settings: GroupSettings
+  readonly maxBytes: number
+  readonly maxBlockMs: number
+}
+
+/** Errors: ConfigError. */
+export function groupOption(group: string): string {
+  if (typeof group !== "string" || group.trim() === "") throw new ConfigError("group: the name of the group is missing")
+  return group
+}
+
+/** Errors: ConfigError. */
+export function queueOptions(config: QueueConfig, bytesMax: number): CheckedQueueConfig {
+  refuseUnknownOptions("queue", config)
+  const { topics, from, isolationLevel } = config
+  const group = groupOption(config.group)
+  if (!Array.isArray(topics) || topics.length === 0) throw new ConfigError("topics: name at least one topic, in a list")
+  const typedTopics = new Map<string, DecodingTopic>()
+  const names = topics.map((topic: QueueTopic) => {
+    if (typeof topic === "string" && topic !== "") return topic
+    if (typeof topic === "string" || typeof topic?.decode !== "function")
+      throw new ConfigError(`topics: ${inspect(topic)} is neither the name of a topic nor a typed topic`)
+    typedTopics.set(topic.name, topic)
+    return topic.name
+  })
+  if (from !== undefined && from !== "earliest" && from !== "latest")
+    throw new ConfigError(
+      `from: ${inspect(from)} is neither "earliest" nor "latest". To start at a time, set the offsets of the group`,
+    )
+  if (isolationLevel !== undefined && isolationLevel !== "read_uncommitted" && isolationLevel !== "read_committed")
+    throw new ConfigError(
+      `isolationLevel: "${String(isolationLevel)}" is neither "read_uncommitted" nor "read_committed"`,
+    )
+  return {
+    group,
+    topics: [...new Set(names)],
+    typedTopics,
+    settings: {
+      ...(from !== undefined && { "share.auto.offset.reset": from }),
+      ...(isolationLevel !== undefined && { "share.isolation.level": isolationLevel }),
+    },
+    maxBytes: limitOption("maxBytes", config.maxBytes, 50 << 20, 1, bytesMax),
+    maxBlockMs: limitOption("maxBlockMs", config.maxBlockMs, 60_000, 1),
+  }
+}

@@ -1,0 +1,226 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { type SimulatedWorld, type SimulateOptions, simulate } from "../../testing/index.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import { QueueWorld, receiveAll, scenarioSettings, scenarios, seen, sleep, until } from "./fixtures/scenarios.js"
+
+type Story = (world: QueueWorld, simulated: SimulatedWorld) => Promise<void>
+
+const story = (name: string, run: Story, options: SimulateOptions = {}) =>
+  test(name, async () => {
+    await simulate(
+      { seed: 1, ...options, settings: { ...scenarioSettings, ...options.settings } },
+      async (simulated) => {
+        await using client = simulated.client()
+        await run(new QueueWorld(client, "q"), simulated)
+      },
+    )
+  })
+
+const fails = () => Promise.reject(new Error("no good"))
+
+for (const [name, scenario] of Object.entries(scenarios)) story(name, scenario)
+
+story("Ottla's broker ends a waiting fetch for an acknowledgement, and for a member that closes", async (world) => {
+  await world.create()
+  await world.send("a")
+  const queue = world.queue()
+  const [a] = await queue.receive()
+  const waiting = assert.rejects(queue.receive(), { code: "CLOSED" })
+  for (const step of [() => a!.accept(), () => queue.close()]) {
+    await sleep(2_020)
+    const startMs = Date.now()
+    await step()
+    assert.ok(Date.now() - startMs < 20, `${Date.now() - startMs} ms`)
+  }
+  await waiting
+})
+
+story("a call without a wait asks each broker once, and a signal ends a wait", async (world) => {
+  await world.create()
+  await world.send("a")
+  const queue = world.queue()
+  await queue.ready()
+  assert.deepEqual(seen(await queue.receive({ wait: 0 })), ["a1"])
+  assert.deepEqual(await queue.receive({ wait: 0 }), [])
+  const stop = new AbortController()
+  setTimeout(() => stop.abort(), 100)
+  assert.deepEqual(await queue.receive({ signal: stop.signal }), [])
+  await sleep(10)
+  await world.send("b")
+  await sleep(10_000)
+  assert.deepEqual(seen(await queue.receive()), ["b1"])
+})
+
+story(
+  "a member that wants one record finds it at any of three brokers, and acquires no other",
+  async (world) => {
+    await world.create({}, 3)
+    const queue = world.queue()
+    await queue.ready()
+    for (const partition of [2, 0, 1]) {
+      const waiting = queue.receive({ wait: 1_300 })
+      await sleep(1_000)
+      await world.send({ partition, value: "v" })
+      await (await waiting)[0]!.accept()
+    }
+    await world.send(...[0, 1, 2].map((partition) => ({ partition, value: "w" })))
+    await queue.receive()
+    await queue.close()
+    assert.deepEqual(seen(await receiveAll(world.queue(), 3)).sort(), ["w1", "w1", "w2"])
+  },
+  { brokers: 3 },
+)
+
+story(
+  "when its leader stops, a handler's signal aborts and the record comes from the next leader",
+  async (world, { broker }) => {
+    await world.create({ "share.record.lock.duration.ms": "6000" })
+    await world.send("a")
+    const calls: string[] = []
+    void world.queue().run(async (_, { attempt, signal }) => {
+      calls.push(`attempt ${attempt}`)
+      if (attempt > 1) return
+      await new Promise((resolve) => signal.addEventListener("abort", resolve))
+      calls.push(signal.reason.code)
+      signal.throwIfAborted()
+    })
+    await until(() => calls.length === 1)
+    await broker.stop((await broker.topics()).find(({ name }) => name === "q")!.partitions[0]!.leader)
+    await until(() => calls.length === 3)
+    assert.deepEqual(calls, ["attempt 1", "LOCK_LOST", "attempt 2"])
+  },
+  { brokers: 3 },
+)
+
+story("locks end with their connection, and survive a new session and a new membership", async (world, { broker }) => {
+  await world.create()
+  await world.send("a", "b")
+  const queue = world.queue()
+  const [a, b] = await receiveAll(queue, 2)
+  const fenced = broker.faults.on({ api: "ShareGroupHeartbeat", nth: 1 }, { error: "FENCED_MEMBER_EPOCH" })
+  await until(() => fenced.count === 1)
+  broker.faults.on({ api: "ShareAcknowledge", nth: 1 }, { error: "INVALID_SHARE_SESSION_EPOCH" })
+  await a!.accept()
+  broker.faults.on({ api: "ShareAcknowledge", nth: 1 }, { close: "request" })
+  await assert.rejects(b!.accept(), /offset 1 of q-0 is lost: the connection to broker 1 has failed/)
+  assert.deepEqual(seen(await queue.receive({ max: 2 })), ["b2"])
+})
+
+story("a deleted topic is an error after maxBlockMs, and a new one of its name is read", async (world, simulated) => {
+  await using client = simulated.client({ allowAutoTopicCreation: false })
+  await world.create()
+  await world.send("a")
+  const queue = new QueueWorld(client, "q").queue({ maxBlockMs: 3_000 })
+  const [a] = await queue.receive()
+  await world.client.admin().deleteTopics(["q"])
+  await assert.rejects(a!.accept(), { code: "LOCK_LOST" })
+  await assert.rejects(queue.receive(), /topic q: not found within maxBlockMs/)
+  await client.admin().createTopics([{ name: "q" }])
+  await simulated.broker.produce("q", "b")
+  assert.deepEqual(seen(await queue.receive()), ["b1"])
+})
+
+story("brokers without share groups are named as the reason", async (world, { broker }) => {
+  await world.create()
+  const reason = /do not serve share groups.*share\.version=1/
+  broker.faults.on({ api: "ShareGroupHeartbeat" }, { error: "UNSUPPORTED_VERSION" })
+  await assert.rejects(world.queue().receive(), reason)
+  broker.faults.clear()
+  const update = { name: "share.version", level: 0, type: "safe-downgrade" } as const
+  assert.ifError((await world.client.admin().updateFeatures([update]))[0]!.error)
+  await assert.rejects(world.queue().run(fails), reason)
+})
+
+story("a record keeps its lock while its dead letter cannot be stored", async (world, { broker }) => {
+  await world.create()
+  await world.send("a")
+  const refusal = broker.faults.on({ api: "Produce" }, { error: "NOT_ENOUGH_REPLICAS" })
+  void world.queue().run(fails, { retry: { attempts: 1 } })
+  await sleep(130_000)
+  refusal.off()
+  await broker.until.groupLag("q")
+  assert.deepEqual(
+    (await world.deadLetters.peek()).map(({ deliveryCount }) => deliveryCount),
+    [1],
+  )
+})
+
+story("a dead-letter topic that is missing or refuses a record ends the run", async (world, simulated) => {
+  await using client = simulated.client({ allowAutoTopicCreation: false })
+  await world.create()
+  await world.send("a")
+  const queue = new QueueWorld(client, "q").queue()
+  await assert.rejects(queue.run(fails), /dead-letter topic q\.dead-letters cannot be used.*Create it/)
+  await client.admin().createTopics([{ name: "small", configs: { "max.message.bytes": "100" } }])
+  await assert.rejects(queue.run(fails, { retry: { attempts: 1 }, deadLetterTopic: "small" }), /has not acknowledged/)
+  assert.deepEqual(seen(await queue.receive()), ["a2"])
+})
+
+story("attempts stay below a limit of deliveries that is lowered during a run", async (world, { broker }) => {
+  await world.create()
+  void world.queue().run(fails)
+  await sleep(1_000)
+  await world.configure({ "share.delivery.count.limit": "2" })
+  await sleep(61_000)
+  await world.send("a")
+  await broker.until.groupLag("q")
+  assert.deepEqual(
+    (await world.deadLetters.peek()).map(({ deliveryCount }) => deliveryCount),
+    [1],
+  )
+})
+
+story("a handler that does not end in time is aborted, and its record is released", async (world) => {
+  await world.create()
+  await world.send("a")
+  const queue = world.queue()
+  const stop = new AbortController()
+  let signal: AbortSignal | undefined
+  const handler = (_: ConsumerRecord, context: { signal: AbortSignal }) => {
+    signal = context.signal
+    stop.abort()
+    return new Promise(() => {})
+  }
+  await queue.run(handler, { signal: stop.signal, stopTimeoutMs: 500 })
+  assert.match(signal!.reason.message, /stopTimeoutMs/)
+  assert.deepEqual(seen(await queue.receive({ wait: 100 })), ["a2"])
+})
+
+story("redrive takes only letters of its group, and continues after a limit or an error", async (world, { broker }) => {
+  await world.create()
+  await world.send("a", "b", "c")
+  const options = { concurrency: 1, retry: { attempts: 1 }, deadLetterTopic: "dead" }
+  for (const group of ["other", "q"]) {
+    await using queue = world.queue({ group })
+    void queue.run(fails, options)
+    await broker.until.groupLag(group)
+  }
+  const letters = world.client.deadLetters({ group: "q", deadLetterTopic: "dead" })
+  assert.deepEqual(await letters.redrive({ max: 1 }), { sent: 1, unreadable: 0 })
+  broker.faults.on({ api: "Produce", nth: 1 }, { error: "TOPIC_AUTHORIZATION_FAILED" })
+  await assert.rejects(letters.redrive(), { code: "TOPIC_AUTHORIZATION_FAILED" })
+  assert.deepEqual(
+    (await letters.peek()).map(({ record }) => String(record.value)),
+    ["b", "c"],
+  )
+  assert.deepEqual(await letters.redrive(), { sent: 2, unreadable: 0 })
+  assert.deepEqual(await letters.redrive(), { sent: 0, unreadable: 0 })
+  assert.equal((await broker.records("q")).map(({ value }) => value).join(""), "abcabc")
+})
+
+story("invalid options are refused with their names", async (world) => {
+  const refused = (config: object, message: RegExp) => assert.throws(() => world.queue(config), message)
+  refused({ groupId: "g" }, /groupId: a queue has no such option/)
+  refused({ group: "" }, /group: /)
+  refused({ topics: "q" }, /topics: /)
+  refused({ topics: [7] }, /topics: 7 /)
+  refused({ from: { timestamp: 0 } }, /from: /)
+  const queue = world.queue()
+  await assert.rejects(queue.receive({ max: 0 }), /max: 0 /)
+  await assert.rejects(queue.receive({ wait: "soon" }), /not a duration/)
+  await assert.rejects(queue.run(fails, { concurrency: 0 }), /concurrency: 0 /)
+  await assert.rejects(queue.run(fails, { deadLetterTopic: "q" }), /deadLetterTopic: /)
+  await assert.rejects(world.send({ value: "v", delay: "soon" }), /delay: soon /)
+  await assert.rejects(world.send({ value: "v", notBefore: new Date(Number.NaN) }), /notBefore: /)
+})

@@ -1,0 +1,163 @@
+/**
+ * A queue: a member of a share group (KIP-932). A program either pulls records with `receive` and acknowledges each,
+ * or gives a handler to `run`.
+ *
+ * The queue joins its group at the first of these calls, because the group assigns partitions to each member, also to
+ * one that does not read.
+ */
+import type { Env } from "../../env/env.js"
+import { type Abortable, unlessAborted } from "../abort.js"
+import { Admin } from "../admin/admin.js"
+import type { Cluster } from "../cluster.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import { durationMs } from "../duration.js"
+import { ClosedError, ConfigError } from "../errors.js"
+import { refuseUnknownOptions } from "../option-names.js"
+import { numberOption } from "../options.js"
+import type { Producer } from "../producer/producer.js"
+import type { Delivery } from "./delivery.js"
+import { ensureGroupSettings } from "./group-settings.js"
+import type { CheckedQueueConfig, QueueHandler, QueueRunOptions, ReceiveOptions } from "./options.js"
+import { QueueRun, recordsMax } from "./queue-run.js"
+import { receiveFrom } from "./receive.js"
+import { type MemberOptions, ShareMember, type Taker } from "./share-member.js"
+import { noShareGroups } from "./share-membership.js"
+
+export interface QueueOwner {
+  /** Creates a producer for dead letters, which the queue closes. */
+  producer(): Producer
+  /** Called once, when the queue is closed. */
+  closed(): void
+}
+
+export class Queue<R = ConsumerRecord> implements AsyncDisposable {
+  readonly #member: ShareMember
+  readonly #admin: Admin
+  readonly #ended = new AbortController()
+  #joining: Promise<void> | undefined
+  #hasJoined = false
+  #run: { readonly run: QueueRun; readonly ended: Promise<void> } | undefined
+  #closing: Promise<void> | undefined
+
+  constructor(
+    private readonly env: Env,
+    private readonly cluster: Cluster,
+    private readonly options: CheckedQueueConfig & MemberOptions,
+    private readonly owner: QueueOwner,
+  ) {
+    this.#member = new ShareMember(env, cluster, options)
+    this.#admin = new Admin(env, cluster, { timeoutMs: options.maxBlockMs })
+  }
+
+  get memberId(): string {
+    return this.#member.memberId
+  }
+
+  /**
+   * Joins the group, and resolves when the member has partitions. Call it before a `receive` with a short `wait`, which
+   * would otherwise end before the first assignment. Errors: as `receive`; the signal's reason.
+   */
+  ready(options: Abortable = {}): Promise<void> {
+    const member = this.#member
+    return unlessAborted(options, async () => {
+      await this.#join()
+      await new Promise<void>((resolve, fail) => {
+        const missed = () => {
+          if (member.routes.fetching.length === 0 && options.signal?.aborted !== true) return
+          member.takers.delete(taker)
+          resolve()
+        }
+        const taker: Taker = { wanted: 0, untilMs: Number.POSITIVE_INFINITY, take: () => {}, missed, fail }
+        member.add(taker)
+      })
+    })
+  }
+
+  /**
+   * Returns up to `max` records as soon as there are any, each with its lock. The result is empty if `wait` is over or
+   * `signal` aborts. Several calls may wait at the same time; they get records in the order of the calls.
+   *
+   * Errors: BrokerError or GroupError if a permission is missing or the brokers have no share groups; TimeoutError for
+   * a missing topic; AuthenticationError; ConfigError; ClosedError.
+   */
+  async receive(options: ReceiveOptions = {}): Promise<Delivery[]> {
+    refuseUnknownOptions("call of receive", options)
+    const { wait = Number.POSITIVE_INFINITY, signal } = options
+    const max = numberOption("max", options.max, 1, 1, recordsMax)
+    const waitMs = wait === Number.POSITIVE_INFINITY ? wait : durationMs(wait)
+    if (this.#closing !== undefined) throw new ClosedError("the queue")
+    // The call fails as a taker, so that `wait` also limits the time for joining.
+    if (!this.#hasJoined) this.#join().catch(this.#member.failed)
+    return receiveFrom(this.#member, max, waitMs, signal)
+  }
+
+  /**
+   * Calls `handler` for every record that this member gets, for several records at the same time and in no fixed order.
+   * If the handler resolves, the record is accepted. If it throws, the record is delivered again after a delay, and
+   * after the last attempt it is stored in the dead-letter topic. Locks are renewed while handlers run.
+   *
+   * Ends when `signal` aborts or the queue is closed. Errors: those of `receive`; ClientError if the dead-letter topic
+   * refuses a record.
+   */
+  async run(handler: QueueHandler<R>, options: QueueRunOptions = {}): Promise<void> {
+    if (this.#closing !== undefined) throw new ClosedError("the queue")
+    if (this.#run !== undefined) throw new ConfigError("run: this queue already has a running handler")
+    const parts = { env: this.env, member: this.#member, admin: this.#admin, producer: this.owner.producer }
+    const run = new QueueRun({ ...parts, config: this.options }, handler as QueueHandler<unknown>, options)
+    const ended = run.run(
+      () => this.#prepare(),
+      () => this.#join(),
+    )
+    this.#run = { run, ended }
+    try {
+      await ended
+    } finally {
+      this.#run = undefined
+    }
+  }
+
+  async #join(): Promise<void> {
+    await this.#prepare()
+    this.#hasJoined = true
+    this.#member.join()
+  }
+
+  /** After an error, the next call tries again. */
+  #prepare(): Promise<void> {
+    this.#joining ??= unlessAborted(this.#ended, () => this.#prepareGroup()).catch((error: unknown) => {
+      this.#joining = undefined
+      throw error
+    })
+    return this.#joining
+  }
+
+  async #prepareGroup(): Promise<void> {
+    const { group, settings } = this.options
+    const { signal } = this.#ended
+    const features = await this.#admin.describeFeatures({ signal })
+    const level = features.find(({ name }) => name === "share.version")?.level ?? 0
+    if (level < 1) throw noShareGroups(group, null)
+    if (Object.keys(settings).length > 0) await ensureGroupSettings(this.cluster, this.#admin, group, settings, signal)
+  }
+
+  /**
+   * Ends a run after its handlers have finished, sends the waiting acknowledgements, releases all other records and
+   * leaves the group. All steps have time limits.
+   */
+  close(): Promise<void> {
+    this.#closing ??= this.#close().finally(this.owner.closed)
+    return this.#closing
+  }
+
+  async #close(): Promise<void> {
+    this.#run?.run.stop()
+    this.#ended.abort(new ClosedError("the queue"))
+    await this.#run?.ended.catch(() => {})
+    await this.#member.close()
+    await this.#admin.close()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+}

@@ -1,0 +1,73 @@
+/** Gives each assigned partition of a member to the session with its leader, and reports missing topics. */
+import { MissingTopics } from "../consumer/missing-topics.js"
+import type { TopicPartition } from "../consumer/record-reader.js"
+import type { SharePartition } from "./share-partition.js"
+import { type SessionHost, ShareSession } from "./share-session.js"
+
+export class Routes {
+  readonly all: ShareSession[] = []
+  /** The sessions that have partitions. */
+  fetching: readonly ShareSession[] = []
+  isOutdated = true
+  readonly #missing: MissingTopics
+  #views = -1
+  #awaitsMetadata = false
+  #isClosed = false
+
+  constructor(
+    private readonly host: SessionHost,
+    private readonly options: { readonly topics: readonly string[]; readonly maxBlockMs: number },
+    private readonly assigned: ReadonlyMap<string, TopicPartition>,
+  ) {
+    this.#missing = new MissingTopics(host.env, host.cluster, options.maxBlockMs)
+  }
+
+  update(): void {
+    const { cluster } = this.host
+    if (!this.isOutdated && this.#views === cluster.views) return
+    this.isOutdated = false
+    this.#views = cluster.views
+    const routed = new Set<SharePartition>()
+    for (const { topic, partition } of this.assigned.values()) {
+      const view = cluster.topic(topic)
+      const leaderId = view?.partitions[partition]?.leaderId ?? -1
+      if (view === undefined || cluster.addressOf(leaderId) === undefined) continue
+      routed.add(this.#sessionWith(leaderId).partitionOf(topic, view.topicId, partition))
+    }
+    for (const session of this.all) session.assign(routed)
+    this.fetching = this.all.filter(({ assignedCount }) => assignedCount > 0)
+    if (routed.size === this.assigned.size && this.#missingTopics().length === 0) {
+      this.#missing.verdict([])
+      return
+    }
+    if (this.#awaitsMetadata) return
+    this.#awaitsMetadata = true
+    cluster.onRefreshed(() => this.#refreshed())
+    cluster.refresh()
+  }
+
+  #missingTopics(): string[] {
+    return this.options.topics.filter((topic) => (this.host.cluster.topic(topic)?.partitions.length ?? 0) === 0)
+  }
+
+  #refreshed(): void {
+    this.#awaitsMetadata = false
+    if (this.#isClosed) return
+    const failure = this.#missing.verdict(this.#missingTopics())
+    if (failure !== undefined) this.host.failed(failure)
+    this.host.moved()
+  }
+
+  #sessionWith(nodeId: number): ShareSession {
+    let session = this.all.find((each) => each.nodeId === nodeId)
+    if (session === undefined) {
+      session = new ShareSession(this.host, nodeId)
+      this.all.push(session)
+    }
+    return session
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+}

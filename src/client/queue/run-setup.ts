@@ -1,0 +1,92 @@
+/**
+ * Makes sure that a run can set a record aside before the broker gives it up: the dead-letter topic exists, and the
+ * attempts are below the group's limit of deliveries.
+ */
+import type { Env, Timer } from "../../env/env.js"
+import { Errors } from "../../protocol/errors.js"
+import type { Admin } from "../admin/admin.js"
+import { BrokerError, ClientError, ConfigError } from "../errors.js"
+import { readGroupSettings } from "./group-settings.js"
+
+const limitSetting = "share.delivery.count.limit"
+/** Kafka's default. */
+const limitDefault = 5
+export const attemptsDefault = limitDefault - 1
+/** The limit can be changed while a run lasts. */
+const limitCheckMs = 60_000
+
+export class Attempts {
+  /** The number of attempts that a record gets. */
+  count: number
+  #timer: Timer | undefined
+
+  constructor(
+    private readonly env: Env,
+    private readonly admin: Admin,
+    private readonly group: string,
+    /** Undefined: the default. */
+    private readonly wanted: number | undefined,
+  ) {
+    this.count = wanted ?? attemptsDefault
+  }
+
+  /** Watches the limit until the signal aborts. Errors: ConfigError; those of the admin client. */
+  async start(signal: AbortSignal): Promise<void> {
+    const { env, group, wanted } = this
+    const limit = await this.#limit(signal).catch((error: unknown) => {
+      if (!(error instanceof BrokerError) || error.retriable) throw error
+      const line = `${limitSetting} cannot be read. If it is not above retry.attempts, records can be lost`
+      env.log.log("warn", line, { groupId: group, attempts: this.count, error: error.message })
+      return undefined
+    })
+    if (limit === undefined || signal.aborted) return
+    if (wanted !== undefined && wanted >= limit)
+      throw new ConfigError(
+        `retry.attempts: ${wanted} is not below ${limitSetting} = ${limit} of the group ${group}, so brokers could give up a record that is not in the dead-letter topic. Use at most ${limit - 1}, or raise the setting`,
+      )
+    this.count = Math.min(this.count, limit - 1)
+    signal.addEventListener("abort", () => this.#timer?.cancel(), { once: true })
+    this.#watch(signal)
+  }
+
+  async #limit(signal: AbortSignal): Promise<number> {
+    return (
+      Number((await readGroupSettings(this.admin, this.group, [limitSetting], signal))[limitSetting]) || limitDefault
+    )
+  }
+
+  #watch(signal: AbortSignal): void {
+    if (signal.aborted) return
+    this.#timer = this.env.timers.after(limitCheckMs, async () => {
+      const limit = await this.#limit(signal).catch(() => undefined)
+      const count = limit === undefined ? this.count : Math.min(this.wanted ?? attemptsDefault, limit - 1)
+      if (count < this.count)
+        this.env.log.log("warn", `records get fewer attempts, because ${limitSetting} was lowered`, {
+          groupId: this.group,
+          attempts: count,
+        })
+      this.count = count
+      this.#watch(signal)
+    })
+  }
+}
+
+/** Errors: ClientError if the topic is missing and is not created; those of the admin client. */
+export async function ensureDeadLetterTopic(
+  admin: Admin,
+  name: string,
+  mayCreate: boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  let { error } = (await admin.describeTopics([name], { signal }))[0]!
+  const isMissing = error instanceof BrokerError && error.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION
+  if (isMissing && mayCreate) error = (await admin.createTopics([{ name }], { signal }))[0]!.error
+  if (error === undefined || error.code === "TOPIC_ALREADY_EXISTS") return
+  const what = `the dead-letter topic ${name} cannot be used: ${error.message.replace(/\.$/, "")}`
+  throw new ClientError(
+    error.code,
+    `${what}. Create it, or name another one in deadLetterTopic`,
+    error.retriable,
+    error,
+  )
+}

@@ -1,0 +1,276 @@
+/**
+ * A member of a share group: acquires records for the parts of the program that want some, and sends their
+ * acknowledgements.
+ *
+ * All decisions are made in `#step`, at most once in a turn of the event loop, so that acknowledgements share requests.
+ * Invariant: the member asks brokers for no more records than its takers want.
+ */
+import type { Env, Timer } from "../../env/env.js"
+import { notBeforeHeader, parseNotBefore } from "../../protocol/not-before.js"
+import type { Cluster } from "../cluster.js"
+import { goodbyeMs } from "../consumer/group/commits.js"
+import { type Deferred, deferred, within } from "../consumer/group/waiting.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import { ClientError, ClosedError } from "../errors.js"
+import { type AcquiredRange, readAcquired } from "./acquired-records.js"
+import { LockedRecord } from "./delivery.js"
+import { type FetchWaits, planFetches } from "./fetch-plan.js"
+import { Ack, type Lock } from "./lock.js"
+import { holdMsMax, type KeeperHost, LockKeeper } from "./lock-keeper.js"
+import { Routes } from "./routes.js"
+import { ShareMembership } from "./share-membership.js"
+import type { SharePartition } from "./share-partition.js"
+import type { SessionHost } from "./share-session.js"
+
+export interface MemberOptions {
+  readonly group: string
+  readonly topics: readonly string[]
+  readonly maxBytes: number
+  readonly maxBlockMs: number
+  readonly waits: FetchWaits
+}
+
+/** A part of the program that wants records. */
+export interface Taker {
+  /** Call `stir` when it has grown. */
+  readonly wanted: number
+  /** Monotonic time after which fetches do not wait for records. */
+  readonly untilMs: number
+  /** Called with at most `wanted` records. */
+  take(deliveries: LockedRecord[]): void
+  /** Called after each step in which the taker has got no records. */
+  missed?(): void
+  /** The taker is removed. */
+  fail(error: unknown): void
+}
+
+/** Kafka's default, until a broker reports the duration. */
+const lockMsDefault = 30_000
+/** How long records stay with a member that has no takers. Releasing them costs each of them a delivery. */
+const unclaimedMsMax = 5_000
+
+const isNotBefore = ({ key }: { readonly key: string }): boolean => key === notBeforeHeader
+
+export class ShareMember implements SessionHost, KeeperHost {
+  readonly memberId: string
+  readonly group: string
+  readonly maxBytes: number
+  readonly keeper = new LockKeeper(this)
+  readonly routes: Routes
+  /** In the order in which they get records. */
+  readonly takers = new Set<Taker>()
+  lockMs = lockMsDefault
+  /** Why the member has ended. */
+  refusal: unknown
+  readonly #membership: ShareMembership
+  /** Records that have no taker yet. Their locks are kept. */
+  #ready: LockedRecord[] = []
+  #unclaimedSinceMs: number | undefined
+  #isStirred = false
+  #timer: Timer | undefined
+  /** Conditions that are checked after each step. */
+  readonly #awaited = new Map<() => boolean, Deferred>()
+  #isClosing = false
+  #isClosed = false
+
+  constructor(
+    readonly env: Env,
+    readonly cluster: Cluster,
+    private readonly options: MemberOptions,
+  ) {
+    this.memberId = env.random.uuid()
+    this.group = options.group
+    this.maxBytes = options.maxBytes
+    this.#membership = new ShareMembership(env, cluster, options, this.memberId, {
+      assigned: this.moved,
+      failed: (error, isFinal) => (isFinal ? this.refuse(error) : this.failed(error)),
+    })
+    this.routes = new Routes(this, options, this.#membership.assigned)
+  }
+
+  join(): void {
+    if (this.#isClosing) return
+    this.#membership.join()
+    this.stir()
+  }
+
+  add(taker: Taker): void {
+    if (this.refusal !== undefined) taker.fail(this.refusal)
+    else this.takers.add(taker)
+    this.stir()
+  }
+
+  partitions(): SharePartition[] {
+    return this.routes.all.flatMap(({ partitions }) => [...partitions.values()])
+  }
+
+  readonly stir = (): void => {
+    if (this.#isStirred || this.#isClosed) return
+    this.#isStirred = true
+    this.env.timers.soon(() => {
+      this.#isStirred = false
+      if (!this.#isClosed) this.#step()
+    })
+  }
+
+  readonly moved = (): void => {
+    this.routes.isOutdated = true
+    this.stir()
+  }
+
+  readonly failed = (error: unknown): void => {
+    const takers = [...this.takers]
+    this.takers.clear()
+    for (const taker of takers) taker.fail(error)
+  }
+
+  /** All present and later takers fail with this error. */
+  refuse(error: unknown): void {
+    this.refusal ??= error
+    this.failed(error)
+  }
+
+  #step(): void {
+    const { routes } = this
+    const nowMs = this.env.clock.monotonicMs()
+    if (!this.#isClosing) routes.update()
+    this.#handOut()
+    let wanted = 0
+    let untilMs = Number.POSITIVE_INFINITY
+    for (const taker of this.takers) {
+      wanted += taker.wanted
+      untilMs = Math.min(untilMs, taker.untilMs)
+    }
+    wanted = Math.min(wanted, this.keeper.room)
+    const isSatisfied = wanted === 0
+    // Sessions that have lost their partitions can still have a fetch in flight.
+    for (const { assignedCount, asked = 0 } of routes.all) if (assignedCount === 0) wanted -= asked
+    planFetches(routes.fetching, wanted, this.options.waits, Math.max(0, untilMs - nowMs), nowMs)
+    let dueMs = this.#releaseUnclaimed(nowMs)
+    for (const session of routes.all) {
+      session.acknowledge(nowMs)
+      if (isSatisfied) session.interrupt(nowMs)
+      const { fetchAtMs, acknowledgeAtMs } = session
+      if (wanted > 0 && fetchAtMs > nowMs) dueMs = Math.min(dueMs, fetchAtMs)
+      if (session.hasAcknowledgements && acknowledgeAtMs > nowMs) dueMs = Math.min(dueMs, acknowledgeAtMs)
+    }
+    this.#timer?.cancel()
+    this.#timer = dueMs === Number.POSITIVE_INFINITY ? undefined : this.env.timers.after(dueMs - nowMs, this.stir)
+    for (const [isSo, { resolve }] of this.#awaited) if (isSo() && this.#awaited.delete(isSo)) resolve()
+  }
+
+  /** Returns the time of the next call. */
+  #releaseUnclaimed(nowMs: number): number {
+    const isUnclaimed = this.#ready.length > 0 && this.takers.size === 0
+    this.#unclaimedSinceMs = isUnclaimed ? (this.#unclaimedSinceMs ?? nowMs) : undefined
+    const dueMs = (this.#unclaimedSinceMs ?? Number.POSITIVE_INFINITY) + unclaimedMsMax
+    if (nowMs < dueMs) return dueMs
+    for (const { lock } of this.takeReady()) lock.acknowledge(Ack.release)
+    this.#unclaimedSinceMs = undefined
+    return Number.POSITIVE_INFINITY
+  }
+
+  #handOut(): void {
+    if (this.#ready.length > 0) this.#ready = this.#ready.filter(({ lock }) => lock.lost === undefined)
+    for (const taker of this.takers) {
+      this.#unclaimedSinceMs = undefined
+      if (this.#ready.length > 0 && taker.wanted > 0) taker.take(this.#ready.splice(0, taker.wanted))
+      else taker.missed?.()
+    }
+  }
+
+  acquired(partition: SharePartition, bytes: Buffer, ranges: readonly AcquiredRange[], sinceMs: number): void {
+    const endMs = sinceMs + this.lockMs
+    const { env, keeper, group: groupId } = this
+    let records = 0
+    readAcquired(partition, bytes, ranges, {
+      gap: (first, last) => partition.acquire(first, last, endMs).acknowledge(Ack.gap),
+      record: (record, offset, deliveryCount, error) => {
+        records++
+        const lock = partition.acquire(offset, offset, endMs)
+        const dueMs = parseNotBefore(record.headers.findLast(isNotBefore)?.value)
+        if (this.#isClosing) lock.acknowledge(Ack.release)
+        else if (dueMs !== undefined && dueMs > env.clock.wallMs()) this.#holdUntil(dueMs, lock, record, deliveryCount)
+        else this.#offer(lock, record, deliveryCount, error)
+      },
+    })
+    keeper.watch()
+    const { batch } = this.cluster.observer
+    if (!batch.hasSubscribers || records === 0) return
+    const offset = BigInt(ranges[0]!.firstOffset)
+    batch.publish({ topic: partition.topic, partition: partition.index, offset, records, lag: undefined, groupId })
+  }
+
+  /** Apache Kafka delivers a delayed record at once. */
+  #holdUntil(dueMs: number, lock: Lock, received: ConsumerRecord, deliveryCount: number): void {
+    const { env, keeper } = this
+    const { record, bytes } = copyOf(received)
+    const delayMs = dueMs - env.clock.wallMs()
+    const what = "the record is delayed by more than a day, and this broker does not keep delayed records back"
+    if (delayMs > holdMsMax) this.#offer(lock, record, deliveryCount, new ClientError("DELAY_TOO_LONG", what, false))
+    else keeper.hold(lock, delayMs, bytes, () => this.#offer(lock, record, deliveryCount, undefined))
+  }
+
+  #offer(lock: Lock, record: ConsumerRecord, deliveryCount: number, error: ClientError | undefined): void {
+    lock.isKept = true
+    this.#ready.push(new LockedRecord(this.env, this.keeper, lock, record, deliveryCount, error))
+  }
+
+  /** Resolves after the first step after which the condition is true, or when the member is closed. */
+  when(isSo: () => boolean): Promise<void> {
+    const awaited = deferred()
+    if (this.#isClosed) awaited.resolve()
+    else this.#awaited.set(isSo, awaited)
+    this.stir()
+    return awaited.promise
+  }
+
+  /** No fetch is in flight, so no more records arrive without a taker. */
+  get isQuiet(): boolean {
+    return this.routes.all.every(({ asked }) => asked === undefined)
+  }
+
+  /** No acknowledgement waits or is in flight. */
+  get isAcknowledged(): boolean {
+    return this.routes.all.every(({ hasAcknowledgements, isConfirming }) => !hasAcknowledgements && !isConfirming)
+  }
+
+  /** Removes the records that have no taker. */
+  takeReady(max = Number.POSITIVE_INFINITY): LockedRecord[] {
+    return this.#ready.splice(0, max).filter(({ lock }) => lock.lost === undefined)
+  }
+
+  /** Sends the waiting acknowledgements, releases all other records and leaves the group. */
+  async close(): Promise<void> {
+    this.#isClosing = true
+    this.refuse(new ClosedError("the queue"))
+    this.routes.close()
+    this.keeper.close()
+    const sessions = this.routes.all
+    const withinMs = Math.min(goodbyeMs, this.cluster.options.requestTimeoutMs)
+    // A fetch that still waits would acquire the released records.
+    const released = this.when(() => this.isQuiet).then(() => {
+      for (const { locks } of this.partitions())
+        for (const lock of locks.values()) if (!lock.isSettled) lock.acknowledge(Ack.release)
+      return this.when(() => this.isQuiet && this.isAcknowledged)
+    })
+    await within(this.env, withinMs + this.options.waits.longMs, released)
+    this.#isClosed = true
+    this.#timer?.cancel()
+    this.#ready = []
+    await Promise.all([this.#membership.leave(withinMs), ...sessions.map((session) => session.end(withinMs))])
+    for (const session of sessions) session.close()
+    for (const { resolve } of this.#awaited.values()) resolve()
+  }
+}
+
+/** A held record must not keep its whole response in memory. */
+function copyOf({ key, value, headers, ...rest }: ConsumerRecord): { record: ConsumerRecord; bytes: number } {
+  let bytes = 0
+  const copy = (part: Buffer | null) => {
+    bytes += part?.length ?? 0
+    return part === null ? null : Buffer.from(part)
+  }
+  const copied = headers.map((header) => ({ key: header.key, value: copy(header.value) }))
+  return { record: { ...rest, key: copy(key), value: copy(value), headers: copied }, bytes }
+}

@@ -1,0 +1,109 @@
+/**
+ * The membership of a queue in its share group: sends heartbeats and knows the assigned partitions.
+ *
+ * The rules are those of the consumer protocol. A partition is given up at once, because locks do not depend on the
+ * assignment.
+ */
+import type { Env } from "../../env/env.js"
+import { Errors } from "../../protocol/errors.js"
+import { shareGroupHeartbeat } from "../../protocol/messages/share-group-heartbeat.js"
+import type { Cluster } from "../cluster.js"
+import { ConsumerMembership } from "../consumer/group/consumer-membership.js"
+import { outgoing, partitionKey } from "../consumer/group/membership.js"
+import { MembershipLoop } from "../consumer/group/membership-loop.js"
+import { within } from "../consumer/group/waiting.js"
+import type { TopicPartition } from "../consumer/record-reader.js"
+import { Coordinator } from "../coordinator.js"
+import { BrokerError, type ClientError, GroupError } from "../errors.js"
+
+export interface MembershipEvents {
+  assigned(): void
+  /** `isFinal`: the membership has ended. */
+  failed(error: ClientError, isFinal: boolean): void
+}
+
+/** Kafka's defaults. The coordinator decides both; they only set the time limit and the first pause of heartbeats. */
+const sessionTimeoutMs = 45_000
+const heartbeatIntervalMs = 5_000
+
+export const noShareGroups = (group: string, detail: string | null): BrokerError =>
+  new BrokerError(
+    Errors.UNSUPPORTED_VERSION,
+    `group ${group}`,
+    `the brokers do not serve share groups${detail ? ` (${detail})` : ""}. A queue needs Ottla or Apache Kafka 4.2 or later, with the feature share.version=1`,
+  )
+
+export class ShareMembership {
+  readonly assigned = new Map<string, TopicPartition>()
+  readonly #coordinator: Coordinator
+  readonly #membership: ConsumerMembership
+  readonly #loop: MembershipLoop
+
+  constructor(
+    private readonly env: Env,
+    cluster: Cluster,
+    { group: groupId, topics }: { readonly group: string; readonly topics: readonly string[] },
+    memberId: string,
+    events: MembershipEvents,
+  ) {
+    const { requestTimeoutMs, retryBackoffMs } = cluster.options
+    let idleHeartbeats = 0
+    this.#coordinator = new Coordinator(env, cluster, groupId)
+    this.#membership = new ConsumerMembership({
+      ...{ groupId, topics, memberId, instanceId: null, rackId: "", serverAssignor: null, rebalanceTimeoutMs: 0 },
+      ...{ sessionTimeoutMs, heartbeatIntervalMs, requestTimeoutMs, retryBackoffMs },
+      topicNamed: (topicId) => topics.find((topic) => cluster.topic(topic)?.topicId === topicId),
+      heartbeat: ({ memberEpoch, sendsAll, timeoutMs, answered }) => {
+        const request = { groupId, memberId, memberEpoch, subscribedTopicNames: sendsAll ? [...topics] : null }
+        return outgoing(shareGroupHeartbeat, request, timeoutMs, (answer, nowMs) => {
+          // The coordinator assigns a partition only when its state is stored, which is soon after the first heartbeat.
+          const hasPartitions = (answer.assignment?.topicPartitions.length ?? this.assigned.size) > 0
+          idleHeartbeats = hasPartitions ? 0 : idleHeartbeats + 1
+          const soonMs = hasPartitions ? Number.POSITIVE_INFINITY : retryBackoffMs * 1.3 ** idleHeartbeats
+          return answered({ ...answer, heartbeatIntervalMs: Math.min(answer.heartbeatIntervalMs, soonMs) }, nowMs)
+        })
+      },
+    })
+    const host = {
+      revoke: async (partitions: readonly TopicPartition[]) => {
+        for (const { topic, partition } of partitions) this.assigned.delete(partitionKey(topic, partition))
+        events.assigned()
+      },
+      assign: async (partitions: readonly TopicPartition[]) => {
+        for (const { topic, partition } of partitions)
+          this.assigned.set(partitionKey(topic, partition), { topic, partition })
+        events.assigned()
+      },
+      deadlineMs: () => Number.POSITIVE_INFINITY,
+      pollTimedOut: () => {},
+      joined: () => {},
+      failed: (error: ClientError) => events.failed(forQueues(error, groupId), true),
+      denied: (error: ClientError) => events.failed(error, false),
+    }
+    this.#loop = new MembershipLoop(env, cluster, this.#coordinator, this.#membership, host, topics)
+  }
+
+  join(): void {
+    this.#loop.stir()
+  }
+
+  /** If the coordinator does not receive the request, it removes the member when its session ends. */
+  async leave(withinMs: number): Promise<void> {
+    this.#loop.end()
+    const leaving = this.#membership.leave()
+    if (leaving !== undefined) {
+      const left = this.#coordinator.ask("offsets", leaving.api, leaving.request, withinMs, () => undefined)
+      await within(this.env, withinMs, left)
+    }
+    this.#coordinator.close()
+  }
+}
+
+/** Replaces advice that is meant for consumers. */
+function forQueues(error: ClientError, group: string): ClientError {
+  if (!(error instanceof GroupError)) return error
+  if (error.errorCode === Errors.UNSUPPORTED_VERSION) return noShareGroups(group, null)
+  if (error.errorCode !== Errors.GROUP_ID_NOT_FOUND) return error
+  const detail = "the name belongs to a group of another kind, such as a consumer group. Give the queue another name"
+  return new BrokerError(error.errorCode, `group ${group}`, detail)
+}
