@@ -402,7 +402,7 @@ class BrokerClient extends ClientCore {
   }
 
   protected override get fetchWaits(): FetchWaits {
-    return this.isManual ? { ...super.fetchWaits, turnMs: pauseMsMax } : super.fetchWaits
+    return this.isManual ? { ...super.fetchWaits, turnMs: pauseMsMax, openingMs: 0 } : super.fetchWaits
   }
 
   override close(): Promise<void> {

@@ -18,9 +18,11 @@ export interface FetchWaits {
   readonly longMs: number
   /** Wait of a fetch while brokers take turns, and the time between fetches from a broker without a backlog. */
   readonly turnMs: number
+  /** Least wait of the first fetch of a session, at which the broker loads the state of its partitions. */
+  readonly openingMs: number
 }
 
-export const fetchWaits: FetchWaits = { longMs: 500, turnMs: 50 }
+export const fetchWaits: FetchWaits = { longMs: 500, turnMs: 50, openingMs: 200 }
 
 /** `sessions`: those that have partitions. `wanted` includes what the fetches in flight have asked for. */
 export function planFetches(

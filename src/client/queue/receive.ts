@@ -23,7 +23,10 @@ export function receiveFrom(
       timer?.cancel()
       signal?.removeEventListener("abort", giveUp)
     }
-    const giveUp = () => taker.take([])
+    const giveUp = () => {
+      taker.take([])
+      member.stir()
+    }
     const taker: Taker = {
       wanted: max,
       untilMs: clock.monotonicMs() + waitMs,

@@ -55,6 +55,7 @@ export class ShareMember implements SessionHost, KeeperHost {
   readonly memberId: string
   readonly group: string
   readonly maxBytes: number
+  readonly waits: FetchWaits
   readonly keeper = new LockKeeper(this)
   readonly routes: Routes
   /** In the order in which they get records. */
@@ -76,11 +77,12 @@ export class ShareMember implements SessionHost, KeeperHost {
   constructor(
     readonly env: Env,
     readonly cluster: Cluster,
-    private readonly options: MemberOptions,
+    options: MemberOptions,
   ) {
     this.memberId = env.random.uuid()
     this.group = options.group
     this.maxBytes = options.maxBytes
+    this.waits = options.waits
     this.#membership = new ShareMembership(env, cluster, options, this.memberId, {
       assigned: this.moved,
       failed: (error, isFinal) => (isFinal ? this.refuse(error) : this.failed(error)),
@@ -145,7 +147,7 @@ export class ShareMember implements SessionHost, KeeperHost {
     const isSatisfied = wanted === 0
     // Sessions that have lost their partitions can still have a fetch in flight.
     for (const { assignedCount, asked = 0 } of routes.all) if (assignedCount === 0) wanted -= asked
-    planFetches(routes.fetching, wanted, this.options.waits, Math.max(0, untilMs - nowMs), nowMs)
+    planFetches(routes.fetching, wanted, this.waits, Math.max(0, untilMs - nowMs), nowMs)
     let dueMs = this.#releaseUnclaimed(nowMs)
     for (const session of routes.all) {
       session.acknowledge(nowMs)
@@ -254,7 +256,7 @@ export class ShareMember implements SessionHost, KeeperHost {
         for (const lock of locks.values()) if (!lock.isSettled) lock.acknowledge(Ack.release)
       return this.when(() => this.isQuiet && this.isAcknowledged)
     })
-    await within(this.env, withinMs + this.options.waits.longMs, released)
+    await within(this.env, withinMs + this.waits.longMs, released)
     this.#isClosed = true
     this.#timer?.cancel()
     this.#ready = []

@@ -17,6 +17,7 @@ import type { Cluster } from "../cluster.js"
 import { denialOf, denialPauseMs } from "../denial.js"
 import { BrokerError, ClientError } from "../errors.js"
 import type { AcquiredRange } from "./acquired-records.js"
+import type { FetchWaits } from "./fetch-plan.js"
 import { Ack } from "./lock.js"
 import { noShareGroups } from "./share-membership.js"
 import { type AcknowledgementBatch, leaderErrors, SharePartition } from "./share-partition.js"
@@ -27,6 +28,7 @@ export interface SessionHost {
   readonly group: string
   readonly memberId: string
   readonly maxBytes: number
+  readonly waits: FetchWaits
   /** The bytes may be kept. `sinceMs`: the locks have not begun before this time. */
   acquired(partition: SharePartition, bytes: Buffer, ranges: readonly AcquiredRange[], sinceMs: number): void
   /** Duration of new and renewed locks, as the brokers have reported it. */
@@ -50,9 +52,6 @@ const recordLimitMode = 1
 const versionMin = 2
 /** While the session has locks, a fetch waits for a part of the time since the last records, within these limits. */
 const lockedWait = { part: 1 / 4, leastMs: 10, mostMs: 100 }
-
-/** A broker loads the state of a partition at the first fetch, and has no records before that. */
-const openingWaitMs = 200
 
 const keyOf = (topicId: Uuid, index: number): string => `${topicId}/${index}`
 
@@ -172,7 +171,7 @@ export class ShareSession {
       partition.isInSession = partition.isAssigned
     }
     this.#changed.clear()
-    const wantedMs = opens && maxRecords > 0 ? Math.max(waitMs, openingWaitMs) : waitMs
+    const wantedMs = opens && maxRecords > 0 ? Math.max(waitMs, this.host.waits.openingMs) : waitMs
     const maxWaitMs = acknowledged.size > 0 ? 0 : Math.min(wantedMs, this.#waitMsMax(nowMs))
     const request = {
       ...{ groupId, memberId, shareSessionEpoch: this.#nextEpoch(), maxWaitMs, minBytes: 1, maxBytes, maxRecords },
