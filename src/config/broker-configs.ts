@@ -967,6 +967,7 @@ export const brokerConfigs: readonly ConfigEntry[] = [
   define("ottla.registry.topic", "string", "_schemas", { updateMode: "read-only" }),
   define("ottla.hot.cache.bytes", "long", "134217728", { valid: "[0,...]", updateMode: "read-only" }),
   define("ottla.remote.delete.delay.ms", "long", "600000", { valid: "[0,...]", updateMode: "read-only" }),
+  define("ottla.remote.delete.enable", "boolean", "true", { updateMode: "cluster-wide" }),
   define("rlmm.config.remote.log.metadata.topic.min.isr", "int", "2", { valid: "[1,...]", updateMode: "read-only" }),
   define("rlmm.config.remote.log.metadata.topic.num.partitions", "int", "50", {
     valid: "[1,...]",

@@ -432,6 +432,8 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "ottla.console.read.only": "The console refuses all changes. The HTTP API still accepts them.",
     "ottla.remote.delete.delay.ms":
       "Time before an object of tiered storage that is no longer needed is deleted. Running reads and uploads must end in it.",
+    "ottla.remote.delete.enable":
+      "Objects of tiered storage that are no longer needed are deleted. A restore of the metadata sets it to false, because the original cluster may still use them.",
     "rlmm.config.remote.log.metadata.topic.min.isr": "`min.insync.replicas` of the topic `__remote_log_metadata`.",
     "rlmm.config.remote.log.metadata.topic.num.partitions":
       "Number of partitions of the topic `__remote_log_metadata`.",

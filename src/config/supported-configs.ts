@@ -169,6 +169,7 @@ export const supportedConfigs: ReadonlySet<string> = new Set([
   "ottla.console.read.only",
   "ottla.registry.topic",
   "ottla.remote.delete.delay.ms",
+  "ottla.remote.delete.enable",
   "ottla.initial.users",
   "ottla.machine.id",
   "process.roles",

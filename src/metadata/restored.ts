@@ -5,10 +5,11 @@
  * and producer ids continue at values that are derived from the time of the restore. They are higher than all values
  * that can have existed, also after earlier restores. No partition has a leader or an in-sync replica until `ottla
  * cluster recover` has compared the replicas, because it is unknown which of them have all records. The registrations
- * of brokers and controllers are left out.
+ * of brokers and controllers are left out. Objects of tiered storage are not deleted until the operator allows it,
+ * because the original cluster may still run, with the same id and bucket.
  */
 import type { ProducerId } from "../base/ids.js"
-import type { MetadataImage } from "./image.js"
+import { type MetadataImage, resourceTypes } from "./image.js"
 import type { MetadataRecord } from "./records.js"
 import { snapshotRecords } from "./snapshot.js"
 
@@ -24,6 +25,9 @@ const producerIdsPerMs = 1000
 /** Whether the metadata was probably restored between two leader epochs of a partition: only that skips many. */
 export const wasRestoredBetween = (earlier: number, later: number): boolean =>
   later > 1_000_000 && later - earlier > 60 * epochsPerSecond
+
+export const deletesObjects = "ottla.remote.delete.enable"
+export const allowDeletions = `if no other cluster uses them, run: ottla config set broker ${deletesObjects}=true`
 
 /** Where restored metadata continues. */
 export interface Continuation {
@@ -86,6 +90,8 @@ export function* restoredRecords(image: MetadataImage, from: Continuation): Iter
         yield record
     }
   }
+  const allBrokers = { resourceType: resourceTypes.broker, resourceName: "" }
+  yield { type: "ConfigRecord", value: { ...allBrokers, name: deletesObjects, value: "false" } }
   const nextProducerId = Math.max(from.producerId, image.nextProducerId)
   yield { type: "ProducerIdsRecord", value: { brokerId: -1, brokerEpoch: -1, nextProducerId } }
 }

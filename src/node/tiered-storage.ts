@@ -12,6 +12,7 @@ import { metadataPartitionOf, remoteLogMetadataTopic } from "../coordinator/tier
 import type { Timer } from "../env/env.js"
 import type { ObjectStore } from "../env/objects.js"
 import type { MetadataImage } from "../metadata/image.js"
+import { deletesObjects } from "../metadata/restored.js"
 import { BrokerPeers } from "../net/broker-peers.js"
 import { type ConnectPeer, type PeerAddress, PeerError } from "../net/peer.js"
 import type { Samples } from "../observe/exposition.js"
@@ -97,7 +98,8 @@ export class TieredStorage implements TieredServices {
     this.#reader = new ObjectReader(env, store, new ChunkCache({ env, path, bytesMax: settings.cacheBytes }))
     const batchBytesMax = () => configs.logConfig(remoteLogMetadataTopic).maxMessageBytes
     this.segments = new SegmentCoordinator({ ...shared, replicas, image, batchBytesMax, onBroken })
-    this.#cleanup = new ObjectCleanup({ ...shared, nodeId, image, shards: this.segments.shards })
+    const mayDelete = () => configs.brokerText(deletesObjects)?.trim().toLowerCase() === "true"
+    this.#cleanup = new ObjectCleanup({ ...shared, nodeId, image, mayDelete, shards: this.segments.shards })
     this.tiering = new Tiering({
       ...shared,
       reader: this.#reader,

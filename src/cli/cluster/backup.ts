@@ -9,6 +9,7 @@ import { NodeLinks } from "../../node/security/node-links.js"
 import { SecuritySettingError } from "../../security/settings.js"
 import { DiskError } from "../../env/env.js"
 import { createNodeEnv } from "../../env/node/index.js"
+import { allowDeletions } from "../../metadata/restored.js"
 import { FramePool } from "../../net/frame-pool.js"
 import { SharedReceiveBuffer } from "../../net/frame-reader.js"
 import { PeerConnection } from "../../net/peer-connection.js"
@@ -91,10 +92,11 @@ async function restoreHere({ from, logs, ...settings }: RestoreFlags): Promise<s
     const { former } = await allowMetadataFetch(options)
     return [...formerLines(former), `node ${node} reads the metadata from the running controllers when it starts`]
   }
-  const { clusterId, topics, partitions, former } = await restoreMetadata({ ...options, from })
+  const { clusterId, topics, partitions, hasTieredStorage, former } = await restoreMetadata({ ...options, from })
   return [
     ...formerLines(former),
     `node ${node} starts the metadata quorum of cluster ${clusterId} again in ${home}, with ${some(topics, "topic")} and ${some(partitions, "partition")}`,
+    ...(hasTieredStorage ? [`the restored cluster deletes no objects of tiered storage; ${allowDeletions}`] : []),
     "start this node, and the others when it is ready; then run: ottla cluster recover",
   ]
 }

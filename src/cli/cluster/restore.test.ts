@@ -173,6 +173,50 @@ test("one intact disk of three restores the metadata, and partitions keep their 
     await client.close()
   }))
 
+test("a restored cluster deletes no object of tiered storage until this is allowed", () =>
+  inClusterWorld(ids, async (t) => {
+    const { objects } = t.world.objects.bucket("bucket")
+    const tiered = {
+      "controller.quorum.voters": t.voters([1]),
+      "remote.log.storage.system.enable": "true",
+      "rsm.config.storage.s3.bucket.name": "bucket",
+      "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
+      "remote.log.manager.task.interval.ms": "200",
+      "ottla.remote.delete.delay.ms": "1000",
+    }
+    await t.start(1, tiered)
+    let client = connectTo(t)
+    const configs = { "remote.storage.enable": "true", "local.retention.ms": "1000" }
+    for (const name of ["expired", "deleted"]) {
+      await client.admin().createTopics([{ name, partitions: 1, configs }])
+      await client.producer().send({ topic: name, value: "old" })
+    }
+    await t.passTime(3000)
+    await t.until("both are copied", async () => objects.size === 2 || undefined)
+    await client.close()
+    await t.stop(1)
+    await onStopped(t, 1, (options) => restoreMetadata({ ...options, from: "/data" }))
+    await t.start(1, tiered)
+    client = connectTo(t)
+    const admin = client.admin()
+    const session = { admin, env: t.clients.env, say() {} }
+    await t.until(
+      "the broker is asked",
+      async () => (await recover(session, { dryRun: false, acceptMissing: false })).exitCode === 0 || undefined,
+    )
+    await t.passTime(1000)
+    await admin.deleteTopics(["deleted"])
+    await admin.deleteRecords([{ topic: "expired", partition: 0, before: 1n }])
+    await t.passTime(20_000)
+    assert.equal(objects.size, 2)
+    const warnings = t.world.logLines.filter((line) => JSON.stringify(line).includes("ottla.remote.delete.enable=true"))
+    assert.equal(warnings.length, 1)
+    const changes = [{ name: "ottla.remote.delete.enable", value: "true" }]
+    await admin.incrementalAlterConfigs([{ type: "broker", name: "", changes }])
+    await t.until("both are deleted", async () => objects.size === 0 || undefined)
+    await client.close()
+  }))
+
 test("a backup that is older than the node's own metadata is refused", () =>
   inClusterWorld(ids, async (t) => {
     const alone = { "controller.quorum.voters": t.voters([1]) }

@@ -10,7 +10,7 @@ import { Slots } from "../../base/slots.js"
 import type { Env } from "../../env/env.js"
 import { type ObjectStore, ObjectStoreError } from "../../env/objects.js"
 import { type MetadataImage, topicById } from "../../metadata/image.js"
-import { wasRestoredBetween } from "../../metadata/restored.js"
+import { allowDeletions, wasRestoredBetween } from "../../metadata/restored.js"
 import { type ErrorCode, Errors } from "../../protocol/errors.js"
 import { unexpectedFailure } from "../../replication/tiered/tier-context.js"
 import { objectOf, partitionPrefix, segmentStates } from "../../storage/tiered/remote-segment.js"
@@ -30,9 +30,12 @@ export interface ObjectCleanupOptions {
   readonly deleteDelayMs: number
   readonly image: () => MetadataImage
   readonly isSwitchedOff: (topic: string) => boolean
+  /** While it is false, the deletions stay in the metadata. */
+  readonly mayDelete: () => boolean
 }
 
 const deletesAtOnce = 8
+const warningIntervalMs = 3_600_000
 /** A snapshot is written when the log has this many records, and twice as many as the snapshot. */
 const snapshotRecordsMin = 10_000
 
@@ -43,6 +46,7 @@ export class ObjectCleanup {
   readonly #seen = new WeakSet<PartitionSegments>()
   readonly #reported = new WeakSet<PartitionSegments>()
   #lastProblem = ""
+  #warnedMs = Number.NEGATIVE_INFINITY
 
   constructor(private readonly options: ObjectCleanupOptions) {}
 
@@ -100,8 +104,9 @@ export class ObjectCleanup {
     for (const shard of this.options.shards.active())
       for (const known of [...shard.state.partitions.values()])
         try {
+          if ((known.sweep === undefined && known.deleting.size === 0) || !this.#mayDelete()) continue
           if (known.sweep !== undefined) await this.#sweep(shard, known, known.sweep)
-          else if (known.deleting.size > 0) await this.#deleteDue(shard, known)
+          else await this.#deleteDue(shard, known)
         } catch (error) {
           const problem = error instanceof ObjectStoreError ? error.problem : undefined
           if (problem === "closed") return
@@ -112,6 +117,16 @@ export class ObjectCleanup {
           this.#lastProblem = problem ?? "internal"
           if (problem === "unavailable") return
         }
+  }
+
+  #mayDelete(): boolean {
+    const { env, mayDelete } = this.options
+    if (mayDelete()) return true
+    const nowMs = env.clock.monotonicMs()
+    if (nowMs - this.#warnedMs < warningIntervalMs) return false
+    this.#warnedMs = nowMs
+    env.log.log("warn", `objects that are no longer needed stay in the store, as after a restore; ${allowDeletions}`)
+    return false
   }
 
   async #deleteDue(shard: Owner, { partition, deleting, segments }: PartitionSegments): Promise<void> {

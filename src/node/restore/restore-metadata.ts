@@ -7,6 +7,7 @@
  */
 import type { BrokerId, Uuid } from "../../base/ids.js"
 import type { ServerConfig } from "../../config/server-config.js"
+import { remoteLogMetadataTopic } from "../../coordinator/tiered/segment-records.js"
 import type { Env } from "../../env/env.js"
 import type { MetadataImage } from "../../metadata/image.js"
 import { encodeRecord } from "../../metadata/records.js"
@@ -61,6 +62,7 @@ export interface Restored {
   readonly id: SnapshotId
   readonly topics: number
   readonly partitions: number
+  readonly hasTieredStorage: boolean
   /** The new place of the former metadata log. Undefined: there was none. */
   readonly former: string | undefined
 }
@@ -112,7 +114,8 @@ export async function restoreMetadata(options: RestoreFromOptions): Promise<Rest
     await forgetCheckpoints(env, home)
     const { topics } = image
     const partitions = [...topics.values()].reduce((sum, topic) => sum + topic.partitions.length, 0)
-    return { clusterId, id, topics: topics.size, partitions, former }
+    const hasTieredStorage = topics.has(remoteLogMetadataTopic)
+    return { clusterId, id, topics: topics.size, partitions, hasTieredStorage, former }
   } finally {
     await lock.release()
   }
