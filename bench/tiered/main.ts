@@ -43,7 +43,9 @@ const rows: readonly (readonly [FigureName, string, string])[] = [
 const text = (value: number): string => (value >= 100 ? value.toFixed(0) : value.toPrecision(3))
 
 function table(figures: Figures): string {
-  const lines = rows.map(([name, work, reference]) => {
+  const measured = rows.filter(([name]) => figures[name].tiered.length > 0)
+  const readCpu = median(figures.readCpu.tiered)
+  const lines = measured.map(([name, work, reference]) => {
     const [tiered, plain] = [median(figures[name].tiered)!, median(figures[name].plain)!]
     return `| ${work} | ${text(tiered)} | ${text(plain)} | ${(tiered / plain).toFixed(2)} | ${reference} |`
   })
@@ -51,7 +53,14 @@ function table(figures: Figures): string {
 |---|---|---|---|---|
 ${lines.join("\n")}
 
-When the producer has ended, ${median(figures.copied.tiered)!.toFixed(0)} % of its records are in the store. The store uses ${text(median(figures.storeCpu.tiered)!)} s of CPU per GB.`
+When the producer has ended, ${median(figures.copied.tiered)!.toFixed(0)} % of its records are in the store. The store uses ${text(median(figures.storeCpu.tiered)!)} s of CPU per GB.${readCpu === undefined ? "" : ` Reading costs the broker ${text(readCpu)} s per GB.`}`
+}
+
+async function listening(name: string, ...args: number[]): Promise<{ port: number; pid: number }> {
+  const port = await freePort()
+  const child = start(process.execPath, [fileURLToPath(new URL(name, import.meta.url)), ...[port, ...args].map(String)])
+  await once(child.stdout!, "data")
+  return { port, pid: child.pid! }
 }
 
 for (const signal of ["SIGINT", "SIGTERM"] as const)
@@ -68,10 +77,11 @@ try {
   const objects = mkdtempSync("/dev/shm/ottla-bench-")
   atEnd(() => rmSync(objects, { recursive: true, force: true }))
   const server = await S3Server.start(product, objects)
-  const direct = await measure(server, server.port, folder, sizes)
-  const [port, program] = [await freePort(), fileURLToPath(new URL("delay-proxy.js", import.meta.url))]
-  await once(start(process.execPath, [program, ...[port, server.port, delayMs].map(String)]).stdout!, "data")
-  const delayed = await measure(server, port, folder, sizes)
+  const direct = await measure(server, { port: server.port, pid: server.pid, keepsObjects: true }, folder, sizes)
+  const proxy = await listening("delay-proxy.js", server.port, delayMs)
+  const delayed = await measure(server, { port: proxy.port, pid: server.pid, keepsObjects: true }, folder, sizes)
+  const sink = await listening("discarding-store.js")
+  const discarded = await measure(server, { ...sink, keepsObjects: false }, folder, sizes)
   const section = `\`npm run bench:tiered\` measures one broker with ${product} ${s3Products[product].version} as its store. The store and the client run on the same machine, so they use the same processors. The store keeps its objects in memory. Records have 1 KB, segments ${segmentBytes >> 20} MiB. Figures are medians of ${runs} alternating runs.
 
 ${machineLine(folder)}, ${new Date().toISOString().slice(0, 10)}.
@@ -81,6 +91,10 @@ ${table(direct)}
 Behind a proxy that delays each request by ${delayMs} ms, as S3 does:
 
 ${table(delayed)}
+
+A real store does not use the processors of the broker. This one only receives the bytes and discards them:
+
+${table(discarded)}
 
 ${options.quick ? "" : await manySegmentsText(folder, runs)}
 `

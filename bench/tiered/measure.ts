@@ -22,12 +22,20 @@ export interface Sizes {
   readonly steadyMs: number
 }
 
-export type FigureName = "produce" | "cpu" | "storeCpu" | "copied" | "p99" | "read" | "first"
+export type FigureName = "produce" | "cpu" | "storeCpu" | "copied" | "p99" | "read" | "readCpu" | "first"
 /** The samples of each figure: with tiered storage, and of the reference. */
 export type Figures = Record<FigureName, { readonly tiered: number[]; readonly plain: number[] }>
 
-/** `port`: that of the server, or of a proxy in front of it. */
-export async function measure(server: S3Server, port: number, folder: string, sizes: Sizes): Promise<Figures> {
+/** The server, a proxy in front of it, or a program that discards the objects. */
+export interface Endpoint {
+  readonly port: number
+  /** Of the process that takes the objects. */
+  readonly pid: number
+  readonly keepsObjects: boolean
+}
+
+export async function measure(server: S3Server, endpoint: Endpoint, folder: string, sizes: Sizes): Promise<Figures> {
+  const { port } = endpoint
   const broker = await BrokerProcess.start({
     port: await freePort(),
     dataDirectory: join(folder, String(port)),
@@ -45,9 +53,9 @@ export async function measure(server: S3Server, port: number, folder: string, si
   await using ottla = new Ottla({ bootstrap: broker.bootstrap })
   const client = await Client.connect("127.0.0.1", broker.port, { reuseFrames: true })
   const store = server.open(server.settings(port))
-  const warmUp = new Runs(server, broker, ottla, client, store)
+  const warmUp = new Runs(endpoint, broker, ottla, client, store)
   await warmUp.run({ ...sizes, fastBytes: 1.5 * segmentBytes, steadyMs: 100 }, "warm-up", true)
-  const runs = new Runs(server, broker, ottla, client, store)
+  const runs = new Runs(endpoint, broker, ottla, client, store)
   for (let run = 0; run < sizes.runs; run++)
     for (const isTiered of run % 2 === 0 ? [false, true] : [true, false]) await runs.run(sizes, `${run}`, isTiered)
   client.close()
@@ -66,11 +74,12 @@ class Runs {
     copied: samples(),
     p99: samples(),
     read: samples(),
+    readCpu: samples(),
     first: samples(),
   }
 
   constructor(
-    private readonly server: S3Server,
+    private readonly endpoint: Endpoint,
     private readonly broker: BrokerProcess,
     private readonly ottla: Ottla,
     private readonly client: Client,
@@ -80,23 +89,26 @@ class Runs {
   async run({ fastBytes, steadyMs }: Sizes, name: string, isTiered: boolean): Promise<void> {
     const { client, figures, store } = this
     const side = isTiered ? "tiered" : "plain"
+    const isRead = isTiered && this.endpoint.keepsObjects
     await this.#withTopic(`fast-${side}-${name}`, isTiered, async (topic) => {
-      const pids = { cpu: this.broker.pid, storeCpu: this.server.pid }
+      const pids = { cpu: this.broker.pid, storeCpu: this.endpoint.pid }
       const before = { cpu: cpuSeconds(pids.cpu) ?? Number.NaN, storeCpu: cpuSeconds(pids.storeCpu) ?? Number.NaN }
       figures.produce[side].push(await produceFast(client, topic, fastBytes))
       if (isTiered) figures.copied.tiered.push((100 * (await this.#describe(topic)).remote!.bytes) / fastBytes)
       if (isTiered) await this.#copied(topic)
       for (const figure of ["cpu", "storeCpu"] as const)
         figures[figure][side].push(((cpuSeconds(pids[figure]) ?? Number.NaN) - before[figure]) / (fastBytes / 1e9))
-      if (!isTiered) return
+      if (!isRead) return
       const end = await this.#onlyRemote(topic)
       figures.read.plain.push(await readObjects(store, await listAll(store, "")))
-      const startMs = performance.now()
-      figures.read.tiered.push((await fetchRange(client, topic, 0, end)) / (performance.now() - startMs) / 1000)
+      const [startMs, startCpu] = [performance.now(), cpuSeconds(pids.cpu) ?? Number.NaN]
+      const bytes = await fetchRange(client, topic, 0, end)
+      figures.read.tiered.push(bytes / (performance.now() - startMs) / 1000)
+      figures.readCpu.tiered.push(((cpuSeconds(pids.cpu) ?? Number.NaN) - startCpu) / (bytes / 1e9))
     })
     await this.#withTopic(`steady-${side}-${name}`, isTiered, async (topic) => {
       figures.p99[side].push(await produceSteadily(client, topic, steadyMbPerSecond, steadyMs))
-      if (!isTiered) return
+      if (!isRead) return
       let end = await this.#onlyRemote(topic)
       const objects = await listAll(store, "")
       // One record from the middle of each object, backwards, so that no read finds data that another has read ahead.

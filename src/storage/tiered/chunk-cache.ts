@@ -62,6 +62,7 @@ export class ChunkCache {
   #bytes = 0
   #memoryBytes = 0
   #files = 0
+  #addedMs = Number.NEGATIVE_INFINITY
   #prepared: Promise<void> | undefined
   #pausedUntilMs = Number.NEGATIVE_INFINITY
 
@@ -98,6 +99,7 @@ export class ChunkCache {
   /** `download` fills its target. */
   add(key: string, bytes: number, download: (target: Buffer) => Promise<void>): void {
     const nowMs = this.options.env.clock.monotonicMs()
+    this.#addedMs = nowMs
     const size = bytes > unpooledBytesMax ? Math.max(bytes, chunkBytesMax) : bytes
     const fits = () => this.#memoryBytes + size <= Math.min(memoryBytesMax, this.options.bytesMax / 2)
     const isRepeated = this.#droppedKeys.delete(key)
@@ -156,8 +158,9 @@ export class ChunkCache {
 
   /** Frees what is not in use. */
   expire(): void {
-    this.#spareBuffers = []
     const nowMs = this.options.env.clock.monotonicMs()
+    // Each new buffer of this size starts a collection of the whole heap.
+    if (nowMs - this.#addedMs > abandonedMs) this.#spareBuffers = []
     this.#evict((chunk) => nowMs - chunk.usedMs > (chunk.memoryBytes > 0 ? abandonedMs : expiryMs))
   }
 

@@ -9,6 +9,7 @@ import {
   type S3Settings,
 } from "../../objects.js"
 import { type AccountSources, processSources } from "./aws-account.js"
+import { freeBuffer } from "./free-buffer.js"
 import { type Call, RunningCalls } from "./running-calls.js"
 import { S3Failure } from "./s3-failures.js"
 import { type RequestLimits, readDocument, readText, S3Requests } from "./s3-requests.js"
@@ -209,16 +210,21 @@ async function readRange(response: IncomingMessage, position: number, target: Bu
     throw new S3Failure("too-short", `the object has ${objectBytes} bytes instead of at least ${end}`)
   if (start > position) throw new S3Failure("unavailable", `the answer begins at byte ${start} instead of ${position}`)
   let at = start
+  const { socket } = response
   await new Promise<void>((resolve) => {
     const copy = (piece: Buffer): void => {
       if (at < end && at + piece.length > position)
         piece.copy(target, Math.max(0, at - position), Math.max(0, position - at))
       at += piece.length
+      freeBuffer(piece)
       if (at > end) resolve()
     }
     response.on("data", copy).on("close", resolve)
+    // The parser is the first listener, and copies what it keeps.
+    socket.on("data", freeBuffer)
     if (response.closed) resolve()
   })
+  socket.off("data", freeBuffer)
   if (at >= end) return
   if (response.errored instanceof S3Failure) throw response.errored
   throw new S3Failure("unavailable", `truncated answer: ${Math.max(0, at - position)} of ${target.length} bytes`)
