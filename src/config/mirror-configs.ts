@@ -78,6 +78,24 @@ export type MirrorSettings = ReadonlyMap<string, string>
 /** The value of a secret never leaves the brokers. A setting of a later version may be one. */
 export const isMirrorSecret = (name: string): boolean => (byName.get(name)?.type ?? "password") === "password"
 
+const credentials = /^(sasl\..*(jaas\.config|password|secret)|ssl\.(key\.password|keystore\.(key|password)))$/
+/** The other settings of the connection decide who gets the credentials. */
+const connection = /^(bootstrap\.servers$|security\.protocol$|ssl\.|sasl\.(mechanism|.*\.url|.*\.class)$)/
+
+/** Why these changes would let stored credentials go to a server that their owner has not chosen. */
+export function redirectionProblem(
+  before: MirrorSettings,
+  changes: ReadonlyMap<string, string | null>,
+): string | undefined {
+  const [moved] =
+    [...changes].find(
+      ([name, value]) => connection.test(name) && !credentials.test(name) && value !== (before.get(name) ?? null),
+    ) ?? []
+  const kept = [...before.keys()].filter((name) => credentials.test(name) && !changes.has(name))
+  if (moved === undefined || kept.length === 0) return undefined
+  return `When ${moved} changes, ${kept.join(" and ")} must be given again or removed, for example with --source-config.`
+}
+
 /** The given value or the default, in the type of the setting. Null: there is none. */
 export function mirrorSetting(settings: MirrorSettings, name: string): ConfigValue {
   const entry = byName.get(name)!

@@ -38,6 +38,8 @@ export interface ObjectSource {
    * `put` does not end during a read, not even by its signal or by `close`.
    */
   read(target: Buffer): Promise<number>
+  /** The CRC-32C of the bytes of the last read, if the source knows it. */
+  lastChecksum?(): number
 }
 
 export interface ListedObject {

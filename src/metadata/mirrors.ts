@@ -6,22 +6,11 @@
  */
 import { type LeaderEpoch, type Offset, type Uuid, zeroUuid } from "../base/ids.js"
 import { PersistentMap } from "../base/persistent-map.js"
+import type { MirrorState } from "../protocol/mirror-states.js"
 import type { MetadataImage, TopicImage } from "./image.js"
 import type { MetadataRecord, ValueOf } from "./records.js"
 
-/** The index is the number in the protocol. EPOCH_FENCING is never stored: an epoch is raised in one decision. */
-export const mirrorStates = [
-  "LOG_ALIGNMENT",
-  "EPOCH_FENCING",
-  "ULE_RECOVERY",
-  "MIRRORING",
-  "PAUSING",
-  "PAUSED",
-  "STOPPING",
-  "STOPPED",
-  "FAILED",
-] as const
-export type MirrorState = (typeof mirrorStates)[number]
+export { type MirrorState, mirrorStates } from "../protocol/mirror-states.js"
 
 export interface Mirror {
   readonly name: string
@@ -58,6 +47,7 @@ export interface LastMirrored {
 export const remarkLengthMax = 1000
 
 export interface PartitionMirror {
+  /** EPOCH_FENCING is never stored: an epoch is raised in one decision. */
   readonly state: MirrorState
   /** Increases with each change. */
   readonly stateEpoch: number

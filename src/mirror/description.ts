@@ -61,7 +61,9 @@ export function descriptionOf(
       problem: isAlive ? problem : noRunner(name),
     }),
   )
+  const claim = [...registry.owners().values()].find((each) => each.id === id)
   return {
+    sourceClusterId: claim?.upstream[0] ?? null,
     ...{ name, mode: "translated", source: settings["bootstrap.servers"] ?? "", topics: mirroredTopics.length },
     ...{ partitionsByState, mirroredTopics, tasks, skipped: stored.skipped },
     settings: { ...settings, ...Object.fromEntries(secrets.map((secret) => [secret, "(given to the runner)"])) },

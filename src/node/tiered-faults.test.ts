@@ -255,3 +255,34 @@ for (const ignores of [false, true])
     await changeStore(t, () => ({}))
     await t.site.until("the object of the test is deleted", () => t.bucket.objects.size === remoteSegments)
   })
+
+tiered("the topic of the metadata can be deleted only if objects may stay in the store", async (t) => {
+  await t.write(1, 100)
+  await t.allRemote()
+  const remove = async (name: string) => {
+    const topics = [{ name, topicId: "AAAAAAAAAAAAAAAAAAAAAA" }]
+    return (await t.site.ask(1, deleteTopics, { topics, topicNames: [], timeoutMs: 1000 }))!.responses[0]!.errorCode
+  }
+  t.bucket.faults.refuse = "denied"
+  assert.deepEqual([await remove(topic), await remove(metadataTopic)], [Errors.NONE, Errors.INVALID_REQUEST])
+  const configs = [{ name: "ottla.remote.delete.enable", value: "false", configOperation: 0 }]
+  const resources = [{ resourceType: 4, resourceName: "", configs }]
+  await t.site.ask(1, incrementalAlterConfigs, { resources, validateOnly: false })
+  assert.equal(await remove(metadataTopic), Errors.NONE)
+})
+
+tiered("an object that the metadata lacks is reported once, and kept", async (t) => {
+  const warnings = () =>
+    t.world.logLines.map((line) => JSON.stringify(line)).filter((line) => /does not name/.test(line))
+  await t.write(20, 100)
+  await t.allRemote()
+  await t.world.sleep(5000)
+  assert.deepEqual(warnings(), [])
+  const [[key, bytes]] = [...t.bucket.objects] as [[string, Buffer]]
+  const other = key.replace(/.{22}\.seg$/, `${"A".repeat(22)}.seg`)
+  t.bucket.objects.set(other, bytes)
+  await t.restart()
+  await t.world.sleep(10_000)
+  assert.equal(warnings().length, 1)
+  assert.ok(warnings()[0]!.includes(other) && t.bucket.objects.has(other))
+})

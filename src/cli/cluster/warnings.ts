@@ -1,8 +1,8 @@
 /**
  * Returns warnings about risks in a cluster that works: settings without effect, settings that differ between brokers,
- * too few replicas, and clocks that differ.
+ * too few replicas, clocks that differ, and failures of tiered storage.
  *
- * `warningsOf` requests the settings from the brokers. Everything else comes from the given state (`cluster-state.ts`).
+ * `warningsOf` requests the settings and these failures from the brokers. Everything else comes from the given state (`cluster-state.ts`).
  * A warning does not make a cluster unhealthy: correcting a settings file needs a restart, and a restart needs a
  * healthy cluster.
  */
@@ -18,6 +18,7 @@ import { brokerTimeoutMs } from "./cluster-state.js"
 /** Topics that are listed for each warning. */
 const topicsNamedMax = 10
 const consumerOffsetsTopic = "__consumer_offsets"
+const remoteMetadataTopic = "__remote_log_metadata"
 /** Smaller differences are ignored, because the brokers' reports take some time. */
 const clockSkewMsMax = 60_000
 /** Kafka's default of offsets.topic.replication.factor. */
@@ -39,13 +40,32 @@ export async function warningsOf(admin: Admin, state: ClusterState): Promise<str
     ...differentClocks(state),
     ...configs.flatMap(ineffective),
     ...contradictions(configs),
+    ...(await tieredProblems(admin, state)),
   ]
+}
+
+async function tieredProblems(admin: Admin, { partitions }: ClusterState): Promise<string[]> {
+  const names = new Set(partitions.map(({ topic }) => topic))
+  if (!names.has(remoteMetadataTopic) || !(await admin.mirrors.isSupported())) return []
+  const options = { timeoutMs: brokerTimeoutMs }
+  const asked = [...names].map((name) => ({ type: "topic" as const, name, keys: ["remote.storage.enable"] }))
+  const tiered = new Set(
+    (await admin.describeConfigs(asked, options)).flatMap((each) =>
+      each.error === undefined && each.configs[0]?.value?.trim().toLowerCase() === "true" ? [each.name] : [],
+    ),
+  )
+  const led = partitions.filter(({ topic, leader }) => tiered.has(topic) && leader >= 0)
+  const failing = (await admin.describeRemoteLogs(led, options)).flatMap((each) =>
+    each.error === undefined && each.problem !== null ? [each] : [],
+  )
+  if (failing.length === 0) return []
+  const topics = topicList([...new Set(failing.map(({ topic }) => topic))])
+  return [`tiered storage fails for ${topics}: ${failing[0]!.problem}. For details: ottla topic tier NAME`]
 }
 
 export function tooFewReplicas({ partitions, brokers }: ClusterState): string[] {
   // The brokers create this topic with as many replicas as they can, and with the minimum for three.
-  const isAtItsBest = (topic: string, replicas: number) =>
-    topic === "__remote_log_metadata" && replicas >= brokers.length
+  const isAtItsBest = (topic: string, replicas: number) => topic === remoteMetadataTopic && replicas >= brokers.length
   const topics = new Map<string, string>()
   for (const { topic, replicas, wantedMinIsr } of partitions)
     if (replicas.length < wantedMinIsr && !isAtItsBest(topic, replicas.length))

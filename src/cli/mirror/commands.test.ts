@@ -5,9 +5,9 @@ import { after, before, test } from "node:test"
 import { RunningBroker } from "../fixtures/command.js"
 import { freePort } from "../fixtures/free-port.js"
 
-const [source, copy] = [new RunningBroker(), new RunningBroker()]
-before(() => Promise.all([source.start(), copy.start()]))
-after(() => Promise.all([source.stop(), copy.stop()]))
+const [source, copy, other] = [new RunningBroker(), new RunningBroker(), new RunningBroker()]
+before(() => Promise.all([source, copy, other].map((each) => each.start())))
+after(() => Promise.all([source, copy, other].map((each) => each.stop())))
 
 async function mirror(line: string, code = 0): Promise<string> {
   const ran = await copy.run(["mirror", ...line.split(" ")])
@@ -39,12 +39,14 @@ test("a mirror from a saved file is started, stopped after a confirmation, and f
   assert.match(early, /has not copied any topic. First run: ottla mirror start m/)
   assert.match(silent, /the source 127\.0\.0\.1:\d+: /)
   assert.match(await mirror("start m --topic orders,pay*"), /1 MIRRORING.*write pay\.\*.*no topic matches pay\*/s)
-  const [again, altered, trimmed, deleted] = await Promise.all([
+  const [moved, again, altered, trimmed, deleted] = await Promise.all([
+    mirror(`alter m --source ${other.bootstrap}`, 1),
     mirror("start m"),
     copy.run(["topic", "alter", "orders", "-c", "retention.ms=1d", "-c", "flush.ms=5", "--dry-run"]),
     copy.run(["topic", "trim", "orders", "--before", "1", "--yes"]),
     copy.run(["topic", "delete", "orders", "--dry-run"]),
   ])
+  assert.match(moved, /is the cluster \S+, but the mirror m copies the cluster /)
   assert.match(again, /only the topics of earlier starts/)
   assert.match(altered.err, /the mirror m overwrites retention\.ms\. /)
   assert.match(trimmed.err, /the mirror m copies it/)

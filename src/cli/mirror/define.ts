@@ -1,5 +1,5 @@
 /** `ottla mirror create`, `alter` and `delete`. */
-import type { MirrorMode } from "../../client/admin/mirror-types.js"
+import type { MirrorDescription, MirrorMode } from "../../client/admin/mirror-types.js"
 import { ClientError, ConfigError } from "../../client/errors.js"
 import { Client } from "../../client/index.js"
 import { clientOptionsFor } from "../connection/connection.js"
@@ -41,12 +41,20 @@ export async function withSource<T>(
   }
 }
 
-/** Errors: CommandError. */
-async function checkSource(session: Session, settings: Readonly<Record<string, string>>): Promise<void> {
+/** `mirror`: the mirror that gets this source. Errors: CommandError. */
+async function checkSource(
+  session: Session,
+  settings: Readonly<Record<string, string>>,
+  mirror?: MirrorDescription,
+): Promise<void> {
   const { clusterId } = await withSource(session, new Map(Object.entries(settings)), (of) => of.describeCluster())
-  if (clusterId !== (await session.admin.describeCluster()).clusterId) return
   const source = settings["bootstrap.servers"]
-  throw new CommandError(`the source ${source} is the destination itself: both have the cluster id ${clusterId}`)
+  if (clusterId === (await session.admin.describeCluster()).clusterId)
+    throw new CommandError(`the source ${source} is the destination itself: both have the cluster id ${clusterId}`)
+  if (mirror?.sourceClusterId && mirror.sourceClusterId !== clusterId)
+    throw new CommandError(
+      `the source ${source} is the cluster ${clusterId}, but the mirror ${mirror.name} copies the cluster ${mirror.sourceClusterId}. Correct the address, or create another mirror`,
+    )
 }
 
 export const create = (flags: CreateFlags, name: string): Promise<void> =>
@@ -85,12 +93,13 @@ export const alter = (flags: AlterFlags, name: string): Promise<void> =>
     const set = isConnection ? await portableSettings(session.env, given) : Object.fromEntries(given)
     if (given.size === 0 && flags.unset === undefined) throw new UsageError("give --set, --unset or another source")
     const mirrors = await mirrorsWith(session, name)
-    const { source, settings } = await mirrors.describe(name)
+    const mirror = await mirrors.describe(name)
+    const { source, settings } = mirror
     const before = isConnection ? Object.keys(settings).filter(isSecuritySetting) : []
     // Stored secrets cannot be read, so a new address alone is checked only for a source without security.
     const isPlain = (settings["security.protocol"] ?? "PLAINTEXT") === "PLAINTEXT"
     if (flags.check && (isConnection || (isPlain && given.has("bootstrap.servers"))))
-      await checkSource(session, { "bootstrap.servers": source, ...set })
+      await checkSource(session, { "bootstrap.servers": source, ...set }, mirror)
     const removed = [...before, ...(flags.unset ?? [])].map((key) => [key, null])
     await mirrors.alter(name, { ...Object.fromEntries(removed), ...set })
     return printChanges([{ name, done: `mirror ${name} was changed` }], flags.output, session.say)

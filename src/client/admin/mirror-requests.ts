@@ -155,9 +155,10 @@ export async function viewMirror(routing: Routing, call: Call, name: string): Pr
   const link = answers.find(({ mirrors }) => (mirrors[0]?.tasks.length ?? 0) > 0)
   const { tasks, skipped } = link?.mirrors[0] ?? mirror
   const isSilent = silentMs > Number(settings["mirror.fetch.wait.max.ms"] ?? 500) + silenceMsMax
+  const running = newest.topics.find(({ partitions }) => partitions.some((p) => mirrorStates[p.state] !== "STOPPED"))
   const description = {
     ...summaryOf(mirror, newest),
-    ...{ settings, mirroredTopics },
+    ...{ settings, mirroredTopics, sourceClusterId: running?.chain[0] ?? null },
     tasks: tasks.map((task) => ({ ...task, sinceSuccessMs: known(task.sinceSuccessMs) })),
     skipped,
     sourceProblem: isSilent ? `the source has not responded for ${Math.round(silentMs / 1000)} s` : null,

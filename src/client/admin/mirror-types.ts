@@ -3,21 +3,11 @@
  *
  * A mirror belongs to its destination cluster. States and terms are those of Kafka's KIP-1279.
  */
-export type MirrorMode = "exact" | "translated"
+import type { MirrorState } from "../../protocol/mirror-states.js"
 
-/** The index is the number of the state in Kafka's protocol. */
-export const mirrorStates = [
-  "LOG_ALIGNMENT",
-  "EPOCH_FENCING",
-  "ULE_RECOVERY",
-  "MIRRORING",
-  "PAUSING",
-  "PAUSED",
-  "STOPPING",
-  "STOPPED",
-  "FAILED",
-] as const
-export type MirrorState = (typeof mirrorStates)[number]
+export { type MirrorState, mirrorStates } from "../../protocol/mirror-states.js"
+
+export type MirrorMode = "exact" | "translated"
 
 export interface MirrorDefinition {
   readonly name: string
@@ -69,6 +59,8 @@ export interface MirrorDescription extends MirrorSummary {
   readonly settings: Readonly<Record<string, string>>
   readonly mirroredTopics: readonly MirroredTopic[]
   readonly tasks: readonly MirrorTask[]
+  /** Of the cluster from which topics are being copied. Null: none is. */
+  readonly sourceClusterId?: string | null | undefined
   /** Why the source's offsets may be out of date. The lag is then only a lower bound. */
   readonly sourceProblem?: string | null | undefined
   /** Topics, groups and settings that match and are not copied, or not up to date. */

@@ -2,7 +2,7 @@
 import { Errors } from "../../protocol/errors.js"
 import type { ResponseOf } from "../../protocol/message.js"
 import { syncMirror, syncSteps } from "../../protocol/messages/sync-mirror.js"
-import { BrokerError, ClientError, ConfigError, TimeoutError } from "../errors.js"
+import { BrokerError, ClientError, ConfigError, ConnectionError, TimeoutError } from "../errors.js"
 import { changeMirror, isOttla, type MirrorChange, mirrorMetadata, summaryOf, viewMirror } from "./mirror-requests.js"
 import { aclRules, groupFilter, matching, patternsOf } from "./mirror-rules.js"
 import type {
@@ -257,7 +257,7 @@ export class ExactMirrors implements Mirrors {
   #sync(call: Call, mirror: string, step: keyof typeof syncSteps, topics: readonly string[]): Promise<Synced> {
     const routing = this.#routing()
     const what = `mirror ${mirror}`
-    return routing.one(call, async () => {
+    const synced = routing.one(call, async () => {
       const { linkBroker, metadataOffset } = await viewMirror(routing, call, mirror)
       if (linkBroker === undefined) accept(Errors.COORDINATOR_NOT_AVAILABLE, what, "no broker copies its metadata")
       const limitMs = Math.min(routing.leftMs(call), routing.cluster.options.requestTimeoutMs)
@@ -267,6 +267,11 @@ export class ExactMirrors implements Mirrors {
       if (answer.errorCode === Errors.UNKNOWN_SERVER_ERROR)
         return { error: new ClientError("MIRROR_SYNC_FAILED", `${what}: ${answer.errorMessage}`, true) }
       return outcome(answer.errorCode, what, answer, answer.errorMessage)
+    })
+    return synced.catch((error: unknown) => {
+      // These errors are retried until the time is over.
+      const isLate = error instanceof ConnectionError || (error instanceof BrokerError && error.retriable)
+      throw isLate ? new TimeoutError(error.message) : error
     })
   }
 }

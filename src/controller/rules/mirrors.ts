@@ -1,6 +1,6 @@
 /** Decides on the creation, the changes and the deletion of mirrors. `mirrors-topics.ts` decides about their topics. */
 import { isValidTopicName } from "../../base/ids.js"
-import { mirrorSettingsProblem } from "../../config/mirror-configs.js"
+import { mirrorSettingsProblem, redirectionProblem } from "../../config/mirror-configs.js"
 import type { MetadataImage } from "../../metadata/image.js"
 import {
   activeMirrorOf,
@@ -79,7 +79,9 @@ function settingRecords(mirror: Pick<Mirror, "name" | "settings">, changes: Entr
     if (value === null) after.delete(name)
     else after.set(name, value)
   }
-  const problem = mirrorSettingsProblem(after)
+  const problem =
+    mirrorSettingsProblem(after) ??
+    redirectionProblem(mirror.settings, new Map(changes.map(({ name, value }) => [name, value])))
   if (problem !== undefined) return failure(Errors.INVALID_CONFIG, problem.slice(0, 1000))
   const names = [...new Set(changes.map(({ name }) => name))]
   const changed = names.filter((name) => after.get(name) !== mirror.settings.get(name))

@@ -5,9 +5,17 @@
  * itself. Source: Kafka's ReplicationControlManager, whose messages clients show to people.
  */
 import { type BrokerId, isValidTopicName, type Uuid } from "../../base/ids.js"
-import { collisionName, type MetadataImage, resourceTypes, type TopicImage, topicById } from "../../metadata/image.js"
+import {
+  collisionName,
+  configKey,
+  type MetadataImage,
+  resourceTypes,
+  type TopicImage,
+  topicById,
+} from "../../metadata/image.js"
 import { activeMirrorOf, partitionMirror } from "../../metadata/mirrors.js"
 import type { MetadataRecord } from "../../metadata/records.js"
+import { deletesObjects } from "../../metadata/restored.js"
 import { Errors } from "../../protocol/errors.js"
 import { failure, type Outcome } from "./outcome.js"
 import { PartitionIndex } from "./partition-index.js"
@@ -225,6 +233,12 @@ export function deleteTopics(
     if (topic === undefined || removed.has(topicId)) return failure(Errors.UNKNOWN_TOPIC_ID)
     if (topic.name === remoteMetadataTopic && hasTieredTopic(image))
       return failure(Errors.INVALID_REQUEST, `${topic.name} cannot be deleted while a topic has remote.storage.enable.`)
+    // Only the brokers know whether objects of deleted topics are left.
+    if (topic.name === remoteMetadataTopic && !keepsObjects(image))
+      return failure(
+        Errors.INVALID_REQUEST,
+        `Without ${topic.name}, objects of deleted topics stay in the store. To accept this, set ${deletesObjects}=false for all brokers.`,
+      )
     if (admitPartitions?.(topic.partitions.length) === false) return throttled
     removed.add(topicId)
     records.push({ type: "RemoveTopicRecord", value: { topicId } })
@@ -308,6 +322,9 @@ export function createPartitions(
   })
   return { records, results }
 }
+
+const keepsObjects = (image: MetadataImage): boolean =>
+  image.configs.get(configKey(resourceTypes.broker, ""))?.get(deletesObjects)?.trim().toLowerCase() === "false"
 
 const hasTieredTopic = (image: MetadataImage): boolean =>
   [...image.configs.entries()].some(

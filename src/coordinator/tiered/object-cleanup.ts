@@ -18,6 +18,7 @@ import type { Shard } from "../shard.js"
 import type { Shards } from "../shards.js"
 import { type NamedPartition, partitionStates, type SegmentEvent, type SegmentRecord } from "./segment-records.js"
 import type { PartitionSegments, SegmentShard } from "./segment-shard.js"
+import { UnknownObjects } from "./unknown-objects.js"
 
 type Owner = Shard<SegmentShard, SegmentRecord>
 
@@ -45,10 +46,13 @@ export class ObjectCleanup {
   /** Partitions whose topics this coordinator has found in the metadata. */
   readonly #seen = new WeakSet<PartitionSegments>()
   readonly #reported = new WeakSet<PartitionSegments>()
+  readonly #unknown: UnknownObjects
   #lastProblem = ""
   #warnedMs = Number.NEGATIVE_INFINITY
 
-  constructor(private readonly options: ObjectCleanupOptions) {}
+  constructor(private readonly options: ObjectCleanupOptions) {
+    this.#unknown = new UnknownObjects(options)
+  }
 
   /** Objects of this broker's shards that are still to be deleted, and their size if it is known. */
   get pending(): { objects: number; bytes: number } {
@@ -100,10 +104,12 @@ export class ObjectCleanup {
   /** Never rejects. */
   async round(): Promise<void> {
     this.followTopics()
+    this.#unknown.beginRound()
     for (const shard of this.options.shards.active()) this.#maybeSnapshot(shard)
     for (const shard of this.options.shards.active())
       for (const known of [...shard.state.partitions.values()])
         try {
+          if (known.sweep === undefined) await this.#unknown.look(known, () => shard.isActive)
           if ((known.sweep === undefined && known.deleting.size === 0) || !this.#mayDelete()) continue
           if (known.sweep !== undefined) await this.#sweep(shard, known, known.sweep)
           else await this.#deleteDue(shard, known)
@@ -111,7 +117,7 @@ export class ObjectCleanup {
           const problem = error instanceof ObjectStoreError ? error.problem : undefined
           if (problem === "closed") return
           this.counts.errors++
-          const message = problem === undefined ? unexpectedFailure : "objects were not deleted from the object store"
+          const message = problem === undefined ? unexpectedFailure : "objects were not listed or deleted in the store"
           if (this.#lastProblem !== (problem ?? "internal"))
             this.options.env.log.log("warn", message, { topic: known.partition.topic, problem: String(error) })
           this.#lastProblem = problem ?? "internal"

@@ -110,7 +110,10 @@ export class MirrorLink {
     }
     return new RepeatedTask(this.options.env, { mirror: this.name, task }, isIdle, async () => {
       const skipped = new Map<string, MirrorTasks["skipped"][number]>()
-      const skip: LinkRun["skip"] = (kind, name, reason) => {
+      const skip: LinkRun["skip"] = (kind, name, text) => {
+        // The errors of the client begin with their item.
+        const item = `${kind} ${name}: `
+        const reason = text.startsWith(item) ? text.slice(item.length) : text
         if (skipped.size < skippedMax) skipped.set(`${kind} ${name}`, { kind, name, reason: problemOf(reason) })
       }
       const delayMs = await work(await this.#newRun(skip))

@@ -41,7 +41,9 @@ test("a topic that exists here, or that another mirror copies, is reported and n
     await copy.createTopic("local")
     await copy.send("local", 3)
     assert.match((await mirrors.start("m")).skipped[0]!.reason, /another topic with this name/)
-    assert.match((await mirrors.start("m", { failBack: true })).skipped[0]!.reason, /another topic with the name/)
+    const { reason } = (await mirrors.start("m", { failBack: true })).skipped[0]!
+    assert.match(reason, /another topic with the name/)
+    assert.doesNotMatch(reason, /^topic local: /)
     assert.equal(await copy.endOf("local"), 3)
     await assert.rejects(mirrors.promote("m"), /the topic local is not copied/)
     await mirrors.create({ name: "second", settings: { "bootstrap.servers": source.bootstrap } })
@@ -143,3 +145,23 @@ test("between secured clusters the link needs only its documented rights, and re
     },
     { isSecured: true },
   ))
+
+test("a stored password goes to another address only if it is given again", () =>
+  inTwoClusters(
+    async ({ source, mirrors, describe }) => {
+      const moved = { "bootstrap.servers": `${source.bootstrap},${source.bootstrap}` }
+      for (const changes of [moved, { "sasl.mechanism": "SCRAM-SHA-256" }, { "ssl.truststore.certificates": "x" }])
+        await assert.rejects(mirrors.alter("m", changes), /sasl\.jaas\.config must be given again/)
+      await mirrors.alter("m", { "bootstrap.servers": source.bootstrap, "mirror.groups.exclude": "g" })
+      await mirrors.alter("m", { ...moved, "sasl.jaas.config": "PlainLoginModule required username=a password=b;" })
+      assert.equal((await describe()).source, moved["bootstrap.servers"])
+    },
+    { isSecured: true },
+  ))
+
+test("a promotion that the source does not answer in time is a timeout", () =>
+  inTwoClusters(async ({ t, mirrors }) => {
+    await mirrors.start("m")
+    t.of(sourceNode).machine.pause(60_000)
+    await assert.rejects(mirrors.promote("m", { timeoutMs: 3000 }), { name: "TimeoutError" })
+  }))

@@ -129,6 +129,7 @@ export class SegmentCopier {
       const content = new ObjectContent(partition, segment, local, file)
       await store.put(this.context.objectOf(replica, segment).key, {
         bytesMax: content.bytesMax,
+        lastChecksum: () => content.lastChecksum(),
         read: async (target) => {
           for (checkLeading(); copyQuota.waitMs() > 0; checkLeading())
             await this.context.pause(Math.min(quotaCheckMs, copyQuota.waitMs()))

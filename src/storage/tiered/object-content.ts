@@ -4,6 +4,7 @@
  * It verifies each batch in the memory that is uploaded, because the object becomes the only copy.
  */
 import { crc32c } from "../../base/crc32c.js"
+import { crc32cReseeded } from "../../base/crc32c-combine.js"
 import type { File } from "../../env/env.js"
 import type { ObjectSource } from "../../env/objects.js"
 import {
@@ -28,6 +29,9 @@ export class DamagedSegmentError extends Error {
   override name = "DamagedSegmentError"
 }
 
+/** From this length on, the checksum of a block is derived from that of its batch. */
+const derivedBytesMin = 8 * 1024
+
 export class ObjectContent implements ObjectSource {
   readonly bytesMax: number
   /** Set when all batches are read. */
@@ -37,6 +41,7 @@ export class ObjectContent implements ObjectSource {
   #position = 0
   #blockStart = 0
   #blockChecksum = 0
+  #readChecksum = 0
   #blockTimestamp = -1
   #nextOffset = 0
   #batch = { end: 0, checkedFrom: 0, isOld: false, expected: 0, checksum: 0 }
@@ -56,6 +61,7 @@ export class ObjectContent implements ObjectSource {
   }
 
   async read(target: Buffer): Promise<number> {
+    this.#readChecksum = 0
     const length = Math.min(target.length, this.segment.bytes - this.#position)
     if (length > 0) {
       await this.#fill(target, length, this.#position)
@@ -65,7 +71,18 @@ export class ObjectContent implements ObjectSource {
     this.#rest ??= this.#afterBatches()
     const count = this.#rest.copy(target)
     this.#rest = this.#rest.subarray(count)
+    this.#readChecksum = crc32c(target, 0, count)
     return count
+  }
+
+  lastChecksum(): number {
+    return this.#readChecksum
+  }
+
+  /** `checksum`: of the next `length` bytes, with this seed. */
+  #sum(checksum: number, length: number, seed: number): void {
+    this.#blockChecksum = crc32cReseeded(checksum, length, seed, this.#blockChecksum)
+    this.#readChecksum = crc32cReseeded(checksum, length, seed, this.#readChecksum)
   }
 
   async #fill(target: Buffer, length: number, position: number): Promise<void> {
@@ -77,6 +94,10 @@ export class ObjectContent implements ObjectSource {
     const start = this.#position
     /** The bytes of the piece before it are part of a block's checksum. */
     let summed = 0
+    const sumUpTo = (end: number): void => {
+      this.#sum(crc32c(piece, summed, end, this.#blockChecksum), end - summed, this.#blockChecksum)
+      summed = end
+    }
     for (let at = 0; at < piece.length; ) {
       if (start + at === this.#batch.end) {
         const headerBytes = Math.min(batchHeaderBytes, this.segment.bytes - start - at)
@@ -86,8 +107,7 @@ export class ObjectContent implements ObjectSource {
           await this.#fill(header, headerBytes, start + at)
         }
         if (start + at + batchBytes(header, headerAt) - this.#blockStart > blockBytesMax) {
-          this.#blockChecksum = crc32c(piece, summed, at, this.#blockChecksum)
-          summed = at
+          sumUpTo(at)
           this.#endBlock(start + at)
         }
         this.#beginBatch(header, headerAt, start + at)
@@ -95,12 +115,18 @@ export class ObjectContent implements ObjectSource {
       const batch = this.#batch
       const end = Math.min(piece.length, batch.end - start)
       const from = Math.max(at, batch.checkedFrom - start)
-      if (from < end) batch.checksum = (batch.isOld ? oldChecksumOf : crc32c)(piece, from, end, batch.checksum)
+      const seed = batch.checksum
+      if (from < end) batch.checksum = (batch.isOld ? oldChecksumOf : crc32c)(piece, from, end, seed)
+      if (end - from >= derivedBytesMin && !batch.isOld) {
+        sumUpTo(from)
+        this.#sum(batch.checksum, end - from, seed)
+        summed = end
+      }
       if (start + end === batch.end && batch.checksum !== batch.expected)
         throw this.#damaged(start + at, "the checksum of a batch does not match")
       at = end
     }
-    this.#blockChecksum = crc32c(piece, summed, piece.length, this.#blockChecksum)
+    sumUpTo(piece.length)
     this.#position += piece.length
   }
 

@@ -148,8 +148,8 @@ export class ObjectReader {
     const bytesMax = this.cache.makeRoom(index.size(range)) ? blockBytesMax : uncachedReadBytesMax
     const blocks = atLeastOne(fitting(Math.min(wanted.maxBytes, bytesMax)))
     const bytes = await this.#blocks(object, index, blocks)
-    // Not earlier, because the first records would have to share the network with it.
-    this.#load(object, index, range)
+    // After the response, because the first records would have to share the network and the processor with it.
+    this.env.timers.soon(() => this.#load(object, index, range))
     return cut(bytes, wanted)
   }
 

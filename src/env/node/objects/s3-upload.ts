@@ -4,7 +4,6 @@
  * A repeated request can find the object of its own first try. A random token in the object's metadata shows this.
  */
 import { randomUUID } from "node:crypto"
-import { crc32c } from "../../../base/crc32c.js"
 import { type ObjectSource, ObjectStoreError } from "../../objects.js"
 import type { Call } from "./running-calls.js"
 import { S3Failure } from "./s3-failures.js"
@@ -65,15 +64,14 @@ export class S3Upload {
     const pieces = await memory.take(bytes, this.call.signal)
     try {
       const body: Buffer[] = []
-      let crc = 0
+      const sum = { checksum: 0 }
       for (const piece of pieces) {
-        const filled = await this.#reader.fill(piece)
+        const filled = await this.#reader.fill(piece, sum)
         if (filled.length === 0) break
-        crc = crc32c(filled, 0, filled.length, crc)
         body.push(filled)
       }
       const checksum = Buffer.alloc(4)
-      checksum.writeUInt32BE(crc)
+      checksum.writeUInt32BE(sum.checksum)
       return { pieces, body, checksum: checksum.toString("base64") }
     } catch (error) {
       memory.giveBack(pieces)

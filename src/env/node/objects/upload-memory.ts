@@ -4,6 +4,8 @@
  * A caller gets all its pieces at once, in the order of the requests. It must be able to return them without getting
  * more, so callers never wait for each other for ever.
  */
+import { crc32c } from "../../../base/crc32c.js"
+import { crc32cReseeded } from "../../../base/crc32c-combine.js"
 import type { ObjectSource } from "../../objects.js"
 import type { Call } from "./running-calls.js"
 
@@ -77,8 +79,11 @@ export class SourceReader {
     this.#leftBytes = source.bytesMax
   }
 
-  /** Returns the filled part of `piece`. It is shorter only at the end of the source. */
-  async fill(piece: Buffer): Promise<Buffer> {
+  /**
+   * Returns the filled part of `piece`. It is shorter only at the end of the source. `sum` has the CRC-32C of earlier
+   * bytes, and is continued.
+   */
+  async fill(piece: Buffer, sum?: { checksum: number }): Promise<Buffer> {
     let filled = 0
     // After `bytesMax` bytes, one more read lets the source report its end or an error.
     while (!this.hasEnded && (filled < piece.length || this.#leftBytes === 0)) {
@@ -88,6 +93,12 @@ export class SourceReader {
       this.#leftBytes -= count
       if (this.#leftBytes < 0) throw new RangeError(`${this.call.what}: the source has more than bytesMax`)
       this.hasEnded = count === 0
+      if (sum === undefined || count === 0) continue
+      const known = this.source.lastChecksum?.()
+      sum.checksum =
+        known === undefined
+          ? crc32c(piece, filled - count, filled, sum.checksum)
+          : crc32cReseeded(known, count, 0, sum.checksum)
     }
     return piece.subarray(0, filled)
   }
