@@ -1,4 +1,4 @@
-/** Derives a CRC-32C from that of the same bytes with another seed, without reading the bytes. Source: zlib's method. */
+/** Derives a CRC-32C from that of the same bytes with another seed, without reading them. Source: zlib. */
 
 const polynomial = 0x82f63b78
 

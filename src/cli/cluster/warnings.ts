@@ -2,7 +2,8 @@
  * Returns warnings about risks in a cluster that works: settings without effect, settings that differ between brokers,
  * too few replicas, clocks that differ, and failures of tiered storage.
  *
- * `warningsOf` requests the settings and these failures from the brokers. Everything else comes from the given state (`cluster-state.ts`).
+ * `warningsOf` requests the settings and these failures from the brokers. Everything else comes from the given state
+ * (`cluster-state.ts`).
  * A warning does not make a cluster unhealthy: correcting a settings file needs a restart, and a restart needs a
  * healthy cluster.
  */
