@@ -1,12 +1,12 @@
 /**
- * A job queue: any number of workers make the invoices of one partition, and send a reminder a day later.
+ * A job queue: any number of workers make the invoices of one partition, and check each payment five minutes later.
  *
  * A job that fails is tried again, and is then stored in the topic "billing.dead-letters".
  */
 import { type Client, json, string, topic } from "ottla/client"
 
 export interface Job {
-  readonly kind: "invoice" | "reminder"
+  readonly kind: "invoice" | "check"
   readonly order: number
 }
 
@@ -20,7 +20,7 @@ export async function work(client: Client, perform: (job: Job) => Promise<void>,
     async ({ value: job }) => {
       if (job === null) return
       await perform(job)
-      if (job.kind === "invoice") await jobs.send(producer, { value: { ...job, kind: "reminder" }, delay: "1 day" })
+      if (job.kind === "invoice") await jobs.send(producer, { value: { ...job, kind: "check" }, delay: "5m" })
     },
     { concurrency: 32, retry: { attempts: 3, delayMs: 5_000 }, signal },
   )

@@ -49,6 +49,7 @@ function like(
   for (const [name, field] of Object.entries(answerFields)) {
     if (!has(field, version)) continue
     if (name === "errorCode") answer[name] = errorCode
+    else if (field.type === "records" && !canCarry(field, null, version)) answer[name] = Buffer.alloc(0)
     else if (field.type === "array") {
       if (!carriesError(field)) continue
       const [asked, askedField] = lists.shift() ?? []

@@ -9,6 +9,7 @@ import { clusterMutants } from "./cluster-mutants.js"
 import { groupMutants } from "./group-mutants.js"
 import { mirrorMutants } from "./mirror-mutants.js"
 import { operationsMutants } from "./operations-mutants.js"
+import { queueMutants } from "./queue-mutants.js"
 import { readingMutants } from "./reading-mutants.js"
 import { shareMutants } from "./share-mutants.js"
 import { streamsMutants } from "./streams-mutants.js"
@@ -37,6 +38,7 @@ export interface Mutant {
     | "transactions"
     | "streams"
     | "mirror"
+    | "queue"
     | "tiered"
     | "share"
     | "translated-mirror"
@@ -285,6 +287,7 @@ export const mutants: readonly Mutant[] = [
   ...logAndBrokerMutants,
   ...groupMutants,
   ...readingMutants,
+  ...queueMutants,
   ...mirrorMutants,
   ...tieredMutants,
   ...shareMutants,

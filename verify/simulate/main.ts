@@ -20,6 +20,7 @@ const shares: Readonly<Record<string, number>> = {
   log: 1,
   broker: 2,
   groups: 2,
+  queue: 1,
   transactions: 2,
   streams: 2,
   "translated-mirror": 1,

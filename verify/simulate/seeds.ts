@@ -10,6 +10,7 @@ import { groupWorkload } from "../workloads/group-workload.js"
 import { logWorkload } from "../workloads/log-workload.js"
 import { operationsWorkload } from "../workloads/operations-workload.js"
 import { mirrorWorkload } from "../workloads/mirror-workload.js"
+import { queueWorkload } from "../workloads/queue-workload.js"
 import { readingWorkload } from "../workloads/reading-workload.js"
 import { shareWorkload } from "../workloads/share-workload.js"
 import { streamsWorkload } from "../workloads/streams-workload.js"
@@ -27,6 +28,7 @@ export const workloads: readonly Workload[] = [
   brokerWorkload,
   groupWorkload,
   readingWorkload,
+  queueWorkload,
   transactionWorkload,
   streamsWorkload,
   translatedMirrorWorkload,

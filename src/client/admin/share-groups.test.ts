@@ -57,7 +57,15 @@ test("the lag counts the records that are not finished, in every view of the gro
     const { topicId } = await join(t)
     const fetch = (shareSessionEpoch: number, acknowledgementBatches: object[]) => {
       const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }]
-      const request = { groupId: "jobs", memberId, shareSessionEpoch, maxWaitMs: 100, maxRecords: 10, batchSize: 10, topics }
+      const request = {
+        groupId: "jobs",
+        memberId,
+        shareSessionEpoch,
+        maxWaitMs: 100,
+        maxRecords: 10,
+        batchSize: 10,
+        topics,
+      }
       return t.client.send(shareFetch, 1, shareFetch.request.create(request as object))
     }
     await fetch(0, [])

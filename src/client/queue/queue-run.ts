@@ -21,6 +21,7 @@ import type { LockedRecord } from "./delivery.js"
 import { Ack, type LockLostError } from "./lock.js"
 import { holdMsMax } from "./lock-keeper.js"
 import type { CheckedQueueConfig, QueueContext, QueueHandler, QueueRunOptions } from "./options.js"
+import { patiently } from "./patiently.js"
 import { Attempts, attemptsDefault, ensureDeadLetterTopic } from "./run-setup.js"
 import type { ShareMember, Taker } from "./share-member.js"
 
@@ -102,17 +103,20 @@ export class QueueRun implements Taker {
   }
 
   async run(prepare: () => Promise<void>, join: () => Promise<void>): Promise<void> {
-    const { member, admin } = this.parts
+    const { member, admin, config } = this.parts
     const { signal } = this.#stopping
+    const topic = this.#deadLetterTopic
+    const step = (work: () => Promise<void>) =>
+      unlessAborted({ signal }, () => patiently(member.cluster, config.maxBlockMs, signal, work))
     const stopped = deferred()
     signal.addEventListener("abort", stopped.resolve, { once: true })
     if (this.options.signal?.aborted === true) this.stop()
     this.options.signal?.addEventListener("abort", this.stop, { once: true })
     try {
       await unlessAborted({ signal }, prepare)
-      await this.#attempts.start(signal)
-      if (typeof this.#deadLetterTopic === "string")
-        await ensureDeadLetterTopic(admin, this.#deadLetterTopic, member.cluster.options.allowAutoTopicCreation, signal)
+      await step(() => this.#attempts.start(signal))
+      if (typeof topic === "string")
+        await step(() => ensureDeadLetterTopic(admin, topic, member.cluster.options.allowAutoTopicCreation, signal))
       await unlessAborted({ signal }, join)
       member.add(this)
     } catch (error) {

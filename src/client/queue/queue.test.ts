@@ -1,7 +1,10 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import type { ResponseOf } from "../../protocol/message.js"
+import { shareFetch } from "../../protocol/messages/share-fetch.js"
 import { type SimulatedWorld, type SimulateOptions, simulate } from "../../testing/index.js"
 import type { ConsumerRecord } from "../consumer/record.js"
+import { ClientCore } from "../core.js"
 import { QueueWorld, receiveAll, scenarioSettings, scenarios, seen, sleep, until } from "./fixtures/scenarios.js"
 
 type Story = (world: QueueWorld, simulated: SimulatedWorld) => Promise<void>
@@ -207,6 +210,62 @@ story("redrive takes only letters of its group, and continues after a limit or a
   assert.deepEqual(await letters.redrive(), { sent: 2, unreadable: 0 })
   assert.deepEqual(await letters.redrive(), { sent: 0, unreadable: 0 })
   assert.equal((await broker.records("q")).map(({ value }) => value).join(""), "abcabc")
+})
+
+story("a worker that starts before its broker waits for it, for at most maxBlockMs", async (world, { broker }) => {
+  await world.create()
+  await world.send("a")
+  await broker.stop()
+  await assert.rejects(world.queue({ maxBlockMs: 2_000 }).run(fails), { code: "CONNECTION_FAILED" })
+  void world.queue().run(() => {})
+  await sleep(20_000)
+  await broker.restart()
+  await broker.until.groupLag("q")
+})
+
+story("a record that comes too early is held, or set aside if that would take more than a day", async (world) => {
+  const { env, options } = world.client.cluster
+  const dayMs = 86_400_000
+  // For this client, the broker is as early as one that ignores the header.
+  const clock = { monotonicMs: () => env.clock.monotonicMs(), wallMs: () => env.clock.wallMs() - 2 * dayMs }
+  await using late = new ClientCore({ ...env, clock }, { bootstrap: `${options.bootstrap[0]!.host}:9092` })
+  await world.create()
+  const notBefore = clock.wallMs() + 45_000
+  await world.send({ value: "held", notBefore }, { value: "too early", notBefore: notBefore + dayMs })
+  const calls: string[] = []
+  void new QueueWorld(late, "q").queue().run(({ value }, { attempt }) => {
+    calls.push(`${value} ${attempt} ${clock.wallMs() >= notBefore}`)
+  })
+  await sleep(46_000)
+  assert.deepEqual(calls, ["held 1 true"])
+  assert.match((await world.deadLetters.peek())[0]!.message, /delayed by more than a day/)
+})
+
+story("a damaged record is set aside without content, and is not sent back", async (world, { broker }) => {
+  const { cluster } = world.client
+  const connect = cluster.connect.bind(cluster)
+  cluster.connect = (address) => {
+    const connection = connect(address)
+    const request = connection.request.bind(connection)
+    connection.request = async (api, input, options) => {
+      const answer = await request(api, input, options)
+      if (api.key !== shareFetch.key) return answer
+      for (const { partitions } of (answer.response as ResponseOf<typeof shareFetch>).responses)
+        for (const { records } of partitions)
+          if (records?.includes("damaged")) records.write("D", records.indexOf("damaged"))
+      return answer
+    }
+    return connection
+  }
+  await world.create()
+  await world.send("damaged")
+  let calls = 0
+  void world.queue().run(() => void calls++, { retry: { delayMs: 1 } })
+  await broker.until.groupLag("q")
+  const [letter] = await world.deadLetters.peek()
+  assert.deepEqual([calls, letter!.isUnreadable, letter!.record.value, letter!.deliveryCount], [0, true, null, 4])
+  assert.match(letter!.message, /checksum/)
+  assert.deepEqual(await world.deadLetters.redrive(), { sent: 0, unreadable: 1 })
 })
 
 story("invalid options are refused with their names", async (world) => {

@@ -18,6 +18,7 @@ import type { Producer } from "../producer/producer.js"
 import type { Delivery } from "./delivery.js"
 import { ensureGroupSettings } from "./group-settings.js"
 import type { CheckedQueueConfig, QueueHandler, QueueRunOptions, ReceiveOptions } from "./options.js"
+import { patiently } from "./patiently.js"
 import { QueueRun, recordsMax } from "./queue-run.js"
 import { receiveFrom } from "./receive.js"
 import { type MemberOptions, ShareMember, type Taker } from "./share-member.js"
@@ -34,7 +35,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
   readonly #member: ShareMember
   readonly #admin: Admin
   readonly #ended = new AbortController()
-  #joining: Promise<void> | undefined
+  #preparing: Promise<void> | undefined
   #hasJoined = false
   #run: { readonly run: QueueRun; readonly ended: Promise<void> } | undefined
   #closing: Promise<void> | undefined
@@ -124,11 +125,13 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
 
   /** After an error, the next call tries again. */
   #prepare(): Promise<void> {
-    this.#joining ??= unlessAborted(this.#ended, () => this.#prepareGroup()).catch((error: unknown) => {
-      this.#joining = undefined
+    const prepare = () =>
+      patiently(this.cluster, this.options.maxBlockMs, this.#ended.signal, () => this.#prepareGroup())
+    this.#preparing ??= unlessAborted(this.#ended, prepare).catch((error: unknown) => {
+      this.#preparing = undefined
       throw error
     })
-    return this.#joining
+    return this.#preparing
   }
 
   async #prepareGroup(): Promise<void> {

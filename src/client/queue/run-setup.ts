@@ -83,10 +83,6 @@ export async function ensureDeadLetterTopic(
   if (isMissing && mayCreate) error = (await admin.createTopics([{ name }], { signal }))[0]!.error
   if (error === undefined || error.code === "TOPIC_ALREADY_EXISTS") return
   const what = `the dead-letter topic ${name} cannot be used: ${error.message.replace(/\.$/, "")}`
-  throw new ClientError(
-    error.code,
-    `${what}. Create it, or name another one in deadLetterTopic`,
-    error.retriable,
-    error,
-  )
+  if (error.retriable && !(isMissing && !mayCreate)) throw error
+  throw new ClientError(error.code, `${what}. Create it, or name another one in deadLetterTopic`, false, error)
 }

@@ -70,6 +70,13 @@ export class SharePartition {
     for (const lock of [...this.locks.values()]) if (!lock.awaitsResult) lock.lose(why)
   }
 
+  /** Returns true if all waiting acknowledgements belonged to locks that are lost by now. */
+  dropLost(): boolean {
+    if (this.#queue.some(({ queued }) => queued !== undefined)) return false
+    this.#queue = []
+    return true
+  }
+
   get hasRenewals(): boolean {
     return this.#queue.some(({ queued }) => queued === Ack.renew)
   }

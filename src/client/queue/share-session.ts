@@ -2,8 +2,8 @@
  * The share session of a member with one broker: sends its fetches and acknowledgements.
  *
  * A fetch that carries acknowledgements does not wait for records. Acknowledgements that come while a fetch waits are
- * sent behind it on the same connection. Ottla's broker then ends the wait. Apache Kafka does not, so a fetch waits only
- * briefly while the session has locks. Invariant: at most one fetch and one set of acknowledgements are in flight.
+ * sent behind it on the same connection. Ottla's broker then ends the wait. Apache Kafka does not, so a fetch waits
+ * only briefly while the session has locks. Invariant: at most one fetch and one set of acknowledgements are in flight.
  */
 import type { Uuid } from "../../base/ids.js"
 import type { Env } from "../../env/env.js"
@@ -138,6 +138,7 @@ export class ShareSession {
 
   /** Sends the waiting acknowledgements without a fetch, if that is possible now. */
   acknowledge(nowMs: number): void {
+    for (const partition of this.#queued) if (partition.dropLost()) this.#queued.delete(partition)
     if (this.#queued.size === 0 || this.#acknowledging !== undefined || nowMs < this.acknowledgeAtMs) return
     if (this.#epoch === openingEpoch) {
       if (this.asked === undefined) this.fetch(0, 0, nowMs)

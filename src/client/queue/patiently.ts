@@ -1,0 +1,22 @@
+/** Repeats a step of a queue's start while the brokers are not available. An admin call fails at once then. */
+import type { Cluster } from "../cluster.js"
+import { ClientError } from "../errors.js"
+
+/** Errors: those of `step`, retriable ones after `withinMs`; the signal's reason. */
+export async function patiently<T>(
+  { env, options }: Cluster,
+  withinMs: number,
+  signal: AbortSignal,
+  step: () => Promise<T>,
+): Promise<T> {
+  const endMs = env.clock.monotonicMs() + withinMs
+  for (let pauseMs = options.retryBackoffMs; ; pauseMs = Math.min(2 * pauseMs, options.retryBackoffMaxMs)) {
+    signal.throwIfAborted()
+    try {
+      return await step()
+    } catch (error) {
+      if (!(error instanceof ClientError) || !error.retriable || env.clock.monotonicMs() >= endMs) throw error
+    }
+    await new Promise<void>((resolve) => env.timers.after(pauseMs, resolve))
+  }
+}

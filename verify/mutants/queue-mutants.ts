@@ -1,0 +1,44 @@
+/**
+ * Deliberate faults in the client of queues.
+ *
+ * `mutants.ts` describes how faults are applied.
+ */
+import type { Mutant } from "./mutants.js"
+
+const one = (name: string, file: string, find: string, replace: string, story = ""): Mutant => ({
+  name: `queue: ${name}`,
+  edits: [{ file: `client/queue/${file}`, find, replace }],
+  workload: "queue",
+  story,
+})
+
+const calm = '"faults":"calm"'
+
+export const queueMutants: readonly Mutant[] = [
+  one(
+    "accepts before the handler",
+    "queue-run.js",
+    "let result;",
+    "let result; delivery.lock.acknowledge(Ack.accept);",
+  ),
+  one(
+    "rejects before the dead letter is stored",
+    "queue-run.js",
+    "const isUnreadable =",
+    "lock.acknowledge(Ack.reject); const isUnreadable =",
+    '"requestFaults":true',
+  ),
+  one("calls the handler beyond its attempts", "queue-run.js", " || deliveryCount > this.#attempts.count", ""),
+  one("releases without the delay", "queue-run.js", "Math.min(delayMs, holdMsMax)", "0", calm),
+  one("does not renew locks", "lock-keeper.js", "isDue && lock.isKept", "false", calm),
+  one("asks each broker for all records", "fetch-plan.js", "free -= asked;", "free -= 0;", '"brokers":3'),
+  one("joins acknowledgements of different types", "share-partition.js", "last?.acknowledgeTypes[0] === type", "last"),
+  one(
+    "accepts a record whose handler a stop has ended",
+    "delivery.js",
+    "acknowledge(Ack.release);",
+    "acknowledge(Ack.accept);",
+  ),
+  one("does not hold a record that comes too early", "share-member.js", "dueMs > env.clock.wallMs()", "false"),
+  one("does not set where the group starts", "queue.js", "Object.keys(settings).length > 0", "false"),
+]
