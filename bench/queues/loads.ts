@@ -3,9 +3,9 @@ import { randomBytes } from "node:crypto"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Address, WireClient } from "../../compat/client.js"
 import { accept, batchOf, createQueue, joinGroup, leaveGroup, newMemberId, numbers } from "../../compat/share/setup.js"
-import { type Queue, untilFinished, withClient } from "../../compat/share/setup.js"
+import { lagOf, type Queue, withClient } from "../../compat/share/setup.js"
 import { type Acknowledgement, Worker } from "../../compat/share/worker.js"
-import { expect } from "../../compat/work.js"
+import { expect, expectEqual } from "../../compat/work.js"
 import { deleteTopics } from "../../src/protocol/messages/delete-topics.js"
 import { residentBytes, settleDisk } from "../machine.js"
 import { host, type Server, withCpu } from "../systems.js"
@@ -26,7 +26,8 @@ export interface Throughput {
 }
 
 const addressOf = ({ port }: Server): Address => ({ host, port })
-const loadMsMax = 60_000
+const loadMs = 6000
+const heldLockMs = 60_000
 
 async function fill(client: WireClient, { name }: Queue, batches: readonly (readonly [number, Buffer])[]) {
   const pipelined = 200
@@ -42,28 +43,29 @@ async function initialize(client: WireClient, queue: Queue): Promise<void> {
   await leaveGroup(client, queue, memberId)
 }
 
-/** Resolves with the time from the start until the last acknowledgement is confirmed. */
-async function drain(server: Server, queue: Queue, mode: Mode, records: number): Promise<number> {
+/** Ends after the last record or after `loadMs`. The time ends when the last acknowledgement is confirmed. */
+async function drain(server: Server, queue: Queue, mode: Mode, records: number) {
   const beganMs = performance.now()
   let [received, endedMs] = [0, 0]
   const work = async (worker: Worker) => {
     let pending: Acknowledgement[] = []
-    while (received < records) {
-      expect(performance.now() - beganMs < loadMsMax, `${received} records in time: ${worker.failures.last}`)
+    while (received < records && performance.now() - beganMs < loadMs) {
+      // A fetch that gets no records waits, which must not count if the others have taken the last ones.
       const deliveries = await worker.poll({ maxRecords: recordsPerPoll }, pending)
       received += deliveries.length
       pending = deliveries.map(({ offset }) => ({ offset, type: accept }))
       if (mode === "commit") for (const each of pending.splice(0)) await worker.acknowledge([each])
-      else if (received === records && pending.length > 0) await worker.acknowledge(pending.splice(0))
       if (deliveries.length > 0) endedMs = performance.now()
     }
-    if (pending.length > 0) await worker.acknowledge(pending)
+    if (pending.length > 0) {
+      await worker.acknowledge(pending)
+      endedMs = performance.now()
+    }
     worker.close()
     expect(worker.failures.count === 0, `a request of a worker has failed: ${worker.failures.last}`)
   }
   await Promise.all(numbers(workerCount).map(() => work(new Worker([addressOf(server)], queue))))
-  expect(received === records, `${received} deliveries of ${records} records`)
-  return endedMs - beganMs
+  return { received, ms: endedMs - beganMs }
 }
 
 export const throughput = (server: Server, name: string, mode: Mode, records: number): Promise<Throughput> =>
@@ -77,10 +79,11 @@ export const throughput = (server: Server, name: string, mode: Mode, records: nu
     )
     await initialize(client, queue)
     settleDisk()
-    const { result: ms, cpu = Number.NaN } = await withCpu(server, () => drain(server, queue, mode, records))
-    await untilFinished(client, queue)
+    const { result, cpu = Number.NaN } = await withCpu(server, () => drain(server, queue, mode, records))
+    const { received, ms } = result
+    expectEqual(await lagOf(client, queue), records - received, "the records that are left")
     await client.request(deleteTopics, 5, { topics: [], topicNames: [name], timeoutMs: 30_000 })
-    return { recordsPerSecond: (1000 * records) / ms, cpuMicrosPerRecord: (1e6 * cpu) / records }
+    return { recordsPerSecond: (1000 * received) / ms, cpuMicrosPerRecord: (1e6 * cpu) / received }
   })
 
 export const heldPerPartition = 1000
@@ -90,7 +93,10 @@ const settleMs = 1000
 /** Writes the records for `hold`. */
 export const prepareHolding = (server: Server, partitions: number): Promise<Queue> =>
   withClient(addressOf(server), async (client) => {
-    const queue = await createQueue(client, "held", { partitions, group: { "record.lock.duration.ms": "60000" } })
+    const queue = await createQueue(client, "held", {
+      partitions,
+      group: { "record.lock.duration.ms": String(heldLockMs) },
+    })
     const batch = batchOf(numbers(heldPerBatch).map(String))
     for (const _ of numbers(heldPerPartition / heldPerBatch))
       await fill(
@@ -111,7 +117,7 @@ export async function hold(server: Server, queue: Queue): Promise<{ beforeBytes:
   for (let held = 0, turn = 0; held < queue.partitions * heldPerPartition; turn++) {
     const worker = workers[turn % workerCount]!
     const deliveries = await worker.poll({ maxRecords: queue.partitions * heldPerBatch, isStrict: true })
-    const isLocked = deliveries.every(({ count }) => count === 1) && performance.now() - beganMs < loadMsMax
+    const isLocked = deliveries.every(({ count }) => count === 1) && performance.now() - beganMs < heldLockMs
     expect(isLocked, `locks have ended after ${held} records: ${worker.failures.last}`)
     held += deliveries.length
   }

@@ -188,6 +188,7 @@ async function build(): Promise<string> {
     if (!onPath(tool)) throw new Skip(`${tool} is missing`)
   if (!existsSync("/usr/include/rapidjson"))
     throw new Skip("rapidjson-dev is missing: without it, tests are skipped silently")
+  if (!existsSync("/usr/include/zstd.h")) throw new Skip("libzstd-dev is missing")
   process.stdout.write("librdkafka-suite: building (about two minutes)\n")
   mkdirSync(home, { recursive: true })
   const packed = await run("npm", ["pack", npmPackage, "--silent", "--pack-destination", home], { timeoutMs: 300_000 })

@@ -47,6 +47,11 @@ export const differences: readonly KnownDifference[] = [
       /^(Produce|TxnOffsetCommit)/.test(label) && kafka.replace(/"errorCode":(14|15|19)\b/, '"errorCode":49') === ottla,
   },
   {
+    reason: "Without `__share_group_state`, Ottla says that there is no coordinator, and Kafka that it is not this one",
+    matches: ({ label, ottla, kafka }) =>
+      /^\w+ShareGroupState/.test(label) && ottla.replace('"errorCode":15', '"errorCode":16') === kafka,
+  },
+  {
     reason: "Ottla waits for the automatic creation of a topic, and returns its error",
     matches: ({ label, ottla, kafka }) =>
       label.startsWith("Metadata") && ottla.replace('"errorCode":38', '"errorCode":3') === kafka,

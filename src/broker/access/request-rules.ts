@@ -356,8 +356,8 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
         partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode })),
       })),
   })),
-  rule(shareFetch, shareMember),
-  rule(shareAcknowledge, shareMember),
+  rule(shareFetch, shareMember, onlyCode),
+  rule(shareAcknowledge, shareMember, onlyCode),
   rule(describeDeliveries, group("describe"), onlyCode),
   ...shareStateApis.map((api) =>
     rule(api, clusterAction, ({ topics }) => ({

@@ -4,10 +4,10 @@
  * Behaviour: a missing group is created. The group forgets which records of these partitions it has received.
  */
 import { zeroUuid } from "../../base/ids.js"
-import { failure } from "../../coordinator/share/contract.js"
 import { Errors } from "../../protocol/errors.js"
 import { alterShareGroupOffsets } from "../../protocol/messages/share-group-offsets.js"
 import { accessOf } from "../access/access.js"
+import { refusals } from "../access/refusals.js"
 import { handler } from "../services.js"
 
 export const alterShareGroupOffsetsHandler = handler(alterShareGroupOffsets, async (services, request, context) => {
@@ -21,7 +21,7 @@ export const alterShareGroupOffsetsHandler = handler(alterShareGroupOffsets, asy
     topicId: zeroUuid,
     partitions: partitions.map(({ partitionIndex }) => ({
       partitionIndex,
-      ...failure(Errors.TOPIC_AUTHORIZATION_FAILED),
+      ...refusals.topic,
     })),
   }))
   return { ...response, responses: [...refused, ...response.responses] }

@@ -4,10 +4,10 @@
  * Behaviour: the next member starts these topics at `share.auto.offset.reset`.
  */
 import { zeroUuid } from "../../base/ids.js"
-import { failure } from "../../coordinator/share/contract.js"
 import { Errors } from "../../protocol/errors.js"
 import { deleteShareGroupOffsets } from "../../protocol/messages/share-group-offsets.js"
 import { accessOf } from "../access/access.js"
+import { refusals } from "../access/refusals.js"
 import { handler } from "../services.js"
 
 export const deleteShareGroupOffsetsHandler = handler(deleteShareGroupOffsets, async (services, request, context) => {
@@ -16,7 +16,7 @@ export const deleteShareGroupOffsetsHandler = handler(deleteShareGroupOffsets, a
   const topics = request.topics.filter((topic) => !hidden.has(topic))
   const response = await services.groups.share.deleteOffsets({ ...request, topics })
   if (response.errorCode !== Errors.NONE) return response
-  const error = failure(Errors.TOPIC_AUTHORIZATION_FAILED)
+  const error = refusals.topic
   const refused = [...hidden].map(({ topicName }) => ({ topicName, topicId: zeroUuid, ...error }))
   return { ...response, responses: [...refused, ...response.responses] }
 })

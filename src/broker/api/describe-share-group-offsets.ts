@@ -12,6 +12,7 @@ import { type ErrorCode, Errors } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { describeShareGroupOffsets } from "../../protocol/messages/share-group-offsets.js"
 import { type Access, accessOf } from "../access/access.js"
+import { refusals } from "../access/refusals.js"
 import { hasShareGroups } from "../features.js"
 import { handler, type Services } from "../services.js"
 
@@ -39,7 +40,8 @@ export async function shareOffsets(
 ): Promise<Answer> {
   const failed = (errorCode: ErrorCode): Answer => ({ groupId, topics: [], ...failure(errorCode) })
   if (!hasShareGroups(services.image())) return failed(Errors.UNSUPPORTED_VERSION)
-  if (!access.may("describe", "group", groupId)) return failed(Errors.GROUP_AUTHORIZATION_FAILED)
+  if (!access.may("describe", "group", groupId))
+    return { groupId, topics: [], errorCode: Errors.GROUP_AUTHORIZATION_FAILED }
   const initialized = await services.groups.share.partitions(groupId)
   if (typeof initialized === "number") return failed(initialized)
   const image = services.image()
@@ -51,7 +53,7 @@ export async function shareOffsets(
     const topicId = (isAllowed && image.topics.get(topicName)?.topicId) || zeroUuid
     const withState = new Set(initialized.get(topicId))
     const answers = partitions.map((partition) => {
-      const error = isAllowed ? { errorCode: Errors.NONE } : failure(Errors.TOPIC_AUTHORIZATION_FAILED)
+      const error = isAllowed ? { errorCode: Errors.NONE } : refusals.topic
       const answer = { partitionIndex: partition, startOffset: -1, leaderEpoch: 0, lag: -1, ...error }
       if (withState.has(partition)) unread.push({ topic: topicName, key: { groupId, topicId, partition }, answer })
       return answer
