@@ -41,6 +41,7 @@ import { readmeChecks } from "./clients/manual-clients.js"
 import { streamsWordCount } from "./clients/streams.js"
 import { streamsHandover } from "./clients/streams-handover.js"
 import { streamsKafka } from "./clients/streams-kafka.js"
+import { shareToolsCompared } from "./clients/share-tools-compared.js"
 import { toolsCompared } from "./clients/tools-compared.js"
 import { tap } from "./clients/tap.js"
 import { unknownOutcomes } from "./clients/unknown-outcomes.js"
@@ -112,6 +113,7 @@ const checks: readonly Check[] = [
   ...groupToolChecks,
   ...ownToolChecks,
   toolsCompared,
+  shareToolsCompared,
   ...ownClientChecks,
   tap,
   answers,

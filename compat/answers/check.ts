@@ -15,6 +15,7 @@ import { differences } from "./differences.js"
 import { otherTopic, topic } from "./offsets.js"
 import { recordScenarios } from "./record-scenarios.js"
 import type { Scenario } from "./session.js"
+import { shareGroupScenarios } from "./share-group-scenarios.js"
 import { streamsScenarios } from "./streams-scenarios.js"
 import { transactionErrorScenarios } from "./transaction-error-scenarios.js"
 import { transactionScenarios } from "./transaction-scenarios.js"
@@ -23,6 +24,7 @@ const scenarios: readonly Scenario[] = [
   ...consumerScenarios.map(({ name, run }) => ({ name: `consumer group, ${name}`, run })),
   ...classicScenarios.map(({ name, run }) => ({ name: `classic group, ${name}`, run })),
   ...streamsScenarios.map(({ name, run }) => ({ name: `streams group, ${name}`, run })),
+  ...shareGroupScenarios.map(({ name, run }) => ({ name: `share group, ${name}`, run })),
   ...recordScenarios,
   ...transactionScenarios,
   ...transactionErrorScenarios,
@@ -37,6 +39,10 @@ const settings = {
   "group.initial.rebalance.delay.ms": "0",
   "group.streams.initial.rebalance.delay.ms": "0",
   "group.streams.assignment.interval.ms": "0",
+  "group.share.assignment.interval.ms": "0",
+  "share.coordinator.state.topic.num.partitions": "2",
+  "share.coordinator.state.topic.replication.factor": "1",
+  "share.coordinator.state.topic.min.isr": "1",
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": "100",
 }
 

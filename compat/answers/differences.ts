@@ -10,6 +10,10 @@ export interface KnownDifference {
 
 export const differences: readonly KnownDifference[] = [
   {
+    reason: "Ottla says why it refuses the member id of a share group",
+    matches: ({ ottla, kafka }) => ottla.replace('"Invalid member id in the request."', "null") === kafka,
+  },
+  {
     // Kafka keeps such a group in memory until its partition is loaded again, so Kafka's responses depend on the time
     // of the last load.
     reason: "Ottla deletes a group without members together with its last offset",

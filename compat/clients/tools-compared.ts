@@ -13,6 +13,21 @@ import { expectEqual } from "../work.js"
 /** The lines are sorted, because Kafka's tools print partitions in the order of a hash map. */
 const linesOf = (output: string): string[] => output.split("\n").sort()
 
+/** `prepare` runs before each of the two tools. */
+export async function expectSameLines(
+  bootstrap: string,
+  [tool, ...args]: readonly [KafkaTool, ...string[]],
+  prepare?: () => Promise<void>,
+): Promise<void> {
+  const given = ["--bootstrap-server", bootstrap, ...args]
+  await prepare?.()
+  const theirs = await tryKafkaTool(tool, given)
+  await prepare?.()
+  const own = await withOwnTools(() => tryKafkaTool(tool, given))
+  expectEqual(linesOf(own.stdout), linesOf(theirs.stdout), [tool, ...args].join(" "))
+  expectEqual(own.code === 0, theirs.code === 0, `success of ${tool} ${args.join(" ")}`)
+}
+
 export const toolsCompared: Check = {
   name: "tools-compared",
   about: `Apache Kafka ${kafkaVersion}: the same commands must print the same lines`,
@@ -66,13 +81,7 @@ export const toolsCompared: Check = {
       ["kafka-topics", "--describe", "--topic", topic, "--under-replicated-partitions"],
     ]
     try {
-      for (const [tool, ...args] of commands) {
-        const given = ["--bootstrap-server", context.bootstrap, ...args]
-        const theirs = await tryKafkaTool(tool, given)
-        const own = await withOwnTools(() => tryKafkaTool(tool, given))
-        expectEqual(linesOf(own.stdout), linesOf(theirs.stdout), [tool, ...args].join(" "))
-        expectEqual(own.code === 0, theirs.code === 0, `success of ${tool} ${args.join(" ")}`)
-      }
+      for (const command of commands) await expectSameLines(context.bootstrap, command)
     } finally {
       await client.close()
     }

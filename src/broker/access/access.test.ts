@@ -21,6 +21,13 @@ import { joinGroup } from "../../protocol/messages/join-group.js"
 import { metadata } from "../../protocol/messages/metadata.js"
 import { offsetCommit } from "../../protocol/messages/offset-commit.js"
 import { removeRaftVoter } from "../../protocol/messages/remove-raft-voter.js"
+import { shareGroupDescribe } from "../../protocol/messages/share-group-describe.js"
+import { shareGroupHeartbeat } from "../../protocol/messages/share-group-heartbeat.js"
+import {
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
+  describeShareGroupOffsets,
+} from "../../protocol/messages/share-group-offsets.js"
 import { streamsGroupDescribe } from "../../protocol/messages/streams-group-describe.js"
 import { streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.js"
 import { aclOf, everyAcl } from "./fixtures/acl-text.js"
@@ -241,4 +248,24 @@ test("a stream application needs Describe for all its topics, and Create for the
     await bobWith(t, "deny describe topic d")
     const { groups } = await bob.send(streamsGroupDescribe, 0, { groupIds: ["g"], includeAuthorizedOperations: false })
     assert.deepEqual([groups[0]!.errorCode, groups[0]!.topology], [refused, null])
+  }))
+
+test("a share group shows and changes only the topics that the sender may use", () =>
+  inSecuredWorld(async (t) => {
+    await t.createTopic()
+    const bob = await bobWith(t, "allow all group g")
+    await loadGroups(t, bob)
+    const codes = async (api: Api, values = {}, client = bob) => errorCodesIn(await ask(client, api, values))
+    assert.deepEqual(await codes(alterShareGroupOffsets, {}, t.client), [0, 0])
+    assert.deepEqual(await codes(shareGroupHeartbeat, { memberEpoch: 0, subscribedTopicNames: ["t"] }), [refused])
+    assert.deepEqual(await codes(describeShareGroupOffsets), [refused, 0])
+    assert.deepEqual((await ask(bob, describeShareGroupOffsets, { topics: null })).groups[0]!.topics, [])
+    await bobWith(t, "allow describe topic t")
+    assert.deepEqual(await codes(describeShareGroupOffsets), [0, 0])
+    for (const api of [alterShareGroupOffsets, deleteShareGroupOffsets])
+      assert.deepEqual(await codes(api), [0, refused])
+    assert.deepEqual(await codes(shareGroupHeartbeat, { memberEpoch: 0, subscribedTopicNames: ["t"] }), [0])
+    assert.deepEqual(await codes(shareGroupDescribe), [0])
+    await bobWith(t, "deny describe topic t")
+    assert.deepEqual(await codes(shareGroupDescribe), [refused])
   }))

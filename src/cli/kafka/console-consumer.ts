@@ -26,6 +26,15 @@ import { defaultFormatter, recordFormatter } from "./record-formatter.js"
 import { withCluster } from "./tool.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
 
+export const formatterOptions = {
+  "key-deserializer": "value",
+  "value-deserializer": "value",
+  formatter: "value",
+  "formatter-config": "value",
+  property: "values",
+  "formatter-property": "values",
+} as const
+
 const spec = {
   topic: "value",
   include: "value",
@@ -38,18 +47,15 @@ const spec = {
   "isolation-level": "value",
   "skip-message-on-error": "flag",
   "enable-systest-events": "flag",
-  "key-deserializer": "value",
-  "value-deserializer": "value",
-  formatter: "value",
-  "formatter-config": "value",
-  property: "values",
-  "formatter-property": "values",
+  ...formatterOptions,
   "consumer.config": "value",
   "consumer-property": "values",
   "command-property": "values",
 } as const
 
 const lookIntervalMs = 200
+export const timeoutText =
+  "Error processing message, terminating consumer process: \norg.apache.kafka.common.errors.TimeoutException\n"
 
 export async function consoleConsumer(args: readonly string[]): Promise<void> {
   const options = readOptions(spec, args)
@@ -67,7 +73,7 @@ export async function consoleConsumer(args: readonly string[]): Promise<void> {
   const groupId = properties.get("group.id")
   if (groupId !== undefined && partition !== undefined)
     throw new OptionError("Options group and partition cannot be specified together.")
-  const format = recordFormatter(options.value("formatter") ?? defaultFormatter, formatterProperties(options))
+  const format = formatterOf(options)
   const most = numberOf(options, "max-messages") ?? Number.POSITIVE_INFINITY
   const timeoutMs = numberOf(options, "timeout-ms") ?? Number.POSITIVE_INFINITY
   const consume = async (session: Session) => {
@@ -105,9 +111,7 @@ export async function consoleConsumer(args: readonly string[]): Promise<void> {
         cameMs = env.clock.monotonicMs()
         if (!process.stdout.write(linesOf(records))) await once(process.stdout, "drain")
       } else if (env.clock.monotonicMs() - cameMs > timeoutMs) {
-        process.stderr.write(
-          "Error processing message, terminating consumer process: \norg.apache.kafka.common.errors.TimeoutException\n",
-        )
+        process.stderr.write(timeoutText)
         break
       }
     }
@@ -120,28 +124,34 @@ export async function consoleConsumer(args: readonly string[]): Promise<void> {
 }
 
 /** Errors: OptionError if the options and the properties contain different group ids. */
-function consumerProperties(options: Options): ClientProperties {
-  const given = clientProperties(options, { files: ["consumer.config"], properties: ["consumer-property"] })
+export function withGroupId(given: Map<string, string>, options: Options): Map<string, string> {
   const group = options.value("group")
   const named = given.get("group.id")
   if (group !== undefined && named !== undefined && group !== named)
     throw new OptionError(
       "The group ids provided in different places (directly using '--group', via '--command-property', or via '--command-config') do not match.",
     )
-  if (group !== undefined) given.set("group.id", group)
+  return group === undefined ? given : given.set("group.id", group)
+}
+
+function consumerProperties(options: Options): ClientProperties {
+  const given = withGroupId(
+    clientProperties(options, { files: ["consumer.config"], properties: ["consumer-property"] }),
+    options,
+  )
   if (options.has("from-beginning")) given.set("auto.offset.reset", "earliest")
   if (options.has("isolation-level")) given.set("isolation.level", required(options, "isolation-level"))
   return new Map([["client.id", "console-consumer"], ...given])
 }
 
-function formatterProperties(options: Options): Map<string, string> {
+export function formatterOf(options: Options): ReturnType<typeof recordFormatter> {
   const given = [
     ...propertiesFile(options.value("formatter-config")),
     ...propertiesOf(options, "property", "formatter-property"),
   ]
   for (const name of ["key-deserializer", "value-deserializer"])
     if (options.has(name)) given.push([name.replace("-", "."), required(options, name)])
-  return new Map(given)
+  return recordFormatter(options.value("formatter") ?? defaultFormatter, new Map(given))
 }
 
 /** Errors: CommandError if no topic matches --include. */

@@ -10,7 +10,7 @@ import { OptionError } from "./options.js"
 
 export const defaultFormatter = "org.apache.kafka.tools.consumer.DefaultMessageFormatter"
 
-type Format = (record: ConsumerRecord) => Buffer
+type Format = (record: ConsumerRecord & { readonly deliveryCount?: number }) => Buffer
 type Properties = ReadonlyMap<string, string>
 
 const formatters: Readonly<Record<string, (properties: Properties) => Format>> = {
@@ -62,6 +62,8 @@ function lineFormatter(properties: Properties): Format {
     )
   if (isSet("print.partition")) parts.push(({ partition }) => Buffer.from(`Partition:${partition}`))
   if (isSet("print.offset")) parts.push(({ offset }) => Buffer.from(`Offset:${offset}`))
+  if (isSet("print.delivery"))
+    parts.push(({ deliveryCount }) => Buffer.from(`Delivery:${deliveryCount ?? "NOT_PRESENT"}`))
   // The epoch is not available, as in Kafka's own console consumer.
   if (isSet("print.epoch")) parts.push(() => Buffer.from("Epoch:NOT_PRESENT"))
   if (isSet("print.headers"))

@@ -18,6 +18,7 @@ const tools: Readonly<Record<string, () => Promise<Tool>>> = {
   topics: async () => (await import("./topics.js")).topics,
   "console-producer": async () => (await import("./console-producer.js")).consoleProducer,
   "console-consumer": async () => (await import("./console-consumer.js")).consoleConsumer,
+  "console-share-consumer": async () => (await import("./console-share-consumer.js")).consoleShareConsumer,
   "consumer-groups": async () => (await import("./consumer-groups.js")).consumerGroups,
   "share-groups": async () => (await import("./share-groups.js")).shareGroups,
   configs: async () => (await import("./configs.js")).configs,

@@ -124,6 +124,22 @@ test("kafka-consumer-groups describes, resets and deletes groups", async () => {
   )
 })
 
+test("the console share consumer acknowledges what it prints, and the tools show and reset its group", async () => {
+  await prints("topics", "--create --topic jobs --partitions 1", "Created topic jobs.\n")
+  await prints("console-producer", "--topic jobs", "", "a\nb\n")
+  await prints("share-groups", "--reset-offsets --group w --topic jobs --to-earliest --execute", /\nw +jobs +0 +0\n$/)
+  const receive = "--topic jobs --group w --max-messages 2 --formatter-property print.delivery=true"
+  await prints("console-share-consumer", `${receive} --release`, "Delivery:1\ta\nDelivery:1\tb\n")
+  await prints("console-share-consumer", receive, "Delivery:2\ta\nDelivery:2\tb\n")
+  assert.match((await broker.run(["group", "seek", "w", "--to", "1"])).out, /jobs-0: 2 -> 1/)
+  await prints(
+    "share-groups",
+    "--describe --group w",
+    /^\nGROUP +TOPIC +PARTITION +START-OFFSET +LAG\nw +jobs +0 +1 +1\n$/,
+  )
+  await prints("share-groups", "--delete --all-groups", "Deletion of requested share groups ('w') was successful.\n")
+})
+
 test("the console consumer reads as a member of a group and commits its offsets", async () => {
   await prints("topics", "--create --topic member --partitions 1", "Created topic member.\n")
   await prints("console-producer", "--topic member", "", "a\nb\nc\n")

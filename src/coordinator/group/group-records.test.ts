@@ -50,9 +50,7 @@ for (const { name, key, value, record } of golden) {
 test("the examples from Kafka contain every type of record that Kafka writes", () => {
   const types = new Set(golden.map(({ record }) => (record as { type: string }).type))
   assert.deepEqual(
-    groupRecords
-      .map(({ key }) => key.name.slice(0, -"Key".length))
-      .filter((type) => !types.has(type) && !type.startsWith("Share")),
+    groupRecords.map(({ key }) => key.name.slice(0, -"Key".length)).filter((type) => !types.has(type)),
     ["LegacyOffsetCommit"],
   )
 })

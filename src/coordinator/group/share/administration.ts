@@ -22,7 +22,7 @@ export type DeleteRequest = RequestOf<typeof deleteShareGroupOffsets>
 export type DeleteResponse = ResponseInputOf<typeof deleteShareGroupOffsets>
 
 const success: StateResult = { errorCode: Errors.NONE, errorMessage: null }
-const unknownPartition = failure(Errors.UNKNOWN_TOPIC_OR_PARTITION)
+const unknownPartition = failure(Errors.UNKNOWN_TOPIC_OR_PARTITION, "This server does not host this topic-partition.")
 
 const topicsWithStates = ({ partitions }: ShareGroup): Set<Uuid> =>
   new Set([...partitions.initializing.keys(), ...partitions.initialized.keys(), ...partitions.deleting])
@@ -95,7 +95,8 @@ export class Administration {
     const responses = topics.map(({ topicName }) => {
       const topicId = context.image().topics.get(topicName)?.topicId
       if (topicId !== undefined && withStates.has(topicId)) return { topicName, topicId, ...success }
-      const errorMessage = topicId === undefined ? null : "There is no offset information to delete."
+      const errorMessage =
+        topicId === undefined ? unknownPartition.errorMessage : "There is no offset information to delete."
       return { topicName, topicId: zeroUuid, ...failure(Errors.UNKNOWN_TOPIC_OR_PARTITION, errorMessage) }
     })
     const topicIds = new Set(responses.flatMap(({ topicId }) => (topicId === zeroUuid ? [] : [topicId])))
@@ -123,7 +124,7 @@ export class Administration {
   #problem({ groupId, isEmpty }: ShareGroup): StateResult | undefined {
     if (this.membership.isOfOtherType(groupId))
       return failure(Errors.GROUP_ID_NOT_FOUND, notShareGroup(groupId).message)
-    if (!isEmpty) return failure(Errors.NON_EMPTY_GROUP)
+    if (!isEmpty) return failure(Errors.NON_EMPTY_GROUP, "The group is not empty.")
     if (!this.states.isRunning(groupId)) return undefined
     return failure(Errors.COORDINATOR_LOAD_IN_PROGRESS, `The offsets of group ${groupId} are being changed.`)
   }
