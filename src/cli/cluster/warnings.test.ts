@@ -35,6 +35,17 @@ test("committed offsets with too few replicas are reported with the command that
   assert.match(warnings([1, 2], "a", "b", "c").join(), /2 replicas on 3 brokers.*--to 1,2,3 --replication-factor 3$/)
 })
 
+test("the states of share groups are reported only if more brokers could have a replica", () => {
+  const partitions = [partition(0, [1], { topic: "__share_group_state", wantedMinIsr: 2 })]
+  const alone = cluster({ brokers: [broker(1)], partitions })
+  assert.deepEqual([...tooFewReplicas(alone), ...fewCopiesOfOffsets(alone)], [])
+  const brokers = ["a", "b"].map((machine, index) => broker(index + 1, { machine }))
+  assert.match(
+    fewCopiesOfOffsets(cluster({ brokers, partitions })).join(),
+    /^__share_group_state, .* has 1 replica on 2/,
+  )
+})
+
 test("brokers whose clocks differ are reported with the difference, without judging which is wrong", () => {
   const warnings = (...aheadMs: number[]) =>
     differentClocks(

@@ -19,6 +19,7 @@ import { brokerTimeoutMs } from "./cluster-state.js"
 /** Topics that are listed for each warning. */
 const topicsNamedMax = 10
 const consumerOffsetsTopic = "__consumer_offsets"
+const shareStateTopic = "__share_group_state"
 const remoteMetadataTopic = "__remote_log_metadata"
 /** Smaller differences are ignored, because the brokers' reports take some time. */
 const clockSkewMsMax = 60_000
@@ -65,8 +66,9 @@ async function tieredProblems(admin: Admin, { partitions }: ClusterState): Promi
 }
 
 export function tooFewReplicas({ partitions, brokers }: ClusterState): string[] {
-  // The brokers create this topic with as many replicas as they can, and with the minimum for three.
-  const isAtItsBest = (topic: string, replicas: number) => topic === remoteMetadataTopic && replicas >= brokers.length
+  // The brokers create these topics with as many replicas as they can, and with the minimum for three.
+  const isAtItsBest = (topic: string, replicas: number) =>
+    (topic === remoteMetadataTopic || topic === shareStateTopic) && replicas >= brokers.length
   const topics = new Map<string, string>()
   for (const { topic, replicas, wantedMinIsr } of partitions)
     if (replicas.length < wantedMinIsr && !isAtItsBest(topic, replicas.length))
@@ -88,16 +90,21 @@ export function noneToSpare({ partitions }: ClusterState): string[] {
   ]
 }
 
+export const fewCopiesOfOffsets = (state: ClusterState): string[] => [
+  ...fewCopies(state, consumerOffsetsTopic, "the committed offsets of groups"),
+  ...fewCopies(state, shareStateTopic, "the progress of share groups"),
+]
+
 /** The topic is created for the first group, with as many replicas as there are brokers at that time. */
-export function fewCopiesOfOffsets({ brokers, partitions }: ClusterState): string[] {
-  const own = partitions.filter(({ topic }) => topic === consumerOffsetsTopic)
+function fewCopies({ brokers, partitions }: ClusterState, name: string, content: string): string[] {
+  const own = partitions.filter(({ topic }) => topic === name)
   const fewest = Math.min(...own.map(({ replicas }) => replicas.length))
   // Two replicas on one machine are refused.
   const wanted = Math.min(offsetsReplicas, new Set(brokers.map(({ machine }) => machine)).size)
   if (fewest >= wanted) return []
   const ids = brokers.map(({ id }) => id).join()
   return [
-    `${consumerOffsetsTopic}, the committed offsets of groups, has ${fewest === 1 ? "1 replica" : `${fewest} replicas`} on ${brokers.length} brokers; groups stop when these brokers stop. Add replicas: ottla cluster reassign --topic ${consumerOffsetsTopic} --to ${ids} --replication-factor ${wanted}`,
+    `${name}, ${content}, has ${fewest === 1 ? "1 replica" : `${fewest} replicas`} on ${brokers.length} brokers; groups stop when these brokers stop. Add replicas: ottla cluster reassign --topic ${name} --to ${ids} --replication-factor ${wanted}`,
   ]
 }
 
