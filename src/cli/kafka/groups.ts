@@ -1,6 +1,6 @@
 /** `kafka-groups.sh`: lists groups of all types. */
 import type { ListedGroup } from "../../client/index.js"
-import { capitalized, columnLines } from "./group-tables.js"
+import { capitalized, row } from "./group-tables.js"
 import { OptionError, readOptions } from "./options.js"
 import { print, withCluster } from "./tool.js"
 
@@ -34,12 +34,13 @@ export async function groups(args: readonly string[]): Promise<void> {
     )
   }
   await withCluster(options, async ({ admin }) => {
-    const columns = [
-      { head: "GROUP", width: 20, text: ({ groupId }: ListedGroup) => groupId },
-      { head: "TYPE", width: 20, text: (group: ListedGroup) => capitalized(group.type) },
-      { head: "PROTOCOL", width: 20, text: ({ protocolType }: ListedGroup) => protocolType },
-    ]
-    for (const line of columnLines(columns, (await admin.listGroups()).filter(isMeant))) print(line)
+    const rows = (await admin.listGroups())
+      .filter(isMeant)
+      .map((group) => [group.groupId, capitalized(group.type), group.protocolType])
+    // As in Kafka, all columns have the width of the longest cell, and each row ends with a space.
+    const width = rows.flat().reduce((most, { length }) => Math.max(most, length), 20)
+    print(row(["GROUP", "TYPE", "PROTOCOL"], [width, width, width]))
+    for (const cells of rows) print(`${row(cells, [width, width, width])} `)
     return undefined
   })
 }
