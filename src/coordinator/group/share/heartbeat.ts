@@ -29,7 +29,7 @@ interface Decided extends GroupOutcome {
   readonly response: ShareHeartbeatResponse
 }
 
-/** While partitions have no state, the heartbeat interval is this share of the time so far, but at least the minimum. */
+/** While partitions have no state, the heartbeat interval is this part of the time that has passed. */
 const shortIntervalShare = 0.5
 const shortIntervalMinMs = 20
 
