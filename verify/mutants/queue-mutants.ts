@@ -31,7 +31,7 @@ export const queueMutants: readonly Mutant[] = [
   one("calls the handler beyond its attempts", "queue-run.js", " || deliveryCount > this.#attempts.count", ""),
   one("releases without the delay", "queue-run.js", "Math.min(delayMs, holdMsMax)", "0", calm),
   one("does not renew locks", "lock-keeper.js", "isDue && lock.isKept", "false", calm),
-  one("asks each broker for all records", "fetch-plan.js", "free -= asked;", "free -= 0;", '"brokers":3'),
+  one("asks each broker for all records", "fetch-plan.js", "free -= asked;", "free -= 0;", `"brokers":3,${calm}`),
   one("joins acknowledgements of different types", "share-partition.js", "last?.acknowledgeTypes[0] === type", "last"),
   one(
     "accepts a record whose handler a stop has ended",

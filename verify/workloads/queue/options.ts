@@ -27,6 +27,7 @@ export function drawQueueOptions(random: SeededRandom): QueueOptions {
   const faults = random.pick(["calm", "workers", "all", "all"] as const)
   return {
     brokers: random.chance(0.2) ? 3 : 1,
+    faults,
     partitions: random.between(1, 3),
     workers: random.between(1, 3),
     concurrency: random.pick([1, 2, 4, 16]),
@@ -35,7 +36,6 @@ export function drawQueueOptions(random: SeededRandom): QueueOptions {
     limit: attempts + random.pick([1, 1, 2, 6]),
     attempts,
     retryDelayMs: random.pick([0, 20, 300]),
-    faults,
     requestFaults: faults !== "calm" && random.chance(0.5),
     faultsMs: random.between(1_000, 5_000),
   }
