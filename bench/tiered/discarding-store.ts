@@ -1,5 +1,6 @@
 /** A program that answers the uploads of S3 on 127.0.0.1 and discards their bytes: PORT. Its bucket is always empty. */
 import { createServer } from "node:http"
+import { freeBuffer } from "../../src/env/node/objects/free-buffer.js"
 
 const document = (root: string, content = "") => `<${root}>${content}</${root}>`
 
@@ -15,5 +16,5 @@ createServer((request, response) => {
     return [404, document("Error", "<Code>NoSuchKey</Code>")]
   }
   const [status, body] = answer()
-  request.resume().on("end", () => response.writeHead(status, { etag: '"1"' }).end(body))
+  request.on("data", freeBuffer).on("end", () => response.writeHead(status, { etag: '"1"' }).end(body))
 }).listen(Number(process.argv[2]), "127.0.0.1", () => process.stdout.write("ready\n"))

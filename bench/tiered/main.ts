@@ -96,6 +96,8 @@ A real store does not use the processors of the broker. This one only receives t
 
 ${table(discarded)}
 
+The additional CPU of the broker is for reading each byte from the page cache, computing its checksum once, and sending it.
+
 ${options.quick ? "" : await manySegmentsText(folder, runs)}
 `
   process.stdout.write(section)

@@ -22,6 +22,25 @@ export const partitionStates = { marked: 0, deleted: 2 } as const
 
 export type SegmentUpdate = Pick<RemoteSegment, "segmentId" | "state" | "leaderEpoch"> & TrailerPlace
 
+/** With a spread, V8 creates a hidden class for each segment, and a start needs several times the memory. */
+export const updatedSegment = (
+  content: Omit<RemoteSegment, keyof SegmentUpdate>,
+  update: SegmentUpdate,
+): RemoteSegment => ({
+  segmentId: update.segmentId,
+  state: update.state,
+  leaderEpoch: update.leaderEpoch,
+  trailerPosition: update.trailerPosition,
+  trailerBytes: update.trailerBytes,
+  trailerChecksum: update.trailerChecksum,
+  startOffset: content.startOffset,
+  endOffset: content.endOffset,
+  maxTimestamp: content.maxTimestamp,
+  bytes: content.bytes,
+  epochs: content.epochs,
+  hasAborted: content.hasAborted,
+})
+
 export type SegmentEvent =
   | { readonly kind: "added"; readonly segment: RemoteSegment }
   | { readonly kind: "updated"; readonly segment: SegmentUpdate }
@@ -145,8 +164,7 @@ export const segmentCodec: ShardCodec<SegmentRecord> = {
     const record = added.read(reader, 0)
     const { topicIdPartition, id } = record.remoteLogSegmentId
     const update = decodeCustom(id, record.remoteLogSegmentState, record.customMetadata)
-    const segment = update && {
-      ...update,
+    const content = {
       startOffset: record.startOffset,
       endOffset: record.endOffset + 1,
       maxTimestamp: record.maxTimestampMs,
@@ -154,6 +172,7 @@ export const segmentCodec: ShardCodec<SegmentRecord> = {
       epochs: record.segmentLeaderEpochs.map(({ leaderEpoch: epoch, offset: startOffset }) => ({ epoch, startOffset })),
       hasAborted: !record.txnIndexEmpty,
     }
+    const segment = update && updatedSegment(content, update)
     return found(topicIdPartition, record, segment && { kind: "added", segment })
   },
 }

@@ -9,7 +9,13 @@ import type { SegmentChange } from "../../replication/tiered/segment-lists.js"
 import type { SegmentList } from "../../replication/tiered/tiered-replica.js"
 import { type RemotePartition, type RemoteSegment, segmentStates } from "../../storage/tiered/remote-segment.js"
 import type { ShardState } from "../shard.js"
-import { type NamedPartition, partitionStates, type SegmentEvent, type SegmentRecord } from "./segment-records.js"
+import {
+  type NamedPartition,
+  partitionStates,
+  type SegmentEvent,
+  type SegmentRecord,
+  updatedSegment,
+} from "./segment-records.js"
 
 /** A year of segments that are one minute long. */
 export const segmentsPerPartitionMax = 600_000
@@ -67,7 +73,7 @@ export class SegmentShard implements ShardState<SegmentRecord> {
     const { segmentId, state } = value.segment
     const before = known.segments.get(segmentId)
     if (before === undefined ? value.kind === "updated" : state <= before.segment.state) return
-    const segment = { ...before?.segment, ...value.segment } as RemoteSegment
+    const segment = value.kind === "added" ? value.segment : updatedSegment(before!.segment, value.segment)
     const wasCopied = state >= segmentStates.deleting && segment.trailerBytes > 0
     if (wasCopied && segment.endOffset > (known.lastDeleted?.endOffset ?? 0)) known.lastDeleted = segment
     if (state === segmentStates.deleting) known.deleting.set(segmentId, this.nowMs())
