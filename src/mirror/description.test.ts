@@ -9,8 +9,9 @@ test("a runner that is silent is reported, and its lag grows, before it counts a
   const report = { runner: "one", timeMs: 0, tasks: [], sourceProblem: null }
   const stored = { report, progress: new Map([["t", progress]]), skipped: [] } as unknown as StoredState
   const definition = { name: "m", id: "1", settings: {}, secrets: [] } as unknown as Definition
+  const registry = { owners: () => new Map() } as unknown as Registry
   const at = (nowMs: number) => {
-    const { sourceProblem, mirroredTopics } = descriptionOf(definition, {} as Registry, stored, nowMs)
+    const { sourceProblem, mirroredTopics } = descriptionOf(definition, registry, stored, nowMs)
     return [sourceProblem, mirroredTopics[0]!.partitions[0]!.lagMs]
   }
   assert.deepEqual(at(1000), [null, 0])
