@@ -191,6 +191,7 @@ class ShareRun implements Time {
     if (kind === 2) return this.#faults.elect(site, random.pick([1, 4]))
     // Members still reach the broker. If only the controller does not, it also reaches the share coordinator.
     const id = random.pick(site.brokerIds)
+    this.#faults.counts.cuts++
     for (const other of random.chance(0.5) ? [0] : ids.filter((each) => each !== id))
       this.world.network.cutLink(`a-${id}`, `a-${other}`)
     await this.world.sleep(random.pick([500, 4000, 4000, 18_000]))
