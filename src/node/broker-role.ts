@@ -61,6 +61,7 @@ import { alterConfigs } from "../protocol/messages/alter-configs.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
 import { MirrorLinks } from "./mirror/links.js"
 import { remoteMetadataTopicSettings, TieredStorage } from "./tiered-storage.js"
+import { collectShareLag } from "./share-lag-metrics.js"
 import { ShareState, shareStateTopicSettings } from "./share-state.js"
 import { LazySchemaChecks } from "./schema-checks.js"
 import type { ListenerCertificates } from "./security/listener-certificates.js"
@@ -109,6 +110,7 @@ export class BrokerRole {
   readonly #shareState: ShareState
   readonly #shares: SharePartitions
   readonly #endOffsets: EndOffsets
+  readonly #services: Services
   readonly #producerIds: ProducerIds
   readonly #schemaChecks: LazySchemaChecks
   readonly #links: MirrorLinks
@@ -320,6 +322,7 @@ export class BrokerRole {
         unreachable: () => this.replicas.unreachableLeaders(),
       }),
     }
+    this.#services = services
     this.dispatch = requestDispatch(services, {
       handlers: brokerHandlers(),
       counts: options.counts,
@@ -489,6 +492,7 @@ export class BrokerRole {
     this.#shares.collect(samples)
     await this.#tiered?.collect(samples, slices)
     await collectGroups(samples, this.#groups, this.replicas, env.clock.wallMs(), slices, this.#tiered?.tiering)
+    await collectShareLag(samples, this.#services)
     await collectTransactions(samples, this.#transactions, env.clock.wallMs())
   }
 

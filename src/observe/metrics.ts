@@ -186,7 +186,7 @@ export const metrics = {
   ottla_group_lag_records: metric(
     "gauge",
     ["node", "group", "topic", "partition"],
-    "Records that a group has not committed yet. Its coordinator reports this for partitions that it also leads.",
+    "Records that a group has not committed, or a share group not finished. Its coordinator reports this for partitions that it also leads.",
   ),
   ottla_group_lag_seconds: metric(
     "gauge",

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { batchOf, type BrokerWorld } from "../../node/fixtures/broker-world.js"
+import { exposition } from "../../observe/exposition.js"
 import { Errors } from "../../protocol/errors.js"
 import { findCoordinator } from "../../protocol/messages/find-coordinator.js"
 import { joinGroup } from "../../protocol/messages/join-group.js"
@@ -81,6 +82,8 @@ test("the lag counts the records that are not finished, in every view of the gro
         [0n, 0n],
       ],
     )
+    const metrics = exposition(await t.broker.metrics()).toString()
+    assert.match(metrics, /^ottla_group_lag_records\{.*group="jobs",topic="t",partition="0".*\} 3$/m)
     const { groupType, members, topics } = await admin.explainGroup("jobs")
     assert.deepEqual([groupType, members[0]!.state, topics[0]!.partitions[0]!.lag], ["share", "stable", 3])
   }, options))

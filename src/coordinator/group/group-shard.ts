@@ -296,7 +296,7 @@ export class GroupShard implements ShardState<GroupRecord> {
           )
         }
     if (deleted.size > 0)
-      for (const groupId of this.#groups.keys()) records.push(...this.share.withoutDeletedTopics(groupId))
+      for (const groupId of this.share.groupIds()) records.push(...this.share.withoutDeletedTopics(groupId))
     return { records, mayBeSplit: true }
   }
 

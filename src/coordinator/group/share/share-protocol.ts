@@ -28,6 +28,7 @@ export class ShareProtocol implements GroupProtocol<ShareGroup> {
   readonly administration: Administration
   readonly #membership: Membership
   readonly #states: StateChanges
+  readonly #groupIds = new Set<string>()
 
   constructor(
     private readonly context: ShardContext,
@@ -44,6 +45,10 @@ export class ShareProtocol implements GroupProtocol<ShareGroup> {
     return this.#membership.find(groupId)
   }
 
+  groupIds(): string[] {
+    return [...this.#groupIds]
+  }
+
   replay(record: ShareRecord): void {
     const { groupId } = record.key
     let group = this.find(groupId)
@@ -51,9 +56,12 @@ export class ShareProtocol implements GroupProtocol<ShareGroup> {
       if (record.value === null) return
       group = new ShareGroup(groupId)
       this.groups.put(group)
+      this.#groupIds.add(groupId)
     }
-    if (record.type === "ShareGroupMetadata" && record.value === null) this.groups.remove(groupId)
-    else group.replay(record)
+    if (record.type === "ShareGroupMetadata" && record.value === null) {
+      this.groups.remove(groupId)
+      this.#groupIds.delete(groupId)
+    } else group.replay(record)
   }
 
   loaded({ groupId, members, metadata }: ShareGroup, now: Now): GroupOutcome {
