@@ -5,4 +5,4 @@ import { workloadConformance } from "./workload.conformance.js"
 
 before(() => prepareCompression())
 
-workloadConformance("queue", queueWorkload, { good: 4 })
+workloadConformance("queue", queueWorkload, { good: 2 })

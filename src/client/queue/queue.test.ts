@@ -250,7 +250,7 @@ story("a damaged record is set aside without content, and is not sent back", asy
     connection.request = async (api, input, options) => {
       const answer = await request(api, input, options)
       if (api.key !== shareFetch.key) return answer
-      for (const { partitions } of (answer.response as ResponseOf<typeof shareFetch>).responses)
+      for (const { partitions } of (answer.response as unknown as ResponseOf<typeof shareFetch>).responses)
         for (const { records } of partitions)
           if (records?.includes("damaged")) records.write("D", records.indexOf("damaged"))
       return answer
