@@ -27,6 +27,7 @@ import { securityRoutes } from "./secure/commands.js"
 import { streamsRoutes } from "./streams/commands.js"
 import { tapCommand } from "./tap/commands.js"
 import { queryCommand } from "./query/commands.js"
+import { queueRoutes } from "./queue/commands.js"
 import { quotaRoutes } from "./quota/commands.js"
 import { transactionRoutes } from "./transaction/commands.js"
 import { tokenRoutes } from "./token/commands.js"
@@ -177,6 +178,7 @@ const routes = buildRouteMap({
     query: queryCommand,
     schema: schemaRoutes,
     group: groupRoutes,
+    queue: queueRoutes,
     streams: streamsRoutes,
     mirror: mirrorRoutes,
     transaction: transactionRoutes,
@@ -230,7 +232,7 @@ const app = buildApplication(
     localization: { text: wrongArguments(calledCommand(words)) },
     versionInfo: { currentVersion: version },
     determineExitCode: (error) => (error instanceof CommandError ? error.exitCode : exitCodes.failed),
-    scanner: { caseStyle: "allow-kebab-for-camel" },
+    scanner: { caseStyle: "allow-kebab-for-camel", allowArgumentEscapeSequence: words[0] === "queue" },
     documentation: { caseStyle: "convert-camel-to-kebab", useAliasInUsageLine: true },
   },
   // Listed one by one, because the parser's own list would use -H, which produce needs for headers.

@@ -1,4 +1,4 @@
-/** Deliberate faults in share groups, which the share workload must find. `mutants.ts` describes how they are applied. */
+/** Deliberate faults in share groups, which the share workload must find. `mutants.ts` describes how they work. */
 import type { Mutant } from "./mutants.js"
 
 /** `story`: words in the options of the seeds that can show the fault. */

@@ -54,7 +54,7 @@ export class StateWriter {
     return this.#next ?? this.#running ?? Promise.resolve(this.#failure)
   }
 
-  /** Like `flush`, but writes also without changes. That shows whether another leader or a reset has fenced this one. */
+  /** Like `flush`, but also writes without changes. That shows whether a new leader or a reset has fenced it. */
   confirm(): Stored {
     this.#next ??= this.#writeNext()
     return this.#next

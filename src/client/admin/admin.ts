@@ -21,6 +21,7 @@ import * as tokens from "./delegation-tokens.js"
 import { describeGroupDetails } from "./group-details.js"
 import { groupLag } from "./group-lag.js"
 import * as groupOffsets from "./group-offsets.js"
+import { describeDeliveries } from "./deliveries.js"
 import * as groups from "./groups.js"
 import { ExactMirrors } from "./mirrors.js"
 import * as quotas from "./quotas.js"
@@ -107,6 +108,8 @@ export class Admin {
   readonly describeGroups = this.#method(groups.describeGroups)
   /** Describes the topology, members and tasks of streams groups. */
   readonly describeStreamsGroups = this.#method(describeStreamsGroups)
+  /** Counts the records of a share group that are in flight, retried and set aside. Only Ottla's brokers do this. */
+  readonly describeDeliveries = this.#method(describeDeliveries)
   /** Deletes groups that have no members. */
   readonly deleteGroups = this.#method(groups.deleteGroups)
   /** Removes members from a classic group. Members that are still running join again. */

@@ -4,7 +4,7 @@ import type { Handlers, UserClients } from "../handler.js"
 import { WorkTime } from "../records/work-time.js"
 import type { GroupCalls, ListedGroup } from "../shared/groups.js"
 import type { WithGaps } from "../shared/topics.js"
-import { describeGroup } from "./groups/describe.js"
+import { describeGroup, findGroup } from "./groups/describe.js"
 import { totalLag } from "./groups/facts.js"
 import { findingsOf } from "./groups/findings.js"
 import { gather, observationsOf } from "./groups/gather.js"
@@ -83,7 +83,10 @@ export const groupHandlers: Handlers<GroupCalls> = {
   "groups.deleteOffsets": {
     kind: "change",
     input: v.strictObject({ group, topic: nameSchema }),
-    async run({ admin }, input) {
+    async run(clients, input) {
+      const { admin } = clients
+      if ((await findGroup(clients, input.group)).type === "share")
+        return expectAllChanged(await admin.deleteShareGroupOffsets(input.group, [input.topic]))
       const places = (await admin.listGroupOffsets(input.group)).filter(({ topic }) => topic === input.topic)
       return expectAllChanged(await admin.deleteGroupOffsets(input.group, places))
     },

@@ -1,4 +1,5 @@
 /** Defines the calls for consumer groups. */
+import type { TopicDeliveries } from "../../client/admin/deliveries.js"
 import type { Call } from "./calls.js"
 import type { WithGaps } from "./topics.js"
 
@@ -75,6 +76,8 @@ export interface Group extends Omit<ListedGroup, "members" | "reason"> {
   readonly findings: readonly Finding[]
   /** The newest is the first. Null: the coordinator does not report them. */
   readonly events: readonly GroupEvent[] | null
+  /** Null: it is not a share group, or the brokers do not report them. */
+  readonly deliveries: readonly TopicDeliveries[] | null
   readonly mayMoveOffsets: boolean
   readonly mayDelete: boolean
 }

@@ -30,9 +30,12 @@ export async function findGroup(clients: UserClients, groupId: string): Promise<
 export async function describeGroup(clients: UserClients, groupId: string): Promise<Group> {
   const known = await findGroup(clients, groupId)
   const { coordinator, described } = known
-  const [[gathered], explanation] = await Promise.all([
+  const [[gathered], explanation, deliveries] = await Promise.all([
     gather(clients, [known], { fetchedLagMax: Number.POSITIVE_INFINITY }),
     described && askOttla(clients, () => quickAdmin(clients).explainGroup(groupId)).catch(withoutResult),
+    known.type === "share"
+      ? askOttla(clients, () => quickAdmin(clients).describeDeliveries(groupId)).catch(withoutResult)
+      : undefined,
   ])
   const facts = explanation === undefined ? gathered! : explained(gathered!, explanation)
   const blocked = facts.partitions.filter(({ isBlocked }) => isBlocked)
@@ -52,6 +55,7 @@ export async function describeGroup(clients: UserClients, groupId: string): Prom
     }),
     findings: findingsOf({ ...facts, transactionalIds }),
     events: facts.events ?? null,
+    deliveries: deliveries ?? null,
     mayMoveOffsets: may("read") && ["classic", "consumer", "streams"].includes(facts.type),
     mayDelete: may("delete"),
   }

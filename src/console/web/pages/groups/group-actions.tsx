@@ -34,7 +34,7 @@ export function GroupActions({ group }: Props) {
 function DeleteOffsets({ group, topics }: Props & { readonly topics: readonly string[] }) {
   const isRead = (name: string) => group.partitions.some((each) => each.topic === name && each.memberId !== null)
   const [topic, setTopic] = useState(() => topics.find((name) => !isRead(name)) ?? topics[0]!)
-  const tool = useKafkaTool("consumer-groups")
+  const tool = useKafkaTool(group.type === "share" ? "share-groups" : "consumer-groups")
   return (
     <ActionForm
       submit="Delete the offsets"

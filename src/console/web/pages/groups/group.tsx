@@ -5,6 +5,7 @@ import { countText, durationText } from "../../kit/format.js"
 import { Facts, Loaded, Note, Page, Tabs } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { GroupCharts } from "../charts/group-charts.js"
+import { Deliveries } from "./deliveries.js"
 import { GroupActions } from "./group-actions.js"
 import { Members, Partitions, Rebalances, recordHref } from "./group-tabs.js"
 
@@ -21,6 +22,7 @@ export function GroupPage({ name }: { readonly name: string }) {
               ))}
             </section>
             <Summary group={group} />
+            {group.deliveries !== null && <Deliveries group={group} />}
             <Tabs
               tabs={{
                 Partitions: () => <Partitions group={group} />,

@@ -1,0 +1,105 @@
+/** Declares `ottla queue`: its commands, options and help. The work of a command is loaded when it is called. */
+import { buildCommand, buildRouteMap } from "@stricli/core"
+import { connection, dryRun, listing, listingAliases, oneName, parsed, text, texts } from "../flags.js"
+import { parseDuration, wholeNumber, within } from "../units.js"
+import type { DescribeFlags, LetterFlags, RedriveFlags } from "./inspect.js"
+import type { WorkFlags } from "./work.js"
+
+const group = oneName("group", "Share group")
+const deadLetterTopic = text("topic", "Topic of the dead letters; default: GROUP.dead-letters")
+const max = (brief: string) => parsed(wholeNumber("--max", 1, 2 ** 31 - 1), "count", brief)
+const duration = (flag: string, min: string, brief: string) =>
+  parsed(within(flag, parseDuration, min, "1d"), "duration", brief)
+
+const work = buildCommand({
+  docs: {
+    brief: "Run a program for each record of a queue",
+    fullDescription:
+      "The program gets the value on its standard input, and the variables OTTLA_TOPIC, OTTLA_PARTITION, OTTLA_OFFSET, OTTLA_KEY and OTTLA_ATTEMPT. Exit code 0 accepts the record. Otherwise it is tried again, and after the last attempt it becomes a dead letter. Ctrl-C waits for the running programs.\nExample: ottla queue work resizers --topic jobs --from earliest -- ./resize.sh --width 200",
+  },
+  parameters: {
+    flags: {
+      ...connection,
+      topic: texts("topic", "Topic to read; may be given several times"),
+      from: {
+        kind: "enum",
+        values: ["earliest", "latest"],
+        brief: "Where the group starts in a partition that it has never read; default: its setting, at first latest",
+        optional: true,
+      },
+      concurrency: parsed(wholeNumber("--concurrency", 1, 1000), "count", "Programs at the same time; default: 1"),
+      attempts: parsed(wholeNumber("--attempts", 1, 100), "count", "Attempts for each record; default: 4"),
+      delay: duration("--delay", "0ms", "Time before the second attempt, which then doubles; default: 1s"),
+      timeout: duration("--timeout", "1ms", "A program that runs longer is killed, and its attempt has failed"),
+      idle: duration("--idle", "100ms", "End when there was no record for this time"),
+      deadLetterTopic,
+    },
+    aliases: { b: "bootstrapServer", t: "topic" },
+    positional: {
+      kind: "array",
+      parameter: {
+        parse: String,
+        brief: "The share group, --, and the program with its arguments",
+        placeholder: "word",
+      },
+      minimum: 1,
+    },
+  },
+  loader: async () => {
+    const { work } = await import("./work.js")
+    return (flags: WorkFlags, ...[groupId, ...command]: string[]) => work(flags, groupId!, command)
+  },
+})
+
+const describe = buildCommand({
+  docs: {
+    brief: "Show the records of a queue that are in flight, retried and set aside",
+    fullDescription:
+      "Each broker counts from its start. Only Ottla's brokers support it.\nExample: ottla queue describe resizers",
+  },
+  parameters: { flags: listing, aliases: listingAliases, positional: group },
+  loader: async () => {
+    const { describe } = await import("./inspect.js")
+    return (flags: DescribeFlags, groupId: string) => describe(flags, groupId)
+  },
+})
+
+const peek = buildCommand({
+  docs: {
+    brief: "Show the dead letters of a group that were not sent back",
+    fullDescription: "Changes nothing.\nExample: ottla queue peek resizers --max 10",
+  },
+  parameters: {
+    flags: { ...listing, deadLetterTopic, max: max("Largest number of letters; default: 100") },
+    aliases: listingAliases,
+    positional: group,
+  },
+  loader: async () => {
+    const { peek } = await import("./inspect.js")
+    return (flags: LetterFlags, groupId: string) => peek(flags, groupId)
+  },
+})
+
+const redrive = buildCommand({
+  docs: {
+    brief: "Append the dead letters of a group to their topics again",
+    fullDescription: "Every group of these topics gets the records again.\nExample: ottla queue redrive resizers",
+  },
+  parameters: {
+    flags: { ...listing, deadLetterTopic, max: max("Largest number of letters; default: all"), dryRun },
+    aliases: listingAliases,
+    positional: group,
+  },
+  loader: async () => {
+    const { redrive } = await import("./inspect.js")
+    return (flags: RedriveFlags, groupId: string) => redrive(flags, groupId)
+  },
+})
+
+export const queueRoutes = buildRouteMap({
+  routes: { work, describe, peek, redrive },
+  docs: {
+    brief: "Work on queues, and show or send back their dead letters",
+    fullDescription: "Example: ottla queue work resizers --topic jobs -- ./resize.sh",
+  },
+})

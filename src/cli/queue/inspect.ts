@@ -1,0 +1,101 @@
+/** `ottla queue describe`, `peek` and `redrive`. */
+import { isUtf8 } from "node:buffer"
+import type { DeadLetter, TopicDeliveries } from "../../client/index.js"
+import { CommandError } from "../errors.js"
+import type { OutputForm } from "../forms.js"
+import { type Column, printChanges, printListing } from "../output.js"
+import { runSession, type SessionFlags } from "../session.js"
+
+export interface DescribeFlags extends SessionFlags {
+  readonly output: OutputForm
+}
+
+export interface LetterFlags extends DescribeFlags {
+  readonly deadLetterTopic?: string
+  readonly max?: number
+}
+
+export interface RedriveFlags extends LetterFlags {
+  readonly dryRun: boolean
+}
+
+/** Characters of a value in a table. */
+const shownLengthMax = 60
+/** A dry run has its letters in memory. */
+const dryRunLettersMax = 100_000
+
+const count = (head: string, of: (row: TopicDeliveries) => number): Column<TopicDeliveries> => ({
+  head,
+  of: (row) => String(of(row)),
+})
+
+export const describe = (flags: DescribeFlags, groupId: string): Promise<void> =>
+  runSession(flags, async ({ admin }) => {
+    const group = (await admin.describeGroups([groupId]))[0]!
+    if (group.error !== undefined) throw group.error
+    if (group.type !== "share") throw new CommandError(`${groupId} is a ${group.type} group, not a share group`)
+    const columns = [
+      { head: "TOPIC", of: ({ topic }: TopicDeliveries) => topic },
+      count("IN-FLIGHT", ({ locked }) => locked),
+      count("DELAYED", ({ delayed }) => delayed),
+      count("ACCEPTED", ({ accepted }) => accepted),
+      count("RETRIED", ({ redelivered }) => redelivered),
+      count("REJECTED", ({ rejected }) => rejected),
+      count("AT-LIMIT", ({ exhausted }) => exhausted),
+    ]
+    const rows = await admin.describeDeliveries(groupId)
+    const none = "no member has fetched since the brokers started"
+    printListing({ rows, columns, nameOf: ({ topic }) => topic, none }, flags.output)
+    return undefined
+  })
+
+const encoded = (bytes: Buffer | null): [text: string | null, encoding: "utf8" | "base64"] => {
+  const encoding = bytes === null || isUtf8(bytes) ? "utf8" : "base64"
+  return [bytes?.toString(encoding) ?? null, encoding]
+}
+
+function rowOf({ origin, record, deliveryCount, message }: DeadLetter) {
+  const [[key, keyEncoding], [value, valueEncoding]] = [encoded(record.key), encoded(record.value)]
+  return { ...origin, deliveryCount, message, key, keyEncoding, value, valueEncoding }
+}
+
+const shortened = (text: string): string =>
+  text.length > shownLengthMax ? `${text.slice(0, shownLengthMax - 3)}...` : text
+
+export const peek = ({ deadLetterTopic, max, ...flags }: LetterFlags, group: string): Promise<void> =>
+  runSession(flags, async ({ client }) => {
+    const letters = await client.deadLetters({ group, deadLetterTopic }).peek({ max })
+    printListing(
+      {
+        rows: letters.map(rowOf),
+        columns: [
+          { head: "TOPIC", of: ({ topic }) => topic },
+          { head: "PARTITION", of: ({ partition }) => String(partition) },
+          { head: "OFFSET", of: ({ offset }) => String(offset) },
+          { head: "DELIVERIES", of: ({ deliveryCount }) => String(deliveryCount) },
+          { head: "VALUE", of: ({ value }) => shortened(value ?? "") },
+          { head: "REASON", of: ({ message }) => message },
+        ],
+        nameOf: ({ topic, partition, offset }) => `${topic}-${partition}@${offset}`,
+        none: `group ${group} has no dead letters`,
+      },
+      flags.output,
+    )
+    return undefined
+  })
+
+export const redrive = ({ deadLetterTopic, max, dryRun, ...flags }: RedriveFlags, group: string): Promise<void> =>
+  runSession(flags, async ({ client, say }) => {
+    const letters = client.deadLetters({ group, deadLetterTopic })
+    const plan = async () => {
+      const found = await letters.peek({ max: Math.min(max ?? dryRunLettersMax, dryRunLettersMax) })
+      if (found.length === dryRunLettersMax) say(`a dry run counts only the first ${dryRunLettersMax} letters`)
+      const unreadable = found.filter(({ isUnreadable }) => isUnreadable).length
+      return { sent: found.length - unreadable, unreadable }
+    }
+    const { sent, unreadable } = await (dryRun ? plan() : letters.redrive({ max }))
+    if (unreadable > 0) say(`letters without content, which cannot be sent back: ${unreadable}`)
+    const verb = dryRun ? "would be" : sent === 1 ? "was" : "were"
+    const done = `${sent} record${sent === 1 ? "" : "s"} of group ${group} ${verb} sent back`
+    return printChanges([{ name: group, done, data: { sent, unreadable, dryRun } }], flags.output, say)
+  })

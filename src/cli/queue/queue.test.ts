@@ -1,0 +1,56 @@
+import assert from "node:assert/strict"
+import { after, before, test } from "node:test"
+import { RunningBroker } from "../fixtures/command.js"
+import { jsonKeys } from "../json-schema.js"
+
+const broker = new RunningBroker()
+before(() => broker.start("offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1"))
+after(() => broker.stop())
+
+async function ok(line: string): Promise<string> {
+  const { code, out, err } = await broker.shell(line)
+  assert.equal(code, 0, `${line}\n${out}${err}`)
+  return out
+}
+
+const first = async (line: string): Promise<Record<string, unknown>> => JSON.parse(await ok(`${line} -o json`))[0]
+
+test("a record whose program fails becomes a dead letter, and is processed after a redrive", async () => {
+  await ok("ottla topic create jobs -p 1 && printf '%s\\n' good '$(bad)' | ottla produce jobs")
+  // The program stops its worker after the last record.
+  const fails = 'v=$(cat); echo "$v $OTTLA_OFFSET $OTTLA_ATTEMPT"; [ $OTTLA_ATTEMPT = 2 ] && kill $PPID; [ $v = good ]'
+  const work = "ottla queue work g --topic jobs --from earliest --attempts 2 --delay 10ms"
+  const out = await ok(`${work} -- sh -c '${fails} || { echo no >&2; exit 3; }'`)
+  assert.equal(out, "good 0 1\n$(bad) 1 1\n$(bad) 1 2\n")
+
+  const letter = await first("ottla queue peek g")
+  assert.deepEqual(Object.keys(letter), jsonKeys["queue peek"])
+  assert.deepEqual([letter.offset, letter.deliveryCount, letter.value], [1, 2, "$(bad)"])
+  assert.match(String(letter.message), /sh ended with exit code 3: no/)
+  const counts = await first("ottla queue describe g")
+  assert.deepEqual(Object.keys(counts), jsonKeys["queue describe"])
+  assert.deepEqual([counts.locked, counts.accepted, counts.redelivered, counts.rejected], [0, 1, 1, 1])
+
+  const planned = await first("ottla queue redrive g --dry-run")
+  assert.deepEqual([Object.keys(planned), planned.sent], [jsonKeys["queue redrive"], 1])
+  assert.equal(await ok("ottla queue redrive g"), "1 record of group g was sent back\n")
+  assert.equal(await ok(`${work} -- sh -c 'cat; kill $PPID'`), "$(bad)")
+  assert.equal(await ok("ottla queue peek g"), "group g has no dead letters\n")
+})
+
+test("a program is killed at its time limit, and an idle worker ends", async () => {
+  await ok("ottla topic create slow -p 1 && echo a | ottla produce slow")
+  await ok("ottla queue work s -t slow --from earliest --attempts 1 --timeout 50ms --idle 3s -- sh -c 'sleep 600; :'")
+  assert.match(String((await first("ottla queue peek s")).message), /killed after 50 ms/)
+})
+
+test("a worker with a wrong program or topic takes no record", async () => {
+  for (const [line, code, pattern] of [
+    ["-t jobs -- ./missing.sh", 2, /missing.sh is not a program/],
+    ["-t jobs", 2, /name the program/],
+    ["-t absent -- true", 3, /absent/],
+  ] as const) {
+    const ran = await broker.shell(`ottla queue work w ${line}`)
+    assert.deepEqual([ran.code, pattern.test(ran.err)], [code, true], ran.err)
+  }
+})
