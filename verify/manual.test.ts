@@ -123,6 +123,12 @@ test("the curl commands store a record, read it as a group, and commit it", asyn
   assert.deepEqual(committed.offsets, { clicks: { [stored.partition]: 1 } })
 })
 
+test("the curl commands of a worker receive a delayed record and acknowledge it", async () => {
+  const script = blocksOf("sh", page("http-api")).find((text) => text.includes("/queues/"))!
+  const { stdout } = await run("sh", ["-euc", withPorts(script)])
+  assert.match(stdout, /"attempt":1,.*"valueJson":\{"image":"tea.png"\}.*\n.*"outcome":"accepted"/)
+})
+
 test("the page about the command line lists every command", async () => {
   const { stdout } = await run(process.execPath, ["dist/ottla.js", "--help"])
   const rows = page("command-line")

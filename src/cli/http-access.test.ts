@@ -109,6 +109,9 @@ const memberSteps = [
   ["DELETE /consumers/{group}/{consumerId}"],
 ] as const
 
+const receiptRoutes = ["extend", "acknowledge", "release", "reject"].map((step) => [`POST /queues/{group}/${step}`])
+const workerSteps = [["POST /queues/{group}/receive"], ...receiptRoutes]
+
 function call(g: GatewayWorld, route: string, body?: object, consumerId = "id"): Promise<Response> {
   const names: Record<string, string> = { topic: "t", partition: "0", group: "g", consumerId }
   const [method, path] = route.replace(/\{(\w+)\}/g, (_, name) => names[name]!).split(" ")
@@ -181,11 +184,37 @@ for (const [name, acls] of Object.entries(rights))
       }
     }))
 
+test("a worker needs its rights on the group, the topic and the dead letters, and a receipt is only for its caller", () =>
+  inSecuredNode(async ({ admin, as }) => {
+    const [bob, root] = [as(basic("bob")), as(basic("admin"))]
+    await admin.createTopics([{ name: "q.dead-letters" }])
+    const changes = [{ name: "share.auto.offset.reset", value: "earliest" }]
+    await admin.incrementalAlterConfigs([{ type: "group", name: "q", changes }])
+    const receive = (more = {}) => bob.post("/queues/q/receive", { topics: ["t"], ...more })
+    for (const acl of [allow("describe", "topic"), allow("read", "group", "q"), allow("read", "topic", "t")]) {
+      assert.equal((await receive()).status, 403)
+      await admin.createAcls([acl])
+    }
+    assert.equal((await receive({ from: "latest" })).status, 403)
+    const { receipt } = (await receive()).json.messages[0]!
+    for (const other of [root, as(basic("bob"), "10.9.9.9")])
+      for (const [route] of receiptRoutes)
+        await other.refused(other.post(route!.slice(5).replace("{group}", "q"), { receipt }), 404, "receipt")
+    assert.equal((await bob.post("/queues/q/reject", { receipt })).status, 403)
+    await admin.createAcls([allow("write", "topic", "q.dead-letters")])
+    assert.equal((await bob.post("/queues/q/reject", { receipt })).status, 200)
+  }))
+
 test("each route except the health checks is in the comparison, and needs valid credentials", () =>
   inSecuredNode(async ({ as }) => {
-    const compared = [...sameWork, ...memberSteps, ["GET /topics"], ["GET /groups"], ["GET /metrics"]].map(
-      ([route]) => route,
-    )
+    const compared = [
+      ...sameWork,
+      ...memberSteps,
+      ...workerSteps,
+      ["GET /topics"],
+      ["GET /groups"],
+      ["GET /metrics"],
+    ].map(([route]) => route)
     const { paths } = JSON.parse((await as().get("/openapi.json")).text)
     for (const { method, path } of as().gateway.routes) {
       const route = `${method} ${path}`

@@ -26,6 +26,7 @@ import { openGroupConsumer } from "./client-group-consumer.js"
 import { consoleOptions } from "./console-options.js"
 import type { OpenGroupConsumer } from "./group-sessions.js"
 import { KeyedBodies } from "./keyed-lines.js"
+import { type QueueLimits, QueueRoom } from "./queue-room.js"
 import type { SharedServices } from "./services.js"
 
 export interface GatewayOptions {
@@ -38,6 +39,7 @@ export interface GatewayOptions {
   readonly bodyBytesMax?: number
   /** Largest number of open event streams. */
   readonly streamsMax?: number
+  readonly queueLimits?: QueueLimits
   /** Metrics and readiness checks of the broker beside the gateway. */
   readonly probes?: ProbeSource
   /** Undefined: the cluster has no security. */
@@ -84,6 +86,7 @@ export class Gateway {
       idempotency: new Idempotency(env.clock),
       keyedBodies: new KeyedBodies(env.clock),
       groupConsumers: { count: 0 },
+      queueRoom: new QueueRoom(options.queueLimits),
       probes: {
         samples: async () => [...((await options.probes?.samples?.()) ?? []), ...this.#samples()],
         readiness: () => this.#readiness(),
@@ -143,13 +146,15 @@ export class Gateway {
   }
 
   #samples(): readonly Series[] {
-    const { occupancy, groupConsumers } = this.#shared
+    const { occupancy, groupConsumers, queueRoom } = this.#shared
     const samples = new Samples()
     this.#api.collect(samples)
     samples.add("ottla_http_requests_in_flight", occupancy.requests)
     samples.add("ottla_http_body_bytes", occupancy.bodyBytes)
     samples.add("ottla_http_streams", occupancy.streams)
     samples.add("ottla_http_group_consumers", groupConsumers.count)
+    samples.add("ottla_http_queue_members", queueRoom.members)
+    samples.add("ottla_http_queue_records", queueRoom.records)
     samples.add("ottla_http_callers", this.#callers?.all.length ?? 0)
     return samples.finish()
   }
@@ -161,7 +166,7 @@ export class Gateway {
     this.#api.stop()
     this.#callers?.stop()
     const callers = [this.#common, ...(this.#callers?.all ?? [])]
-    await Promise.all(callers.map(({ services }) => services.groups.close()))
+    await Promise.all(callers.flatMap(({ services }) => [services.groups.close(), services.queues.close()]))
     await this.#shared.occupancy.empty(this.env.timers, stopWaitMsMax)
     await Promise.all([...callers, this.#shared.schemas.store, this.#console].map((each) => each?.close()))
   }

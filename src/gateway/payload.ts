@@ -9,12 +9,14 @@ import { Buffer, isUtf8 } from "node:buffer"
 import * as v from "valibot"
 import { isValidTopicName, topicNamePattern } from "../base/ids.js"
 import type { ConsumerRecord } from "../client/consumer/record.js"
+import { problemOfDelay } from "../client/producer/delayed-records.js"
 import type { ProducerRecord } from "../client/producer/producer.js"
 import type { Header } from "../client/producer/producer-batch.js"
 import { parseJson } from "../http/json.js"
 import { compactJson, JsonText, partsOf } from "../http/json-text.js"
 import { namedValues, strictObject } from "../http/objects.js"
 import { badField, Problem } from "../http/problem.js"
+import { parseNotBefore } from "../protocol/not-before.js"
 
 const base64Pattern = /^[A-Za-z0-9+/]*={0,2}$/
 const isBase64 = (text: string): boolean => text.length % 4 === 0 && base64Pattern.test(text)
@@ -78,6 +80,27 @@ const schemaChoice = (json: string, subject: string) =>
     ),
   )
 
+const delayForm = 'delay: write milliseconds as a number, or a text such as "10m"'
+export const delaySchema = v.pipe(
+  v.optional(
+    v.pipe(
+      v.union([v.number(), v.pipe(v.string(), v.maxLength(100))], delayForm),
+      v.check((delay) => problemOfDelay({ topic: "", value: null, delay }) === undefined, delayForm),
+    ),
+  ),
+  v.description('Queues get the record after this time: milliseconds, or a text such as "10m" or "1h 30m"'),
+)
+const notBeforeForm = "notBefore: write milliseconds since 1970, or an ISO 8601 time with a zone"
+const notBeforeSchema = v.pipe(
+  v.optional(
+    v.pipe(
+      v.union([v.number(), v.string()], notBeforeForm),
+      v.check((time) => (parseNotBefore(String(time)) ?? -1) >= 0, notBeforeForm),
+    ),
+  ),
+  v.description("Queues get the record at this time: milliseconds since 1970, or an ISO 8601 time with a zone"),
+)
+
 const recordEntries = {
   key: v.optional(v.nullable(v.string("key: not text; use keyBase64 for bytes and keyJson for other JSON"))),
   keyBase64: v.optional(base64("keyBase64")),
@@ -102,6 +125,8 @@ const recordEntries = {
   timestamp: v.optional(
     v.pipe(v.number("timestamp: not a number"), v.integer(), v.minValue(0), v.maxValue(timestampMax)),
   ),
+  delay: delaySchema,
+  notBefore: notBeforeSchema,
 }
 
 /** A record to store. */
@@ -231,7 +256,9 @@ const hasOtherForm = (record: JsonForms, name: "valueJson" | "keyJson"): boolean
  * Errors: Problem if two forms exclude each other. `at` is the path before the field.
  */
 export function toProducerRecord(topic: string, input: RecordInput, at = ""): ProducerRecord {
-  const { headers, partition, timestamp } = input
+  const { headers, partition, timestamp, delay, notBefore } = input
+  if (delay !== undefined && notBefore !== undefined)
+    throw badField(`${at}delay`, "delay and notBefore are both given", "write one of them")
   return {
     topic,
     key: chooseOne(at, "key", input.key, input.keyBase64, input.keyJson),
@@ -242,6 +269,8 @@ export function toProducerRecord(topic: string, input: RecordInput, at = ""): Pr
     ...(headers !== undefined && { headers: toHeaders(headers, at) }),
     ...(partition !== undefined && { partition }),
     ...(timestamp !== undefined && { timestamp }),
+    ...(delay !== undefined && { delay }),
+    ...(notBefore !== undefined && { notBefore: parseNotBefore(String(notBefore)) }),
   }
 }
 

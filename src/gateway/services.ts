@@ -12,6 +12,8 @@ import type { Idempotency } from "../http/idempotency.js"
 import type { KeyedBodies } from "./keyed-lines.js"
 import type { Occupancy } from "../http/occupancy.js"
 import type { Isolation, Lookup } from "../client/lookup.js"
+import type { QueueReceipts } from "./queue-receipts.js"
+import type { QueueRoom } from "./queue-room.js"
 import type { SchemaRecords } from "./schema-records.js"
 import type { MissingTopics } from "./missing-topics.js"
 
@@ -38,6 +40,7 @@ export interface SharedServices {
   readonly idempotency: Idempotency
   readonly keyedBodies: KeyedBodies
   readonly groupConsumers: { count: number }
+  readonly queueRoom: QueueRoom
   readonly probes: Probes
   readonly bodyBytesMax: number
   /** The routes for topics, records and groups are not served. */
@@ -65,6 +68,7 @@ export interface Services extends SharedServices {
   readonly atomicRecords: AtomicRecords
   readonly admin: Admin
   readonly groups: GroupSessions
+  readonly queues: QueueReceipts
   /** The schema registry, with the rights of the caller. */
   readonly registry: RegistryMount
   readonly schemaRecords: SchemaRecords

@@ -234,6 +234,8 @@ export const metrics = {
   ottla_http_callers: metric("gauge", [], "HTTP callers with their own connections to a cluster with security."),
   ottla_http_streams: metric("gauge", [], "Open event streams."),
   ottla_http_group_consumers: metric("gauge", [], "Consumers of groups that HTTP clients use."),
+  ottla_http_queue_members: metric("gauge", [], "Members of share groups that HTTP workers use."),
+  ottla_http_queue_records: metric("gauge", [], "Records that are locked for HTTP workers or wait after a release."),
   ottla_event_loop_delay_seconds: metric("summary", ["quantile"], "Delay of the event loop since the last scrape."),
   ottla_process_cpu_seconds_total: metric("counter", [], "Processor time that the process has used."),
   ottla_process_resident_memory_bytes: metric("gauge", [], "Resident memory of the process."),

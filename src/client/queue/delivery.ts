@@ -70,6 +70,11 @@ export class LockedRecord implements Delivery {
     return aborts.signal
   }
 
+  /** The same delivery with a copy of its record. Use it instead of this object. */
+  with(record: ConsumerRecord): LockedRecord {
+    return new LockedRecord(this.env, this.keeper, this.lock, record, this.deliveryCount, this.error)
+  }
+
   /** Releases the record and aborts the signal. */
   abandon(why: string): void {
     if (!this.lock.isSettled) this.lock.acknowledge(Ack.release)

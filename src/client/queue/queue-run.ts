@@ -40,6 +40,11 @@ const stopTimeoutMsDefault = 30_000
 /** Pause before a dead letter is sent again, after the producer has given up. */
 const deadLetterPauseMs = 1_000
 
+export function attemptsUsedUp(deliveryCount: number): ClientError {
+  const what = `no worker has finished the record in ${deliveryCount - 1} deliveries. The workers have crashed or stopped, or have lost the lock`
+  return new ClientError("ATTEMPTS_USED_UP", what, false)
+}
+
 /** Creates the signal only for handlers that use it. */
 class Context implements QueueContext {
   constructor(private readonly delivery: LockedRecord) {}
@@ -164,8 +169,7 @@ export class QueueRun implements Taker {
   #start(delivery: LockedRecord, slot: number): void {
     const { record, deliveryCount, error } = delivery
     if (error !== undefined || deliveryCount > this.#attempts.count) {
-      const what = `no worker has finished the record in ${deliveryCount - 1} deliveries. The workers have crashed or stopped, or have lost the lock`
-      void this.#failed(delivery, slot, error ?? new ClientError("ATTEMPTS_USED_UP", what, false))
+      void this.#failed(delivery, slot, error ?? attemptsUsedUp(deliveryCount))
       return
     }
     let result: unknown

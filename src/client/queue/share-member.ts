@@ -267,7 +267,7 @@ export class ShareMember implements SessionHost, KeeperHost {
 }
 
 /** A held record must not keep its whole response in memory. */
-function copyOf({ key, value, headers, ...rest }: ConsumerRecord): { record: ConsumerRecord; bytes: number } {
+export function copyOf({ key, value, headers, ...rest }: ConsumerRecord): { record: ConsumerRecord; bytes: number } {
   let bytes = 0
   const copy = (part: Buffer | null) => {
     bytes += part?.length ?? 0

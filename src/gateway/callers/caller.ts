@@ -15,6 +15,8 @@ import { MissingTopics } from "../missing-topics.js"
 import { NamedMembers } from "../named-members.js"
 import { probeRoutes } from "../probe-routes.js"
 import { produceRoutes } from "../produce-routes.js"
+import { QueueReceipts } from "../queue-receipts.js"
+import { queueRoutes } from "../queue-routes.js"
 import { readRoutes } from "../read-routes.js"
 import { RouteLookup } from "../route-lookup.js"
 import { SchemaRecords } from "../schema-records.js"
@@ -106,6 +108,10 @@ export class Caller {
         shared.groupConsumers,
         occupancy.shareOf(groupConsumersMax),
       ),
+      queues: new QueueReceipts(
+        { env, admin, cluster: lookup.cluster, newClient },
+        credentials === undefined ? shared.queueRoom : shared.queueRoom.half(),
+      ),
       reader: (topic, partitions, { isWhole, isolation }) => {
         const own = newClient()
         const consumer = own.consumer({
@@ -122,12 +128,12 @@ export class Caller {
     }
     const kinds = shared.hasOnlyProbes
       ? [probeRoutes]
-      : [produceRoutes, readRoutes, groupRoutes, adminRoutes, probeRoutes]
+      : [produceRoutes, readRoutes, groupRoutes, queueRoutes, adminRoutes, probeRoutes]
     this.routes = kinds.flatMap((routesOf) => routesOf(this.services))
   }
 
   get isIdle(): boolean {
-    return this.#holds === 0 && this.services.groups.count === 0
+    return this.#holds === 0 && this.services.groups.count === 0 && this.services.queues.isEmpty
   }
 
   /** See `Services.hold`. */

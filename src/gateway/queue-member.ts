@@ -1,0 +1,167 @@
+/**
+ * A member of a share group that HTTP workers share: receives records for them, and sets records aside.
+ *
+ * Invariant: a record is rejected only after its dead letter is stored.
+ */
+import type { Admin } from "../client/admin/admin.js"
+import type { Cluster } from "../client/cluster.js"
+import { FailedRecords } from "../client/consumer/group/failed-records.js"
+import type { ClientCore } from "../client/core.js"
+import { AuthenticationError, ClientError } from "../client/errors.js"
+import { unreadableHeader } from "../client/queue/dead-letters.js"
+import type { LockedRecord } from "../client/queue/delivery.js"
+import { ensureGroupSettings, type GroupSettings } from "../client/queue/group-settings.js"
+import type { Queue } from "../client/queue/queue.js"
+import { attemptsUsedUp } from "../client/queue/queue-run.js"
+import { Attempts, ensureDeadLetterTopic } from "../client/queue/run-setup.js"
+import type { Env } from "../env/env.js"
+import { joinWaitMsMax } from "./group-routes.js"
+import { answerBytesMax } from "./limits.js"
+
+/** Requests with the same values share a member. */
+export interface QueueChoice {
+  readonly group: string
+  readonly topics: readonly string[]
+  /** Undefined: the default of `client.queue`. */
+  readonly attempts: number | undefined
+  readonly deadLetterTopic: string
+}
+
+/** Those of the caller. */
+export interface QueueParts {
+  readonly env: Env
+  readonly admin: Admin
+  readonly cluster: Cluster
+  newClient(): ClientCore
+}
+
+const maxBlockMs = 15_000
+/** A dead letter is compressed, because the record may have fitted into its own topic only in that form. */
+const letterOptions = {
+  lingerMs: 0,
+  compression: "gzip",
+  maxRequestBytes: 32 << 20,
+  deliveryTimeoutMs: 30_000,
+  maxBlockMs,
+} as const
+const deadLetterPauseMs = 1_000
+
+export class QueueMember {
+  readonly #client: ClientCore
+  readonly #queue: Queue
+  readonly #attempts: Attempts
+  readonly #failures: FailedRecords
+  readonly #closed = new AbortController()
+  /** The steps of `prepare` that have succeeded or are in progress. */
+  readonly #steps = new Map<string, Promise<void>>()
+  /** The next `receive` reports it. */
+  #refusedLetter: unknown
+
+  constructor(
+    private readonly parts: QueueParts,
+    readonly choice: QueueChoice,
+  ) {
+    const { env, admin } = parts
+    const { group, topics, attempts, deadLetterTopic } = choice
+    this.#client = parts.newClient()
+    this.#queue = this.#client.queue({ group, topics, maxBytes: answerBytesMax, maxBlockMs })
+    this.#attempts = new Attempts(env, admin, group, attempts)
+    const producer = () => this.#client.producer(letterOptions)
+    this.#failures = new FailedRecords({ env, groupId: group, topics, producer }, { deadLetterTopic })
+  }
+
+  /** The number of deliveries that workers get of a record. */
+  get attempts(): number {
+    return this.#attempts.count
+  }
+
+  /** Applies the settings to the group, and joins it. Errors: those of the client. */
+  async prepare(settings: GroupSettings): Promise<void> {
+    const { admin, cluster } = this.parts
+    const { group, deadLetterTopic } = this.choice
+    const { signal } = this.#closed
+    await this.#once("attempts", () => this.#attempts.start(signal))
+    await this.#once("dead letters", () => ensureDeadLetterTopic(admin, deadLetterTopic, true, signal))
+    if (Object.keys(settings).length > 0)
+      await this.#once(JSON.stringify(settings), () => ensureGroupSettings(cluster, admin, group, settings, signal))
+    await this.#once("join", () => this.#join())
+  }
+
+  #once(name: string, step: () => Promise<void>): Promise<void> {
+    const begun =
+      this.#steps.get(name) ??
+      step().catch((error: unknown) => {
+        this.#steps.delete(name)
+        throw error
+      })
+    this.#steps.set(name, begun)
+    return begun
+  }
+
+  /** Without this wait, a first request with a short time limit would end before the member has partitions. */
+  async #join(): Promise<void> {
+    const late = new AbortController()
+    const timer = this.parts.env.timers.after(joinWaitMsMax, () => late.abort())
+    try {
+      await this.#queue.ready(late)
+    } catch (error) {
+      if (!late.signal.aborted) throw error
+    } finally {
+      timer.cancel()
+    }
+  }
+
+  /** Errors: as `Queue.receive`; ClientError if the dead-letter topic has refused a record since the last call. */
+  async receive(max: number, wait: number, signal: AbortSignal): Promise<LockedRecord[]> {
+    const refusal = this.#refusedLetter
+    this.#refusedLetter = undefined
+    if (refusal !== undefined) throw refusal
+    const receive = () => this.#queue.receive({ max, wait, signal }) as Promise<LockedRecord[]>
+    return receive().catch((error: unknown) => {
+      // The error can be from the time between the expiry of a token and the first request with the next one.
+      if (error instanceof AuthenticationError) return receive()
+      throw error
+    })
+  }
+
+  isForWorkers({ error, deliveryCount }: LockedRecord): boolean {
+    return error === undefined && deliveryCount <= this.attempts
+  }
+
+  /** Finishes a record that is not for workers. Never rejects. */
+  async dispose(delivery: LockedRecord): Promise<void> {
+    const { env } = this.parts
+    const { error, deliveryCount, record } = delivery
+    const mayBeReadLater = error !== undefined && error.code !== "DELAY_TOO_LONG" && deliveryCount < this.attempts
+    delivery.lock.isKept = true
+    while (!mayBeReadLater && !this.#closed.signal.aborted)
+      try {
+        await this.storeLetter(delivery, error ?? attemptsUsedUp(deliveryCount))
+        return await delivery.reject().catch(() => {})
+      } catch (failure) {
+        if (this.#closed.signal.aborted) break
+        const isPassing = failure instanceof ClientError && failure.retriable
+        this.#failures.warn(`a dead letter is ${isPassing ? "not stored yet" : "refused"}`, record, failure, {})
+        if (!isPassing) {
+          this.#refusedLetter = failure
+          break
+        }
+        await new Promise<void>((resolve) => env.timers.after(deadLetterPauseMs, resolve))
+      }
+    await delivery.release().catch(() => {})
+  }
+
+  /** Errors: ClientError. */
+  storeLetter({ record, deliveryCount, error }: LockedRecord, reason: unknown): Promise<void> {
+    const isUnreadable = error !== undefined && error.code !== "DELAY_TOO_LONG"
+    const letter = isUnreadable ? { ...record, headers: [{ key: unreadableHeader, value: null }] } : record
+    return this.#failures.setAside(letter, reason, deliveryCount, this.#closed.signal)
+  }
+
+  /** Releases all records and leaves the group. */
+  async close(): Promise<void> {
+    this.#closed.abort(new ClientError("CLOSED", "the queue is closed", true))
+    await this.#failures.close()
+    await this.#client.close()
+  }
+}
