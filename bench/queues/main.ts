@@ -23,7 +23,7 @@ const { values: options, positionals: words } = parseArgs({
 const runs = Number(options.runs ?? (options.quick ? 1 : 3))
 expect(Number.isInteger(runs) && runs > 0, `--runs ${options.runs}: use a positive number`)
 
-const warmUps = options.quick ? 1 : 2
+const warmUps = options.quick ? 1 : 3
 const loads: readonly { readonly mode: Mode; readonly records: number; readonly title: string }[] = [
   { mode: "poll", records: 400_000, title: "acknowledgements go with the next poll" },
   { mode: "commit", records: 32_000, title: "one commit per record" },

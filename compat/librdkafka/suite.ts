@@ -56,13 +56,14 @@ const withAcls = {
   "allow.everyone.if.no.acl.found": "true",
 }
 
-/** The other parts of 0126, 0135 and 0142 need share groups or the services of a cloud. */
+/** Other parts of 0126 need the services of a cloud. Each login needs its own parts of 0135 and 0142. */
 const loginTests: Readonly<Record<Login, string>> = {
   certificate: "0064 0097 0133",
-  PLAIN: "0135:do_test: 0142:do_test_producer",
-  "SCRAM-SHA-256": "0135:do_test: 0142:do_test_consumer 0142:do_test_reauth_failure",
+  PLAIN: "0135:do_test: 0135:do_test_share 0142:do_test_producer 0142:do_test_share_consumer",
+  "SCRAM-SHA-256": "0135:do_test: 0142:do_test_consumer 0142:do_test_reauth_failure 0142:do_test_share_reauth",
   "SCRAM-SHA-512": "0001 0142:do_test_txn_producer",
-  OAUTHBEARER: `0142:do_test_oauthbearer 0126:do_test_produce_consumer_with_OIDC_expired_token
+  OAUTHBEARER: `0142:do_test_oauthbearer 0142:do_test_share_oauthbearer
+    0126:do_test_produce_consumer_with_OIDC_expired_token
     0126:do_test_produce_consumer_with_OIDC_should_fail_invalid_token_endpoint`,
 }
 
@@ -93,7 +94,9 @@ const groups: readonly Group[] = [
   })),
   {
     name: "share",
-    tests: words("0170 0171 0172 0173 0174 0175 0176 0177 0178 0179 0180 0181 0184 0185"),
+    tests: words(`
+      0170 0171 0172 0173 0174 0175 0176 0177 0178 0179 0180 0181 0184 0185
+      0179:do_test_destroy_with_subscribe 0179:do_test_destroy_with_implicit 0179:do_test_destroy_with_mixed`),
     settings: { "group.share.min.record.lock.duration.ms": "1000" },
   },
   { name: "acls", tests: words("0109 0115 0119"), settings: withAcls },
