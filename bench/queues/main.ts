@@ -33,6 +33,7 @@ const kills = options.quick ? 2 : 6
 
 const settings = [
   deletesSoon,
+  "ottla.http.listeners=",
   "share.coordinator.state.topic.replication.factor=1",
   "share.coordinator.state.topic.min.isr=1",
 ]
@@ -75,7 +76,7 @@ ${lines.join("\n")}`
 }
 
 async function memoryText(folder: string): Promise<string> {
-  const [system, directory] = [ottla(processes, repository), join(folder, "memory")]
+  const [system, directory] = [ottla(processes, repository, { settings }), join(folder, "memory")]
   const first = await started(system, directory)
   const queue = await prepareHolding(first, heldPartitions)
   // The next process has no unused memory from producing, which would hide the growth.

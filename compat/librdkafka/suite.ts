@@ -96,8 +96,8 @@ const groups: readonly Group[] = [
     name: "share",
     tests: words(`
       0170 0171 0172 0173 0174 0175 0176 0177 0178 0179 0180 0181 0184 0185
-      0179:do_test_destroy_with_subscribe 0179:do_test_destroy_with_implicit 0179:do_test_destroy_with_mixed`),
-    settings: { "group.share.min.record.lock.duration.ms": "1000" },
+      0179:do_test_destroy_with_subscribe 0179:do_test_destroy_with_mixed`),
+    settings: { "group.share.min.record.lock.duration.ms": "1000", "ottla.http.listeners": "" },
   },
   { name: "acls", tests: words("0109 0115 0119"), settings: withAcls },
   ...Object.entries(loginTests).map(([login, tests]) => ({

@@ -21,6 +21,7 @@ export const shareSettings = {
   "group.share.min.record.lock.duration.ms": "1000",
   "group.share.min.heartbeat.interval.ms": "500",
   "group.share.heartbeat.interval.ms": "500",
+  "ottla.http.listeners": "",
 }
 
 /** The topic and its share group have the same name. */
