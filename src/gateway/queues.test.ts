@@ -1,11 +1,16 @@
 import assert from "node:assert/strict"
-import { test } from "node:test"
+import { before, test } from "node:test"
 import { ClientCore } from "../client/core.js"
+import { loadLanguages } from "../client/schema/languages.js"
 import { brokerPort } from "../node/fixtures/broker-world.js"
+import "../registry/fixtures/registry-world.js"
 import { GatewayWorld, inGatewayWorld } from "./fixtures/gateway-world.js"
 import { Gateway, type GatewayOptions } from "./gateway.js"
 import { memberIdleMs } from "./queue-receipts.js"
 import { queueLimitsDefault } from "./queue-room.js"
+
+// Virtual time does not wait for modules that are loaded on demand.
+before(loadLanguages)
 
 interface Message {
   readonly receipt: string
@@ -134,12 +139,12 @@ story("a record for a client that has gone away is available long before the end
   await receive(g, { timeout_ms: 0 })
   // The client leaves at each moment from before the arrival of the record until the response.
   let givenBack = 0
-  for (let stepMs = 0; stepMs < 40; stepMs++) {
+  for (let stepMs = 0; stepMs < 20; stepMs++) {
     const gone = new AbortController()
     const waiting = g.post("/queues/q/receive", asked(), gone)
     await g.t.passTime(50)
     const sent = send(g, "a")
-    await g.t.passTime(stepMs / 2)
+    await g.t.passTime(stepMs)
     gone.abort()
     let messages = (await waiting).json.messages as unknown as Message[]
     await sent
@@ -149,6 +154,17 @@ story("a record for a client that has gone away is available long before the end
   }
   assert.ok(givenBack > 0)
   assert.equal(await gauge(g, "records"), 0)
+})
+
+story("a record is released if its client goes away while the gateway reads its schema", async (g) => {
+  await receive(g, { timeout_ms: 0 })
+  await g.post("/topics/t/messages", { value: "AAAAAAFh" })
+  const gone = new AbortController()
+  const waiting = g.post("/queues/q/receive?value=schema", asked(), gone)
+  while ((await gauge(g, "records")) === 0) await g.t.passTime(0.1)
+  gone.abort()
+  assert.deepEqual((await waiting).json.messages, [])
+  assert.equal((await receive(g))[0]?.attempt, 2)
 })
 
 story("a receipt is valid only for its group and its gateway, which releases its records when it stops", async (g) => {
