@@ -1,26 +1,7 @@
 /** The admin request for the counts of a share group's deliveries. */
 import { describeDeliveries as describeApi } from "../../protocol/messages/describe-deliveries.js"
 import { type CallOptions, outcome, results, type Routing } from "./routing.js"
-
-/** Numbers of records. Each broker counts from its start. */
-export interface TopicDeliveries {
-  readonly topic: string
-  /** In flight now: members have them. */
-  readonly locked: number
-  /** Waiting now for the time in their header `ottla-not-before`. */
-  readonly delayed: number
-  readonly delivered: number
-  /** Deliveries after the first one of a record. */
-  readonly redelivered: number
-  readonly accepted: number
-  readonly released: number
-  /** Set aside by a member. */
-  readonly rejected: number
-  /** Their lock has ended without an acknowledgement. */
-  readonly expired: number
-  /** Set aside by the broker at the delivery limit. */
-  readonly exhausted: number
-}
+import type { TopicDeliveries } from "./topic-deliveries.js"
 
 /** The sums over the running brokers, by the name of the topic. Errors: ClientError if one of them fails. */
 export async function describeDeliveries(

@@ -1,5 +1,5 @@
 /** Defines the calls for consumer groups. */
-import type { TopicDeliveries } from "../../client/admin/deliveries.js"
+import type { TopicDeliveries } from "../../client/admin/topic-deliveries.js"
 import type { Call } from "./calls.js"
 import type { WithGaps } from "./topics.js"
 

@@ -45,7 +45,7 @@ export async function planOffsets(clients: UserClients, move: OffsetMove): Promi
 }
 
 /** Each partition is changed or refused separately. Errors: Problem 409 if only some were changed; ClientError. */
-export function expectAllChanged(results: readonly Result<Place>[]): null {
+export function expectAllChanged(results: readonly Result<object>[]): null {
   const errors = results.flatMap(({ error }) => error ?? [])
   if (errors.length === 0) return null
   if (errors.length === results.length) throw errors[0]!
