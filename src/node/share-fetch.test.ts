@@ -2,12 +2,15 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { delayedRecordsMax } from "../broker/share/acquisition.js"
 import { acknowledgeTypes } from "../broker/share/delivery-window.js"
+import { allSessionPartitionsMax, sessionPartitionsMax } from "../broker/share/share-sessions.js"
 import { exposition } from "../observe/exposition.js"
 import { Errors } from "../protocol/errors.js"
 import { deleteRecords } from "../protocol/messages/delete-records.js"
 import { describeDeliveries } from "../protocol/messages/describe-deliveries.js"
 import { findCoordinator } from "../protocol/messages/find-coordinator.js"
+import { shareAcknowledge } from "../protocol/messages/share-acknowledge.js"
 import {
+  deleteShareGroupState,
   initializeShareGroupState,
   readShareGroupState,
   readShareGroupStateSummary,
@@ -63,6 +66,10 @@ class Queue {
 
   async summary() {
     return (await this.t.client.send(readShareGroupStateSummary, 1, this.#stateRequest)).results[0]!.partitions[0]!
+  }
+
+  async deleteState(): Promise<void> {
+    await this.t.client.send(deleteShareGroupState, 0, this.#stateRequest)
   }
 
   async storedBatches(): Promise<number> {
@@ -290,6 +297,81 @@ rule("a reset takes effect although an old session is still open", async (q) => 
   const a = await q.member()
   assert.equal(await a.acquire(), `error ${Errors.NOT_LEADER_OR_FOLLOWER}`)
   assert.equal(await a.acquire(), "1:1")
+})
+
+for (const start of [-1, 1])
+  rule(`a new group does not continue a deleted one whose session is still open (start ${start})`, async (q) => {
+    await q.produce(3)
+    const old = await q.member()
+    await old.acquire()
+    await old.acknowledge(range(0, 2, accept))
+    await q.deleteState()
+    await q.initialize(1, start)
+    const a = await q.member()
+    assert.equal(await a.acquire(), `error ${Errors.NOT_LEADER_OR_FOLLOWER}`)
+    assert.equal(await a.acquire(), `${Math.max(0, start)}-2:1`)
+  })
+
+rule("partitions take turns also if each fetch is followed by an acknowledgement", async (q, t) => {
+  await q.produce(4)
+  await t.produce(batchOf(["a", "b", "c", "d"]), { partition: 1 })
+  const a = await q.member([0, 1])
+  await a.acquire({ maxRecords: 0 })
+  await t.passTime(100)
+  const taken: string[] = []
+  for (let turn = 0; turn < 4; turn++) {
+    taken.push(await a.take(1))
+    await a.acknowledge()
+  }
+  assert.deepEqual(taken, ["0:1", "0:1", "1:1", "1:1"])
+})
+
+rule("of a partition that a request names twice, the last acknowledgements count", async (q) => {
+  await q.produce(2)
+  const a = await q.member()
+  await a.acquire()
+  const partitions = [0, 1, 1].map((at) => ({ partitionIndex: 0, acknowledgementBatches: [range(at, at, release)] }))
+  const topics = [{ topicId: q.topicId, partitions }]
+  const request = { groupId: "g", memberId: a.memberId, shareSessionEpoch: a.epoch++, topics }
+  assert.equal((await a.client.send(shareAcknowledge, 2, request)).responses[0]!.partitions[0]!.errorCode, Errors.NONE)
+  assert.equal(await a.acquire(), "1:2")
+})
+
+rule("all sessions together have a limit of partitions", async (q) => {
+  const many = Array.from({ length: sessionPartitionsMax }, (_, index) => index)
+  const opening = { shareSessionEpoch: 0, isRenewAck: true, maxWaitMs: 0, minBytes: 0, maxBytes: 0, maxRecords: 0 }
+  const members: ShareMember[] = []
+  for (let count = 0; count < allSessionPartitionsMax; count += many.length) members.push(await q.member(many))
+  for (const member of members) assert.equal(await member.acquire(opening), "")
+  const late = await q.member()
+  assert.equal(await late.acquire(opening), `error ${Errors.SHARE_SESSION_LIMIT_REACHED}`)
+  await members[0]!.acquire({ ...opening, topics: [] })
+  assert.equal(await late.acquire(opening), "")
+})
+
+rule("a fetch for a group without a state leaves no counts", async (q, t) => {
+  const stranger = new ShareMember(await t.connect(), "unknown", "m", q.topicId)
+  assert.equal(await stranger.acquire(), `error ${Errors.UNKNOWN_SERVER_ERROR}`)
+  assert.deepEqual((await t.client.send(describeDeliveries, 0, { groupId: "unknown" })).topics, [])
+})
+
+rule("the log names a group that is ahead of a partition that has lost its end", async (q, t) => {
+  const warnings = () => t.world.logLines.filter(({ message }) => message.includes("share group is ahead"))
+  await t.alterTopic("t", { "ottla.flush.policy": "replicated" })
+  await q.produce(3)
+  const a = await q.member()
+  await a.acquire()
+  await a.leave(range(0, 2, accept))
+  await t.passTime(1)
+  const b = await q.member()
+  await b.acquire({ maxWaitMs: 10 })
+  assert.equal(warnings().length, 0)
+  await t.loseUnsynced()
+  const c = await q.member()
+  assert.equal(await c.acquire(), "")
+  assert.equal(warnings().length, 1)
+  await q.produce(4)
+  assert.equal(await c.acquire(), "3:1")
 })
 
 rule("deleted records are not delivered again, and a deleted topic ends a wait", async (q, t) => {

@@ -98,6 +98,12 @@ class Site {
     return partitions[coordinatorPartition(this.keyText(), partitions.length)]!.leader
   }
 
+  /** As its first leader finds it. */
+  async create(key: ShareKey, startOffset: number): Promise<void> {
+    assert.equal((await this.client.initialize(key, 1, startOffset)).errorCode, Errors.NONE)
+    await this.client.read(key, 0)
+  }
+
   async write(key: ShareKey, startOffset: number, batches: readonly StateBatch[] = []): Promise<void> {
     const write = { stateEpoch: 1, leaderEpoch: 0, startOffset, deliveryCompleteCount: batches.length, batches }
     assert.deepEqual(await this.client.write(key, write), { errorCode: Errors.NONE, errorMessage: null })
@@ -139,7 +145,7 @@ test("one broker stores a state of 25,000 batches without settings, and has it a
     const { client } = site
     const key = site.key()
     const batches = Array.from({ length: 25_000 }, (_, at) => batch(at + 1, 2 + 2 * (at % 2)))
-    assert.equal((await client.initialize(key, 1, -1)).errorCode, Errors.NONE)
+    await site.create(key, -1)
     await site.write(key, 0, batches)
     await site.t.passTime(601_000)
     assert.deepEqual(await site.log(), [2, 3])
@@ -166,7 +172,7 @@ test("calls of one turn share a request for each group, and each call gets its o
 test("a busy log stays short, although one of its share partitions never changes", () =>
   onSite([1], async (site) => {
     const [idle, ...busy] = Array.from({ length: 20 }, (_, at) => site.key(at))
-    for (const key of [idle!, ...busy]) await site.client.initialize(key, 1, 0)
+    for (const key of [idle!, ...busy]) await site.create(key, 0)
     await site.write(idle!, 3, [batch(5)])
     for (let at = 0; at < 700; at++) await Promise.all(busy.map((key) => site.write(key, at, [batch(at + 1)])))
     const [start, end] = await site.log()
@@ -202,7 +208,7 @@ for (const fault of ["killed", "silent"] as const)
   test(`a write continues as soon as the metadata replaces a ${fault} coordinator`, () =>
     onSite([1, 2, 3], async (site) => {
       const { t, client } = site
-      await client.initialize(site.key(), 1, 0)
+      await site.create(site.key(), 0)
       await site.write(site.key(), 1, [batch(3)])
       const former = site.coordinator
       site.informant = (former % 3) + 1

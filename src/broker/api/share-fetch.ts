@@ -15,13 +15,7 @@ import { handler, type RequestContext, type Services } from "../services.js"
 import type { Refusal } from "../share/delivery-window.js"
 import { acknowledge, invalidRequest, memberOf, PartitionAnswers } from "../share/member-requests.js"
 import { ShareFetchRound } from "../share/share-fetch-round.js"
-import {
-  finalEpoch,
-  firstEpoch,
-  partitionKey,
-  type ShareSession,
-  sessionPartitionsMax,
-} from "../share/share-sessions.js"
+import { finalEpoch, firstEpoch } from "../share/share-sessions.js"
 
 type Request = RequestOf<typeof shareFetch>
 type Response = ResponseInputOf<typeof shareFetch>
@@ -52,23 +46,17 @@ async function respond(services: Services, request: Request, context: RequestCon
     epoch === firstEpoch
       ? sessions.open(member.groupId, member.memberId, context.connection)
       : sessions.continue(member.groupId, member.memberId, epoch)
-  if (typeof session === "number") {
-    // The client tries again at once.
-    if (session === Errors.SHARE_SESSION_LIMIT_REACHED)
-      await new Promise<void>((resolve) =>
-        services.env.timers.after(Math.min(request.maxWaitMs, refusalMsMax), resolve),
-      )
-    return refused({ errorCode: session, errorMessage: null })
-  }
-  if (!update(session, request)) {
-    sessions.end(session)
-    return refused(invalidRequest(`A share session can have ${sessionPartitionsMax} partitions.`))
-  }
+  if (typeof session === "number") return refusedSession(services, request, { errorCode: session, errorMessage: null })
+  const tooMany = sessions.update(session, request)
+  if (tooMany !== undefined) return refusedSession(services, request, tooMany)
   const access = accessOf(services, context)
   const acknowledging = acknowledges ? acknowledge(services, request, session, access) : []
   if (epoch === finalEpoch) sessions.end(session)
   const fetches = !isRenewAck && sessions.isOpen(session)
-  const targets = fetches ? await new ShareFetchRound(services, request, session, access).run() : []
+  const round = fetches ? new ShareFetchRound(services, request, session, access) : undefined
+  const [targets, acknowledged] = await Promise.all([round?.run() ?? [], acknowledging]).finally(() =>
+    round?.startLocks(),
+  )
 
   const answers = new PartitionAnswers<Answer>(services, context, emptyAnswer)
   for (const { entry, shared, refusal, delivery } of targets) {
@@ -80,7 +68,7 @@ async function respond(services: Services, request: Request, context: RequestCon
     answer.acquiredRecords = delivery.ranges
     shared!.partition.traffic.bytesOut += delivery.records.length
   }
-  for (const { topicId, partition, refusal } of await acknowledging) {
+  for (const { topicId, partition, refusal } of acknowledged) {
     const answer = answers.of(topicId, partition, refusal)
     if (refusal === undefined) continue
     answer.acknowledgeErrorCode = refusal.errorCode
@@ -94,6 +82,13 @@ const refusalMsMax = 5000
 
 const refused = (refusal: Refusal): Response => shareFetch.response.create(refusal)
 
+async function refusedSession({ env }: Services, { maxWaitMs }: Request, refusal: Refusal): Promise<Response> {
+  // The client tries again at once.
+  if (refusal.errorCode === Errors.SHARE_SESSION_LIMIT_REACHED)
+    await new Promise<void>((resolve) => env.timers.after(Math.min(maxWaitMs, refusalMsMax), resolve))
+  return refused(refusal)
+}
+
 const emptyAnswer = (partitionIndex: number): Answer => ({
   partitionIndex,
   errorCode: Errors.NONE,
@@ -102,17 +97,3 @@ const emptyAnswer = (partitionIndex: number): Answer => ({
   records: noRecords,
   acquiredRecords: [],
 })
-
-/** False: the session has too many partitions. */
-function update({ partitions: known }: ShareSession, request: Request): boolean {
-  for (const { topicId, partitions } of request.topics) {
-    for (const { partitionIndex: partition } of partitions) {
-      const key = partitionKey(topicId, partition)
-      if (!known.has(key)) known.set(key, { topicId, partition, mustReport: true })
-      if (known.size > sessionPartitionsMax) return false
-    }
-  }
-  for (const { topicId, partitions } of request.forgottenTopicsData)
-    for (const partition of partitions) known.delete(partitionKey(topicId, partition))
-  return true
-}

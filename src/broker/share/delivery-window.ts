@@ -205,7 +205,7 @@ export class DeliveryWindow {
   }
 
   /**
-   * Releases the records of a member. Those whose acquisition is not stored yet stay locked until it is. So a write
+   * Releases the records of a member. Those whose fetch has no response yet stay locked until it has. So a write
    * that arrives late cannot have a higher delivery count than a later acknowledgement, which it would replace.
    */
   releaseAll(memberId: string, deliveryLimit: number): void {

@@ -55,7 +55,10 @@ function problemOf(ranges: readonly AcknowledgedRange[], mayRenew: boolean): str
   return undefined
 }
 
-/** Applies the acknowledgements at once. Resolves with a result for each named partition when they are stored. */
+/**
+ * Applies the acknowledgements at once. Resolves with a result for each named partition when they are stored. As in
+ * Kafka, only the last entry of a repeated partition counts.
+ */
 export function acknowledge(
   { shares, shareSettings }: Services,
   request: MemberRequest,
@@ -72,14 +75,16 @@ export function acknowledge(
     if (loaded === undefined) return { errorCode: Errors.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: null }
     return loaded.acknowledge(memberId, ranges, shareSettings(groupId))
   }
+  const named = new Map<string, { topicId: Uuid; partition: number; ranges: readonly AcknowledgedRange[] }>()
+  for (const { topicId, partitions } of request.topics)
+    for (const { partitionIndex: partition, acknowledgementBatches: ranges } of partitions)
+      named.set(partitionKey(topicId, partition), { topicId, partition, ranges })
   return Promise.all(
-    request.topics.flatMap(({ topicId, partitions }) =>
-      partitions.map(async ({ partitionIndex: partition, acknowledgementBatches }) => ({
-        topicId,
-        partition,
-        refusal: await apply(topicId, partition, acknowledgementBatches),
-      })),
-    ),
+    [...named.values()].map(async ({ topicId, partition, ranges }) => ({
+      topicId,
+      partition,
+      refusal: await apply(topicId, partition, ranges),
+    })),
   )
 }
 

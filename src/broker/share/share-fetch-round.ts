@@ -11,6 +11,7 @@ import type { shareFetch } from "../../protocol/messages/share-fetch.js"
 import type { Access } from "../access/access.js"
 import type { Services } from "../services.js"
 import type { ShareSettings } from "../share-settings.js"
+import { keptChunkBytesMax } from "./chunk-reader.js"
 import type { Refusal } from "./delivery-window.js"
 import type { Delivery, SharePartition, Waiter } from "./share-partition.js"
 import type { SessionPartition, ShareSession } from "./share-sessions.js"
@@ -32,6 +33,8 @@ export class ShareFetchRound implements Waiter {
   readonly #targets: FetchTarget[]
   readonly #maxBytes: number
   readonly #minBytes: number
+  /** Partitions where a read has found nothing. The fetch does not rely on their records. */
+  readonly #unreadable = new Set<FetchTarget>()
   #isInterrupted = false
   #wake: (() => void) | undefined
 
@@ -45,8 +48,9 @@ export class ShareFetchRound implements Waiter {
     this.#maxBytes = Math.min(request.maxBytes, services.limits.fetchBytesMax)
     this.#minBytes = Math.min(request.minBytes, this.#maxBytes)
     const entries = [...session.partitions.values()]
+    const turn = session.fetches++
     this.#targets = entries.map((_, index): FetchTarget => {
-      const entry = entries[(index + request.shareSessionEpoch) % entries.length]!
+      const entry = entries[(index + turn) % entries.length]!
       const partition = shares.locate(access, entry.topicId, entry.partition)
       if ("errorCode" in partition) return { entry, shared: undefined, refusal: partition, delivery: undefined }
       const shared = shares.load(session.groupId, partition)
@@ -75,6 +79,11 @@ export class ShareFetchRound implements Waiter {
       if (target.refusal !== undefined) target.delivery = undefined
     }
     return this.#targets
+  }
+
+  /** To be called with the response, so that the wait for one coordinator uses up no locks in other partitions. */
+  startLocks(): void {
+    for (const { delivery } of this.#targets) delivery?.startLock()
   }
 
   wake(): void {
@@ -114,24 +123,26 @@ export class ShareFetchRound implements Waiter {
 
   /** Starts the reads that the request needs. Each resolves with false if it has found nothing. */
   #prepare(served: readonly FetchTarget[], settings: ShareSettings): Promise<boolean>[] {
-    const reads: Promise<boolean>[] = []
+    const wanted = new Map<FetchTarget, number>()
     let records = this.request.maxRecords
     for (const target of served) {
       const unseen = target.shared!.unseen(settings)
       if (unseen === 0) continue
-      const read = target.shared!.prepare(records, this.#maxBytes, this.#minBytes, settings)
-      if (read !== undefined)
-        reads.push(
-          read.then((errorCode) => {
-            if (errorCode !== undefined && errorCode !== Errors.NONE) target.refusal = { errorCode, errorMessage: null }
-            return errorCode === undefined
-          }),
-        )
-      records -= unseen
-      if ((records <= 0 && this.#minBytes <= 1) || reads.length >= readsMax) break
+      wanted.set(target, records)
+      if (!this.#unreadable.has(target)) records -= unseen
+      if ((records <= 0 && this.#minBytes <= 1) || wanted.size >= readsMax) break
       records = Math.max(records, 1)
     }
-    return reads
+    // More would not stay in memory until it is acquired.
+    const maxBytes = Math.ceil(Math.min(this.#maxBytes, keptChunkBytesMax) / wanted.size)
+    return [...wanted].flatMap(
+      ([target, maxRecords]) =>
+        target.shared!.prepare(maxRecords, maxBytes, this.#minBytes, settings)?.then((errorCode) => {
+          if (errorCode === Errors.NONE) this.#unreadable.add(target)
+          else if (errorCode !== undefined) target.refusal = { errorCode, errorMessage: null }
+          return errorCode === undefined
+        }) ?? [],
+    )
   }
 
   #preparedBytes(served: readonly FetchTarget[], settings: ShareSettings): number {

@@ -37,6 +37,8 @@ export interface Delivery {
   readonly records: Buffer
   /** The member gets the records only after this. */
   readonly stored: Stored
+  /** The lock does not end before this call. */
+  startLock(): void
 }
 
 export interface Waiter {
@@ -69,7 +71,8 @@ export class SharePartition implements AdvanceListener {
     private readonly home: SharePartitionHome,
     readonly key: ShareKey,
     readonly partition: Partition,
-    private readonly counts: DeliveryCounts,
+    /** Not called if the group has no state in this partition. */
+    private readonly counts: () => DeliveryCounts,
     private readonly onDropped: () => void,
   ) {
     this.leaderEpoch = partition.leaderEpoch
@@ -93,7 +96,8 @@ export class SharePartition implements AdvanceListener {
     const start = isNew ? await home.firstOffset(this.partition, home.settings(key.groupId)) : state.startOffset
     if (typeof start !== "number") return this.drop(start)
     if (this.#droppedFor !== undefined) return
-    const window = new DeliveryWindow(start, state.batches, this.counts)
+    const window = new DeliveryWindow(start, state.batches, this.counts())
+    this.#warnIfAhead(window.runs.end)
     const writer = new StateWriter(
       window,
       home.env.timers,
@@ -104,6 +108,17 @@ export class SharePartition implements AdvanceListener {
     // Otherwise a group that begins at the end would miss the records that arrive before its next load.
     if (isNew) void writer.confirm()
     this.advanced(0)
+  }
+
+  /** The stored state cannot show whether the log has lost its end, or the group was reset to a later offset. */
+  #warnIfAhead(nextOffset: Offset): void {
+    const { topic, partition, log } = this.partition
+    if (nextOffset <= log.logEndOffset) return
+    this.home.env.log.log(
+      "warn",
+      "a share group is ahead of the log and skips new records; if the log has lost records, use ottla group seek",
+      { groupId: this.key.groupId, topic, partition, nextOffset, logEndOffset: log.logEndOffset },
+    )
   }
 
   drop(refusal: Refusal = notLeading): void {
@@ -237,13 +252,13 @@ export class SharePartition implements AdvanceListener {
     this.#expireIn(nextDelayMs - wallMs)
     if (window.nextOffset() > chunk.last) this.home.chunks.forget(this)
     const stored = writer.flush()
-    if (count === 0) return { ranges, count, records: chunk.bytes.subarray(0, 0), stored }
-    void stored.then(() => {
+    const records = count === 0 ? Buffer.alloc(0) : chunk.slice(ranges[0]!.firstOffset, ranges.at(-1)!.lastOffset)
+    const startLock = (): void => {
       const lockMs = lock.isAbandoned ? 0 : settings.lockMs
       lock.deadlineMs = clock.monotonicMs() + lockMs
       this.#expireIn(lockMs)
-    })
-    return { ranges, count, records: chunk.slice(ranges[0]!.firstOffset, ranges.at(-1)!.lastOffset), stored }
+    }
+    return { ranges, count, records, stored, startLock }
   }
 
   acknowledge(memberId: string, ranges: readonly AcknowledgedRange[], settings: ShareSettings): Refusal | Stored {

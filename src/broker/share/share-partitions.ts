@@ -80,7 +80,7 @@ export class SharePartitions {
     const { topicId, topic, partition: index } = partition
     const key = partitionKey(topicId, index)
     const group = this.#groups.get(groupId) ?? new Map<string, SharePartition>()
-    const counts = this.#counted.of(groupId, topicId, topic)
+    const counts = () => this.#counted.of(groupId, topicId, topic)
     const created = new SharePartition(this.#home, { groupId, topicId, partition: index }, partition, counts, () => {
       group.delete(key)
       if (group.size === 0) this.#groups.delete(groupId)

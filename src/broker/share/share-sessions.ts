@@ -6,6 +6,7 @@
 import type { Uuid } from "../../base/ids.js"
 import { type ErrorCode, Errors } from "../../protocol/errors.js"
 import type { RequestConnection } from "../services.js"
+import type { Refusal } from "./delivery-window.js"
 
 export const firstEpoch = 0
 export const finalEpoch = -1
@@ -13,6 +14,17 @@ const epochMax = 0x7fffffff
 
 /** Five times the partitions of a large cluster. */
 export const sessionPartitionsMax = 50_000
+/** Of all sessions of a broker. */
+export const allSessionPartitionsMax = 500_000
+
+const sessionIsFull: Refusal = {
+  errorCode: Errors.INVALID_REQUEST,
+  errorMessage: `A share session can have ${sessionPartitionsMax} partitions.`,
+}
+const brokerIsFull: Refusal = {
+  errorCode: Errors.SHARE_SESSION_LIMIT_REACHED,
+  errorMessage: `The share sessions of a broker can have ${allSessionPartitionsMax} partitions. Add brokers.`,
+}
 
 export interface SessionPartition {
   readonly topicId: Uuid
@@ -26,6 +38,8 @@ export const partitionKey = (topicId: Uuid, partition: number): string => `${top
 export class ShareSession {
   /** Of the next request. */
   epoch = 1
+  /** The number of its fetches, which decides the first partition. The epoch also counts acknowledgements. */
+  fetches = 0
   readonly partitions = new Map<string, SessionPartition>()
   /** Ends the fetch that waits. */
   interrupt: (() => void) | undefined
@@ -37,6 +51,11 @@ export class ShareSession {
   ) {}
 }
 
+export interface PartitionChanges {
+  readonly topics: readonly { readonly topicId: Uuid; readonly partitions: readonly { partitionIndex: number }[] }[]
+  readonly forgottenTopicsData: readonly { readonly topicId: Uuid; readonly partitions: readonly number[] }[]
+}
+
 export interface SessionEvents {
   /** A session has ended, and no newer one of its member has replaced it. */
   onEnded(session: ShareSession): void
@@ -45,6 +64,7 @@ export interface SessionEvents {
 export class ShareSessions {
   readonly #groups = new Map<string, Map<string, ShareSession>>()
   #size = 0
+  #partitions = 0
 
   constructor(
     private readonly sizeMax: number,
@@ -81,6 +101,27 @@ export class ShareSessions {
     return session
   }
 
+  /** Adds and removes partitions. If they are too many, the session ends. */
+  update(session: ShareSession, { topics, forgottenTopicsData }: PartitionChanges): Refusal | undefined {
+    if (!this.isOpen(session)) return undefined
+    const known = session.partitions
+    for (const { topicId, partitions } of topics) {
+      for (const { partitionIndex: partition } of partitions) {
+        const key = partitionKey(topicId, partition)
+        if (known.has(key)) continue
+        if (known.size >= sessionPartitionsMax || this.#partitions >= allSessionPartitionsMax) {
+          this.end(session)
+          return known.size >= sessionPartitionsMax ? sessionIsFull : brokerIsFull
+        }
+        known.set(key, { topicId, partition, mustReport: true })
+        this.#partitions++
+      }
+    }
+    for (const { topicId, partitions } of forgottenTopicsData)
+      for (const partition of partitions) if (known.delete(partitionKey(topicId, partition))) this.#partitions--
+    return undefined
+  }
+
   isOpen(session: ShareSession): boolean {
     return this.#groups.get(session.groupId)?.get(session.memberId) === session
   }
@@ -96,6 +137,7 @@ export class ShareSessions {
     members.delete(session.memberId)
     if (members.size === 0) this.#groups.delete(session.groupId)
     this.#size--
+    this.#partitions -= session.partitions.size
     session.forgetConnection()
     session.interrupt?.()
   }

@@ -47,6 +47,11 @@ export interface StoredState {
   deliveryCompleteCount: number
   /** Since the snapshot. */
   updates: number
+  /**
+   * This coordinator has created the state, and no leader has read it. A write then comes from a deleted group, which
+   * can have had the same state epoch.
+   */
+  isUnread: boolean
 }
 
 export interface Decided<Result> {
@@ -68,6 +73,7 @@ const nameInTopic = ({ groupId, partition }: ShareKey): string => `${partition}:
 export class StateShard implements ShardState<StateRecord> {
   readonly #topics = new Map<Uuid, Map<string, StoredState>>()
   #nextOffset: Offset = 0
+  #isLoaded = false
 
   constructor(private readonly options: StateShardOptions) {}
 
@@ -127,11 +133,13 @@ export class StateShard implements ShardState<StateRecord> {
       startOffset: snapshot.startOffset,
       deliveryCompleteCount: snapshot.deliveryCompleteCount,
       updates: 0,
+      isUnread: this.#get(key)?.isUnread ?? this.#isLoaded,
     })
   }
 
   loaded(): void {
     this.#nextOffset = this.options.endOffset
+    this.#isLoaded = true
     this.options.onLoaded()
   }
 
@@ -140,6 +148,7 @@ export class StateShard implements ShardState<StateRecord> {
   read(key: ShareKey, leaderEpoch: LeaderEpoch, wallMs: number): Decided<StateRead> {
     const state = this.#current(key, "Read", leaderEpoch, -1)
     if ("errorCode" in state) return { result: failedRead(state) }
+    state.isUnread = false
     const { stateEpoch, startOffset, deliveryCompleteCount } = state
     const result = { ...success, stateEpoch, startOffset, batches: state.batches.list() }
     if (leaderEpoch <= state.leaderEpoch) return { result }
@@ -149,7 +158,9 @@ export class StateShard implements ShardState<StateRecord> {
 
   write(key: ShareKey, write: StateWrite, wallMs: number): Decided<StateResult> {
     const state = this.#current(key, "Write", write.leaderEpoch, write.stateEpoch)
-    return "errorCode" in state ? { result: state } : { result: success, record: this.#recordOf(state, write, wallMs) }
+    if ("errorCode" in state) return { result: state }
+    if (state.isUnread) return { result: failure(Errors.FENCED_STATE_EPOCH) }
+    return { result: success, record: this.#recordOf(state, write, wallMs) }
   }
 
   initialize(key: ShareKey, stateEpoch: number, startOffset: Offset, wallMs: number): Decided<StateResult> {
