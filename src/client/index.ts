@@ -133,7 +133,14 @@ export type { TransactionalProducer } from "./producer/transactional-producer.js
 export type { DeadLetter, DeadLetterOptions, DeadLetters, Redriven, RedriveOptions } from "./queue/dead-letters.js"
 export type { Delivery } from "./queue/delivery.js"
 export { LockLostError } from "./queue/lock.js"
-export type { QueueConfig, QueueContext, QueueHandler, QueueRunOptions, ReceiveOptions } from "./queue/options.js"
+export type {
+  QueueConfig,
+  QueueContext,
+  QueueHandler,
+  QueueRunOptions,
+  ReceiveOptions,
+  ReleaseOptions,
+} from "./queue/options.js"
 export type { Queue } from "./queue/queue.js"
 export { SchemaMismatchError, SchemaRegistryError } from "./schema/errors.js"
 export type { SubjectContext } from "./schema/options.js"

@@ -16,7 +16,7 @@ import type {
   TransactionalProducerConfig,
 } from "./options.js"
 import type { DeadLetterOptions, RedriveOptions } from "./queue/dead-letters.js"
-import type { QueueConfig, QueueRunOptions, ReceiveOptions } from "./queue/options.js"
+import type { QueueConfig, QueueRunOptions, ReceiveOptions, ReleaseOptions } from "./queue/options.js"
 import type { SchemaOptions } from "./schema/options.js"
 import type { RegistryOptions } from "./schema/transport.js"
 import type { TlsOptions } from "./security-options.js"
@@ -123,6 +123,8 @@ const queueRun: Names<QueueRunOptions> = {
 
 const receive: Names<ReceiveOptions> = { max: true, wait: true, signal: true }
 
+const release: Names<ReleaseOptions> = { delay: true }
+
 const deadLetters: Names<DeadLetterOptions> = { group: true, deadLetterTopic: true }
 
 const redrive: Names<RedriveOptions> = { max: true, signal: true }
@@ -174,6 +176,7 @@ const all = {
   queue,
   "run of a queue": queueRun,
   "call of receive": receive,
+  "call of release": release,
   "call of deadLetters": deadLetters,
   "call of peek or redrive": redrive,
   admin,
@@ -185,6 +188,10 @@ const all = {
 
 /** Errors: ConfigError, which names the option and all known ones. */
 export function refuseUnknownOptions(of: keyof typeof all, given: object): void {
+  if (typeof given !== "object" || given === null)
+    throw new ConfigError(
+      `the options of a ${of} are an object, not ${typeof given === "string" ? "a text" : String(given)}. Its options are ${Object.keys(all[of]).join(", ")}`,
+    )
   for (const [name, value] of Object.entries(given))
     if (value !== undefined && !Object.hasOwn(all[of], name))
       throw new ConfigError(`${name}: a ${of} has no such option. Its options are ${Object.keys(all[of]).join(", ")}`)

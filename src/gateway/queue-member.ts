@@ -8,12 +8,12 @@ import type { Cluster } from "../client/cluster.js"
 import { FailedRecords } from "../client/consumer/group/failed-records.js"
 import type { ClientCore } from "../client/core.js"
 import { AuthenticationError, ClientError } from "../client/errors.js"
-import { unreadableHeader } from "../client/queue/dead-letters.js"
 import type { LockedRecord } from "../client/queue/delivery.js"
 import { ensureGroupSettings, type GroupSettings } from "../client/queue/group-settings.js"
 import type { Queue } from "../client/queue/queue.js"
 import { attemptsUsedUp } from "../client/queue/queue-run.js"
 import { Attempts, ensureDeadLetterTopic } from "../client/queue/run-setup.js"
+import { storeLetter } from "../client/queue/store-letter.js"
 import type { Env } from "../env/env.js"
 import { joinWaitMsMax } from "./group-routes.js"
 import { answerBytesMax } from "./limits.js"
@@ -66,6 +66,7 @@ export class QueueMember {
     this.#client = parts.newClient()
     this.#queue = this.#client.queue({ group, topics, maxBytes: answerBytesMax, maxBlockMs })
     this.#attempts = new Attempts(env, admin, group, attempts)
+    this.#queue.limitAttempts(this.#attempts)
     const producer = () => this.#client.producer(letterOptions)
     this.#failures = new FailedRecords({ env, groupId: group, topics, producer }, { deadLetterTopic })
   }
@@ -78,10 +79,10 @@ export class QueueMember {
   /** Applies the settings to the group, and joins it. Errors: those of the client. */
   async prepare(settings: GroupSettings): Promise<void> {
     const { admin, cluster } = this.parts
-    const { group, deadLetterTopic } = this.choice
+    const { group, topics, deadLetterTopic } = this.choice
     const { signal } = this.#closed
     await this.#once("attempts", () => this.#attempts.start(signal))
-    await this.#once("dead letters", () => ensureDeadLetterTopic(admin, deadLetterTopic, true, signal))
+    await this.#once("dead letters", () => ensureDeadLetterTopic(admin, deadLetterTopic, topics, true, signal))
     if (Object.keys(settings).length > 0)
       await this.#once(JSON.stringify(settings), () => ensureGroupSettings(cluster, admin, group, settings, signal))
     await this.#once("join", () => this.#join())
@@ -152,10 +153,8 @@ export class QueueMember {
   }
 
   /** Errors: ClientError. */
-  storeLetter({ record, deliveryCount, error }: LockedRecord, reason: unknown): Promise<void> {
-    const isUnreadable = error !== undefined && error.code !== "DELAY_TOO_LONG"
-    const letter = isUnreadable ? { ...record, headers: [{ key: unreadableHeader, value: null }] } : record
-    return this.#failures.setAside(letter, reason, deliveryCount, this.#closed.signal)
+  storeLetter(delivery: LockedRecord, reason: unknown): Promise<void> {
+    return storeLetter(this.#failures, delivery, reason, this.#closed.signal)
   }
 
   /** Releases all records and leaves the group. */

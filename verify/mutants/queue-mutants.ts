@@ -24,8 +24,8 @@ export const queueMutants: readonly Mutant[] = [
   one(
     "rejects before the dead letter is stored",
     "queue-run.js",
-    "const isUnreadable =",
-    "lock.acknowledge(Ack.reject); const isUnreadable =",
+    "await storeLetter(",
+    "lock.acknowledge(Ack.reject); await storeLetter(",
     '"requestFaults":true',
   ),
   one("calls the handler beyond its attempts", "queue-run.js", " || deliveryCount > this.#attempts.count", ""),

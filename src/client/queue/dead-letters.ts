@@ -8,7 +8,7 @@
 import type { ClientCore } from "../core.js"
 import { headerPrefix } from "../consumer/group/failed-records.js"
 import type { ConsumerRecord } from "../consumer/record.js"
-import { ConfigError } from "../errors.js"
+import { ClientError, ConfigError } from "../errors.js"
 import { refuseUnknownOptions } from "../option-names.js"
 import { limitOption } from "../options.js"
 import type { Producer } from "../producer/producer.js"
@@ -36,7 +36,7 @@ export interface DeadLetter {
   readonly deliveryCount: number
   /** The text of the last error. */
   readonly message: string
-  /** The record could not be read, so the letter has no content and is not sent back. */
+  /** The record was damaged or too large, so the letter has no content and is not sent back. */
   readonly isUnreadable: boolean
 }
 
@@ -95,19 +95,41 @@ export class DeadLetters {
     await using producer = this.producer()
     await using admin = this.client.admin()
     const result = { sent: 0, unreadable: 0 }
-    await this.#read(options, Number.POSITIVE_INFINITY, async (letters, { topic, partition, offset }) => {
-      const records = letters
-        .filter(({ isUnreadable }) => !isUnreadable)
-        .map(({ origin, record: { key, value, headers } }) => {
-          return { topic: origin.topic, partition: origin.partition, key, value, headers }
-        })
-      await producer.sendAll(records)
-      const [committed] = await admin.alterGroupOffsets(this.redriveGroup, [{ topic, partition, offset: offset + 1n }])
+    const commit = async (partition: number, offset: bigint): Promise<void> => {
+      const [committed] = await admin.alterGroupOffsets(this.redriveGroup, [{ topic: this.topic, partition, offset }])
       if (committed!.error !== undefined) throw committed!.error
-      result.sent += records.length
-      result.unreadable += letters.length - records.length
+    }
+    const send = async (letters: readonly DeadLetter[]): Promise<void> => {
+      const records = letters.map(({ origin, record: { key, value, headers } }) => {
+        return { topic: origin.topic, partition: origin.partition, key, value, headers }
+      })
+      const settled = await producer.sendAllSettled(records)
+      const index = records.findIndex((_, each) => settled.failed.has(each))
+      if (index < 0) return
+      const { record } = letters[index]!
+      // If this fails too, the next call appends some records again.
+      await commit(record.partition, record.offset).catch(() => {})
+      throw this.#refusalOf(record, settled.failed.get(index))
+    }
+    await this.#read(options, Number.POSITIVE_INFINITY, async (letters, { partition, offset }) => {
+      const readable = letters.filter(({ isUnreadable }) => !isUnreadable)
+      // A caller that cannot commit must fail before it has appended records.
+      if (result.sent === 0 && readable.length > 0) await commit(partition, readable[0]!.record.offset)
+      // The first letter may be one that was refused before. Later ones would be appended again by each call.
+      await send(readable.slice(0, 1))
+      await send(readable.slice(1))
+      await commit(partition, offset + 1n)
+      result.sent += readable.length
+      result.unreadable += letters.length - readable.length
     })
     return result
+  }
+
+  #refusalOf({ topic, partition, offset }: ConsumerRecord, error: unknown): unknown {
+    if (!(error instanceof ClientError) || error.retriable) return error
+    const what = `the letter at offset ${offset} of ${topic}-${partition} cannot be sent back`
+    const advice = `To skip it, set the offset of the group ${this.redriveGroup} to ${offset + 1n}`
+    return new ClientError(error.code, `${what}: ${error.message.replace(/\.$/, "")}. ${advice}`, false, error)
   }
 
   /** `last`: the last record of one partition that the call has passed. */

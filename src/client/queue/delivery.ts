@@ -1,10 +1,12 @@
 /** A record that a queue has received, with the methods that tell the broker what has happened to it. */
 import type { Env } from "../../env/env.js"
 import type { ConsumerRecord } from "../consumer/record.js"
-import { type Duration, durationMs } from "../duration.js"
+import { durationMs } from "../duration.js"
 import { ClientError, ConfigError } from "../errors.js"
+import { refuseUnknownOptions } from "../option-names.js"
 import { Ack, type AckListener, type Lock, LockLostError } from "./lock.js"
 import { holdMsMax, type LockKeeper } from "./lock-keeper.js"
+import type { ReleaseOptions } from "./options.js"
 
 /**
  * A record and its lock. While the lock lasts, no other member of the group receives the record. Call one of `accept`,
@@ -32,7 +34,7 @@ export interface Delivery {
    * The record is to be delivered again. With `delay`, the member keeps the lock for this time first, at most for a
    * day, and the promise resolves afterwards. Closing the queue ends the delay.
    */
-  release(options?: { readonly delay?: Duration }): Promise<void>
+  release(options?: ReleaseOptions): Promise<void>
   /** The record cannot be processed, and is not delivered again. This writes no dead letter. */
   reject(): Promise<void>
   /** Extends the lock by the group's `share.record.lock.duration.ms`, counted from now. */
@@ -87,7 +89,9 @@ export class LockedRecord implements Delivery {
     return this.#acknowledge(Ack.accept)
   }
 
-  async release({ delay = 0 }: { readonly delay?: Duration } = {}): Promise<void> {
+  async release(options: ReleaseOptions = {}): Promise<void> {
+    refuseUnknownOptions("call of release", options)
+    const { delay = 0 } = options
     const delayMs = durationMs(delay)
     if (delayMs > holdMsMax)
       throw new ConfigError(`delay: ${delay} is longer than a day. Send the record again with notBefore instead`)

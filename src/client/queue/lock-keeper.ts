@@ -39,6 +39,10 @@ export class LockKeeper {
     return this.#heldBytes >= heldBytesMax ? 0 : heldMax - this.#held.size
   }
 
+  get isHolding(): boolean {
+    return this.#held.size > 0
+  }
+
   /** There are new locks. */
   watch(): void {
     if (this.#timer === undefined && !this.#isClosed) this.#checkAfter(this.host.lockMs / checksPerLock)

@@ -46,6 +46,10 @@ export interface ReceiveOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+export interface ReleaseOptions {
+  readonly delay?: Duration
+}
+
 export interface QueueContext {
   /** Aborts when the lock of the record is lost, or when `stopTimeoutMs` is over. */
   readonly signal: AbortSignal

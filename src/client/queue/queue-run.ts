@@ -16,7 +16,7 @@ import { refuseUnknownOptions } from "../option-names.js"
 import { limitOption, numberOption } from "../options.js"
 import type { Producer } from "../producer/producer.js"
 import { CodecError } from "../topic.js"
-import { deadLetterTopicOf, unreadableHeader } from "./dead-letters.js"
+import { deadLetterTopicOf } from "./dead-letters.js"
 import type { LockedRecord } from "./delivery.js"
 import { Ack, type LockLostError } from "./lock.js"
 import { holdMsMax } from "./lock-keeper.js"
@@ -24,6 +24,7 @@ import type { CheckedQueueConfig, QueueContext, QueueHandler, QueueRunOptions } 
 import { patiently } from "./patiently.js"
 import { Attempts, attemptsDefault, ensureDeadLetterTopic } from "./run-setup.js"
 import type { ShareMember, Taker } from "./share-member.js"
+import { storeLetter } from "./store-letter.js"
 
 export interface RunParts {
   readonly env: Env
@@ -111,6 +112,7 @@ export class QueueRun implements Taker {
     const { member, admin, config } = this.parts
     const { signal } = this.#stopping
     const topic = this.#deadLetterTopic
+    const mayCreate = member.cluster.options.allowAutoTopicCreation
     const step = (work: () => Promise<void>) =>
       unlessAborted({ signal }, () => patiently(member.cluster, config.maxBlockMs, signal, work))
     const stopped = deferred()
@@ -121,8 +123,9 @@ export class QueueRun implements Taker {
       await unlessAborted({ signal }, prepare)
       await step(() => this.#attempts.start(signal))
       if (typeof topic === "string")
-        await step(() => ensureDeadLetterTopic(admin, topic, member.cluster.options.allowAutoTopicCreation, signal))
+        await step(() => ensureDeadLetterTopic(admin, topic, config.topics, mayCreate, signal))
       await unlessAborted({ signal }, join)
+      member.attempts = this.#attempts
       member.add(this)
     } catch (error) {
       this.fail(error)
@@ -143,6 +146,7 @@ export class QueueRun implements Taker {
     })
     await within(env, this.#stopTimeoutMs, finished)
     member.takers.delete(this)
+    member.attempts = undefined
     this.#ended.abort()
     for (const delivery of this.#running) delivery?.abandon("the run has ended before the handler (stopTimeoutMs)")
     await this.#failures.close()
@@ -217,13 +221,12 @@ export class QueueRun implements Taker {
   }
 
   /** Continues without the lock too, because this may be the last delivery of the record. */
-  async #setAside({ lock, record, deliveryCount, error: problem }: LockedRecord, error: unknown): Promise<void> {
+  async #setAside(delivery: LockedRecord, error: unknown): Promise<void> {
     const { signal } = this.#ended
-    const isUnreadable = problem !== undefined && problem.code !== "DELAY_TOO_LONG"
-    const letter = isUnreadable ? { ...record, headers: [{ key: unreadableHeader, value: null }] } : record
+    const { lock, record } = delivery
     for (;;) {
       try {
-        await this.#failures.setAside(letter, error, deliveryCount, signal)
+        await storeLetter(this.#failures, delivery, error, signal)
         break
       } catch (failure) {
         if (!(failure instanceof ClientError) || !failure.retriable) throw failure

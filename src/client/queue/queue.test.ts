@@ -1,4 +1,5 @@
 import assert from "node:assert/strict"
+import { createHash } from "node:crypto"
 import { test } from "node:test"
 import type { ResponseOf } from "../../protocol/message.js"
 import { shareFetch } from "../../protocol/messages/share-fetch.js"
@@ -22,6 +23,14 @@ const story = (name: string, run: Story, options: SimulateOptions = {}) =>
 
 const fails = () => Promise.reject(new Error("no good"))
 
+/** Bytes that cannot be compressed. */
+const noise = (length: number): Buffer => createHash("shake128", { outputLength: length }).digest()
+
+async function setAllAside(world: QueueWorld, broker: SimulatedWorld["broker"]): Promise<void> {
+  await using queue = world.queue()
+  await Promise.race([queue.run(fails, { retry: { attempts: 1 } }), broker.until.groupLag("q")])
+}
+
 for (const [name, scenario] of Object.entries(scenarios)) story(name, scenario)
 
 story("Ottla's broker ends a waiting fetch for an acknowledgement, and for a member that closes", async (world) => {
@@ -37,6 +46,15 @@ story("Ottla's broker ends a waiting fetch for an acknowledgement, and for a mem
     assert.ok(Date.now() - startMs < 20, `${Date.now() - startMs} ms`)
   }
   await waiting
+})
+
+story("without from, a new group gets the records that are sent after it is ready", async (world) => {
+  await world.create()
+  await world.send("old")
+  const queue = world.queue({ from: undefined })
+  await queue.ready()
+  await world.send("new")
+  assert.deepEqual(seen(await queue.receive({ wait: 2_000 })), ["new1"])
 })
 
 story("a call without a wait asks each broker once, and a signal ends a wait", async (world) => {
@@ -212,6 +230,53 @@ story("redrive takes only letters of its group, and continues after a limit or a
   assert.equal((await broker.records("q")).map(({ value }) => value).join(""), "abcabc")
 })
 
+story("redrive appends nothing if it cannot commit", async (world, { broker }) => {
+  await world.create()
+  await world.send("a")
+  await setAllAside(world, broker)
+  broker.faults.on({ api: "OffsetCommit" }, { error: "GROUP_AUTHORIZATION_FAILED" })
+  await assert.rejects(world.deadLetters.redrive(), { code: "GROUP_AUTHORIZATION_FAILED" })
+  assert.equal((await broker.records("q")).length, 1)
+})
+
+story("redrive names a letter that is refused, and further calls append nothing", async (world, { broker }) => {
+  await world.create({}, 2)
+  const admin = world.client.admin()
+  for (const [index, value] of ["a", "b", noise(5_000), "c"].entries()) {
+    await world.send({ value, partition: index === 2 ? 0 : 1 })
+    await setAllAside(world, broker)
+  }
+  const changes = [{ name: "max.message.bytes", value: "2000" }]
+  await admin.incrementalAlterConfigs([{ type: "topic", name: "q", changes }])
+  const refusal = /letter at offset 2 of q\.dead-letters-0 .* set the offset of the group q\.redrive to 3$/
+  for (let call = 0; call < 3; call++) await assert.rejects(world.deadLetters.redrive(), refusal)
+  assert.equal((await broker.records("q")).length, 4 + 3)
+})
+
+story(
+  "a dead-letter topic is created for the largest records of the queue",
+  async (world, { broker }) => {
+    await world.client.admin().createTopics([{ name: "q", configs: { "max.message.bytes": "20100" } }])
+    await world.send({ value: noise(20_000) })
+    await setAllAside(world, broker)
+    assert.equal((await world.deadLetters.peek())[0]!.record.value?.length, 20_000)
+  },
+  { settings: { "message.max.bytes": "10000" } },
+)
+
+story(
+  "a record that is too large for the dead-letter topic gets a letter without content",
+  async (world, { broker }) => {
+    await world.create()
+    await world.client.admin().createTopics([{ name: "q.dead-letters", configs: { "max.message.bytes": "2000" } }])
+    await world.send({ value: noise(5_000) })
+    await setAllAside(world, broker)
+    const [{ isUnreadable, origin, message } = assert.fail()] = await world.deadLetters.peek()
+    assert.deepEqual([isUnreadable, origin.offset], [true, 0n])
+    assert.match(message, /max\.message\.bytes.*no good/)
+  },
+)
+
 story("a worker that starts before its broker waits for it, for at most maxBlockMs", async (world, { broker }) => {
   await world.create()
   await world.send("a")
@@ -223,12 +288,31 @@ story("a worker that starts before its broker waits for it, for at most maxBlock
   await broker.until.groupLag("q")
 })
 
-story("a record that comes too early is held, or set aside if that would take more than a day", async (world) => {
-  const { env, options } = world.client.cluster
-  const dayMs = 86_400_000
-  // For this client, the broker is as early as one that ignores the header.
+const dayMs = 86_400_000
+
+/** For this client, the broker is as early as one that ignores the header. */
+function lateClient({ client }: QueueWorld): ClientCore {
+  const { env, options } = client.cluster
   const clock = { monotonicMs: () => env.clock.monotonicMs(), wallMs: () => env.clock.wallMs() - 2 * dayMs }
-  await using late = new ClientCore({ ...env, clock }, { bootstrap: `${options.bootstrap[0]!.host}:9092` })
+  return new ClientCore({ ...env, clock }, { bootstrap: `${options.bootstrap[0]!.host}:9092` })
+}
+
+story("restarts of workers do not lose a record that comes too early", async (world) => {
+  await using late = lateClient(world)
+  await world.create()
+  await world.send({ value: "held", notBefore: late.cluster.env.clock.wallMs() + 3_600_000 })
+  for (let round = 0; round < 6; round++) {
+    await using queue = new QueueWorld(late, "q").queue()
+    void queue.run(fails)
+    await sleep(2_000)
+  }
+  const [letter] = await world.deadLetters.peek()
+  assert.match(`${letter?.record.value} ${letter?.message}`, /^held .*4 deliveries before its time/)
+})
+
+story("a record that comes too early is held, or set aside if that would take more than a day", async (world) => {
+  await using late = lateClient(world)
+  const { clock } = late.cluster.env
   await world.create()
   const notBefore = clock.wallMs() + 45_000
   await world.send({ value: "held", notBefore }, { value: "too early", notBefore: notBefore + dayMs })
@@ -278,6 +362,12 @@ story("invalid options are refused with their names", async (world) => {
   const queue = world.queue()
   await assert.rejects(queue.receive({ max: 0 }), /max: 0 /)
   await assert.rejects(queue.receive({ wait: "soon" }), /not a duration/)
+  await assert.rejects(queue.receive(10 as never), /the options of a call of receive are an object, not 10/)
+  assert.throws(() => world.client.queue(undefined as never), { name: "ConfigError" })
+  await world.send("a")
+  const [a] = await queue.receive()
+  await assert.rejects(a!.release("1s" as never), /options of a call of release/)
+  await assert.rejects(a!.release({ delayMs: 1 } as never), /delayMs: a call of release has no such option/)
   await assert.rejects(queue.run(fails, { concurrency: 0 }), /concurrency: 0 /)
   await assert.rejects(queue.run(fails, { deadLetterTopic: "q" }), /deadLetterTopic: /)
   await assert.rejects(world.send({ value: "v", delay: "soon" }), /delay: soon /)

@@ -55,22 +55,45 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
   }
 
   /**
+   * Records wait in this member for the end of a delay.
+   * @internal
+   */
+  get isHolding(): boolean {
+    return this.#member.keeper.isHolding
+  }
+
+  /**
+   * For a caller of `receive` that stores the dead letters of records above this number of deliveries.
+   * @internal
+   */
+  limitAttempts(attempts: { readonly count: number }): void {
+    this.#member.attempts = attempts
+  }
+
+  /**
    * Joins the group, and resolves when the member has partitions. Call it before a `receive` with a short `wait`, which
-   * would otherwise end before the first assignment. Errors: as `receive`; the signal's reason.
+   * would otherwise end before the first assignment. A new group with "latest" starts during this call; with Apache
+   * Kafka only if `run` or `receive` waits too. Errors: as `receive`; the signal's reason.
    */
   ready(options: Abortable = {}): Promise<void> {
     const member = this.#member
+    // A broker decides what "latest" is after the first fetch, when it has loaded the state of the partition.
+    const opensSessions = this.options.settings["share.auto.offset.reset"] !== "earliest"
     return unlessAborted(options, async () => {
       await this.#join()
       await new Promise<void>((resolve, fail) => {
         const missed = () => {
-          if (member.routes.fetching.length === 0 && options.signal?.aborted !== true) return
+          const { fetching } = member.routes
+          const isReady = fetching.length > 0 && (!opensSessions || fetching.every(({ isOpen }) => isOpen))
+          if (!isReady && options.signal?.aborted !== true) return
           member.takers.delete(taker)
           resolve()
         }
-        const taker: Taker = { wanted: 0, untilMs: Number.POSITIVE_INFINITY, take: () => {}, missed, fail }
+        const untilMs = Number.POSITIVE_INFINITY
+        const taker: Taker = { wanted: 0, opensSessions, untilMs, take: () => {}, missed, fail }
         member.add(taker)
       })
+      if (opensSessions) await new Promise<void>((resolve) => this.env.timers.after(member.waits.openingMs, resolve))
     })
   }
 

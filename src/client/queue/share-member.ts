@@ -32,6 +32,8 @@ export interface MemberOptions {
 
 /** A part of the program that wants records. */
 export interface Taker {
+  /** Sessions are opened for it, although it wants no records. */
+  readonly opensSessions?: boolean
   /** Call `stir` when it has grown. */
   readonly wanted: number
   /** Monotonic time after which fetches do not wait for records. */
@@ -63,6 +65,8 @@ export class ShareMember implements SessionHost, KeeperHost {
   lockMs = lockMsDefault
   /** Why the member has ended. */
   refusal: unknown
+  /** Set while the takers store dead letters: they process this number of deliveries of a record. */
+  attempts: { readonly count: number } | undefined
   readonly #membership: ShareMembership
   /** Records that have no taker yet. Their locks are kept. */
   #ready: LockedRecord[] = []
@@ -139,7 +143,9 @@ export class ShareMember implements SessionHost, KeeperHost {
     this.#handOut()
     let wanted = 0
     let untilMs = Number.POSITIVE_INFINITY
+    let opensSessions = false
     for (const taker of this.takers) {
+      opensSessions ||= taker.opensSessions === true
       wanted += taker.wanted
       untilMs = Math.min(untilMs, taker.untilMs)
     }
@@ -148,12 +154,13 @@ export class ShareMember implements SessionHost, KeeperHost {
     // Sessions that have lost their partitions can still have a fetch in flight.
     for (const { assignedCount, asked = 0 } of routes.all) if (assignedCount === 0) wanted -= asked
     planFetches(routes.fetching, wanted, this.waits, Math.max(0, untilMs - nowMs), nowMs)
+    if (opensSessions) for (const session of routes.fetching) session.open(nowMs)
     let dueMs = this.#releaseUnclaimed(nowMs)
     for (const session of routes.all) {
       session.acknowledge(nowMs)
       if (isSatisfied) session.interrupt(nowMs)
       const { fetchAtMs, acknowledgeAtMs } = session
-      if (wanted > 0 && fetchAtMs > nowMs) dueMs = Math.min(dueMs, fetchAtMs)
+      if ((wanted > 0 || opensSessions) && fetchAtMs > nowMs) dueMs = Math.min(dueMs, fetchAtMs)
       if (session.hasAcknowledgements && acknowledgeAtMs > nowMs) dueMs = Math.min(dueMs, acknowledgeAtMs)
     }
     this.#timer?.cancel()
@@ -208,8 +215,18 @@ export class ShareMember implements SessionHost, KeeperHost {
     const { env, keeper } = this
     const { record, bytes } = copyOf(received)
     const delayMs = dueMs - env.clock.wallMs()
-    const what = "the record is delayed by more than a day, and this broker does not keep delayed records back"
-    if (delayMs > holdMsMax) this.#offer(lock, record, deliveryCount, new ClientError("DELAY_TOO_LONG", what, false))
+    const refuse = (what: string) => {
+      const error = new ClientError(
+        "DELAY_TOO_LONG",
+        `${what}, and this broker does not keep delayed records back`,
+        false,
+      )
+      this.#offer(lock, record, deliveryCount, error)
+    }
+    if (delayMs > holdMsMax) refuse("the record is delayed by more than a day")
+    // This may be the last delivery. If the member ended during the delay, the record would get no dead letter.
+    else if (deliveryCount > (this.attempts?.count ?? Number.POSITIVE_INFINITY))
+      refuse(`the record has used up its attempts in ${deliveryCount - 1} deliveries before its time`)
     else keeper.hold(lock, delayMs, bytes, () => this.#offer(lock, record, deliveryCount, undefined))
   }
 

@@ -136,6 +136,16 @@ export class ShareSession {
     this.#run(this.#fetch(maxRecords, waitMs, nowMs))
   }
 
+  /** The broker has responded to the first fetch of the session. */
+  get isOpen(): boolean {
+    return this.#epoch > openingEpoch + 1 || (this.#epoch !== openingEpoch && this.asked === undefined)
+  }
+
+  /** Opens the session without acquiring records, if that is possible now. */
+  open(nowMs: number): void {
+    if (this.#epoch === openingEpoch && this.canFetch(nowMs)) this.fetch(0, 0, nowMs)
+  }
+
   /** Sends the waiting acknowledgements without a fetch, if that is possible now. */
   acknowledge(nowMs: number): void {
     for (const partition of this.#queued) if (partition.dropLost()) this.#queued.delete(partition)

@@ -131,7 +131,7 @@ test("invalid options of retries are refused by their names", () =>
       [{ retry: { retries: 3 } }, /^retries: .*attempts/],
       [{ retry: { when: true } }, /^retry.when/],
       [{ deadLetterTopic: "" }, /^deadLetterTopic/],
-      [{ deadLetterTopic: "t" }, /this consumer reads t/],
+      [{ deadLetterTopic: "t" }, /the group reads t/],
     ] as const
     for (const [options, message] of cases)
       await assert.rejects(consumer.run(fail, options as RunOptions), { code: "INVALID_CONFIG", message })

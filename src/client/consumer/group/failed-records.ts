@@ -80,7 +80,7 @@ export class FailedRecords {
     if (typeof topic !== "string" || topic === "")
       throw new ConfigError("deadLetterTopic: it is not the name of a topic")
     if (this.parts.topics.includes(topic))
-      throw new ConfigError(`deadLetterTopic: this consumer reads ${topic}, so a record would fail again and again`)
+      throw new ConfigError(`deadLetterTopic: the group reads ${topic}, so a record would fail again and again`)
     return topic
   }
 
@@ -158,4 +158,8 @@ export class FailedRecords {
   }
 }
 
-const textOf = (error: unknown): string => thrownText(error).slice(0, messageLengthMax)
+/** The advice of a CodecError is for programs that read without a handler. */
+const textOf = (error: unknown): string =>
+  thrownText(error)
+    .replace(/\. To skip this record, seek to offset \d+$/, "")
+    .slice(0, messageLengthMax)
