@@ -83,6 +83,10 @@ export async function runToExitCode(
 export const reasonOf = (error: unknown): string =>
   withSecurityAdvice(error instanceof ClientError ? error.code : "", (error as Error).message)
     .replace(/^bootstrap:/, "--bootstrap-server:")
+    .replace(/^retry\.attempts:/, "--attempts:")
+    .replace(/^deadLetterTopic:|(?<=another one )in deadLetterTopic$/, (name) =>
+      name.replace("deadLetterTopic", "--dead-letter-topic"),
+    )
     .replace(/^registry:/, "--registry:")
     .replace(/, but (none is|TLS is not) configured$/, "$&; set security.protocol in the file of --command-config")
 

@@ -73,7 +73,10 @@ export const peek = ({ deadLetterTopic, max, ...flags }: LetterFlags, group: str
           { head: "PARTITION", of: ({ partition }) => String(partition) },
           { head: "OFFSET", of: ({ offset }) => String(offset) },
           { head: "DELIVERIES", of: ({ deliveryCount }) => String(deliveryCount) },
-          { head: "VALUE", of: ({ value }) => shortened(value ?? "") },
+          {
+            head: "VALUE",
+            of: ({ value, valueEncoding }) => shortened(`${valueEncoding === "base64" ? "base64:" : ""}${value ?? ""}`),
+          },
           { head: "REASON", of: ({ message }) => message },
         ],
         nameOf: ({ topic, partition, offset }) => `${topic}-${partition}@${offset}`,

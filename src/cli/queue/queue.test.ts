@@ -44,10 +44,35 @@ test("a program is killed at its time limit, and an idle worker ends", async () 
   assert.match(String((await first("ottla queue peek s")).message), /killed after 50 ms/)
 })
 
+test("a worker reports a failure, and is not idle before the next attempt or busy with a program's child", async () => {
+  await ok("ottla topic create later -p 1 && printf '\\377' | ottla produce later")
+  const program = "echo $OTTLA_ATTEMPT; [ $OTTLA_ATTEMPT = 1 ] || { sleep 600 >/dev/null & echo $! >&2; }; exit 1"
+  const work = "ottla queue work l -t later --from earliest --attempts 2 --delay 1200ms --idle 1s"
+  const { out, err } = await broker.shell(`${work} -- sh -c '${program}'`)
+  assert.equal(out, "1\n2\n")
+  process.kill(Number(/^\d+$/m.exec(err)![0]))
+  assert.match(err, /later-0@0, attempt 1: Error: sh ended with exit code 1/)
+  assert.match(await ok("ottla queue peek l"), / base64:\/w== /)
+})
+
+test("a program that cannot be started ends the worker, and a second signal kills the programs", async () => {
+  await ok("ottla topic create many -p 1 && seq 5 | ottla produce many")
+  const work = "ottla queue work m -t many --from earliest --attempts 1 --idle 3s"
+  const script = `f=$(mktemp); echo '#!/absent' > $f; chmod +x $f; ${work} -- $f; code=$?; rm $f; exit $code`
+  const { code, err } = await broker.shell(script)
+  assert.deepEqual([code, /cannot be started.*#!/.test(err)], [1, true], err)
+  assert.ok(Number((await first("ottla group lag m")).lag) >= 4)
+  // The output ends only when the program has ended.
+  const killed = await broker.shell(`${work} -- sh -c 'kill $PPID; kill -INT $PPID; sleep 5; echo alive' | cat`)
+  assert.equal(killed.out, "")
+})
+
 test("a worker with a wrong program or topic takes no record", async () => {
   for (const [line, code, pattern] of [
     ["-t jobs -- ./missing.sh", 2, /missing.sh is not a program/],
     ["-t jobs", 2, /name the program/],
+    ["-t jobs --attempts 5 -- true", 2, /--attempts: 5 is not below/],
+    ["-t jobs --dead-letter-topic jobs -- true", 2, /--dead-letter-topic: /],
     ["-t absent -- true", 3, /absent/],
   ] as const) {
     const ran = await broker.shell(`ottla queue work w ${line}`)

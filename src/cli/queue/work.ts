@@ -1,13 +1,10 @@
-/** `ottla queue work`: runs a program for each record of a queue. No shell reads the arguments or the record. */
-import { spawn } from "node:child_process"
-import { once } from "node:events"
-import { accessSync, constants, statSync } from "node:fs"
-import { delimiter, join } from "node:path"
+/** `ottla queue work`: runs a program for each record of a queue. */
 import type { ConsumerRecord, QueueContext } from "../../client/index.js"
 import { outliveReaders } from "../broken-pipe.js"
-import { UsageError } from "../errors.js"
+import { CommandError, UsageError } from "../errors.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
-import { runSession, type SessionFlags } from "../session.js"
+import { runSession, say, type SessionFlags } from "../session.js"
+import { isProgram, Programs } from "./programs.js"
 
 export interface WorkFlags extends SessionFlags {
   readonly topic?: readonly string[]
@@ -20,15 +17,12 @@ export interface WorkFlags extends SessionFlags {
   readonly deadLetterTopic?: string
 }
 
-/** The end of a program's standard error that a dead letter gets as its reason. */
-const reasonBytesMax = 500
-/** A longer key is left out, because the system limits the size of a variable. */
-const keyBytesMax = 32 << 10
+const idleCheckMs = 20
 
 export const work = (flags: WorkFlags, group: string, command: readonly string[]): Promise<void> =>
   runSession(
     flags,
-    async ({ client, admin, say }) => {
+    async ({ client, admin }) => {
       const { topic: topics = [], from, concurrency = 1, attempts, delay, idle, deadLetterTopic } = flags
       if (topics.length === 0) throw new UsageError("name the topic of the queue with --topic")
       if (command.length === 0) throw new UsageError("name the program after --, such as: -- ./resize.sh")
@@ -37,95 +31,57 @@ export const work = (flags: WorkFlags, group: string, command: readonly string[]
       for (const { error } of await admin.describeTopics(topics)) if (error !== undefined) throw error
       outliveReaders()
       const stop = new AbortController()
-      whenAskedToStop(() => stop.abort())
-      let running = 0
-      let idleTimer: NodeJS.Timeout | undefined
-      const changed = (more: number): void => {
-        clearTimeout(idleTimer)
-        running += more
-        if (running === 0 && idle !== undefined) idleTimer = setTimeout(() => stop.abort(), idle).unref()
-      }
-      const handler = (record: ConsumerRecord, context: QueueContext): Promise<void> => {
-        changed(1)
-        return runFor(record, context, command, flags.timeout).finally(() => changed(-1))
+      const programs = new Programs(command, flags.timeout)
+      whenAskedToStop(() => {
+        if (stop.signal.aborted) return
+        stop.abort()
+        if (programs.count > 0) say("waiting for the running programs; a second Ctrl-C kills them")
+        whenAskedToStop(() => {
+          programs.killAll()
+          process.exit(1)
+        })
+      })
+      let busyMs = 0
+      let startError: CommandError | undefined
+      const handler = async (record: ConsumerRecord, context: QueueContext): Promise<void> => {
+        try {
+          await programs.runFor(record, context)
+        } catch (error) {
+          // All further records would fail too.
+          if (error instanceof CommandError) {
+            startError = error
+            stop.abort()
+          }
+          throw error
+        } finally {
+          busyMs = performance.now()
+        }
       }
       const retry = { ...(attempts !== undefined && { attempts }), ...(delay !== undefined && { delayMs: delay }) }
       const queue = client.queue({ group, topics, from })
       const run = queue.run(handler, { concurrency, retry, deadLetterTopic, signal: stop.signal })
+      const stopIfIdle = (): void => {
+        if (programs.count > 0 || queue.isHolding) busyMs = performance.now()
+        if (performance.now() - busyMs >= idle!) stop.abort()
+      }
       const announce = (): void => {
         say(`group ${group} waits for records of ${topics.join(", ")}`)
-        changed(0)
+        busyMs = performance.now()
+        if (idle !== undefined) setInterval(stopIfIdle, idleCheckMs).unref()
       }
       // The run reports the same errors.
       queue.ready({ signal: stop.signal }).then(announce, () => {})
       await run
+      if (startError !== undefined) throw startError
       return undefined
     },
-    { allowAutoTopicCreation: true },
+    { allowAutoTopicCreation: true, logger: { info: say, warn, error: warn } },
   )
 
-function isProgram(name: string): boolean {
-  if (process.platform === "win32") return true
-  const paths = name.includes("/") ? [name] : (process.env.PATH ?? "").split(delimiter).map((each) => join(each, name))
-  return paths.some((path) => {
-    try {
-      accessSync(path, constants.X_OK)
-      return statSync(path).isFile()
-    } catch {
-      return false
-    }
-  })
-}
-
-/** Rejects with the reason if the program fails. */
-async function runFor(
-  { topic, partition, offset, key, value }: ConsumerRecord,
-  { attempt, signal }: QueueContext,
-  [program, ...args]: readonly string[],
-  timeoutMs: number | undefined,
-): Promise<void> {
-  const hasKey = key !== null && key.length <= keyBytesMax && !key.includes(0)
-  const env = {
-    ...process.env,
-    OTTLA_TOPIC: topic,
-    OTTLA_PARTITION: String(partition),
-    OTTLA_OFFSET: String(offset),
-    OTTLA_KEY: hasKey ? key.toString() : undefined,
-    OTTLA_ATTEMPT: String(attempt),
-  }
-  // In its own process group it does not get the Ctrl-C of the terminal, and its children can be killed with it.
-  const detached = process.platform !== "win32"
-  const child = spawn(program!, args, { env, stdio: ["pipe", "inherit", "pipe"], detached })
-  const closed = once(child, "close")
-  // The program need not read its input.
-  child.stdin.on("error", () => {})
-  child.stdin.end(value ?? "")
-  let errorText = Buffer.alloc(0)
-  child.stderr.on("data", (bytes: Buffer) => {
-    process.stderr.write(bytes)
-    errorText = Buffer.concat([errorText, bytes]).subarray(-reasonBytesMax)
-  })
-  let killedFor: string | undefined
-  const kill = (reason: string): void => {
-    killedFor = reason
-    child.stderr.destroy()
-    try {
-      process.kill(detached ? -child.pid! : child.pid!, "SIGKILL")
-    } catch {
-      // It has just ended.
-    }
-  }
-  const abort = (): void => kill("was killed, because the worker has stopped or lost the lock")
-  signal.addEventListener("abort", abort)
-  const timer = timeoutMs === undefined ? undefined : setTimeout(kill, timeoutMs, `was killed after ${timeoutMs} ms`)
-  try {
-    const [code, signalName] = await closed
-    if (code === 0) return
-    const ending = killedFor ?? (code === null ? `was ended by ${signalName}` : `ended with exit code ${code}`)
-    const said = errorText.toString().trim()
-    throw new Error(`${program} ${ending}${said === "" ? "" : `: ${said}`}`)
-  } finally {
-    clearTimeout(timer)
-    signal.removeEventListener("abort", abort)
-  }
+/** Prints a line of the client with the record and the error that it is about. */
+function warn(line: string, fields: object = {}): void {
+  const { topic, partition, offset, attempt, error } = fields as Record<string, string | number | undefined>
+  const place = offset === undefined ? "" : `: ${topic}-${partition}@${offset}`
+  const reason = error === undefined ? "" : `: ${String(error).split("\n")[0]}`
+  say(`${line}${place}${attempt === undefined ? "" : `, attempt ${attempt}`}${reason}`)
 }
