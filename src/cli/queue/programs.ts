@@ -14,7 +14,7 @@ const reasonBytesMax = 500
 const keyBytesMax = 32 << 10
 /** How long the standard error of a program that has ended is awaited. A child of the program can keep it open. */
 const lastWordsMs = 100
-/** In its own process group a program does not get the Ctrl-C of the terminal, and its children can be killed with it. */
+/** In its own process group a program gets no Ctrl-C from the terminal, and its children can be killed with it. */
 const detached = process.platform !== "win32"
 
 export function isProgram(name: string): boolean {
