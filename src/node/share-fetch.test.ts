@@ -279,6 +279,21 @@ rule(
 )
 
 rule(
+  "a group that begins at the end gets the records that arrive while its state is read",
+  async (q, t) => {
+    // The restart gives the partition a new epoch, which the coordinator must store.
+    await t.restart()
+    await t.alterTopic("t", { "ottla.flush.policy": "memory" })
+    await t.passTime(100)
+    const a = await q.member()
+    await a.acquire({ maxRecords: 0 })
+    await q.produce(1)
+    assert.equal(await a.acquire(), "0:1")
+  },
+  { "share.auto.offset.reset": "latest" },
+)
+
+rule(
   "a group can begin at an age",
   async (q, t) => {
     const nowMs = Math.floor(t.node.env.clock.wallMs())

@@ -90,10 +90,14 @@ export class SharePartition implements AdvanceListener {
 
   async #load(): Promise<void> {
     const { home, key, leaderEpoch } = this
+    const settings = home.settings(key.groupId)
+    // A record that arrives while the state is read was produced after the fetch, so the group must get it.
+    const isAtEnd = settings.offsetReset.type === "latest" && this.partition.offsets.knowsCommitted
+    const endOffset = isAtEnd ? this.partition.highWatermark : undefined
     const state = await home.states.read(key, leaderEpoch)
     if (state.errorCode !== Errors.NONE) return this.drop(refusalOf(state))
     const isNew = state.startOffset < 0
-    const start = isNew ? await home.firstOffset(this.partition, home.settings(key.groupId)) : state.startOffset
+    const start = isNew ? (endOffset ?? (await home.firstOffset(this.partition, settings))) : state.startOffset
     if (typeof start !== "number") return this.drop(start)
     if (this.#droppedFor !== undefined) return
     const window = new DeliveryWindow(start, state.batches, this.counts())
