@@ -67,6 +67,11 @@ test("a program that cannot be started ends the worker, and a second signal kill
   assert.equal(killed.out, "")
 })
 
+test("a program is not taken for the group", async () => {
+  const { code, err } = await broker.shell("ottla queue work -t jobs -- sh true")
+  assert.deepEqual([code, err], [2, "ottla: name the share group before --\n"])
+})
+
 test("a worker with a wrong program or topic takes no record", async () => {
   for (const [line, code, pattern] of [
     ["-t jobs -- ./missing.sh", 2, /missing.sh is not a program/],

@@ -26,6 +26,9 @@ export const work = (flags: WorkFlags, group: string, command: readonly string[]
       const { topic: topics = [], from, concurrency = 1, attempts, delay, idle, deadLetterTopic } = flags
       if (topics.length === 0) throw new UsageError("name the topic of the queue with --topic")
       if (command.length === 0) throw new UsageError("name the program after --, such as: -- ./resize.sh")
+      // The parser does not report where "--" was.
+      if (process.argv.indexOf("--") === process.argv.length - command.length - 2)
+        throw new UsageError("name the share group before --")
       // Otherwise a wrong name would turn every record into a dead letter.
       if (!isProgram(command[0]!)) throw new UsageError(`${command[0]} is not a program that can be run`)
       for (const { error } of await admin.describeTopics(topics)) if (error !== undefined) throw error
