@@ -289,7 +289,7 @@ test("the page of a share group counts the records in flight, retried and set as
     await using queue = client.queue({ group: "jobs", topics: ["t"], from: "earliest" })
     const [rejected, released] = await queue.receive({ max: 2 })
     await Promise.all([rejected!.reject(), released!.release()])
-    while ((await queue.receive())[0]!.deliveryCount === 1) continue
+    for (let count = 1; count === 1; ) count = (await queue.receive())[0]!.deliveryCount
     const [counts] = (await c.call("groups.describe", { group: "jobs" })).deliveries!
     assert.deepEqual([counts!.topic, counts!.redelivered, counts!.rejected], ["t", 1, 1])
     assert.equal(counts!.locked, counts!.delivered - 2)
