@@ -7,6 +7,7 @@
  */
 import type { Env } from "../../env/env.js"
 import { unlessAborted } from "../abort.js"
+import { inBackground } from "../background.js"
 import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import { FailedRecords } from "../consumer/group/failed-records.js"
@@ -173,7 +174,7 @@ export class QueueRun implements Taker {
   #start(delivery: LockedRecord, slot: number): void {
     const { record, deliveryCount, error } = delivery
     if (error !== undefined || deliveryCount > this.#attempts.count) {
-      void this.#failed(delivery, slot, error ?? attemptsUsedUp(deliveryCount))
+      this.#failed(delivery, slot, error ?? attemptsUsedUp(deliveryCount))
       return
     }
     let result: unknown
@@ -182,7 +183,7 @@ export class QueueRun implements Taker {
       const context = new Context(delivery)
       result = typed?.decode(record).then((decoded) => this.handler(decoded, context)) ?? this.handler(record, context)
     } catch (thrown) {
-      void this.#failed(delivery, slot, thrown)
+      this.#failed(delivery, slot, thrown)
       return
     }
     if (typeof (result as Partial<Promise<unknown>> | undefined)?.then !== "function") this.#succeeded(delivery, slot)
@@ -199,7 +200,12 @@ export class QueueRun implements Taker {
   }
 
   /** Never rejects. */
-  async #failed(delivery: LockedRecord, slot: number, error: unknown): Promise<void> {
+  #failed(delivery: LockedRecord, slot: number, error: unknown): void {
+    const handling = this.#handleFailure(delivery, slot, error)
+    inBackground(this.parts.env, "handling a failed record", handling, (defect) => this.fail(defect))
+  }
+
+  async #handleFailure(delivery: LockedRecord, slot: number, error: unknown): Promise<void> {
     const { lock, record, deliveryCount } = delivery
     try {
       // The handler has probably thrown because its signal has aborted.
