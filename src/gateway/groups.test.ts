@@ -150,7 +150,9 @@ test("without offsets, a commit contains what was polled since the last one, wit
     assert.deepEqual(await commit(first), {}, "it is committed already")
 
     await g.post("/topics/t/messages/batch", both("b"))
-    assert.deepEqual(await poll(g, `value=text&consumer_id=${second}`), ["a", "b"])
+    // The consumer may have fetched "a" before "b" was stored.
+    const pollOne = () => poll(g, `value=text&max_records=1&consumer_id=${second}`)
+    assert.deepEqual([await pollOne(), await pollOne()], [["a"], ["b"]])
     assert.deepEqual(await commit(second), { t: { [moved[0]!]: 2 } })
     await g.ask("DELETE", `/consumers/g/${second}`)
     await untilAssigned(first, 2)
