@@ -118,7 +118,7 @@ export const schemathesis: Check = {
         ...["--checks", schemathesisChecks.join(","), "--request-timeout", "20"],
         // Operations that wait for records are excluded. So is topic creation, because the schema allows topics with
         // 10,000 partitions, which take a long time.
-        ...["--exclude-path-regex", "stream|poll", "--exclude-operation-id", "post_topics"],
+        ...["--exclude-path-regex", "stream|poll|receive", "--exclude-operation-id", "post_topics"],
       ]
       const program = join(dirname(python), "schemathesis")
       const result = await run(program, ["run", `${base}/openapi.json`, ...options], {
@@ -157,7 +157,8 @@ async function ask(
   const content = requestBody?.content["application/json"]
   if (content !== undefined) {
     headers["content-type"] = "application/json"
-    body = JSON.stringify(madeFrom(content.schema, random), (name, value) =>
+    const made = madeFrom(content.schema, random)
+    body = JSON.stringify(path.endsWith("/receive") ? { ...(made as object), timeout_ms: 10 } : made, (name, value) =>
       name === "partitions" && typeof value === "number" ? Math.min(value, partitionsMax) : value,
     )
     if (isDamaged) body = body.slice(0, random.int(body.length))
