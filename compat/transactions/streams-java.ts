@@ -104,10 +104,8 @@ ${ofProtocol[protocol]}`,
     await victim.until("both partitions have commits", bothCommit, withinMs)
     await victim.kill()
     await survivor.until("the results are verified", () => !driver.isAlive, withinMs)
-    expect(
-      (await driver.ended()) === 0 && /^SUCCESS$/m.test(driver.output),
-      `wrong results:\n${tail(driver.output, 30)}`,
-    )
+    const hasPassed = (await driver.ended()) === 0 && /^SUCCESS$/m.test(driver.output)
+    expect(hasPassed, `wrong results:\n${tail(driver.output.replace(/^.* WARN .*\n/gm, ""), 20)}`)
     if (protocol === "streams") await checkTool(bootstrap)
     await survivor.stop()
     expect(survivor.output.includes("SMOKE-TEST-CLIENT-CLOSED"), `the instance failed:\n${tail(survivor.output, 30)}`)
