@@ -132,3 +132,17 @@ test("reading beyond the end fails and does not change the position", () => {
 test("bytes that are not UTF-8 become replacement characters", () => {
   assert.equal(reader("61ff62").utf8(3), "a\ufffdb")
 })
+
+test("a name is the same text as with utf8, whatever names were read before", () => {
+  const bytes = fc.uint8Array({ maxLength: 60 }).map((each) => Buffer.from(each))
+  // "Aa" and "BB" have the same hash.
+  const similar = fc.array(fc.constantFrom("Aa", "BB", "é", "\u00c3", "\u0000")).map((each) => each.join(""))
+  const encoded = fc.tuple(similar, fc.constantFrom("utf8", "latin1")).map(([text, as]) => Buffer.from(text, as))
+  fc.assert(
+    fc.property(fc.array(fc.oneof(bytes, encoded), { size: "medium" }), (names) => {
+      const all = new Reader(Buffer.concat([...names, ...names]))
+      for (const name of [...names, ...names]) assert.equal(all.name(name.length), name.toString())
+    }),
+    { seed: 1 },
+  )
+})

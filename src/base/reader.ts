@@ -35,6 +35,10 @@ function uuidText(bytes: Uint8Array, at: number): Uuid {
  */
 export const arrayElementsMax = 250_000
 
+const nameBytesMax = 48
+/** By the hash of their bytes. Its length is a power of two. */
+const recentNames = new Array<string>(256).fill("")
+
 export class Reader {
   position: number
   /**
@@ -169,5 +173,24 @@ export class Reader {
   utf8(count: number): string {
     const at = this.take(count)
     return this.bytes.toString("utf8", at, at + count)
+  }
+
+  /** Like `utf8`, but faster for a short text that is read again and again, such as the name of a topic. */
+  name(count: number): string {
+    if (count === 0 || count > nameBytesMax) return this.utf8(count)
+    const { bytes } = this
+    const at = this.take(count)
+    let hash = count
+    let seen = 0
+    for (let index = at; index < at + count; index++) {
+      hash = (Math.imul(hash, 31) + bytes[index]!) | 0
+      seen |= bytes[index]!
+    }
+    const slot = hash & (recentNames.length - 1)
+    const recent = recentNames[slot]!
+    let same = 0
+    if (seen < 0x80 && recent.length === count)
+      while (same < count && recent.charCodeAt(same) === bytes[at + same]) same++
+    return same === count ? recent : (recentNames[slot] = bytes.toString("utf8", at, at + count))
   }
 }

@@ -221,12 +221,15 @@ export class Writer<A extends Attachment = never> {
 
   /** Sets four bytes that were written before the first attachment. */
   patchInt32(position: number, value: number): void {
-    const bytes = (this.#done[0] as Buffer | undefined) ?? this.#bytes.subarray(this.#start)
-    bytes.writeInt32BE(value, position)
+    if (this.#done.length === 0) this.#bytes.writeInt32BE(value, this.#start + position)
+    else (this.#done[0] as Buffer).writeInt32BE(value, position)
   }
 
   /** Returns the parts of the message in order. The writer must not be used afterwards. */
   finish(): (Buffer | A)[] {
+    // An array that grows by `push` reserves 17 elements.
+    if (this.#done.length === 0 && this.#position > this.#start)
+      return [this.#bytes.subarray(this.#start, this.#position)]
     this.#endChunk()
     return this.#done
   }

@@ -27,7 +27,9 @@ export interface FrameConsumer {
 
 /** The receive buffer that all connections of an event loop share. Each read is processed before the next one. */
 export class SharedReceiveBuffer {
-  readonly bytes = Buffer.allocUnsafeSlow(receiveBufferBytes)
+  /** Reading `bytes.buffer` calls the runtime, which takes as long as copying a small frame. */
+  readonly memory = new ArrayBuffer(receiveBufferBytes)
+  readonly bytes = Buffer.from(this.memory)
 }
 
 export class FrameReader {
@@ -91,7 +93,7 @@ export class FrameReader {
       }
       // The bytes are copied because the next read of any connection overwrites the shared buffer.
       const frame = Buffer.allocUnsafe(length)
-      bytes.copy(frame, 0, at + 4, end)
+      frame.set(new Uint8Array(this.shared.memory, at + 4, length))
       at = end
       this.consumer.frame(frame, frame, false)
     }

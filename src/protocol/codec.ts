@@ -102,7 +102,7 @@ const compactCount = (reader: Reader, elementBytesMin: number): number =>
 
 const text = (reader: Reader, length: number): string => {
   if (length > stringBytesMax) malformed(reader, `string of ${length} bytes`)
-  return length === 0 ? "" : reader.utf8(length)
+  return length === 0 ? "" : reader.name(length)
 }
 const readString = (reader: Reader): string => text(reader, notNull(reader, reader.int16()))
 const readNullableString = (reader: Reader): string | null => {

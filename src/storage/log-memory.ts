@@ -23,13 +23,22 @@ const blockBytesMax = 32 * 1024
 /** Distance of the marks in a block. A read searches its first batch from the mark before it. */
 const markEveryBytes = 2048
 
+const isSmall = ({ isCold, bytes }: HotBuffer): boolean => !isCold && bytes.length <= smallAppendBytesMax
+
+interface Block {
+  readonly buffer: HotBuffer
+  readonly memory: Buffer
+  /** Used bytes of `memory`. During `written`, the view in `buffer` can be shorter. */
+  used: number
+}
+
 export class LogMemory implements HotBufferOwner {
   readonly #cache: HotCache
   /** Ordered by offset. The oldest is at `#head`. */
   #buffers: HotBuffer[] = []
   #head = 0
-  /** The newest block, and all of its memory. */
-  #block: { readonly buffer: HotBuffer; readonly memory: Buffer } | undefined
+  /** The newest block. */
+  #block: Block | undefined
 
   constructor(cache: HotCache) {
     this.#cache = cache
@@ -107,41 +116,44 @@ export class LogMemory implements HotBufferOwner {
   written(offset: number, count: number): void {
     const first = this.#slotOf(offset)
     const kept: HotBuffer[] = []
-    const copied: HotBuffer[] = []
     let previous = first > this.#head ? this.#buffers[first - 1] : undefined
     for (let slot = first; slot < first + count; slot++) {
       const buffer = this.#buffers[slot]!
-      const isCopied = !buffer.isCold && buffer.bytes.length <= smallAppendBytesMax
-      const holder = isCopied ? this.#copyToBlock(buffer, previous) : buffer
-      if (isCopied) copied.push(buffer)
+      const holder = isSmall(buffer) ? this.#copyToBlock(buffer, previous) : buffer
       if (holder !== previous) kept.push(holder)
       previous = holder
     }
-    this.#buffers.splice(first, count, ...kept)
-    for (const buffer of copied) buffer.letGo()
+    this.#showBlock()
+    for (const buffer of this.#buffers.splice(first, count, ...kept)) if (isSmall(buffer)) buffer.letGo()
     for (const buffer of kept) this.#keep(buffer)
   }
 
   /** Returns the block that has the bytes now: `previous` if it is one with enough space, otherwise a new one. */
   #copyToBlock({ bytes, baseOffset, nextOffset }: HotBuffer, previous: HotBuffer | undefined): HotBuffer {
     let block = this.#block?.buffer === previous ? this.#block : undefined
-    if (block === undefined || block.buffer.bytes.length + bytes.length > block.memory.length) {
+    if (block === undefined || block.used + bytes.length > block.memory.length) {
+      this.#showBlock()
       const doubled = Math.min(blockBytesMax, 2 * (block?.memory.length ?? 0))
       const memory = Buffer.allocUnsafeSlow(Math.max(blockBytesMin, doubled, bytes.length))
       const retainedBytes = memory.length + bufferOverheadBytes
       const buffer = new HotBuffer(this, memory.subarray(0, 0), baseOffset, baseOffset, retainedBytes, undefined)
-      this.#block = block = { buffer, memory }
+      this.#block = block = { buffer, memory, used: 0 }
     }
-    const { buffer, memory } = block
-    const at = buffer.bytes.length
+    const { buffer, memory, used: at } = block
     if (at - (buffer.marks?.at(-1)?.at ?? 0) >= markEveryBytes) {
       buffer.marks ??= []
       buffer.marks.push({ offset: baseOffset, at })
     }
     memory.set(bytes, at)
-    buffer.bytes = memory.subarray(0, at + bytes.length)
+    block.used += bytes.length
     buffer.nextOffset = nextOffset
     return buffer
+  }
+
+  #showBlock(): void {
+    const block = this.#block
+    if (block !== undefined && block.buffer.bytes.length < block.used)
+      block.buffer.bytes = block.memory.subarray(0, block.used)
   }
 
   /**

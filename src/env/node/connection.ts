@@ -177,12 +177,17 @@ export class NodeConnection implements Connection {
     if (this.#pumpIsComing || this.#busy) return
     this.#pumpIsComing = true
     // Responses that are ready in the same turn, such as those after a sync, are passed to the kernel in one call.
-    process.nextTick(this.#pumpNow)
+    if (NodeConnection.#toPump.push(this) === 1) process.nextTick(NodeConnection.#pumpAll)
   }
 
-  readonly #pumpNow = (): void => {
-    this.#pumpIsComing = false
-    this.#pump()
+  /** The connections with `#pumpIsComing`. They share one call of `nextTick`. */
+  static #toPump: NodeConnection[] = []
+
+  static #pumpAll(): void {
+    const connections = NodeConnection.#toPump
+    NodeConnection.#toPump = []
+    for (const connection of connections) connection.#pumpIsComing = false
+    for (const connection of connections) connection.#pump()
   }
 
   end(): void {
@@ -233,16 +238,16 @@ export class NodeConnection implements Connection {
   /** All memory up to the next region is passed to the kernel in one write. */
   #sendBytes(): void {
     this.#busy = true
-    const buffers: Uint8Array[] = []
+    const queue = this.#queue
+    let count = 0
     let bytes = 0
-    for (const { payload } of this.#queue) {
-      if (bytes >= bytesPerCallMax || isFileRegion(payload)) break
-      buffers.push(payload)
-      bytes += payload.length
-    }
+    while (count < queue.length && bytes < bytesPerCallMax && !isFileRegion(queue[count]!.payload))
+      bytes += queue[count++]!.payload.length
+    const buffers = new Array<Uint8Array>(count)
+    for (let index = 0; index < count; index++) buffers[index] = queue[index]!.payload as Uint8Array
     const rest = this.#writeAtOnce(buffers, bytes)
-    if (rest.length === 0) this.#bytesSent(buffers.length, bytes)
-    else this.write(rest, () => this.#bytesSent(buffers.length, bytes))
+    if (rest.length === 0) this.#bytesSent(count, bytes)
+    else this.write(rest, () => this.#bytesSent(count, bytes))
   }
 
   #bytesSent(count: number, bytes: number): void {

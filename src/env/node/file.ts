@@ -8,7 +8,7 @@
 import * as fs from "node:fs"
 import { DiskError, type File } from "../env.js"
 import type { Native } from "./native.js"
-import { isReopenable, reopenSynced } from "./reopen.js"
+import { isReopenable, SyncedDescriptor } from "./reopen.js"
 
 /** Largest number of buffers per system call (IOV_MAX of Linux). */
 const buffersPerWriteMax = 1024
@@ -79,6 +79,7 @@ export class NodeFile implements File {
   #closed = false
   /** Undefined: not known yet. */
   #isReopenable: boolean | undefined
+  #synced: SyncedDescriptor | undefined
 
   constructor(
     readonly path: string,
@@ -130,7 +131,8 @@ export class NodeFile implements File {
 
   async writeAndSync(buffers: readonly Uint8Array[], position: number): Promise<void> {
     this.#isReopenable ??= await isReopenable(this.fd)
-    const fd = this.#isReopenable && !this.#closed ? reopenSynced(this.fd) : undefined
+    if (this.#isReopenable) this.#synced ??= new SyncedDescriptor(this.fd)
+    const fd = this.#closed ? undefined : this.#synced?.take()
     if (fd === undefined) {
       await this.write(buffers, position)
       return this.sync()
@@ -142,7 +144,7 @@ export class NodeFile implements File {
       await this.sync()
       throw error
     } finally {
-      fs.closeSync(fd)
+      this.#synced!.give(fd, !this.#closed)
     }
   }
 
@@ -161,6 +163,7 @@ export class NodeFile implements File {
   close(): Promise<void> {
     if (this.#closed) return Promise.reject(new DiskError("EBADF", "close", this.path))
     this.#closed = true
+    this.#synced?.closeKept()
     return new Promise((resolve, reject) => {
       this.#closing = (error) => (error === undefined ? resolve() : reject(error))
       if (this.#users === 0) this.#close()

@@ -95,3 +95,18 @@ test("a timer may be longer than the longest one of the runtime", () => {
   assert.equal(hasRun, true)
   mock.timers.reset()
 })
+
+test("long timers run in order and not early, unless they are cancelled before or after the runtime has them", async () => {
+  const timers = new NodeTimers()
+  const ran: string[] = []
+  const startMs = performance.now()
+  const keepAlive = setInterval(() => {}, 1000)
+  const long = (name: string) => timers.after(250, () => ran.push(name))
+  const [early, late] = [long("cancelled early"), long("cancelled late"), long("first"), long("second")]
+  early.cancel()
+  timers.after(100, () => late.cancel())
+  await new Promise<void>((resolve) => timers.after(260, resolve))
+  clearInterval(keepAlive)
+  assert.deepEqual(ran, ["first", "second"])
+  assert.ok(performance.now() - startMs >= 259)
+})

@@ -4,11 +4,18 @@
  * All calls of `soon` in a turn share one `setImmediate`, so each costs only an array push. Timers of a server do not
  * keep the process alive, because its sockets and files do. Timers of a client keep it alive, because a program that
  * waits for the client may have nothing else.
+ *
+ * Most long timers of a server are time limits of requests, and are cancelled within milliseconds. Such a timer gets a
+ * timer of the runtime only if it still exists after `armAfterMs`.
  */
+import { Bag, type BagEntry } from "../../base/bag.js"
 import type { Timer, Timers } from "../env.js"
 
 /** The longest delay of the runtime. A longer one would run immediately. */
 const delayMsMax = 2 ** 31 - 1
+
+const armAfterMs = 50
+const longDelayMsMin = 4 * armAfterMs
 
 class NodeTimer implements Timer {
   #timeout: ReturnType<typeof setTimeout> | undefined
@@ -28,13 +35,50 @@ class NodeTimer implements Timer {
   }
 }
 
+class LongTimer implements Timer {
+  readonly #entry: BagEntry<LongTimer>
+  #armed: NodeTimer | undefined
+
+  constructor(
+    private readonly unarmed: Bag<LongTimer>,
+    readonly dueMs: number,
+    private readonly run: () => void,
+  ) {
+    this.#entry = unarmed.add(this)
+  }
+
+  arm(nowMs: number): void {
+    this.unarmed.remove(this.#entry)
+    this.#armed = new NodeTimer(Math.max(0, Math.ceil(this.dueMs - nowMs)), this.run, false)
+  }
+
+  cancel(): void {
+    this.unarmed.remove(this.#entry)
+    this.#armed?.cancel()
+  }
+}
+
 export class NodeTimers implements Timers {
   #due: (() => void)[] = []
+  readonly #unarmed = new Bag<LongTimer>()
+  #armingIsComing = false
 
   constructor(private readonly keepAlive = false) {}
 
   after(delayMs: number, run: () => void): Timer {
-    return new NodeTimer(Math.max(0, delayMs), run, this.keepAlive)
+    if (this.keepAlive || !(delayMs >= longDelayMsMin)) return new NodeTimer(Math.max(0, delayMs), run, this.keepAlive)
+    if (!this.#armingIsComing) setTimeout(this.#arm, armAfterMs).unref()
+    this.#armingIsComing = true
+    return new LongTimer(this.#unarmed, performance.now() + delayMs, run)
+  }
+
+  readonly #arm = (): void => {
+    this.#armingIsComing = false
+    const timers: LongTimer[] = []
+    this.#unarmed.each((timer) => timers.push(timer))
+    const nowMs = performance.now()
+    // Timers with the same remaining time run in the order in which they are armed.
+    for (const timer of timers.sort((a, b) => a.dueMs - b.dueMs)) timer.arm(nowMs)
   }
 
   soon(run: () => void): void {
