@@ -12,6 +12,8 @@ import { host } from "./systems.js"
 const pollEveryMs = 10
 /** A longer interval for thousands of partitions, so that these requests do not add load to the measurement. */
 const pollManyEveryMs = 100
+/** The questions are load too. In a long wait, the pause between them is this share of the time so far. */
+const pollShare = 0.01
 
 export interface Topic {
   readonly name: string
@@ -53,11 +55,12 @@ export class ClusterClient {
 
   /** Waits until every partition has a leader that responds and all its replicas are in sync. */
   async untilWhole(topics: readonly Topic[], timeoutMs = 120_000): Promise<void> {
-    for (const deadline = Date.now() + timeoutMs; ; ) {
+    for (const startedMs = Date.now(), deadline = startedMs + timeoutMs; ; ) {
       const missing = await this.#missing(topics).catch((error: Error) => error.message)
       if (missing === undefined) return
       if (Date.now() > deadline) throw new BrokerError(`not whole after ${timeoutMs} ms: ${missing}`)
-      await new Promise((resolve) => setTimeout(resolve, topics.length > 1 ? pollManyEveryMs : pollEveryMs))
+      const pauseMs = Math.max(topics.length > 1 ? pollManyEveryMs : pollEveryMs, (Date.now() - startedMs) * pollShare)
+      await new Promise((resolve) => setTimeout(resolve, pauseMs))
     }
   }
 

@@ -34,7 +34,7 @@ export async function singleRecords(task: SingleRecordsTask, report: (event: Gro
 }
 
 /** As in `limits.c`: the size of a Produce request with one record of 100 bytes. */
-const bareRequestBytes = 232
+export const bareRequestBytes = 232
 
 export async function bareRecords(task: BareRecordsTask, report: (event: GroupEvent) => void): Promise<void> {
   const open = (onAnswer: (frame: Buffer) => void) =>

@@ -18,6 +18,7 @@ import { manyLoad } from "./latency.js"
 import { replicatedPartitions } from "./replicated.js"
 
 const workerPath = fileURLToPath(new URL("../limit-worker.js", import.meta.url))
+const bareServerPath = fileURLToPath(new URL("../bare-server.js", import.meta.url))
 const fileBytes = 1_000_000_000
 /** The amount of data that a follower writes during catch-up in a quick run. */
 const copiedBytes = 2_000_000_000
@@ -151,11 +152,17 @@ async function relay(context: Context): Promise<void> {
   context.samples.add("limits/relay/sync-p99", "limit", quantile(syncMs!, 0.99))
 }
 
-async function many({ processes, limits: program, directory, samples, quick }: Context): Promise<void> {
-  if ("missing" in program) throw new Missing(program.missing)
-  const path = join(directory, "many")
-  const server = processes.start(program.path, ["serve", String(manyLoad.groups), path])
-  const add = (figure: string, value: number) => samples.add(`limits/many/${figure}`, "limit", value)
+async function many(context: Context): Promise<void> {
+  if ("missing" in context.limits) throw new Missing(context.limits.missing)
+  await manyRecords(context, "many", context.limits.path, "serve")
+  await manyRecords(context, "many-node", process.execPath, bareServerPath)
+}
+
+async function manyRecords(context: Context, name: string, program: string, firstArgument: string): Promise<void> {
+  const { processes, directory, samples, quick } = context
+  const path = join(directory, name)
+  const server = processes.start(program, [firstArgument, String(manyLoad.groups), path])
+  const add = (figure: string, value: number) => samples.add(`limits/${name}/${figure}`, "limit", value)
   try {
     const [port] = (await once(server.stdout!, "data")) as [Buffer]
     const task = { task: "bare-records", port: Number(port), ...manyLoad, steadySeconds: quick ? 3 : 6 } as const
