@@ -950,6 +950,7 @@ export const brokerConfigs: readonly ConfigEntry[] = [
   define("super.users", "string", "", { updateMode: "read-only" }),
   define("ottla.audit.log.bytes", "long", "134217728", { valid: "[65536,...] or 0", updateMode: "read-only" }),
   define("ottla.audit.log.dir", "string", null, { updateMode: "read-only" }),
+  define("ottla.broker.unreachable.timeout.ms", "int", "900", { valid: "[0,...]", updateMode: "read-only" }),
   define("ottla.initial.users", "password", null, { updateMode: "read-only" }),
   define("ottla.flush.policy", "string", "flush", {
     valid: "[flush, replicated, memory]",

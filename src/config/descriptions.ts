@@ -426,6 +426,8 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "ottla.http.allowed.origins":
       "Origins of web pages that may use the HTTP API: `https://app.example.com` or `https://*.example.com`.",
     "ottla.http.body.bytes.max": "Largest body of an HTTP request.",
+    "ottla.broker.unreachable.timeout.ms":
+      "A broker is fenced after this time without a heartbeat if its address does not respond either. 0: only `broker.session.timeout.ms` counts; this is the default if that setting or `broker.heartbeat.interval.ms` is set.",
     "ottla.console.enable": "Serves the web console on the listeners of the HTTP API.",
     "ottla.console.password":
       "Password of the console, for a cluster without SASL. If it is set, the console needs a login on this machine too.",

@@ -178,6 +178,7 @@ const outOfStep: [properties: string, says: RegExp][] = [
     "broker.heartbeat.interval.ms=3000\nbroker.session.timeout.ms=3000",
     /broker\.heartbeat\.interval\.ms \(3000\) must be less than broker\.session\.timeout\.ms \(3000\)/,
   ],
+  ["ottla.broker.unreachable.timeout.ms=750", /unreachable\.timeout\.ms \(750\) must be 0 or more than 750/],
   [
     "replica.fetch.wait.max.ms=40000",
     /replica\.fetch\.wait\.max\.ms \(40000\) must not exceed replica\.socket\.timeout\.ms/,
@@ -220,3 +221,12 @@ for (const [properties, says] of wrongListeners) {
     )
   })
 }
+
+test("an unreachable broker keeps its session if the times of sessions are set, unless its own time is set too", () => {
+  const name = "ottla.broker.unreachable.timeout.ms"
+  const valueWith = (properties) => loadServerConfig({ properties }).config.int(name)
+  assert.equal(valueWith(""), 900)
+  assert.equal(valueWith("broker.session.timeout.ms=9000"), 0)
+  assert.equal(valueWith("broker.heartbeat.interval.ms=1000"), 0)
+  assert.equal(valueWith(`broker.session.timeout.ms=9000\n${name}=1500`), 1500)
+})

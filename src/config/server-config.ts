@@ -17,7 +17,7 @@ import { parseConfig } from "./parse.js"
 import { parseProperties } from "./properties.js"
 import { type QuorumConfig, resolveQuorum } from "./quorum.js"
 import { resolveTieredStorage } from "./tiered-storage.js"
-import { timingErrors } from "./timing-checks.js"
+import { timingErrors, unreachableTimeout } from "./timing-checks.js"
 import { isSupported } from "./supported-configs.js"
 import { resolveSecurity, type SecurityConfig } from "./security.js"
 
@@ -211,6 +211,9 @@ class Values {
     const withDefaults = new Map(Object.entries(ottlaDefaults))
     for (const [name, value] of given) withDefaults.set(name, value)
     if (given.has("log.dir") && !given.has("log.dirs")) withDefaults.delete("log.dirs")
+    // Times that were chosen for a network apply as in Apache Kafka.
+    const hasOwnTimes = given.has("broker.session.timeout.ms") || given.has("broker.heartbeat.interval.ms")
+    if (hasOwnTimes && !given.has(unreachableTimeout)) withDefaults.set(unreachableTimeout, "0")
     this.values = withDefaults
     this.#layers = { dynamicBroker: new Map(), dynamicDefaultBroker: new Map(), static: withDefaults }
   }

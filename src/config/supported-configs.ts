@@ -168,6 +168,7 @@ export const supportedConfigs: ReadonlySet<string> = new Set([
   "ottla.console.password",
   "ottla.console.read.only",
   "ottla.registry.topic",
+  "ottla.broker.unreachable.timeout.ms",
   "ottla.remote.delete.delay.ms",
   "ottla.remote.delete.enable",
   "ottla.initial.users",

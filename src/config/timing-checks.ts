@@ -34,8 +34,29 @@ const pairs: readonly Pair[] = [
   },
 ]
 
+export const unreachableTimeout = "ottla.broker.unreachable.timeout.ms"
+/** The last part of this time, in which the controller tries to connect to the broker. */
+export const probingShare = 1 / 3
+
+/** The shortest silence after which the controller may fence a running broker. */
+export function fencedAfterMs(config: Numbers): number {
+  const sessionMs = config.int("broker.session.timeout.ms")
+  return Math.min(sessionMs, config.int(unreachableTimeout) || sessionMs)
+}
+
 /** One sentence for each violated rule, with both names. */
-export function timingErrors(config: Numbers): string[] {
+export const timingErrors = (config: Numbers): string[] => [...pairErrors(config), ...unreachableErrors(config)]
+
+function unreachableErrors(config: Numbers): string[] {
+  const [timeoutMs, intervalMs] = [config.int(unreachableTimeout), config.int("broker.heartbeat.interval.ms")]
+  const leastMs = Math.round(intervalMs / (1 - probingShare))
+  if (timeoutMs === 0 || timeoutMs > leastMs) return []
+  return [
+    `${unreachableTimeout} (${timeoutMs}) must be 0 or more than ${leastMs}, because broker.heartbeat.interval.ms is ${intervalMs}: otherwise the controller would suspect a broker between two heartbeats`,
+  ]
+}
+
+function pairErrors(config: Numbers): string[] {
   return pairs.flatMap(({ name, limit, isBelow, otherwise }) => {
     const [value, most] = [config.long(name), config.long(limit)]
     if (isBelow === true ? value < most : value <= most) return []

@@ -3,7 +3,8 @@
  *
  * `rules/` has the decisions and the sessions. Time in which this process was suspended does not count against a
  * broker. Unlike in Kafka, the controller checks at once whether a broker's process has ended if its connection breaks,
- * and a broker that was stuck hands over its leaderships. Source: Kafka's QuorumController; KIP-631.
+ * an unreachable broker is fenced before its session ends, and a broker that was stuck hands over its leaderships.
+ * Source: Kafka's QuorumController; KIP-631.
  */
 import type { BrokerEpoch, BrokerId, Uuid } from "../base/ids.js"
 import {
@@ -28,13 +29,14 @@ import type { brokerHeartbeat } from "../protocol/messages/broker-heartbeat.js"
 import type { brokerRegistration } from "../protocol/messages/broker-registration.js"
 import type { unregisterBroker as unregisterBrokerApi } from "../protocol/messages/unregister-broker.js"
 import { type Decisions, isRefused } from "./decisions.js"
-
-/** The result of an attempt to connect: refused, accepted, or no response. */
-export type ProbeResult = "refused" | "accepted" | "unreachable"
+import type { ProbeResult } from "./probe.js"
+import { UnreachableBrokers } from "./unreachable-brokers.js"
 
 export interface BrokerLifeTiming {
   /** `broker.session.timeout.ms` */
   readonly sessionTimeoutMs: number
+  /** `ottla.broker.unreachable.timeout.ms`. 0: an unreachable broker keeps its session. */
+  readonly unreachableTimeoutMs: number
   /** A broker that was stuck for this time loses its leaderships. */
   readonly handOverStallMs: number
   /** After it was stuck, a broker leads only partitions without other candidates for this time. */
@@ -91,6 +93,7 @@ export class BrokerLife {
   readonly #decisions: Decisions
   /** Defined while this node is the active controller. */
   #sessions: BrokerSessions | undefined
+  #unreachable: UnreachableBrokers | undefined
   #timer: Timer | undefined
   readonly #probings = new Map<BrokerId, Probing>()
   readonly #clocks = new BrokerClocks()
@@ -129,12 +132,40 @@ export class BrokerLife {
     // The last leader has been silent for this time, also as a broker.
     if (silent !== undefined) sessions.wasSilent(silent.id, silent.silentMs)
     this.#arm()
+    this.#watchReachability(sessions)
     for (const { brokerId, brokerEpoch, fenced } of head.brokers.values())
       if (!fenced && brokerId !== this.options.nodeId) void this.#fenceIfGone(brokerId, brokerEpoch)
   }
 
+  #watchReachability(sessions: BrokerSessions): void {
+    const { env, nodeId, timing, probe } = this.options
+    this.#unreachable?.stop()
+    if (probe === undefined || timing.unreachableTimeoutMs === 0) return
+    this.#unreachable = new UnreachableBrokers({
+      env,
+      nodeId,
+      timeoutMs: timing.unreachableTimeoutMs,
+      sessions,
+      image: () => this.#decisions.head,
+      probe: async (broker) => {
+        const endpoint = this.#endpointOf(broker)
+        return endpoint === undefined ? "refused" : probe(endpoint)
+      },
+      isLate: () => this.#patienceMs > 0,
+      found: ({ brokerId, brokerEpoch }) =>
+        void this.#fence(brokerId, brokerEpoch, "it sends no heartbeat, and its address does not respond"),
+    })
+    this.#unreachable.watch()
+  }
+
+  #endpointOf({ endPoints }: BrokerRegistration): Endpoint | undefined {
+    return endPoints.find(({ name }) => name === this.options.interBrokerListenerName) ?? endPoints[0]
+  }
+
   onResigned(): void {
     this.#sessions = undefined
+    this.#unreachable?.stop()
+    this.#unreachable = undefined
     this.#disarm()
   }
 
@@ -190,6 +221,7 @@ export class BrokerLife {
     const done = await deciding
     sessions.answered(brokerId, brokerEpoch, this.#nowMs())
     this.#arm()
+    this.#unreachable?.watch()
     if (isRefused(done)) return heartbeatFailure(done.refused.errorCode)
     if ("stale" in done) return heartbeatFailure(done.stale)
     const { state, isCaughtUp } = done
@@ -315,8 +347,7 @@ export class BrokerLife {
       Object.assign(underWay, { left: probesMax, pauseMs: probeIntervalMs })
       return
     }
-    const endpoint =
-      broker.endPoints.find(({ name }) => name === this.options.interBrokerListenerName) ?? broker.endPoints[0]
+    const endpoint = this.#endpointOf(broker)
     if (endpoint === undefined) return
     const probing: Probing = { left: probesMax, pauseMs: probeIntervalMs }
     this.#probings.set(brokerId, probing)

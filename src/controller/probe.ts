@@ -1,7 +1,9 @@
-/** Checks whether a process listens at the address of a broker. `broker-life.ts` decides what follows. */
+/** Checks whether a process listens at the address of a broker. The caller decides what follows. */
 import { type Env, NetworkError, type Timer } from "../env/env.js"
 import type { Endpoint } from "../metadata/image.js"
-import type { ProbeResult } from "./broker-life.js"
+
+/** The result of an attempt to connect: refused, accepted, or no response. */
+export type ProbeResult = "refused" | "accepted" | "unreachable"
 
 /** Without a response for this time the result is unknown. */
 export const probeTimeoutMs = 500

@@ -69,9 +69,14 @@ export class BrokerLifecycle {
     return this.#isFenced
   }
 
-  /** No heartbeat was answered for a session, so other brokers may lead already. */
+  /** No heartbeat was answered for a session. */
   get isCutOff(): boolean {
-    return this.options.env.clock.monotonicMs() - this.#standingSinceMs > this.options.sessionTimeoutMs
+    return this.unconfirmedMs > this.options.sessionTimeoutMs
+  }
+
+  /** Time since the last answered heartbeat was sent. */
+  get unconfirmedMs(): number {
+    return this.options.env.clock.monotonicMs() - this.#standingSinceMs
   }
 
   /**

@@ -14,6 +14,7 @@ import { shareStateTopic } from "../coordinator/share/contract.js"
 import { remoteLogMetadataTopic } from "../coordinator/tiered/segment-records.js"
 import { hasOwnRetention } from "../client/admin/mirror-rules.js"
 import { tieredStorageOf } from "../config/tiered-storage.js"
+import { fencedAfterMs } from "../config/timing-checks.js"
 import type { ServerConfig } from "../config/server-config.js"
 import type { Endpoint, MetadataImage } from "../metadata/image.js"
 import { type ConnectPeer, type PeerAddress, PeerError } from "../net/peer.js"
@@ -309,7 +310,9 @@ export class BrokerRole {
         env.random.int(below),
       ),
       producerIds: this.#producerIds,
-      isCutOff: () => this.#lifecycle.isCutOff || majoritySilenceMs() > config.int("broker.session.timeout.ms"),
+      isCutOff: () =>
+        this.#lifecycle.unconfirmedMs > fencedAfterMs(config) ||
+        majoritySilenceMs() > config.int("broker.session.timeout.ms"),
       largeBatches: new LargeBatches(env.timers),
       schemaChecks: this.#schemaChecks,
       mirrorProgress: (topic, partition) => this.#mirroring.progress(topic, partition),

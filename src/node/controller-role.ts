@@ -84,6 +84,7 @@ export class ControllerRole {
       upgradeVoters: () => quorum.upgradeVoters(),
       brokerTiming: {
         sessionTimeoutMs: config.int("broker.session.timeout.ms"),
+        unreachableTimeoutMs: config.int("ottla.broker.unreachable.timeout.ms"),
         handOverStallMs,
         demotionMs,
       },

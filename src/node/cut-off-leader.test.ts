@@ -4,6 +4,7 @@ import { zeroUuid } from "../base/ids.js"
 import { Errors } from "../protocol/errors.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
 import { fetch } from "../protocol/messages/fetch.js"
+import { metadata } from "../protocol/messages/metadata.js"
 import { type ClusterWorld, inClusterWorld } from "./fixtures/cluster-world.js"
 
 const ids = [1, 2, 3]
@@ -53,4 +54,24 @@ test("a leader without a controller for a session does not tell consumers that t
         ? true
         : undefined,
     )
+  }))
+
+test("a leader that is cut off stops saying that an offset is out of range before another broker leads", () =>
+  inClusterWorld([1, 2, 3], async (t) => {
+    // Broker 1 has the partition, and is no controller.
+    const voters = { "controller.quorum.voters": t.voters([2]) }
+    const brokerOnly = { ...voters, "process.roles": "broker" }
+    await Promise.all([t.start(2, voters), t.start(1, brokerOnly), t.start(3, brokerOnly)])
+    const assignments = [{ partitionIndex: 0, brokerIds: ids }]
+    const topic = { name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
+    await t.ask(2, createTopics, { topics: [topic], timeoutMs: 5000, validateOnly: false })
+    const [first, ...others] = ids.map((id) => t.of(id).machine.name)
+    t.world.network.partition([[first], others])
+    const cutMs = t.world.nowMs
+    await t.until("broker 2 leads", async () => {
+      const { topics } = await t.ask(2, metadata, { topics: null })
+      return topics[0].partitions[0].leaderId === 2 || undefined
+    })
+    assert.ok(t.world.nowMs - cutMs < 1000)
+    assert.equal(await beyondTheEnd(t, 1), Errors.NOT_LEADER_OR_FOLLOWER)
   }))

@@ -14,8 +14,8 @@ const size: Size = {
   newTopicPartitions: 20,
   restartedBrokers: 10,
 }
-/** The default of `broker.session.timeout.ms`, less one interval between heartbeats. */
-const silenceMsMin = 1500
+/** The default of `ottla.broker.unreachable.timeout.ms`, less one interval between heartbeats. */
+const silenceMsMin = 400
 
 let result: RunResult
 const of = (name: ScenarioName): Figures => result.scenarios.get(name)!
@@ -36,10 +36,10 @@ test("the partitions of a killed broker can be written within a second, on all b
   assert.equal(heirsOf(of("killed")).length, 8)
 })
 
-test("the partitions of a silent broker wait for the end of its session, and not much longer", () => {
+test("the leaderships of a silent broker move within a second, and clients soon find them", () => {
   const { waits } = of("silent")
-  assert.ok(leaderlessMs(of("silent"))! >= silenceMsMin)
-  assert.ok(waits.longestMs >= leaderlessMs(of("silent"))! - 1 && waits.longestMs < 2 * silenceMsMin)
+  assert.ok(leaderlessMs(of("silent"))! >= silenceMsMin && leaderlessMs(of("silent"))! < leaderlessMsMax)
+  assert.ok(waits.longestMs >= leaderlessMs(of("silent"))! - 1 && waits.longestMs < 2 * leaderlessMsMax)
 })
 
 test("planned changes and the loss of the active controller leave no partition without a leader", () => {
@@ -61,7 +61,7 @@ test("the load of the controller and the metadata responses are counted", () => 
 test("the report has a verdict for each target", () => {
   const text = reportText([result], 1, "")
   assert.match(text, /broker killed: 16 leaderships .*\(met\)/)
-  assert.match(text, /broker silent: .*\(missed\)/)
+  assert.match(text, /broker silent: .*\(met\)/)
   assert.match(reportText([{ ...result, lost: 1 }], 1, ""), /records lost: 1 .*\(missed\)/)
   assert.doesNotMatch(text, /NaN|undefined|Infinity/)
 })

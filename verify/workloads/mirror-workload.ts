@@ -20,8 +20,6 @@ import { sharedProducerId, Writer } from "./mirror/writer.js"
 import type { Workload } from "./workload.js"
 
 const nodeSettings = {
-  "broker.heartbeat.interval.ms": "500",
-  "broker.session.timeout.ms": "2000",
   "replica.lag.time.max.ms": "2000",
   "replica.socket.timeout.ms": "2000",
   "log.cleaner.backoff.ms": "200",

@@ -31,8 +31,6 @@ const groupResource = 32
 const afterFaultMs = 500
 
 const nodeSettings = ({ updatesPerSnapshot }: Options) => ({
-  "broker.heartbeat.interval.ms": "500",
-  "broker.session.timeout.ms": "2000",
   "replica.lag.time.max.ms": "2000",
   "replica.socket.timeout.ms": "2000",
   "log.cleaner.backoff.ms": "500",

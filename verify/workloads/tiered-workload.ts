@@ -27,8 +27,6 @@ const retentionMs = 4000
 const metadataTopic = "__remote_log_metadata"
 
 const nodeSettings = ({ cacheBytes, skipsCopied }: Options) => ({
-  "broker.heartbeat.interval.ms": "500",
-  "broker.session.timeout.ms": "2000",
   "replica.lag.time.max.ms": "2000",
   "replica.socket.timeout.ms": "2000",
   "log.retention.check.interval.ms": "500",

@@ -6,7 +6,7 @@
  * it was stuck. This state is in no log, and a new controller gives most brokers a full session. Times are monotonic.
  */
 import type { BrokerEpoch, BrokerId, Offset } from "../../base/ids.js"
-import type { MetadataImage } from "../../metadata/image.js"
+import type { BrokerRegistration, MetadataImage } from "../../metadata/image.js"
 
 interface Session {
   readonly brokerEpoch: BrokerEpoch
@@ -212,13 +212,18 @@ export class BrokerSessions {
     return silent.sort((a, b) => a.sinceMs - b.sinceMs || a.brokerId - b.brokerId).map(({ brokerId }) => brokerId)
   }
 
+  /** Since when the broker could have sent a heartbeat. */
+  silentSinceMs({ brokerId, brokerEpoch }: BrokerRegistration, nowMs: number): number {
+    const { lastContactMs, unanswered } = this.#sessionOf(brokerId, brokerEpoch, nowMs)
+    return unanswered > 0 ? nowMs : lastContactMs
+  }
+
   /** When the next session ends without further contact. Undefined if no broker is active. */
   nextExpiryMs(image: MetadataImage, nowMs: number): number | undefined {
     let first: number | undefined
-    for (const { brokerId, brokerEpoch, fenced } of image.brokers.values()) {
-      if (fenced) continue
-      const { lastContactMs, unanswered } = this.#sessionOf(brokerId, brokerEpoch, nowMs)
-      const endMs = (unanswered > 0 ? nowMs : lastContactMs) + this.timing.sessionTimeoutMs
+    for (const broker of image.brokers.values()) {
+      if (broker.fenced) continue
+      const endMs = this.silentSinceMs(broker, nowMs) + this.timing.sessionTimeoutMs
       if (first === undefined || endMs < first) first = endMs
     }
     return first
