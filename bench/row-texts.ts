@@ -20,9 +20,9 @@ export const rowTexts: Readonly<Record<string, string>> = {
   latency:
     "Each record waits for a sync, and that of Apache Kafka does not. The sync's p99 alone is above half of Kafka's p99. The rest is handling two requests and waking a thread.",
   "many-producers":
-    "The two cores decide: broker and load generator need most of them, so threads wait for a core. About half of the broker's CPU is JavaScript and Node for 20,000 requests and the fetches of each sync, on one thread. No function has more than 3 % of it. The limit is below the target, so this part is not physical; with more cores, `--brokers auto` divides it.",
+    "The two cores decide: server and load generator need most of them, so threads wait for a core. The limit varies from 5 to 10 ms between days, and the same server in Node.js is slower (limit-many). Of the broker's main thread, 38 % is the kernel, about 20 % Node's sockets and files, and the rest Ottla's code, in which no function has more than 2 %. That rest is not physical; with more cores, `--brokers auto` divides it.",
   replicated:
     "One disk stores all three replicas and decides the rate; twice the rate of Apache Kafka is above its limit. Each replica has the costs of produce-1k, with smaller writes and more syncs. O_DIRECT on the followers gave no measurable gain.",
   "catch-up":
-    "All brokers share one disk, where a small sync waits for the large writes; this limit alone is above the target for the p99. The follower fetches 4 MiB ahead of its disk; more makes that wait longer and does not increase the rate. The leaders read every byte from that disk too, and the two cores are idle for less than 10 % of the time.",
+    "All brokers share one disk, where a small sync waits for the large writes; this limit alone is above the target for the p99. The follower fetches 4 MiB ahead of its disk; with 32 MiB the rate is about 15 % higher, but the p99 of other records 2.5 times as high. The limit has no checksums and no other records. The leaders read every byte from that disk too, and the two cores are idle for less than 10 % of the time.",
 }

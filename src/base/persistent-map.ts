@@ -59,8 +59,10 @@ export class PersistentMap<V> {
    * Returns the keys whose values differ between `before` and this map. The time is proportional to the number of
    * differences.
    */
-  *changedKeys(before: PersistentMap<V>): IterableIterator<string> {
-    yield* changed(before.root, this.root)
+  changedKeys(before: PersistentMap<V>): string[] {
+    const keys: string[] = []
+    addChanged(before.root, this.root, keys)
+    return keys
   }
 
   *entries(): IterableIterator<[string, V]> {
@@ -112,16 +114,21 @@ function* walk<V>(node: Node<V>): IterableIterator<[string, V]> {
   else for (const child of node) if (child !== undefined) yield* walk(child)
 }
 
-function* changed<V>(before: Node<V> | undefined, after: Node<V> | undefined): IterableIterator<string> {
+function addChanged<V>(before: Node<V> | undefined, after: Node<V> | undefined, keys: string[]): void {
   if (before === after) return
   if (before !== undefined && after !== undefined && !isBucket(before) && !isBucket(after)) {
-    for (let index = 0; index < width; index++) yield* changed(before[index], after[index])
+    for (let index = 0; index < width; index++) addChanged(before[index], after[index], keys)
     return
   }
-  const old = new Map(before === undefined ? [] : walk(before))
-  for (const [key, value] of after === undefined ? [] : walk(after)) {
-    if (old.get(key) !== value) yield key
-    old.delete(key)
-  }
-  yield* old.keys()
+  const [old, current] = [asBucket(before), asBucket(after)]
+  let kept = 0
+  current.forEach((value, key) => {
+    const had = old.get(key)
+    if (had !== undefined) kept++
+    if (had !== value) keys.push(key)
+  })
+  if (kept < old.size) for (const key of old.keys()) if (!current.has(key)) keys.push(key)
 }
+
+const asBucket = <V>(node: Node<V> | undefined): Bucket<V> =>
+  node === undefined ? new Map() : isBucket(node) ? node : new Map(walk(node))

@@ -7,6 +7,7 @@ import { type ResourceLimits, Worker } from "node:worker_threads"
 import { machineLine } from "../../bench/machine.js"
 import { writeSection } from "../../bench/page.js"
 import { configEntry } from "../../src/config/config-tables.js"
+import { measureController, type Work } from "./controller-alone.js"
 import { reportText } from "./report.js"
 import type { RunOptions, RunResult } from "./run.js"
 import { type ScenarioName, scenarioNames } from "./scenarios.js"
@@ -16,6 +17,8 @@ import type { WorkerMessage } from "./worker.js"
 const brokersDefault: readonly number[] = [plannedSize.brokers / 4, plannedSize.brokers]
 /** All nodes share one heap. With the usual young generation, garbage collection would be much more frequent. */
 const resourceLimits: ResourceLimits = { maxYoungGenerationSizeMb: 384, maxOldGenerationSizeMb: 5120 }
+
+const aloneBrokers = [15, 60, brokersMax]
 
 export const largeUsage = `  --large           run a large cluster through faults and print its figures; takes --seed and:
     --brokers A,B     sizes, each from ${brokersMin} to ${brokersMax} (default ${brokersDefault})
@@ -84,6 +87,9 @@ function runInThread(options: RunOptions): Promise<RunResult> {
 /** Returns false if a record was lost. A missed target of time is only reported. */
 export async function runLarge(plan: LargePlan, seed: number): Promise<boolean> {
   const { brokers, scenarios, restartsMax, settings, writes } = plan
+  const alone = new Map<number, readonly Work[]>()
+  // The second round replaces the first, in which the code is compiled.
+  for (const count of writes ? [...aloneBrokers, ...aloneBrokers] : []) alone.set(count, await measureController(count))
   const results: RunResult[] = []
   for (const count of brokers)
     results.push(await runInThread({ size: sizeOf(count, restartsMax), seed, scenarios, settings }))
@@ -93,7 +99,7 @@ export async function runLarge(plan: LargePlan, seed: number): Promise<boolean> 
     `- Machine: ${machineLine(process.cwd())}`,
     `- Date: ${new Date().toISOString().slice(0, 10)}; ${((userCPUTime + systemCPUTime) / 1e6).toFixed(0)} s of CPU time, ${(maxRSS / 2 ** 20).toFixed(1)} GiB of memory`,
   ].join("\n")
-  const text = reportText(results, seed, origin)
+  const text = reportText(results, seed, origin, alone)
   process.stdout.write(`${text}\n`)
   if (writes) writeSection(process.cwd(), "Large cluster", text)
   return results.every(({ lost }) => lost === 0)

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { before, test } from "node:test"
 import { drawYears } from "./availability.js"
+import { measureController } from "./controller-alone.js"
 import { availabilityMin, heirsOf, leaderlessMs, leaderlessMsMax, reportText } from "./report.js"
 import { type Figures, type RunResult, runLargeCluster } from "./run.js"
 import { type ScenarioName, scenarioNames } from "./scenarios.js"
@@ -79,4 +80,11 @@ test("a rolling restart of some brokers counts for all of them in the year", () 
   const [ofAll] = drawYears(result, 1, 1)
   const [ofHalf] = drawYears({ ...result, size: { ...size, restartedBrokers: 5 } }, 1, 1)
   assert.ok(ofHalf!.changesSeconds > ofAll!.changesSeconds)
+})
+
+test("the controller alone writes as many records for each broker in a larger cluster", async () => {
+  const [small, large] = [await measureController(10), await measureController(30)]
+  for (const [index, { records }] of small.entries())
+    assert.ok(records > 0 && Math.abs(large[index].records / records - 3) < 0.2, `${records}, ${large[index].records}`)
+  assert.match(reportText([result], 1, "", new Map([[10, small]])), /\| rolling restart \| [\d,]+ x [\d.,]+ µs \|/)
 })

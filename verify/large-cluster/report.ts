@@ -1,6 +1,7 @@
 /** Turns the figures of the large cluster into tables in Markdown, and compares them with the targets. */
 import { quantile } from "../../bench/statistics.js"
 import { drawYears, hasScenariosOfYear, type Year } from "./availability.js"
+import { operations, type Work } from "./controller-alone.js"
 import { costs } from "./costs.js"
 import { faultKinds } from "./failure-rates.js"
 import { lateMs, requestTimeoutMs, retryBackoffMs } from "./light-client.js"
@@ -182,8 +183,34 @@ function sizeSentences({ size, scenarios: ran }: RunResult): string {
   return [...ran.keys()].map((name) => sentences[name] ?? "").join("")
 }
 
+/** The work of each operation, by the number of brokers. */
+export type ControllerAlone = ReadonlyMap<number, readonly Work[]>
+
+function aloneParts(alone: ControllerAlone): string[] {
+  if (alone.size === 0) return []
+  const cell = ({ records, cpuMs }: Work): string =>
+    `${numberText(records)} x ${numberText((cpuMs * 1000) / records)} µs`
+  return [
+    "All nodes share the caches of one processor here, so the same work is slower in a larger cluster. The next table has the controller alone: its metadata records, and the CPU time for each. That time grows with the depth of the map of topics, and when the metadata no longer fits into the caches.",
+    table(
+      [...Object.keys(operations).entries()],
+      [
+        ["operation", ([, title]) => title],
+        ...[...alone].map(
+          ([brokers, works]): Column<[number, string]> => [`${brokers} brokers`, ([index]) => cell(works[index]!)],
+        ),
+      ],
+    ),
+  ]
+}
+
 /** `results`: by ascending size. The details are those of the largest. `origin`: command, machine and date. */
-export function reportText(results: readonly RunResult[], seed: number, origin: string): string {
+export function reportText(
+  results: readonly RunResult[],
+  seed: number,
+  origin: string,
+  alone: ControllerAlone = new Map(),
+): string {
   const result = results.at(-1)!
   const { size, placement, clients } = result
   const years = hasScenariosOfYear(result) ? drawYears(result, seed, yearCount) : []
@@ -215,6 +242,7 @@ export function reportText(results: readonly RunResult[], seed: number, origin: 
       growthRows.filter(([, cell]) => cell(result) !== undefined),
       [["figure", ([title]) => title], ...sizes],
     ),
+    ...aloneParts(alone),
     ...yearParts(years),
     "### Costs",
     "A source in code font is a figure of `npm run bench -- limits`, from 21 December 2026 on an Intel Xeon.",

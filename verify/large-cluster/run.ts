@@ -13,7 +13,7 @@ import type { ClientHome } from "./light-client.js"
 import { Load, Meters } from "./meters.js"
 import { Nodes } from "./nodes.js"
 import { allWritten, type ScenarioName, scenarios, type Stage } from "./scenarios.js"
-import { partitionsPerTopic, type Size } from "./size.js"
+import { partitionsPerTopic, type Size, topicsPerRequest } from "./size.js"
 import { partitionsOf, type Spread, spreadOf } from "./spread.js"
 import { Traffic, Waits } from "./traffic.js"
 import type { YearNode } from "./year.js"
@@ -57,7 +57,6 @@ export interface RunResult {
 
 /** Time between scenarios, in which retries of the previous one end. */
 const settleMs = 1000
-const topicsPerRequest = 50
 
 /** Errors: ViolationError if a node fails or the cluster does not recover. */
 export function runLargeCluster(options: RunOptions): Promise<RunResult> {

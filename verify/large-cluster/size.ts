@@ -21,6 +21,7 @@ export const plannedSize: Size = {
 /** Each rack has one controller. */
 export const racks = 5
 export const partitionsPerTopic = 10
+export const topicsPerRequest = 50
 export const replicationFactor = 3
 export const minInsyncReplicas = 2
 /** A move needs another broker in the same rack. */

@@ -32,9 +32,16 @@ interface Roles {
   readonly directories: Map<Uuid, number>
 }
 
+type Role = Exclude<keyof Roles, "directories">
+
+const noBrokers: readonly BrokerId[] = []
+
+const leaderOf = (partition: PartitionImage | undefined): readonly BrokerId[] =>
+  partition === undefined || partition.leader === noLeader ? noBrokers : [partition.leader]
+
 /** The brokers whose return can change a partition without a leader. */
 const awaitedBrokers = ({ leader, replicas, lastKnownElr }: PartitionImage): readonly BrokerId[] =>
-  leader === noLeader ? [...replicas, ...lastKnownElr] : []
+  leader === noLeader ? [...replicas, ...lastKnownElr] : noBrokers
 
 export class PartitionIndex {
   #topics: PersistentMap<TopicImage> = PersistentMap.empty()
@@ -120,8 +127,13 @@ export class PartitionIndex {
   }
 
   #replace(place: Place, before: PartitionImage | undefined, after: PartitionImage | undefined): void {
-    if (before !== undefined) this.#unlink(place, before)
-    if (after !== undefined) this.#link(place, after)
+    this.#move(place, "leads", leaderOf(before), leaderOf(after))
+    this.#move(place, "isr", before?.isr, after?.isr)
+    this.#move(place, "elr", before?.elr, after?.elr)
+    this.#move(place, "leaderless", before && awaitedBrokers(before), after && awaitedBrokers(after))
+    include(this.#leaderless, place, after?.leader === noLeader)
+    include(this.#notPreferred, place, after !== undefined && after.leader !== after.replicas[0])
+    include(this.#reassigning, place, after !== undefined && isReassigning(after))
     // Most changes concern only the leader and the ISR.
     if (before?.replicas === after?.replicas && before?.directories === after?.directories) return
     if (before !== undefined) this.#countReplicas(before, -1)
@@ -154,25 +166,20 @@ export class PartitionIndex {
     return made
   }
 
-  #link(place: Place, partition: PartitionImage): void {
-    const { leader } = partition
-    if (leader === noLeader) this.#leaderless.add(place)
-    else this.#rolesOf(leader).leads.add(place)
-    for (const id of partition.isr) this.#rolesOf(id).isr.add(place)
-    for (const id of partition.elr) this.#rolesOf(id).elr.add(place)
-    if (leader !== partition.replicas[0]) this.#notPreferred.add(place)
-    if (isReassigning(partition)) this.#reassigning.add(place)
-    for (const id of awaitedBrokers(partition)) this.#rolesOf(id).leaderless.add(place)
+  /** Changes the sets of only those brokers that get or lose the role. */
+  #move(
+    place: Place,
+    role: Role,
+    before: readonly BrokerId[] = noBrokers,
+    after: readonly BrokerId[] = noBrokers,
+  ): void {
+    if (before === after) return
+    for (const id of before) if (!after.includes(id)) this.#rolesOf(id)[role].delete(place)
+    for (const id of after) if (!before.includes(id)) this.#rolesOf(id)[role].add(place)
   }
+}
 
-  #unlink(place: Place, partition: PartitionImage): void {
-    const { leader } = partition
-    if (leader === noLeader) this.#leaderless.delete(place)
-    else this.#rolesOf(leader).leads.delete(place)
-    for (const id of partition.isr) this.#rolesOf(id).isr.delete(place)
-    for (const id of partition.elr) this.#rolesOf(id).elr.delete(place)
-    if (leader !== partition.replicas[0]) this.#notPreferred.delete(place)
-    if (isReassigning(partition)) this.#reassigning.delete(place)
-    for (const id of awaitedBrokers(partition)) this.#rolesOf(id).leaderless.delete(place)
-  }
+function include(places: Set<Place>, place: Place, isMember: boolean): void {
+  if (isMember) places.add(place)
+  else places.delete(place)
 }
