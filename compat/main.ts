@@ -53,6 +53,7 @@ import { clusterKillLoop } from "./cluster/kill-loop.js"
 import { clusterPowerCut } from "./cluster/power-cut.js"
 import { clusterTools } from "./cluster/tools.js"
 import { manualRecovery } from "./cluster/manual.js"
+import { unreachableBroker } from "./cluster/unreachable.js"
 import { MovingCluster } from "./cluster/moving-cluster.js"
 import { killLoop } from "./kill-loop.js"
 import { librdkafkaSuite } from "./librdkafka/suite.js"
@@ -136,6 +137,7 @@ const checks: readonly Check[] = [
   tlsScan,
   securityQuotas,
   ...tieredStorageChecks,
+  unreachableBroker,
   busyCluster,
   manualRecovery,
 ]
