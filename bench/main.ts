@@ -153,6 +153,8 @@ async function main(): Promise<void> {
     keep()
     say(`${group} took ${Math.round((performance.now() - startedMs) / 1000)} s`)
   }
+  if (options.profiles)
+    say("--profile runs Ottla alone and slows it down, so these figures do not show whether a target is met")
   for (const [name, why] of samples.skipped) say(`not measured: ${name}: ${why}`)
 }
 

@@ -4,7 +4,7 @@ import { addTo, type RowProfile, type Stack } from "./stacks.js"
 
 const functionsShown = 30
 const othersShown = 4
-const nameCharactersMax = 110
+const nameCharactersMax = 70
 
 /** The sums over all measured phases of a row. */
 export interface Totals {
@@ -31,6 +31,12 @@ export function topFunctions(stacks: readonly Stack[]): [name: string, seconds: 
   return largestFirst(sums)
 }
 
+/** Shortens a long name of a function, and keeps the category after it. */
+function shortened(text: string): string {
+  const end = Math.max(...categories.map((category) => text.lastIndexOf(` (${category})`)))
+  return end <= nameCharactersMax ? text : `${text.slice(0, nameCharactersMax)}...${text.slice(end)}`
+}
+
 const largestFirst = (sums: ReadonlyMap<string, number>): [string, number][] => [...sums].sort((a, b) => b[1] - a[1])
 const sumOf = (stacks: readonly Stack[]): number => stacks.reduce((sum, { seconds }) => sum + seconds, 0)
 const columns = (numbers: readonly string[], name: string): string =>
@@ -45,12 +51,12 @@ export function summary(profile: RowProfile, totals: Totals): string {
       [
         seconds.toFixed(3),
         whole > 0 ? `${((100 * seconds) / whole).toFixed(1)} %` : "-",
-        bytes > 0 ? (seconds / (bytes / 1e9)).toFixed(3) : "-",
+        ...(bytes > 0 ? [(seconds / (bytes / 1e9)).toFixed(3)] : []),
       ],
-      name.slice(0, nameCharactersMax),
+      name,
     )
   const section = (title: string, perGb: string, lines: readonly string[]): string[] =>
-    lines.length === 0 ? [] : [columns(["seconds", "share", perGb], title), ...lines, ""]
+    lines.length === 0 ? [] : [columns(["seconds", "share", ...(bytes > 0 ? [perGb] : [])], title), ...lines, ""]
   // Without V8's figure, the main thread counts as waiting whenever it sleeps, also in a system call that blocks.
   const waiting =
     profile.waitingSeconds ?? (brokerSeconds > 0 ? brokerSeconds - runningSeconds - runnableSeconds : undefined)
@@ -82,7 +88,7 @@ export function summary(profile: RowProfile, totals: Totals): string {
       "CPU-s/GB",
       topFunctions(stacks)
         .slice(0, functionsShown)
-        .map(([name, seconds]) => line(name, seconds)),
+        .map(([name, seconds]) => line(shortened(name), seconds)),
     ),
   ].join("\n")
 }
