@@ -99,9 +99,9 @@ The resource that needs the most machines decides:
 
 One machine is added, so that the others can do the work of a lost one. With \`--racks 3 --reserve rack\`, the other racks can do the work of a lost rack; they get no disk space for its replicas.
 
-A partition gets at most ${rateText(rules.partitionRateMax)} and ${bytesText(rules.partitionBytesMax)}. A group with more members than partitions needs more. Memory includes a page cache for ${rules.pageCacheSeconds} s of writes. From ${rules.largeClusterMachines} machines on, there are ${rules.largeClusterControllers} controllers.
+A partition gets at most ${rateText(rules.partitionRateMax)} and ${bytesText(rules.partitionBytesMax)}, and at most ${percentText(rules.partitionDiskShareMax)} of \`--disk\`. A group with more members than partitions needs more. Memory includes each broker with its full caches (\`ottla.hot.cache.bytes\`, \`ottla.frame.buffer.pool.bytes\`), and a page cache for ${rules.pageCacheSeconds} s of writes. From ${rules.largeClusterMachines} machines on, there are ${rules.largeClusterControllers} controllers.
 
-These costs were [measured](performance.md) with large batches on one machine. Small batches and slower processors need more CPU, so test your load with \`ottla bench\`. The command warns above ${testedSize.brokers} brokers or ${countText(testedSize.partitions)} partitions.
+These costs were [measured](performance.md) with large batches on one machine. Small batches and slower processors need more CPU, so test your load with \`ottla bench\`. A follower costs half of the difference between three replicas and one. The command warns above ${testedSize.brokers} brokers or ${countText(testedSize.partitions)} partitions, the largest cluster that was [simulated](verification.md#large-cluster).
 
 ${table(["work", "cost"], costRows)}`
   return {

@@ -26,7 +26,7 @@ test("the JSON output of cluster size has the documented keys", async () => {
 
 test("cluster size warns on standard error, and still succeeds", async () => {
   const warnings = {
-    "--in 50GB/s": /beyond the tested size of 60 brokers and 10,000 partitions/,
+    "--in 50GB/s": /beyond the simulated size of 60 brokers and 10,000 partitions/,
     "--in 1KB/s --replicas 1": /the records on a lost disk are lost/,
     "--in 1KB/s --retention 6m": /minutes, not months/,
     "--in 1KB/s --racks 2 --reserve rack": /one rack has the majority of the controllers/,

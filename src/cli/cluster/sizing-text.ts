@@ -155,7 +155,10 @@ export function warningsOf(requirements: Requirements, sizing: Sizing): string[]
   const { replicas, racks, reserve, retentionSeconds, recordBytes } = requirements
   const tested = `${counted(testedSize.brokers, "broker")} and ${counted(testedSize.partitions, "partition")}`
   const warnings: readonly (readonly [applies: boolean, text: string])[] = [
-    [!sizing.isTestedSize, `this is beyond the tested size of ${tested}; consider larger machines or several clusters`],
+    [
+      !sizing.isTestedSize,
+      `this is beyond the simulated size of ${tested}; consider larger machines or several clusters`,
+    ],
     [
       reserve !== "none" && replicas - (reserve === "rack" ? Math.ceil(replicas / racks) : 1) < 2,
       `after the loss of a ${reserve}, partitions have one replica; with min.insync.replicas=2 they refuse writes with acks=all`,
