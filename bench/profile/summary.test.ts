@@ -14,6 +14,6 @@ test("a long name of a function is shortened, and its category stays", () => {
 })
 
 test("only a row that counts bytes has a column per GB", () => {
-  assert.match(summaryOf("write", 4e9), /CPU-s\/GB[^]*100\.0 % +0\.500 {2}all/)
+  assert.match(summaryOf("write", 4e9), /CPU-s\/GB.*100\.0 % +0\.500 {2}all/s)
   assert.doesNotMatch(summaryOf("write", 0), /GB/)
 })

@@ -3,7 +3,7 @@
  * its broker is fenced as unreachable, that its partition gets a new leader, and that it returns.
  *
  * The session is longer than the check can last, so its end cannot be the cause. A controller whose timers are late
- * leaves a silent broker to its session. So the cut is repeated, and the check is skipped if the machine stays too busy.
+ * leaves a silent broker to its session. So the cut is repeated. If the machine stays too busy, the check is skipped.
  */
 import { join } from "node:path"
 import { monitorEventLoopDelay } from "node:perf_hooks"
