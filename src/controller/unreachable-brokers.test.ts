@@ -96,3 +96,57 @@ test("a controller that has resigned fences no unreachable broker", () =>
     await t.passTime(unreachableTimeoutMs - 50)
     assert.equal(t.isFenced(1), false)
   }))
+
+const sharing = {
+  rack: (place) => ({ rack: `place-${place}` }),
+  machine: (place) => ({ machineId: `place-${place}` }),
+  "machine in the only rack": (place) => ({ rack: "r", machineId: `place-${place}` }),
+}
+
+/** Starts the brokers of each place. Their heartbeats come in the order of the lists, 10 ms after each other. */
+async function startPlaces(t, places, registration) {
+  for (const [place, ids] of places.entries())
+    for (const id of ids) {
+      await t.register(id, registration(place))
+      await t.heartbeat(id)
+      t.beat(id)
+      await t.passTime(10)
+    }
+}
+
+function cutOff(t, ids) {
+  for (const id of ids) {
+    t.silence(id)
+    t.probes.set(id, "unreachable")
+  }
+}
+
+for (const [kind, registration] of Object.entries(sharing))
+  for (const [role, ownIds] of Object.entries({ "is a broker": [100, 7], "is no broker": [7, 8] })) {
+    test(`all brokers keep their sessions if the ${kind} of a controller that ${role} is cut off`, () =>
+      inControllerWorld(async (t) => {
+        await startPlaces(t, [[1, 2], [3, 4], ownIds], registration)
+        cutOff(t, [1, 2, 3, 4])
+        await t.passTime(sessionTimeoutMs - 200)
+        assert.deepEqual([1, 2, 3, 4].filter(t.isFenced, t), [])
+      }))
+
+    test(`a controller that ${role} fences all brokers of another ${kind} within a second`, () =>
+      inControllerWorld(async (t) => {
+        await startPlaces(t, [ownIds, [5, 6], [1, 2, 3]], registration)
+        // The lost brokers are the last ones that were heard.
+        for (const id of [...ownIds, 5, 6]) t.silence(id)
+        cutOff(t, [1, 2, 3])
+        await t.passTime(unreachableTimeoutMs + 50)
+        assert.deepEqual([1, 2, 3, 5, 6].filter(t.isFenced, t), [1, 2, 3])
+      }))
+  }
+
+test("two brokers that are lost together are fenced within a second", () =>
+  inControllerWorld(async (t) => {
+    await startPlaces(t, [[3], [4], [5], [1], [2]], () => ({}))
+    for (const id of [3, 4, 5]) t.silence(id)
+    cutOff(t, [1, 2])
+    await t.passTime(unreachableTimeoutMs + 50)
+    assert.deepEqual([1, 2, 3, 4, 5].filter(t.isFenced, t), [1, 2])
+  }))

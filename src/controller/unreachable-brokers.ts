@@ -3,8 +3,8 @@
  *
  * The kernel accepts connections for a process that is busy or paused, so such a broker keeps its whole session. A
  * broker is unreachable if its heartbeat is missing and its address answers none of several attempts to connect. Each
- * attempt counts only if another broker, the witness, answers at the same time. Otherwise a short fault of the
- * controller's own network would fence all brokers.
+ * attempt counts only if other brokers, the witnesses, answer at the same time in two places (racks or machines).
+ * Otherwise a short fault of the network around the controller's own place would fence all brokers outside it.
  */
 import type { BrokerId } from "../base/ids.js"
 import { probingShare } from "../config/timing-checks.js"
@@ -15,6 +15,9 @@ import type { BrokerSessions } from "./rules/broker-sessions.js"
 
 /** TCP repeats a lost first packet only after a second, so each attempt is a new connection. */
 export const attemptsPerCheck = 3
+/** The controller's own node counts as an answer if it is a broker. One more place is asked, because it may fail too. */
+const placesNeeded = 2
+const placesAsked = placesNeeded + 1
 /** Shortest time between two searches for missing heartbeats. */
 const searchMsMin = 20
 
@@ -87,10 +90,14 @@ export class UnreachableBrokers {
       !hasAnswered &&
       this.#others().some((each) => isSameProcess(each.broker, broker) && each.sinceMs === sinceMs)
     for (let attempt = 0; attempt < attemptsPerCheck && isSuspect(); attempt++) {
-      const witness = this.#witnessFor(broker)
-      if (witness === undefined) return
+      const { witnesses, needed } = this.#witnessesFor(broker)
+      if (witnesses.length < needed) return
+      let answers = 0
       void probe(broker).then((result) => (hasAnswered ||= result !== "unreachable"))
-      void probe(witness).then((result) => (witnessed += result === "unreachable" ? 0 : 1))
+      for (const witness of witnesses)
+        void probe(witness).then((result) => {
+          if (result !== "unreachable" && ++answers === needed) witnessed++
+        })
       await new Promise<void>((resolve) => env.timers.after(this.#probingMs / attemptsPerCheck, resolve))
       // After a long turn of the event loop, timers run before sockets are read.
       await new Promise<void>((resolve) => env.timers.soon(resolve))
@@ -98,12 +105,36 @@ export class UnreachableBrokers {
     if (witnessed === attemptsPerCheck && isSuspect() && !isLate()) found(broker)
   }
 
-  /** The other broker that was heard last. */
-  #witnessFor({ brokerId }: BrokerRegistration): BrokerRegistration | undefined {
-    const others = this.#others().filter(({ broker }) => broker.brokerId !== brokerId)
-    return others.sort((a, b) => b.sinceMs - a.sinceMs)[0]?.broker
+  /**
+   * The broker that was heard last in each of a few places, and how many of them must answer. Those that may have
+   * failed together with the suspect come last.
+   */
+  #witnessesFor(suspect: BrokerRegistration): { witnesses: BrokerRegistration[]; needed: number } {
+    const { brokers } = this.options.image()
+    const racks = new Set([...brokers.values()].flatMap(({ rack }) => rack ?? []))
+    const placeOf = (broker: BrokerRegistration): Place => (racks.size > 1 ? broker.rack : null) ?? machineOf(broker)
+    const nearness = (broker: BrokerRegistration): number =>
+      Number(placeOf(broker) === placeOf(suspect)) + Number(machineOf(broker) === machineOf(suspect))
+    const candidates = this.#others()
+      .filter(({ broker }) => broker.brokerId !== suspect.brokerId)
+      .sort((a, b) => nearness(a.broker) - nearness(b.broker) || b.sinceMs - a.sinceMs)
+    const own = brokers.get(this.options.nodeId)
+    const places = new Set<Place>(own === undefined ? [] : [placeOf(own)])
+    const needed = placesNeeded - places.size
+    const witnesses: BrokerRegistration[] = []
+    for (const { broker } of candidates) {
+      if (places.size === placesAsked) break
+      if (!places.has(placeOf(broker))) witnesses.push(broker)
+      places.add(placeOf(broker))
+    }
+    return { witnesses, needed }
   }
 }
+
+/** A rack if the cluster has several, otherwise a machine. */
+type Place = string | BrokerId
+
+const machineOf = ({ machineId, brokerId }: BrokerRegistration): Place => machineId ?? brokerId
 
 const isSameProcess = (a: BrokerRegistration, b: BrokerRegistration): boolean =>
   a.brokerId === b.brokerId && a.brokerEpoch === b.brokerEpoch
