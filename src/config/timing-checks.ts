@@ -44,6 +44,12 @@ export function fencedAfterMs(config: Numbers): number {
   return Math.min(sessionMs, config.int(unreachableTimeout) || sessionMs)
 }
 
+/** The shortest silence of the active controller after which its successor may fence the broker on the same node. */
+export function successorFencesAfterMs(config: Numbers): number {
+  const electionMs = Math.min(config.int("controller.quorum.fetch.timeout.ms"), config.int("broker.session.timeout.ms"))
+  return Math.max(fencedAfterMs(config), electionMs)
+}
+
 /** One sentence for each violated rule, with both names. */
 export const timingErrors = (config: Numbers): string[] => [...pairErrors(config), ...unreachableErrors(config)]
 

@@ -25,6 +25,8 @@ export interface BrokerLifecycleOptions {
   readonly heartbeatIntervalMs: number
   readonly sessionTimeoutMs: number
   readonly registrationTimeoutMs: number
+  /** How long this node has not heard from a majority, if it is the active controller. Otherwise 0. */
+  readonly majoritySilenceMs: () => number
   /** Offset of the newest metadata that this broker has applied. */
   readonly metadataOffset: () => number
   readonly offlineDirectories: () => readonly Uuid[]
@@ -56,6 +58,8 @@ export class BrokerLifecycle {
   #isFenced = true
   /** When the last answered heartbeat was sent. */
   #standingSinceMs = Number.NEGATIVE_INFINITY
+  /** `majoritySilenceMs` at that time. It is above 0 if this node has answered the heartbeat itself. */
+  #silenceThenMs = 0
   #onBeat: ((heartbeat: Heartbeat) => void)[] = []
 
   constructor(private readonly options: BrokerLifecycleOptions) {}
@@ -77,6 +81,11 @@ export class BrokerLifecycle {
   /** Time since the last answered heartbeat was sent. */
   get unconfirmedMs(): number {
     return this.options.env.clock.monotonicMs() - this.#standingSinceMs
+  }
+
+  /** Time since this node has last heard from a majority of the controllers, or from one that had a majority. */
+  get withoutMajorityMs(): number {
+    return this.options.majoritySilenceMs() || this.unconfirmedMs + this.#silenceThenMs
   }
 
   /**
@@ -197,6 +206,7 @@ export class BrokerLifecycle {
     if (heartbeat !== undefined && heartbeat.errorCode === Errors.NONE) {
       this.#isFenced = heartbeat.isFenced
       this.#standingSinceMs = sentMs
+      this.#silenceThenMs = this.options.majoritySilenceMs()
       this.options.onClockAhead(heartbeat.clockAheadMs)
       // While a request is not granted, heartbeats are sent more often, because the result depends on others.
       const isWaiting = (!this.#wantsFence && heartbeat.isFenced) || this.#wantsShutDown

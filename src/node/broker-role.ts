@@ -14,7 +14,7 @@ import { shareStateTopic } from "../coordinator/share/contract.js"
 import { remoteLogMetadataTopic } from "../coordinator/tiered/segment-records.js"
 import { hasOwnRetention } from "../client/admin/mirror-rules.js"
 import { tieredStorageOf } from "../config/tiered-storage.js"
-import { fencedAfterMs } from "../config/timing-checks.js"
+import { fencedAfterMs, successorFencesAfterMs } from "../config/timing-checks.js"
 import type { ServerConfig } from "../config/server-config.js"
 import type { Endpoint, MetadataImage } from "../metadata/image.js"
 import { type ConnectPeer, type PeerAddress, PeerError } from "../net/peer.js"
@@ -132,6 +132,7 @@ export class BrokerRole {
       heartbeatIntervalMs: config.int("broker.heartbeat.interval.ms"),
       sessionTimeoutMs: config.int("broker.session.timeout.ms"),
       registrationTimeoutMs: config.int("initial.broker.registration.timeout.ms"),
+      majoritySilenceMs,
       metadataOffset: () => this.#metadata.image.offset,
       offlineDirectories: () => logs.failedDirectoryIds(),
       diskPace: () => logs.diskPace(),
@@ -312,7 +313,7 @@ export class BrokerRole {
       producerIds: this.#producerIds,
       isCutOff: () =>
         this.#lifecycle.unconfirmedMs > fencedAfterMs(config) ||
-        majoritySilenceMs() > config.int("broker.session.timeout.ms"),
+        this.#lifecycle.withoutMajorityMs > successorFencesAfterMs(config),
       largeBatches: new LargeBatches(env.timers),
       schemaChecks: this.#schemaChecks,
       mirrorProgress: (topic, partition) => this.#mirroring.progress(topic, partition),

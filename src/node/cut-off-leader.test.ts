@@ -3,6 +3,7 @@ import { test } from "node:test"
 import { zeroUuid } from "../base/ids.js"
 import { Errors } from "../protocol/errors.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
+import { describeQuorum } from "../protocol/messages/describe-quorum.js"
 import { fetch } from "../protocol/messages/fetch.js"
 import { metadata } from "../protocol/messages/metadata.js"
 import { type ClusterWorld, inClusterWorld } from "./fixtures/cluster-world.js"
@@ -75,3 +76,33 @@ test("a leader that is cut off stops saying that an offset is out of range befor
     assert.ok(t.world.nowMs - cutMs < 1000)
     assert.equal(await beyondTheEnd(t, 1), Errors.NOT_LEADER_OR_FOLLOWER)
   }))
+
+const timings = {
+  "the default times": {},
+  "a long session": { "broker.session.timeout.ms": "6000", "ottla.broker.unreachable.timeout.ms": "900" },
+  "quick elections": { "controller.quorum.fetch.timeout.ms": "600" },
+}
+for (const [timing, settings] of Object.entries(timings))
+  test(`the heartbeats that a cut-off controller has answered itself confirm no leadership, with ${timing}`, () =>
+    inClusterWorld(ids, async (t) => {
+      await t.startAll({ "controller.quorum.voters": t.voters(ids), ...settings })
+      const quorum = await t.ask(1, describeQuorum, {
+        topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
+      })
+      const active = quorum.topics[0].partitions[0].leaderId
+      const others = ids.filter((id) => id !== active)
+      const assignments = [{ partitionIndex: 0, brokerIds: [active, ...others] }]
+      const topic = { name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
+      await t.ask(active, createTopics, { topics: [topic], timeoutMs: 5000, validateOnly: false })
+      const ask = async (times: number, errorCode: number) => {
+        for (let count = 0; count < times; count++, await t.passTime(130))
+          assert.equal(await beyondTheEnd(t, active), errorCode)
+      }
+      await ask(15, Errors.OFFSET_OUT_OF_RANGE)
+      t.world.network.partition([[active], others].map((side) => side.map((id) => t.of(id).machine.name)))
+      await t.until("another broker leads", async () => {
+        const { topics } = await t.ask(others[0], metadata, { topics: null })
+        return topics[0].partitions[0].leaderId !== active || undefined
+      })
+      await ask(20, Errors.NOT_LEADER_OR_FOLLOWER)
+    }))
