@@ -177,17 +177,36 @@ export class NodeConnection implements Connection {
     if (this.#pumpIsComing || this.#busy) return
     this.#pumpIsComing = true
     // Responses that are ready in the same turn, such as those after a sync, are passed to the kernel in one call.
-    if (NodeConnection.#toPump.push(this) === 1) process.nextTick(NodeConnection.#pumpAll)
+    NodeConnection.#pumpSoon(this)
   }
 
   /** The connections with `#pumpIsComing`. They share one call of `nextTick`. */
   static #toPump: NodeConnection[] = []
+  /** The `nextTick` that has the call. The fake timers of a test replace this function, and may discard the call. */
+  static #waitsFor: unknown
+
+  static #pumpSoon(connection: NodeConnection): void {
+    NodeConnection.#toPump.push(connection)
+    if (NodeConnection.#waitsFor === process.nextTick) return
+    NodeConnection.#waitsFor = process.nextTick
+    process.nextTick(NodeConnection.#pumpAll)
+  }
 
   static #pumpAll(): void {
     const connections = NodeConnection.#toPump
     NodeConnection.#toPump = []
-    for (const connection of connections) connection.#pumpIsComing = false
-    for (const connection of connections) connection.#pump()
+    NodeConnection.#waitsFor = undefined
+    let done = 0
+    try {
+      while (done < connections.length) {
+        const connection = connections[done++]!
+        connection.#pumpIsComing = false
+        connection.#pump()
+      }
+    } finally {
+      // A callback has thrown an error. The other connections still send.
+      while (done < connections.length) NodeConnection.#pumpSoon(connections[done++]!)
+    }
   }
 
   end(): void {

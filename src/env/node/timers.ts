@@ -6,7 +6,8 @@
  * waits for the client may have nothing else.
  *
  * Most long timers of a server are time limits of requests, and are cancelled within milliseconds. Such a timer gets a
- * timer of the runtime only if it still exists after `armAfterMs`.
+ * timer of the runtime only if it still exists after `armAfterMs`. So timers that are due in the same turn of the event
+ * loop can run in any order, also if they have the same delay.
  */
 import { Bag, type BagEntry } from "../../base/bag.js"
 import type { Timer, Timers } from "../env.js"
