@@ -224,7 +224,7 @@ for (const [properties, says] of wrongListeners) {
 
 test("an unreachable broker keeps its session if the times of sessions are set, unless its own time is set too", () => {
   const name = "ottla.broker.unreachable.timeout.ms"
-  const valueWith = (properties) => loadServerConfig({ properties }).config.int(name)
+  const valueWith = (properties: string) => loadServerConfig({ properties }).config!.int(name)
   assert.equal(valueWith(""), 900)
   assert.equal(valueWith("broker.session.timeout.ms=9000"), 0)
   assert.equal(valueWith("broker.heartbeat.interval.ms=1000"), 0)

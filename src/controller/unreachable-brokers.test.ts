@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import {
+  type ControllerWorld,
   heartbeatIntervalMs,
   inControllerWorld,
   sessionTimeoutMs,
@@ -8,7 +9,7 @@ import {
 } from "./fixtures/controller-world.js"
 
 /** Broker 1 has sent its last heartbeat at this moment, and leads a partition. */
-const afterLastHeartbeat = (brokerIds, story) =>
+const afterLastHeartbeat = (brokerIds: number[], story: (t: ControllerWorld) => Promise<void>) =>
   inControllerWorld(async (t) => {
     await t.start(...brokerIds)
     await t.topic("a", brokerIds)
@@ -27,7 +28,7 @@ test("a broker without heartbeats whose address does not respond is fenced withi
     assert.equal((await t.heartbeat(1)).isFenced, false)
   }))
 
-const keepsItsSession = {
+const keepsItsSession: Record<string, [number[], (t: ControllerWorld) => void]> = {
   "its machine accepts connections": [[1, 2, 3], () => {}],
   "no other broker responds either": [
     [1, 2, 3],
@@ -97,14 +98,16 @@ test("a controller that has resigned fences no unreachable broker", () =>
     assert.equal(t.isFenced(1), false)
   }))
 
-const sharing = {
+type Registration = (place: number) => { rack?: string; machineId?: string }
+
+const sharing: Record<string, Registration> = {
   rack: (place) => ({ rack: `place-${place}` }),
   machine: (place) => ({ machineId: `place-${place}` }),
   "machine in the only rack": (place) => ({ rack: "r", machineId: `place-${place}` }),
 }
 
 /** Starts the brokers of each place. Their heartbeats come in the order of the lists, 10 ms after each other. */
-async function startPlaces(t, places, registration) {
+async function startPlaces(t: ControllerWorld, places: number[][], registration: Registration) {
   for (const [place, ids] of places.entries())
     for (const id of ids) {
       await t.register(id, registration(place))
@@ -114,7 +117,7 @@ async function startPlaces(t, places, registration) {
     }
 }
 
-function cutOff(t, ids) {
+function cutOff(t: ControllerWorld, ids: number[]) {
   for (const id of ids) {
     t.silence(id)
     t.probes.set(id, "unreachable")

@@ -15,7 +15,7 @@ import type { BrokerSessions } from "./rules/broker-sessions.js"
 
 /** TCP repeats a lost first packet only after a second, so each attempt is a new connection. */
 export const attemptsPerCheck = 3
-/** The controller's own node counts as an answer if it is a broker. One more place is asked, because it may fail too. */
+/** The controller's own node counts as an answer if it is a broker. One more place is asked, as one may fail too. */
 const placesNeeded = 2
 const placesAsked = placesNeeded + 1
 /** Shortest time between two searches for missing heartbeats. */

@@ -10,6 +10,7 @@ import { type ClusterWorld, inClusterWorld } from "./fixtures/cluster-world.js"
 
 const ids = [1, 2, 3]
 const sessionTimeoutMs = 2000
+const allTopics = metadata.request.create({ topics: null })
 
 /** A consumer without leader epochs (KIP-320), at an offset that this broker does not have. */
 async function beyondTheEnd(t: ClusterWorld, id: number): Promise<number> {
@@ -67,11 +68,11 @@ test("a leader that is cut off stops saying that an offset is out of range befor
     const topic = { name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
     await t.ask(2, createTopics, { topics: [topic], timeoutMs: 5000, validateOnly: false })
     const [first, ...others] = ids.map((id) => t.of(id).machine.name)
-    t.world.network.partition([[first], others])
+    t.world.network.partition([[first!], others])
     const cutMs = t.world.nowMs
     await t.until("broker 2 leads", async () => {
-      const { topics } = await t.ask(2, metadata, { topics: null })
-      return topics[0].partitions[0].leaderId === 2 || undefined
+      const { topics } = await t.ask(2, metadata, allTopics)
+      return topics[0]!.partitions[0]!.leaderId === 2 || undefined
     })
     assert.ok(t.world.nowMs - cutMs < 1000)
     assert.equal(await beyondTheEnd(t, 1), Errors.NOT_LEADER_OR_FOLLOWER)
@@ -89,7 +90,7 @@ for (const [timing, settings] of Object.entries(timings))
       const quorum = await t.ask(1, describeQuorum, {
         topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
       })
-      const active = quorum.topics[0].partitions[0].leaderId
+      const active = quorum.topics[0]!.partitions[0]!.leaderId
       const others = ids.filter((id) => id !== active)
       const assignments = [{ partitionIndex: 0, brokerIds: [active, ...others] }]
       const topic = { name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
@@ -101,8 +102,8 @@ for (const [timing, settings] of Object.entries(timings))
       await ask(15, Errors.OFFSET_OUT_OF_RANGE)
       t.world.network.partition([[active], others].map((side) => side.map((id) => t.of(id).machine.name)))
       await t.until("another broker leads", async () => {
-        const { topics } = await t.ask(others[0], metadata, { topics: null })
-        return topics[0].partitions[0].leaderId !== active || undefined
+        const { topics } = await t.ask(others[0]!, metadata, allTopics)
+        return topics[0]!.partitions[0]!.leaderId !== active || undefined
       })
       await ask(20, Errors.NOT_LEADER_OR_FOLLOWER)
     }))

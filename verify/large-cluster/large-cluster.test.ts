@@ -85,6 +85,9 @@ test("a rolling restart of some brokers counts for all of them in the year", () 
 test("the controller alone writes as many records for each broker in a larger cluster", async () => {
   const [small, large] = [await measureController(10), await measureController(30)]
   for (const [index, { records }] of small.entries())
-    assert.ok(records > 0 && Math.abs(large[index].records / records - 3) < 0.2, `${records}, ${large[index].records}`)
+    assert.ok(
+      records > 0 && Math.abs(large[index]!.records / records - 3) < 0.2,
+      `${records}, ${large[index]!.records}`,
+    )
   assert.match(reportText([result], 1, "", new Map([[10, small]])), /\| rolling restart \| [\d,]+ x [\d.,]+ µs \|/)
 })

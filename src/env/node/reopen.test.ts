@@ -11,7 +11,7 @@ const options = { skip: process.platform !== "linux" }
 const folder = mkdtempSync(join(tmpdir(), "ottla-reopen-"))
 after(() => rmSync(folder, { recursive: true }))
 
-const open = (name) => new NodeFile(join(folder, name), openSync(join(folder, name), "w+"))
+const open = (name: string) => new NodeFile(join(folder, name), openSync(join(folder, name), "w+"))
 
 const descriptors = () =>
   readdirSync("/proc/self/fd").filter((fd) => {
