@@ -20,7 +20,7 @@ export const rowTexts: Readonly<Record<string, string>> = {
   latency:
     "Each record waits for a sync, and that of Apache Kafka does not. The sync's p99 alone is above half of Kafka's p99. The rest is handling two requests and waking a thread.",
   "many-producers":
-    "The two cores decide: server and load generator need most of them, so threads wait for a core. The limit varies from 5 to 10 ms between days, and the same server in Node.js is slower (limit-many). Of the broker's main thread, 38 % is the kernel, about 20 % Node's sockets and files, and the rest Ottla's code, in which no function has more than 2 %. That rest is not physical; with more cores, `--brokers auto` divides it.",
+    "The two cores decide: server and load generator need most of them, so threads wait for a core. The limit varies from 5 to 10 ms between days, and a minimal server in Node.js is slower (limit-many). Of the broker's main thread, 38 % is the kernel, about 20 % Node's sockets and files, and the rest Ottla's code, in which no function has more than 2 %. That rest is not physical; with more cores, `--brokers auto` divides it.",
   replicated:
     "One disk stores all three replicas and decides the rate; twice the rate of Apache Kafka is above its limit. Each replica has the costs of produce-1k, with smaller writes and more syncs. O_DIRECT on the followers gave no measurable gain.",
   "catch-up":

@@ -567,7 +567,7 @@ const declaredRows: readonly Row[] = [
     time("limits/many/p99", "the same: p99"),
     { id: "limits/many/cores", work: "the same: server", unit: "cores", better: "less" },
     { id: "limits/many/generator-cores", work: "the same: load generator", unit: "cores", better: "less" },
-    time("limits/many-node/p50", "the same server in Node.js: p50"),
+    time("limits/many-node/p50", "the same in Node.js, with the sync on the thread pool: p50"),
     time("limits/many-node/p99", "the same: p99"),
     { id: "limits/many-node/cores", work: "the same: server", unit: "cores", better: "less" },
     { id: "limits/many-node/generator-cores", work: "the same: load generator", unit: "cores", better: "less" },

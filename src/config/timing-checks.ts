@@ -39,7 +39,7 @@ export const unreachableTimeout = "ottla.broker.unreachable.timeout.ms"
 export const probingShare = 1 / 3
 
 /** The shortest silence after which the controller may fence a running broker. */
-export function fencedAfterMs(config: Numbers): number {
+function fencedAfterMs(config: Numbers): number {
   const sessionMs = config.int("broker.session.timeout.ms")
   return Math.min(sessionMs, config.int(unreachableTimeout) || sessionMs)
 }

@@ -232,6 +232,7 @@ export class BrokerLife {
       isFenced: state === "fenced" || state === "shutdown-now",
       shouldShutDown: state === "shutdown-now",
       clockAheadMs,
+      unreachableTimeoutMs: this.options.timing.unreachableTimeoutMs,
     }
   }
 

@@ -60,6 +60,8 @@ export class BrokerLifecycle {
   #standingSinceMs = Number.NEGATIVE_INFINITY
   /** `majoritySilenceMs` at that time. It is above 0 if this node has answered the heartbeat itself. */
   #silenceThenMs = 0
+  /** As the controller has reported it. Its settings can differ from those of this node. */
+  #unreachableTimeoutMs = 0
   #onBeat: ((heartbeat: Heartbeat) => void)[] = []
 
   constructor(private readonly options: BrokerLifecycleOptions) {}
@@ -75,17 +77,22 @@ export class BrokerLifecycle {
 
   /** No heartbeat was answered for a session. */
   get isCutOff(): boolean {
-    return this.unconfirmedMs > this.options.sessionTimeoutMs
+    return this.#unconfirmedMs > this.options.sessionTimeoutMs
+  }
+
+  /** No heartbeat was answered for so long that the controller may have fenced this broker. */
+  get mayBeFenced(): boolean {
+    return this.isCutOff || (this.#unreachableTimeoutMs > 0 && this.#unconfirmedMs > this.#unreachableTimeoutMs)
   }
 
   /** Time since the last answered heartbeat was sent. */
-  get unconfirmedMs(): number {
+  get #unconfirmedMs(): number {
     return this.options.env.clock.monotonicMs() - this.#standingSinceMs
   }
 
   /** Time since this node has last heard from a majority of the controllers, or from one that had a majority. */
   get withoutMajorityMs(): number {
-    return this.options.majoritySilenceMs() || this.unconfirmedMs + this.#silenceThenMs
+    return this.options.majoritySilenceMs() || this.#unconfirmedMs + this.#silenceThenMs
   }
 
   /**
@@ -206,6 +213,7 @@ export class BrokerLifecycle {
     if (heartbeat !== undefined && heartbeat.errorCode === Errors.NONE) {
       this.#isFenced = heartbeat.isFenced
       this.#standingSinceMs = sentMs
+      this.#unreachableTimeoutMs = heartbeat.unreachableTimeoutMs
       this.#silenceThenMs = this.options.majoritySilenceMs()
       this.options.onClockAhead(heartbeat.clockAheadMs)
       // While a request is not granted, heartbeats are sent more often, because the result depends on others.

@@ -14,7 +14,7 @@ import { shareStateTopic } from "../coordinator/share/contract.js"
 import { remoteLogMetadataTopic } from "../coordinator/tiered/segment-records.js"
 import { hasOwnRetention } from "../client/admin/mirror-rules.js"
 import { tieredStorageOf } from "../config/tiered-storage.js"
-import { fencedAfterMs, successorFencesAfterMs } from "../config/timing-checks.js"
+import { successorFencesAfterMs } from "../config/timing-checks.js"
 import type { ServerConfig } from "../config/server-config.js"
 import type { Endpoint, MetadataImage } from "../metadata/image.js"
 import { type ConnectPeer, type PeerAddress, PeerError } from "../net/peer.js"
@@ -311,9 +311,7 @@ export class BrokerRole {
         env.random.int(below),
       ),
       producerIds: this.#producerIds,
-      isCutOff: () =>
-        this.#lifecycle.unconfirmedMs > fencedAfterMs(config) ||
-        this.#lifecycle.withoutMajorityMs > successorFencesAfterMs(config),
+      isCutOff: () => this.#lifecycle.mayBeFenced || this.#lifecycle.withoutMajorityMs > successorFencesAfterMs(config),
       largeBatches: new LargeBatches(env.timers),
       schemaChecks: this.#schemaChecks,
       mirrorProgress: (topic, partition) => this.#mirroring.progress(topic, partition),

@@ -58,25 +58,26 @@ test("a leader without a controller for a session does not tell consumers that t
     )
   }))
 
-test("a leader that is cut off stops saying that an offset is out of range before another broker leads", () =>
-  inClusterWorld([1, 2, 3], async (t) => {
-    // Broker 1 has the partition, and is no controller.
-    const voters = { "controller.quorum.voters": t.voters([2]) }
-    const brokerOnly = { ...voters, "process.roles": "broker" }
-    await Promise.all([t.start(2, voters), t.start(1, brokerOnly), t.start(3, brokerOnly)])
-    const assignments = [{ partitionIndex: 0, brokerIds: ids }]
-    const topic = { name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
-    await t.ask(2, createTopics, { topics: [topic], timeoutMs: 5000, validateOnly: false })
-    const [first, ...others] = ids.map((id) => t.of(id).machine.name)
-    t.world.network.partition([[first!], others])
-    const cutMs = t.world.nowMs
-    await t.until("broker 2 leads", async () => {
-      const { topics } = await t.ask(2, metadata, allTopics)
-      return topics[0]!.partitions[0]!.leaderId === 2 || undefined
-    })
-    assert.ok(t.world.nowMs - cutMs < 1000)
-    assert.equal(await beyondTheEnd(t, 1), Errors.NOT_LEADER_OR_FOLLOWER)
-  }))
+for (const [whose, own] of Object.entries({ "the same": {}, longer: { "broker.session.timeout.ms": "9000" } }))
+  test(`a cut-off leader with ${whose} times stops saying that an offset is out of range before another broker leads`, () =>
+    inClusterWorld([1, 2, 3], async (t) => {
+      // Broker 1 has the partition, and is no controller.
+      const voters = { "controller.quorum.voters": t.voters([2]) }
+      const brokerOnly = { ...voters, ...own, "process.roles": "broker" }
+      await Promise.all([t.start(2, voters), t.start(1, brokerOnly), t.start(3, brokerOnly)])
+      const assignments = [{ partitionIndex: 0, brokerIds: ids }]
+      const topic = { name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
+      await t.ask(2, createTopics, { topics: [topic], timeoutMs: 5000, validateOnly: false })
+      const [first, ...others] = ids.map((id) => t.of(id).machine.name)
+      t.world.network.partition([[first!], others])
+      const cutMs = t.world.nowMs
+      await t.until("broker 2 leads", async () => {
+        const { topics } = await t.ask(2, metadata, allTopics)
+        return topics[0]!.partitions[0]!.leaderId === 2 || undefined
+      })
+      assert.ok(t.world.nowMs - cutMs < 1000)
+      assert.equal(await beyondTheEnd(t, 1), Errors.NOT_LEADER_OR_FOLLOWER)
+    }))
 
 const timings = {
   "the default times": {},

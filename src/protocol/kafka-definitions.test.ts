@@ -80,6 +80,7 @@ const ownFields = [
   "BrokerHeartbeatRequest.syncMs",
   "BrokerHeartbeatRequest.wallMs",
   "BrokerHeartbeatResponse.clockAheadMs",
+  "BrokerHeartbeatResponse.unreachableTimeoutMs",
   "BrokerRegistrationRequest.directories",
   "BrokerRegistrationRequest.machineId",
   "BrokerRegistrationResponse.warnings",

@@ -191,7 +191,7 @@ function aloneParts(alone: ControllerAlone): string[] {
   const cell = ({ records, cpuMs }: Work): string =>
     `${numberText(records)} x ${numberText((cpuMs * 1000) / records)} µs`
   return [
-    "All nodes share the caches of one processor here, so the same work is slower in a larger cluster. The next table has the controller alone: its metadata records, and the CPU time for each. That time grows with the depth of the map of topics, and when the metadata no longer fits into the caches.",
+    "All nodes share the caches of one processor here, so the same work is slower in a larger cluster. The next table has the controller alone: its metadata records, and the CPU time for each, with heartbeats and with a log in memory. The time for one record still grows, but much more slowly than the cluster. The likely causes are the deeper map of topics and the caches.",
     table(
       [...Object.keys(operations).entries()],
       [
