@@ -6,7 +6,7 @@ import { join } from "node:path"
 
 const introduction = `# Performance
 
-Each section is written by the command that it names. A ratio above 1 means that Ottla has the larger value.
+Each section is written by the command that it names. A ratio above 1 means that Ottla has the larger value. [Profiles](verification.md#profiles) show where the time of a row goes.
 `
 
 /**

@@ -151,9 +151,19 @@ export class BrokerLife {
         const endpoint = this.#endpointOf(broker)
         return endpoint === undefined ? "refused" : probe(endpoint)
       },
-      isLate: () => this.#patienceMs > 0,
-      found: ({ brokerId, brokerEpoch }) =>
-        void this.#fence(brokerId, brokerEpoch, "it sends no heartbeat, and its address does not respond"),
+      found: ({ brokerId, brokerEpoch }) => {
+        const extraMs = Math.round(this.#patienceMs)
+        if (extraMs > 0)
+          env.log.log(
+            "warn",
+            "a broker does not respond, but keeps its session because this controller is overloaded",
+            {
+              brokerId,
+              extraMs,
+            },
+          )
+        else void this.#fence(brokerId, brokerEpoch, "it sends no heartbeat, and its address does not respond")
+      },
     })
     this.#unreachable.watch()
   }
@@ -354,7 +364,7 @@ export class BrokerLife {
     this.#probings.set(brokerId, probing)
     try {
       if (!(await this.#isGone(sessions, brokerId, probing, () => probe(endpoint)))) {
-        this.#env.log.log("info", "a broker has disconnected, and is not fenced before its session ends", {
+        this.#env.log.log("info", "a broker has disconnected, but its process may still run", {
           brokerId,
           brokerEpoch,
         })
@@ -396,16 +406,19 @@ export class BrokerLife {
     for (let step = 1; isMore && this.#sessions !== undefined; step++) {
       // It can return to in-sync sets between two steps, but not forever.
       const changesMax = step < fenceStepsMax ? changesPerFenceStep : Number.POSITIVE_INFINITY
-      void this.#decisions.submitParts((view) => {
+      const deciding = this.#decisions.submitParts((view) => {
         const broker = view.image.brokers.get(brokerId)
         isMore = false
-        if (broker === undefined || broker.brokerEpoch !== brokerEpoch) return { records: [], response: {} }
+        if (broker?.brokerEpoch !== brokerEpoch) return { records: [], response: { isFenced: false } }
         const records = fenceBroker(view, brokerId, changesMax)
         changes += records.length
         isMore = records.length === changesMax
-        if (!isMore && records.length > 0)
+        return { records, response: { isFenced: !isMore && records.length > 0 } }
+      })
+      // A controller that is cut off decides to fence all others, but cannot commit this.
+      void deciding.then((done) => {
+        if (!isRefused(done) && done.isFenced)
           this.#env.log.log("warn", "a broker is fenced", { brokerId, brokerEpoch, reason, changes: changes - 1 })
-        return { records, response: {} }
       })
       if (isMore) await new Promise<void>((resolve) => this.options.later(resolve))
     }

@@ -153,3 +153,13 @@ test("two brokers that are lost together are fenced within a second", () =>
     await t.passTime(unreachableTimeoutMs + 50)
     assert.deepEqual([1, 2, 3, 4, 5].filter(t.isFenced, t), [1, 2])
   }))
+
+test("an overloaded controller fences an unreachable broker only after its session", () =>
+  afterLastHeartbeat([1, 2, 3], async (t) => {
+    t.probes.set(1, "unreachable")
+    t.patienceMs = 300
+    await t.passTime(sessionTimeoutMs)
+    assert.equal(t.isFenced(1), false)
+    await t.passTime(t.patienceMs + 100)
+    assert.equal(t.isFenced(1), true)
+  }))

@@ -29,8 +29,6 @@ export interface UnreachableBrokersOptions {
   readonly sessions: BrokerSessions
   readonly image: () => MetadataImage
   readonly probe: (broker: BrokerRegistration) => Promise<ProbeResult>
-  /** Whether this process is late itself. Then only sessions count. */
-  readonly isLate: () => boolean
   readonly found: (broker: BrokerRegistration) => void
 }
 
@@ -81,7 +79,7 @@ export class UnreachableBrokers {
   }
 
   async #check(broker: BrokerRegistration, sinceMs: number): Promise<void> {
-    const { env, probe, isLate, found } = this.options
+    const { env, probe, found } = this.options
     this.#checked.set(broker.brokerId, sinceMs)
     let hasAnswered = false
     let witnessed = 0
@@ -102,7 +100,7 @@ export class UnreachableBrokers {
       // After a long turn of the event loop, timers run before sockets are read.
       await new Promise<void>((resolve) => env.timers.soon(resolve))
     }
-    if (witnessed === attemptsPerCheck && isSuspect() && !isLate()) found(broker)
+    if (witnessed === attemptsPerCheck && isSuspect()) found(broker)
   }
 
   /**

@@ -107,4 +107,7 @@ for (const [timing, settings] of Object.entries(timings))
         return topics[0]!.partitions[0]!.leaderId !== active || undefined
       })
       await ask(20, Errors.NOT_LEADER_OR_FOLLOWER)
+      // Only committed decisions are logged.
+      const fenced = (id: number) => t.hasLogged(new RegExp(`a broker is fenced.*brokerId\\W+${id}\\b`))
+      assert.deepEqual([active, ...others].map(fenced), [true, false, false])
     }))
