@@ -110,3 +110,13 @@ test("long timers run in order and not early, unless they are cancelled before o
   assert.deepEqual(ran, ["first", "second"])
   assert.ok(performance.now() - startMs >= 259)
 })
+
+test("long timers run again after fake timers have discarded their calls", async () => {
+  const timers = new NodeTimers()
+  mock.timers.enable({ apis: ["setTimeout"] })
+  timers.after(1000, () => {}).cancel()
+  mock.timers.reset()
+  const keepAlive = setTimeout(() => {}, 5000)
+  await new Promise<void>((resolve) => timers.after(100, () => timers.after(200, resolve)))
+  clearTimeout(keepAlive)
+})

@@ -62,19 +62,23 @@ class LongTimer implements Timer {
 export class NodeTimers implements Timers {
   #due: (() => void)[] = []
   readonly #unarmed = new Bag<LongTimer>()
-  #armingIsComing = false
+  /** When `#arm` is due. A flag would stay set if the fake timers of a test discard the call. */
+  #armingAtMs = 0
 
   constructor(private readonly keepAlive = false) {}
 
   after(delayMs: number, run: () => void): Timer {
     if (this.keepAlive || !(delayMs >= longDelayMsMin)) return new NodeTimer(Math.max(0, delayMs), run, this.keepAlive)
-    if (!this.#armingIsComing) setTimeout(this.#arm, armAfterMs).unref()
-    this.#armingIsComing = true
-    return new LongTimer(this.#unarmed, performance.now() + delayMs, run)
+    const nowMs = performance.now()
+    if (nowMs >= this.#armingAtMs) {
+      this.#armingAtMs = nowMs + armAfterMs
+      setTimeout(this.#arm, armAfterMs).unref()
+    }
+    return new LongTimer(this.#unarmed, nowMs + delayMs, run)
   }
 
   readonly #arm = (): void => {
-    this.#armingIsComing = false
+    this.#armingAtMs = 0
     const timers: LongTimer[] = []
     this.#unarmed.each((timer) => timers.push(timer))
     const nowMs = performance.now()
