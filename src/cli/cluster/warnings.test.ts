@@ -59,6 +59,7 @@ test("brokers whose clocks differ are reported with the difference, without judg
     /^the clocks of brokers differ: broker 2 is 3h ahead of brokers 1, 3\. Which of them is right is unknown/,
   )
   assert.match(warnings(7_200_000, 0, 3_600_000), /: broker 3 is 1h, broker 1 is 2h ahead of broker 2\./)
+  for (const delayMs of [-400, -1, 1, 400]) assert.match(warnings(0, 3_600_000 + delayMs), /broker 2 is 1h ahead/)
 })
 
 const entry = (name: string, value: string, ...synonyms: [string, "dynamic-default-broker" | "static-broker"][]) => ({

@@ -121,8 +121,10 @@ export function differentClocks({ quorum }: ClusterState): string[] {
   if (behind === undefined || others.length === 0) return []
   const named = (ids: BrokerId[]) =>
     `${ids.length === 1 ? "broker" : "brokers"} ${ids.sort((a, b) => a - b).join(", ")}`
+  // The measurement contains the delay of the network, so milliseconds have no meaning.
+  const rounded = (ms: number) => durationText(Math.round(ms / 1000) * 1000)
   const differences = others.map(
-    ({ aheadMs, ids }) => `${named(ids)} ${ids.length === 1 ? "is" : "are"} ${durationText(aheadMs - behind.aheadMs)}`,
+    ({ aheadMs, ids }) => `${named(ids)} ${ids.length === 1 ? "is" : "are"} ${rounded(aheadMs - behind.aheadMs)}`,
   )
   return [
     `the clocks of brokers differ: ${differences.join(", ")} ahead of ${named(behind.ids)}. Which of them is right is unknown: check the time synchronization of all. Until they agree, old records may be deleted late`,
