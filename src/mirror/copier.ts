@@ -96,6 +96,8 @@ export class Copier {
       const copies = isReported ? [...link.copies.values()] : loads.map(({ copy }) => copy)
       if (isReported) this.#limitPages(copies)
       const pages = copies.flatMap(pagesOf)
+      // Only a write finds the late pages of a replaced runner. They must be overwritten before a compaction.
+      if (isReported && !link.settings.isExactlyOnce) pages.push([keys.runner, null])
       const texts = copies.map((copy) => [copy, copy.changedText(link.env.clock.wallMs())] as const)
       const entries: Entries = texts.flatMap(([{ key }, text]) => (text ? [[key, Buffer.from(text)]] : []))
       const progress = [...entries, ...(isReported ? this.#reports() : [])]
