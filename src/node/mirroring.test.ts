@@ -230,6 +230,7 @@ test("records from a transaction on that is open at a gap are saved and removed,
       [0, 3],
     )
     assert.ok(Buffer.concat(await b.savedBatches()).includes("open"))
+    assert.match(b.mirrored(0)!.remark!, /deleted the offsets 1 to 2 .* has saved them in .*\.diverged/)
   }))
 
 test("300 partitions stop within a second", () =>

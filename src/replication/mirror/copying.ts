@@ -11,6 +11,7 @@ import type { Log } from "../../storage/log.js"
 import type { PartitionData, SharedRelease } from "../fetch-answers.js"
 import { truncationOffset } from "../follower-state.js"
 import { compactionChange } from "./compaction-lag.js"
+import { savedRemarkIn } from "./diverged-file.js"
 import { locate } from "./locate.js"
 import { Setback, sourceError } from "./setback.js"
 import type { Fetched } from "./source-fetcher.js"
@@ -84,7 +85,9 @@ async function outOfRange(step: Step, { broker, at }: Located, fetchOffset: Offs
     if (log.logEndOffset === 0) return undefined
     // The marker of an open transaction may be among the deleted records, so its result would never be known.
     if (!isEmpty(log) && firstOpenOffset(log) < log.logEndOffset) return { state: "ULE_RECOVERY" }
-    const remark = `The source deleted the offsets ${log.logEndOffset} to ${start - 1} before they were copied.`
+    const gap = `The source deleted the offsets ${log.logEndOffset} to ${start - 1} before they were copied.`
+    const saved = savedRemarkIn(step.mirror.remark)
+    const remark = saved === undefined ? gap : `${gap} Before that, ${saved}`
     return { gapEndOffset: start, remark }
   }
   if ((await wait(broker.highWatermark(at))) < fetchOffset) return diverged(step)

@@ -49,6 +49,10 @@ export async function saveDiverged(home: MirrorHome, partition: Partition, from:
   return `${records} records from offset ${first} on differed from the source. The broker ${partition.leaderId} has saved them in ${path}.`
 }
 
+/** The result of `saveDiverged` at the end of a remark. Undefined: the remark names no file. */
+export const savedRemarkIn = (remark: string | null): string | undefined =>
+  remark?.match(/\d+ records from offset \d+ on differed .*/)?.[0]
+
 /** Returns the number of records. */
 async function copyBatches(
   home: MirrorHome,
