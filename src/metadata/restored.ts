@@ -69,6 +69,10 @@ export function* restoredRecords(image: MetadataImage, from: Continuation): Iter
       case "RegisterControllerRecord":
       case "ProducerIdsRecord":
         break
+      case "ConfigRecord":
+        // The setting of one broker would override the one below.
+        if (record.value.name !== deletesObjects) yield record
+        break
       case "PartitionRecord":
         yield {
           type: "PartitionRecord",

@@ -193,6 +193,9 @@ test("a restored cluster deletes no object of tiered storage until this is allow
     }
     await t.passTime(3000)
     await t.until("both are copied", async () => objects.size === 2 || undefined)
+    // What the original cluster has allowed does not count, for one broker or for all.
+    const changes = [{ name: "ottla.remote.delete.enable", value: "true" }]
+    for (const name of ["1", ""]) await client.admin().incrementalAlterConfigs([{ type: "broker", name, changes }])
     await client.close()
     await t.stop(1)
     await onStopped(t, 1, (options) => restoreMetadata({ ...options, from: "/data" }))
@@ -211,7 +214,6 @@ test("a restored cluster deletes no object of tiered storage until this is allow
     assert.equal(objects.size, 2)
     const warnings = t.world.logLines.filter((line) => JSON.stringify(line).includes("ottla.remote.delete.enable=true"))
     assert.equal(warnings.length, 1)
-    const changes = [{ name: "ottla.remote.delete.enable", value: "true" }]
     await admin.incrementalAlterConfigs([{ type: "broker", name: "", changes }])
     await t.until("both are deleted", async () => objects.size === 0 || undefined)
     await client.close()
