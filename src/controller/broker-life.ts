@@ -243,6 +243,7 @@ export class BrokerLife {
       shouldShutDown: state === "shutdown-now",
       clockAheadMs,
       unreachableTimeoutMs: this.options.timing.unreachableTimeoutMs,
+      metadataOffset: this.#decisions.committed.offset,
     }
   }
 

@@ -5,6 +5,7 @@
  * down. Source: Kafka's BrokerLifecycleManager; KIP-631.
  */
 import type { Uuid } from "../base/ids.js"
+import { probingShare } from "../config/timing-checks.js"
 import type { Env, Timer } from "../env/env.js"
 import { PeerError } from "../net/peer.js"
 import { errorByCode, Errors } from "../protocol/errors.js"
@@ -62,6 +63,8 @@ export class BrokerLifecycle {
   #silenceThenMs = 0
   /** As the controller has reported it. Its settings can differ from those of this node. */
   #unreachableTimeoutMs = 0
+  /** The metadata up to this offset shows whether the broker was fenced during its last silence. */
+  #afterSilenceOffset = -1
   #onBeat: ((heartbeat: Heartbeat) => void)[] = []
 
   constructor(private readonly options: BrokerLifecycleOptions) {}
@@ -80,8 +83,13 @@ export class BrokerLifecycle {
     return this.#unconfirmedMs > this.options.sessionTimeoutMs
   }
 
-  /** No heartbeat was answered for so long that the controller may have fenced this broker. */
+  /** The controller may have moved leaderships that this broker still has in its metadata. */
   get mayBeFenced(): boolean {
+    return this.#isSilent || this.options.metadataOffset() < this.#afterSilenceOffset
+  }
+
+  /** No heartbeat was answered for so long that the controller may have fenced this broker. */
+  get #isSilent(): boolean {
     return this.isCutOff || (this.#unreachableTimeoutMs > 0 && this.#unconfirmedMs > this.#unreachableTimeoutMs)
   }
 
@@ -195,8 +203,14 @@ export class BrokerLifecycle {
     } else this.#timer = env.timers.after(delayMs, run)
   }
 
+  /** Shorter than the setting if the controller would otherwise suspect this broker between two heartbeats. */
+  get #intervalMs(): number {
+    const [ownMs, limitMs] = [this.options.heartbeatIntervalMs, this.#unreachableTimeoutMs]
+    return limitMs === 0 || ownMs < limitMs * (1 - probingShare) ? ownMs : limitMs / 2
+  }
+
   async #beat(): Promise<void> {
-    const { env, channel, heartbeatIntervalMs, sessionTimeoutMs } = this.options
+    const { env, channel, sessionTimeoutMs } = this.options
     const sentMs = env.clock.monotonicMs()
     let heartbeat: Heartbeat | undefined
     try {
@@ -209,9 +223,10 @@ export class BrokerLifecycle {
         env.log.log("warn", "no controller accepts the heartbeats of this broker", { reason: error.message })
     }
     if (this.#stopped) return
-    let delayMs = Math.max(0, heartbeatIntervalMs - (env.clock.monotonicMs() - sentMs))
+    let delayMs = Math.max(0, this.#intervalMs - (env.clock.monotonicMs() - sentMs))
     if (heartbeat !== undefined && heartbeat.errorCode === Errors.NONE) {
       this.#isFenced = heartbeat.isFenced
+      if (this.#isSilent) this.#afterSilenceOffset = heartbeat.metadataOffset
       this.#standingSinceMs = sentMs
       this.#unreachableTimeoutMs = heartbeat.unreachableTimeoutMs
       this.#silenceThenMs = this.options.majoritySilenceMs()

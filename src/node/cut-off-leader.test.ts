@@ -58,26 +58,54 @@ test("a leader without a controller for a session does not tell consumers that t
     )
   }))
 
+/** Broker 1 has the partition, and is no controller. `own` are settings that the controller lacks. */
+async function startWithLeader(t: ClusterWorld, own = {}) {
+  const voters = { "controller.quorum.voters": t.voters([2]) }
+  const brokerOnly = { ...voters, ...own, "process.roles": "broker" }
+  await Promise.all([t.start(2, voters), t.start(1, brokerOnly), t.start(3, brokerOnly)])
+  const assignments = [{ partitionIndex: 0, brokerIds: ids }]
+  const topic = { name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
+  await t.ask(2, createTopics, { topics: [topic], timeoutMs: 5000, validateOnly: false })
+}
+
+async function cutOffUntilReplaced(t: ClusterWorld) {
+  const [first, ...others] = ids.map((id) => t.of(id).machine.name)
+  t.world.network.partition([[first!], others])
+  await t.until("broker 2 leads", async () => {
+    const { topics } = await t.ask(2, metadata, allTopics)
+    return topics[0]!.partitions[0]!.leaderId === 2 || undefined
+  })
+}
+
 for (const [whose, own] of Object.entries({ "the same": {}, longer: { "broker.session.timeout.ms": "9000" } }))
   test(`a cut-off leader with ${whose} times stops saying that an offset is out of range before another broker leads`, () =>
     inClusterWorld([1, 2, 3], async (t) => {
-      // Broker 1 has the partition, and is no controller.
-      const voters = { "controller.quorum.voters": t.voters([2]) }
-      const brokerOnly = { ...voters, ...own, "process.roles": "broker" }
-      await Promise.all([t.start(2, voters), t.start(1, brokerOnly), t.start(3, brokerOnly)])
-      const assignments = [{ partitionIndex: 0, brokerIds: ids }]
-      const topic = { name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
-      await t.ask(2, createTopics, { topics: [topic], timeoutMs: 5000, validateOnly: false })
-      const [first, ...others] = ids.map((id) => t.of(id).machine.name)
-      t.world.network.partition([[first!], others])
+      await startWithLeader(t, own)
       const cutMs = t.world.nowMs
-      await t.until("broker 2 leads", async () => {
-        const { topics } = await t.ask(2, metadata, allTopics)
-        return topics[0]!.partitions[0]!.leaderId === 2 || undefined
-      })
+      await cutOffUntilReplaced(t)
       assert.ok(t.world.nowMs - cutMs < 1000)
       assert.equal(await beyondTheEnd(t, 1), Errors.NOT_LEADER_OR_FOLLOWER)
     }))
+
+test("a replaced leader that returns does not say that an offset is out of range before it has the new metadata", () =>
+  inClusterWorld(ids, async (t) => {
+    await startWithLeader(t)
+    await t.passTime(700)
+    await cutOffUntilReplaced(t)
+    t.of(1).machine.disk.hang(1500)
+    t.world.network.heal()
+    for (let count = 0; count < 70; count++, await t.passTime(20))
+      assert.equal(await beyondTheEnd(t, 1), Errors.NOT_LEADER_OR_FOLLOWER)
+  }))
+
+test("a broker whose heartbeat interval is too long for the controller's time limit still confirms its leaderships", () =>
+  inClusterWorld(ids, async (t) => {
+    await startWithLeader(t, { "broker.heartbeat.interval.ms": "1500" })
+    for (let count = 0; count < 40; count++) {
+      await t.passTime(100)
+      assert.equal(await beyondTheEnd(t, 1), Errors.OFFSET_OUT_OF_RANGE)
+    }
+  }))
 
 const timings = {
   "the default times": {},

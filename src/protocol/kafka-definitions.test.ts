@@ -80,6 +80,7 @@ const ownFields = [
   "BrokerHeartbeatRequest.syncMs",
   "BrokerHeartbeatRequest.wallMs",
   "BrokerHeartbeatResponse.clockAheadMs",
+  "BrokerHeartbeatResponse.metadataOffset",
   "BrokerHeartbeatResponse.unreachableTimeoutMs",
   "BrokerRegistrationRequest.directories",
   "BrokerRegistrationRequest.machineId",

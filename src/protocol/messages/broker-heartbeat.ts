@@ -4,7 +4,8 @@
  *
  * New in v1: failed directories (KIP-858); v2: directories that get no new replicas (KIP-1066). Beyond Kafka: tag 10000
  * has the time for which the broker was stuck, tag 10001 the duration of a sync, tag 10002 its wall clock; tag 10000 of
- * the response has the difference to the clocks of the others, and tag 10001 the controller's time limit.
+ * the response has the difference to the clocks of the others, tag 10001 the controller's time limit, and tag 10002 its
+ * metadata offset.
  */
 import { array, bool, int16, int32, int64, uuid } from "../field.js"
 import { api } from "../message.js"
@@ -46,5 +47,7 @@ export const brokerHeartbeat = api({
     clockAheadMs: int64({ taggedVersions: "0+", tag: 10_000, default: 0 }),
     // the controller's `ottla.broker.unreachable.timeout.ms`
     unreachableTimeoutMs: int32({ taggedVersions: "0+", tag: 10_001, default: 0 }),
+    // the last committed record of the metadata
+    metadataOffset: int64({ taggedVersions: "0+", tag: 10_002, default: -1 }),
   },
 })
