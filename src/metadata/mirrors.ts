@@ -55,12 +55,14 @@ export interface PartitionMirror {
   readonly activeState: "LOG_ALIGNMENT" | "ULE_RECOVERY" | "MIRRORING"
   /** The alignment removes all records. */
   readonly startsAgain: boolean
+  /** The copy has started again, and has not caught up since. */
+  readonly isRepeated: boolean
   /** The first leader epoch after the stop. All mirrored records have a lower one. -1: not stopped. */
   readonly stopEpoch: LeaderEpoch
   readonly lastMirrored: LastMirrored | null
   /** The source had deleted records below it before they were copied. -1: this has not happened. */
   readonly gapEndOffset: Offset
-  /** A wall time at which the partition had all records of the source. Stored only for compacted topics. -1: none. */
+  /** The partition lacks no deletion from before this wall time. Stored only for compacted topics. -1: none. */
   readonly caughtUpAtMs: number
   /** The fail-back has removed the records from this offset on. -1: none. */
   readonly removedFromOffset: Offset
@@ -106,6 +108,7 @@ export const newPartitionMirror: PartitionMirror = {
   stateEpoch: 0,
   activeState: "MIRRORING",
   startsAgain: false,
+  isRepeated: false,
   stopEpoch: -1,
   lastMirrored: null,
   gapEndOffset: -1,

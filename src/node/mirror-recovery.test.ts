@@ -112,6 +112,18 @@ test("a fail-back moves groups that the source lacks back to the first removed r
     assert.deepEqual(offsets, [2, 1, 2])
   }))
 
+const hasDeletedKey = async (site: Site) => Buffer.concat((await site.read(0)).batches).includes("gone")
+
+/** Deletes the key "gone", and waits until compaction has removed its tombstone too. */
+async function deleteWithoutTrace(site: Site) {
+  await site.send(["-gone"])
+  await site.until("the deletion is removed", async () => {
+    await site.world.sleep(1000)
+    await site.send(["other"])
+    return !(await hasDeletedKey(site))
+  })
+}
+
 test("a compacted topic is copied again at a fail-back after the source has removed deletions", () =>
   withSites(
     async (a, b) => {
@@ -120,18 +132,57 @@ test("a compacted topic is copied again at a fail-back after the source has remo
       await a.send(["gone"])
       await b.follow(a)
       await stop(b)
-      await b.send(["-gone"])
-      const has = async (site: Site) => Buffer.concat((await site.read(0)).batches).includes("gone")
-      await b.until("the deletion is removed", async () => {
-        await b.world.sleep(1000)
-        await b.send(["other"])
-        return !(await has(b))
-      })
+      await deleteWithoutTrace(b)
       await a.follow(b, { failBack: true, settings: { "mirror.compaction.lag.min.ms": "0" } })
-      assert.equal(await has(a), false)
+      assert.equal(await hasDeletedKey(a), false)
     },
     { settings: { "log.cleaner.backoff.ms": "500" } },
   ))
+
+const keysOf = (count: number) => Array.from({ length: count }, (_, index) => `key ${index}`)
+const slowCopy = { "mirror.compaction.lag.min.ms": "0", "mirror.fetch.max.bytes": "1" }
+
+test("a first copy starts again if the source has removed deletions meanwhile, also after a restart", () =>
+  withSites(
+    async (a, b) => {
+      const compacted = { "cleanup.policy": "compact", "delete.retention.ms": "2000" }
+      await a.createTopic(1, { ...compacted, "segment.ms": "500", "min.cleanable.dirty.ratio": "0" })
+      await a.send(["gone", ...keysOf(400)])
+      await b.mirror(a, slowCopy, compacted)
+      while ((await b.offset(0, -1)) < 1) await b.world.sleep(1)
+      await b.alter("pause")
+      await b.reach("PAUSED")
+      assert.ok((await b.offset(0, -1)) < 400)
+      await deleteWithoutTrace(a)
+      b.crash(1)
+      await b.start(1)
+      await b.alter("resume")
+      await b.catchUp(a, 0)
+      assert.equal(await hasDeletedKey(b), false)
+    },
+    { settings: { "log.cleaner.backoff.ms": "500" } },
+  ))
+
+test("a copy that takes longer than delete.retention.ms is repeated once, and again only after it has caught up", () =>
+  withSites(async (a, b) => {
+    const compacted = { "cleanup.policy": "compact", "delete.retention.ms": "500" }
+    const repeats = () => b.world.logLines.filter((line) => JSON.stringify(line).includes("copied again")).length
+    await a.createTopic(1, compacted)
+    await a.send(keysOf(2000))
+    await b.mirror(a, slowCopy, compacted)
+    for (const key of keysOf(60)) {
+      await a.send([key])
+      await a.world.sleep(100)
+    }
+    assert.deepEqual([repeats(), await b.offset(0, -1)], [1, 2060])
+    assert.match(b.mirrored(0)!.remark!, /may have keys that the source has deleted/)
+    await b.alter("pause")
+    await b.world.sleep(2000)
+    await a.send(["late"])
+    await b.alter("resume")
+    await b.catchUp(a, 0)
+    assert.equal(repeats(), 2)
+  }))
 
 test("a copy with its own retention keeps the records that the source deletes", () =>
   withSites(async (a, b) => {

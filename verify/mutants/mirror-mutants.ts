@@ -116,7 +116,7 @@ export const mirrorMutants: readonly Mutant[] = [
   mutant(
     "continues after the source has removed unread tombstones",
     "late-compaction",
-    edit("compaction-lag", "if (home.env.clock.wallMs() - atMs <= lagMaxMs(step))", "if (true)"),
+    edit("compaction-lag", "if (lagMs <= limitMs)", "if (true)"),
   ),
   mutant(
     "copies a group's offset beyond the end of the log",

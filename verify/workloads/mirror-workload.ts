@@ -252,7 +252,7 @@ class MirrorRun {
       )
     await write(Buffer.from("old"))
     await this.#catchUp(b, a)
-    await b.until("the time of the complete state is stored", () => b.mirrored(0)!.caughtUpAtMs > 0)
+    await b.until("no repeated copy is in progress", () => !b.mirrored(0)!.isRepeated)
     await b.alter("pause")
     await b.reach("PAUSED")
     await write(null)

@@ -109,6 +109,8 @@ function changeOf(
     remark: remark ?? before.remark,
     gapEndOffset: wanted.gapEndOffset < 0 ? before.gapEndOffset : wanted.gapEndOffset,
     caughtUpAtMs: wanted.caughtUpAtMs < 0 ? before.caughtUpAtMs : wanted.caughtUpAtMs,
+    // The first time is the beginning of the copy.
+    isRepeated: before.isRepeated && (before.caughtUpAtMs < 0 || wanted.caughtUpAtMs < 0),
     removedFromOffset: wanted.removedFromOffset < 0 ? before.removedFromOffset : wanted.removedFromOffset,
   }
   if (state === before.state) return change
@@ -117,7 +119,14 @@ function changeOf(
       return { ...change, activeState: state, startsAgain: false, lastMirrored: null }
     case "LOG_ALIGNMENT":
     case "ULE_RECOVERY":
-      return { ...change, activeState: state, startsAgain: wanted.startsAgain, gapEndOffset: -1, caughtUpAtMs: -1 }
+      return {
+        ...change,
+        activeState: state,
+        startsAgain: wanted.startsAgain,
+        isRepeated: wanted.startsAgain,
+        gapEndOffset: -1,
+        caughtUpAtMs: -1,
+      }
     case "STOPPED": {
       // Before its alignment, the log may have records that did not come from this source.
       if (before.activeState === "LOG_ALIGNMENT") return change

@@ -3,16 +3,21 @@
  *
  * The source removes tombstones and markers after `delete.retention.ms`. A destination that has not read them by then
  * would keep the deleted keys for ever. The time of the last complete state is stored in the metadata now and then,
- * because the next leader needs it.
+ * because the next leader needs it. A repeated copy is kept even if it is too slow, because a third would be as slow.
  */
+import { withSavedFile } from "./diverged-file.js"
 import type { Change, Step } from "./step.js"
 
 /** How often the time is stored within the allowed lag. */
 const reportsPerLimit = 8
 
+const repeatedRemark = "The partition was copied again, because its lag exceeded delete.retention.ms."
+const tooSlowRemark =
+  "The partition may have keys that the source has deleted, because two copies took longer than delete.retention.ms. Raise that setting at the source, and mirror the topic again."
+
 type Watched = Pick<Step, "home" | "partition" | "mirror" | "memory" | "source">
 
-/** Wall time at which the partition last had all records of the source. -1: unknown, or never. */
+/** Wall time at which the partition last had all records of the source, or at which its copy began. -1: unknown. */
 export function caughtUpAtMs({ home, partition, mirror, memory }: Watched): number {
   const { clock } = home.env
   const ageMs = clock.monotonicMs() - memory.lag.completeAtMs(partition.highWatermark)
@@ -27,13 +32,19 @@ export function compactionChange(step: Watched, isBehind: boolean): Change | und
   const { home, partition, mirror } = step
   if (!partition.log.config.cleanupPolicy.compact) return undefined
   const atMs = caughtUpAtMs(step)
-  // The first copy is not started again, because the next one would take as long.
-  if (atMs < 0) return undefined
-  if (!isBehind)
-    return atMs - mirror.caughtUpAtMs > lagMaxMs(step) / reportsPerLimit ? { caughtUpAtMs: atMs } : undefined
-  if (home.env.clock.wallMs() - atMs <= lagMaxMs(step)) return undefined
-  const remark = "The partition was copied again, because its lag exceeded delete.retention.ms."
-  return { state: "LOG_ALIGNMENT", startsAgain: true, remark }
+  const nowMs = Math.floor(home.env.clock.wallMs())
+  // A copy that begins now can miss only later deletions.
+  if (mirror.caughtUpAtMs < 0) return { caughtUpAtMs: atMs < 0 ? nowMs : atMs }
+  const [lagMs, gainedMs, limitMs] = [nowMs - atMs, atMs - mirror.caughtUpAtMs, lagMaxMs(step)]
+  if (!isBehind) {
+    // The controller takes a new time as the end of a repeated copy.
+    const isDue = mirror.isRepeated ? gainedMs > 0 && lagMs <= limitMs : gainedMs > limitMs / reportsPerLimit
+    return isDue ? { caughtUpAtMs: atMs } : undefined
+  }
+  if (lagMs <= limitMs) return undefined
+  if (!mirror.isRepeated)
+    return { state: "LOG_ALIGNMENT", startsAgain: true, remark: withSavedFile(repeatedRemark, mirror.remark) }
+  return mirror.remark?.startsWith(tooSlowRemark) ? undefined : { remark: withSavedFile(tooSlowRemark, mirror.remark) }
 }
 
 export function compactionWarning({ partition }: Watched, lagMs: number): string | undefined {

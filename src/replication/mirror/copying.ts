@@ -11,7 +11,7 @@ import type { Log } from "../../storage/log.js"
 import type { PartitionData, SharedRelease } from "../fetch-answers.js"
 import { truncationOffset } from "../follower-state.js"
 import { compactionChange } from "./compaction-lag.js"
-import { savedRemarkIn } from "./diverged-file.js"
+import { withSavedFile } from "./diverged-file.js"
 import { locate } from "./locate.js"
 import { Setback, sourceError } from "./setback.js"
 import type { Fetched } from "./source-fetcher.js"
@@ -86,9 +86,7 @@ async function outOfRange(step: Step, { broker, at }: Located, fetchOffset: Offs
     // The marker of an open transaction may be among the deleted records, so its result would never be known.
     if (!isEmpty(log) && firstOpenOffset(log) < log.logEndOffset) return { state: "ULE_RECOVERY" }
     const gap = `The source deleted the offsets ${log.logEndOffset} to ${start - 1} before they were copied.`
-    const saved = savedRemarkIn(step.mirror.remark)
-    const remark = saved === undefined ? gap : `${gap} Before that, ${saved}`
-    return { gapEndOffset: start, remark }
+    return { gapEndOffset: start, remark: withSavedFile(gap, step.mirror.remark) }
   }
   if ((await wait(broker.highWatermark(at))) < fetchOffset) return diverged(step)
   memory.comparedInEpoch = undefined

@@ -49,9 +49,11 @@ export async function saveDiverged(home: MirrorHome, partition: Partition, from:
   return `${records} records from offset ${first} on differed from the source. The broker ${partition.leaderId} has saved them in ${path}.`
 }
 
-/** The result of `saveDiverged` at the end of a remark. Undefined: the remark names no file. */
-export const savedRemarkIn = (remark: string | null): string | undefined =>
-  remark?.match(/\d+ records from offset \d+ on differed .*/)?.[0]
+/** A remark that replaces `before`, and keeps the result of `saveDiverged` if `before` has one. */
+export function withSavedFile(remark: string, before: string | null): string {
+  const saved = before?.match(/\d+ records from offset \d+ on differed .*/)?.[0]
+  return saved === undefined ? remark : `${remark} Before that, ${saved}`
+}
 
 /** Returns the number of records. */
 async function copyBatches(
