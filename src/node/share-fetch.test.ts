@@ -294,6 +294,21 @@ rule(
 )
 
 rule(
+  "a group that begins at the end keeps this offset if its last member leaves while its state is read",
+  async (q, t) => {
+    await t.restart()
+    await t.passTime(100)
+    const a = await q.member()
+    await a.acquire({ maxRecords: 0 })
+    await a.leave()
+    await t.passTime(100)
+    await q.produce(2)
+    assert.equal(await (await q.member()).acquire(), "0-1:1")
+  },
+  { "share.auto.offset.reset": "latest" },
+)
+
+rule(
   "a group can begin at an age",
   async (q, t) => {
     const nowMs = Math.floor(t.node.env.clock.wallMs())

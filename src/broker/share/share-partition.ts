@@ -60,6 +60,7 @@ export class SharePartition implements AdvanceListener {
   readonly waiters = new Set<Waiter>()
   /** Undefined while the state is loaded. */
   #loaded: { readonly window: DeliveryWindow; readonly writer: StateWriter } | undefined
+  readonly #loading: Promise<void>
   #droppedFor: Refusal | undefined
   readonly #listening: BagEntry<AdvanceListener>
   #reading: Promise<ErrorCode | undefined> | undefined
@@ -77,7 +78,7 @@ export class SharePartition implements AdvanceListener {
   ) {
     this.leaderEpoch = partition.leaderEpoch
     this.#listening = partition.addAdvanceListener(this, "consumer")
-    this.#load().catch(home.onBroken)
+    this.#loading = this.#load().catch(home.onBroken)
   }
 
   get window(): DeliveryWindow | undefined {
@@ -138,6 +139,11 @@ export class SharePartition implements AdvanceListener {
 
   /** Drops it as soon as all changes are stored, if `isUnused` is still true then. */
   async unload(isUnused: () => boolean): Promise<void> {
+    if (this.#loaded === undefined) {
+      // The first start offset of a group is one of these changes.
+      await this.#loading
+      if (!isUnused()) this.verify()
+    }
     const writer = this.#loaded?.writer
     while (writer?.isIdle === false) await writer.flush()
     if (isUnused()) this.drop()
