@@ -468,6 +468,25 @@ rule(
   { "share.partition.max.record.locks": "100" },
 )
 
+rule(
+  "a delayed record that was delivered before a restart does not hold back later records",
+  async (q, t) => {
+    await q.produceDelayed([1000])
+    await q.produce(150)
+    const a = await q.member()
+    assert.equal(await a.acquire(), "1-150:1")
+    assert.equal(await a.acquire({ acknowledged: [range(1, 150, accept)], maxWaitMs: 2000 }), "0:1")
+    await t.restart()
+    const b = await q.member()
+    assert.equal(await b.acquire(), "0:2")
+    await q.produce(1)
+    assert.equal(await b.acquire(), "151:1")
+    assert.equal(await b.acknowledge(range(0, 0, accept), range(151, 151, accept)), Errors.NONE)
+    assert.equal((await q.summary()).startOffset, 152)
+  },
+  { "share.partition.max.record.locks": "100" },
+)
+
 rule("at the limit of delayed records, later records wait for a delayed one", async (q) => {
   await q.produceDelayed([5000, ...Array.from({ length: delayedRecordsMax - 1 }, () => 3_000_000), undefined])
   const a = await q.member()

@@ -74,6 +74,8 @@ export class DeliveryWindow {
   ) {
     this.runs = new Runs(startOffset)
     this.#plainFrom = this.#availableFrom = this.#takenStart = startOffset
+    // Only delayed records can be unfinished before joined ones.
+    const delayedBelow = batches.findLast((each) => each.deliveryCount === joinedDeliveryCount)?.firstOffset ?? 0
     for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of batches) {
       const isOpen = deliveryState < stored.accepted
       if (lastOffset < this.runs.end || (isOpen && deliveryCount <= 0)) continue
@@ -82,6 +84,10 @@ export class DeliveryWindow {
       this.runs.change(first, lastOffset, (run) => {
         run.deliveryCount = deliveryCount
         if (isOpen) run.unit = { last: lastOffset, size: sizeOf(run) }
+        if (isOpen && lastOffset < delayedBelow) {
+          run.notBeforeMs = 1
+          this.#delayedOpen += sizeOf(run)
+        }
         this.#move(run, isOpen ? "available" : deliveryState === stored.accepted ? "accepted" : "archived")
       })
     }
