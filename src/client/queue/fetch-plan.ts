@@ -24,17 +24,20 @@ export interface FetchWaits {
 
 export const fetchWaits: FetchWaits = { longMs: 500, turnMs: 50, openingMs: 200 }
 
-/** `sessions`: those that have partitions. `wanted` includes what the fetches in flight have asked for. */
+/**
+ * `sessions`: those that have partitions. `wanted` includes what the fetches in flight have asked for. Returns the time
+ * at which a broker has its turn even if no response arrives.
+ */
 export function planFetches(
   sessions: readonly Fetching[],
   wanted: number,
   { longMs, turnMs }: FetchWaits,
   waitMsMax: number,
   nowMs: number,
-): void {
+): number {
   let free = wanted
   for (const { asked = 0 } of sessions) free -= asked
-  if (free <= 0) return
+  if (free <= 0) return Number.POSITIVE_INFINITY
   const hasBacklog = sessions.some(({ isFull }) => isFull)
   const ready = sessions
     .filter((each) => each.canFetch(nowMs) && (!hasBacklog || each.isFull || nowMs >= each.fetchedMs + turnMs))
@@ -48,4 +51,6 @@ export function planFetches(
     free -= part
     ready[index]!.fetch(part, waitMs, nowMs)
   }
+  const passed = hasBacklog && free > 0 ? sessions.filter((each) => each.canFetch(nowMs)) : []
+  return Math.min(...passed.map(({ fetchedMs }) => fetchedMs + turnMs))
 }

@@ -94,6 +94,26 @@ story(
 )
 
 story(
+  "free handlers get records of other brokers while a broker with a backlog does not respond",
+  async (world, { broker }) => {
+    await world.create({}, 3)
+    await world.send(...Array.from({ length: 500 }, () => ({ partition: 0, value: "backlog" })))
+    let hasOther = false
+    void world.queue().run(async ({ partition, offset }) => {
+      hasOther ||= partition === 1
+      await sleep(100 + (Number(offset) % 7) * 37)
+    })
+    await sleep(4_000)
+    const { leader } = (await broker.topics()).find(({ name }) => name === "q")!.partitions[0]!
+    broker.faults.on({ api: "ShareFetch", broker: leader, nth: 1 }, { delayMs: 10_000 })
+    await sleep(1_000)
+    await world.send({ partition: 1, value: "other" })
+    await until(() => hasOther, 1_000)
+  },
+  { brokers: 3 },
+)
+
+story(
   "when its leader stops, a handler's signal aborts and the record comes from the next leader",
   async (world, { broker }) => {
     await world.create({ "share.record.lock.duration.ms": "6000" })

@@ -153,9 +153,9 @@ export class ShareMember implements SessionHost, KeeperHost {
     const isSatisfied = wanted === 0
     // Sessions that have lost their partitions can still have a fetch in flight.
     for (const { assignedCount, asked = 0 } of routes.all) if (assignedCount === 0) wanted -= asked
-    planFetches(routes.fetching, wanted, this.waits, Math.max(0, untilMs - nowMs), nowMs)
+    const turnAtMs = planFetches(routes.fetching, wanted, this.waits, Math.max(0, untilMs - nowMs), nowMs)
     if (opensSessions) for (const session of routes.fetching) session.open(nowMs)
-    let dueMs = this.#releaseUnclaimed(nowMs)
+    let dueMs = Math.min(turnAtMs, this.#releaseUnclaimed(nowMs))
     for (const session of routes.all) {
       session.acknowledge(nowMs)
       if (isSatisfied) session.interrupt(nowMs)
