@@ -45,6 +45,8 @@ const letterOptions = {
   maxBlockMs,
 } as const
 const deadLetterPauseMs = 1_000
+/** If a dead letter takes this long, its topic may have been deleted. */
+const slowLetterMs = 1_000
 
 export class QueueMember {
   readonly #client: ClientCore
@@ -56,6 +58,7 @@ export class QueueMember {
   readonly #steps = new Map<string, Promise<void>>()
   /** The next `receive` reports it. */
   #refusedLetter: unknown
+  #isRestoringTopic = false
 
   constructor(
     private readonly parts: QueueParts,
@@ -154,7 +157,17 @@ export class QueueMember {
 
   /** Errors: ClientError. */
   storeLetter(delivery: LockedRecord, reason: unknown): Promise<void> {
-    return storeLetter(this.#failures, delivery, reason, this.#closed.signal)
+    const timer = this.parts.env.timers.after(slowLetterMs, () => void this.#restoreDeadLetterTopic())
+    return storeLetter(this.#failures, delivery, reason, this.#closed.signal).finally(() => timer.cancel())
+  }
+
+  /** Never rejects: if the topic stays missing, the letter fails with its own error. */
+  async #restoreDeadLetterTopic(): Promise<void> {
+    if (this.#isRestoringTopic) return
+    this.#isRestoringTopic = true
+    const { topics, deadLetterTopic } = this.choice
+    await ensureDeadLetterTopic(this.parts.admin, deadLetterTopic, topics, true, this.#closed.signal).catch(() => {})
+    this.#isRestoringTopic = false
   }
 
   /** Releases all records and leaves the group. */

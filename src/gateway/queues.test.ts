@@ -122,6 +122,19 @@ story("a record is rejected only after its dead letter is stored", async (g) => 
   assert.deepEqual([await receive(g, { timeout_ms: 2 * lockMs }), await letters(g)], [[], ["0 no image"]])
 })
 
+story("a dead-letter topic that is deleted while workers run is created again", async (g) => {
+  await using client = new ClientCore(g.t.clients.env, { bootstrap: bootstrapOf(g) })
+  await send(g, "a", "b")
+  // Before the first letter of the member, and after it.
+  for (const offset of [0, 1]) {
+    const { receipt } = (await receive(g))[0]!
+    await client.admin().deleteTopics(["q.dead-letters"])
+    const { status, text } = await g.post("/queues/q/reject", { receipt, reason: "no image" })
+    assert.equal(status, 200, text)
+    assert.deepEqual(await letters(g), [`${offset} no image`])
+  }
+})
+
 story("a record whose workers never respond gets a dead letter after its attempts", async (g) => {
   await send(g, "a")
   for (const attempt of [1, 2, 3, 4]) assert.deepEqual(seen(await receive(g, { timeout_ms: 40_000 })), [`a${attempt}`])
