@@ -21,6 +21,8 @@ export interface RedriveFlags extends LetterFlags {
 
 /** Characters of a value in a table. */
 const shownLengthMax = 60
+/** Letters that `peek` shows without --max. */
+const shownLettersDefault = 100
 /** A dry run has its letters in memory. */
 const dryRunLettersMax = 100_000
 
@@ -63,8 +65,9 @@ const shortened = (text: string): string =>
   text.length > shownLengthMax ? `${text.slice(0, shownLengthMax - 3)}...` : text
 
 export const peek = ({ deadLetterTopic, max, ...flags }: LetterFlags, group: string): Promise<void> =>
-  runSession(flags, async ({ client }) => {
-    const letters = await client.deadLetters({ group, deadLetterTopic }).peek({ max })
+  runSession(flags, async ({ client, say }) => {
+    const found = await client.deadLetters({ group, deadLetterTopic }).peek({ max: max ?? shownLettersDefault + 1 })
+    const letters = found.slice(0, max ?? shownLettersDefault)
     printListing(
       {
         rows: letters.map(rowOf),
@@ -84,6 +87,7 @@ export const peek = ({ deadLetterTopic, max, ...flags }: LetterFlags, group: str
       },
       flags.output,
     )
+    if (found.length > letters.length) say(`there are more than ${letters.length} dead letters; --max shows more`)
     return undefined
   })
 

@@ -38,6 +38,16 @@ test("a record whose program fails becomes a dead letter, and is processed after
   assert.equal(await ok("ottla queue peek g"), "group g has no dead letters\n")
 })
 
+test("peek says when there are more letters than it shows", async () => {
+  const headers = ["group=p", "topic=jobs", "partition=0", "offset=0"].map((each) => `-H __dlq.errors.${each}`)
+  await ok(`seq 101 | ottla produce p.dead-letters ${headers.join(" ")}`)
+  const some = await broker.shell("ottla queue peek p -o json")
+  assert.equal(JSON.parse(some.out).length, 100)
+  assert.match(some.err, /more than 100 .*--max/)
+  const all = await broker.shell("ottla queue peek p -o json --max 101")
+  assert.deepEqual([JSON.parse(all.out).length, all.err], [101, ""])
+})
+
 test("a program is killed at its time limit, and an idle worker ends", async () => {
   await ok("ottla topic create slow -p 1 && echo a | ottla produce slow")
   await ok("ottla queue work s -t slow --from earliest --attempts 1 --timeout 50ms --idle 3s -- sh -c 'sleep 600; :'")
