@@ -39,8 +39,12 @@ async function storedIn(c: ConsoleWorld, topic: string): Promise<object[]> {
 
 async function produceCopy(c: ConsoleWorld, change = async () => {}): Promise<void> {
   await button(c, "Produce a changed copy").click()
+  const dialog = c.page.getByRole("dialog", { name: "Produce a changed copy" })
+  await dialog.waitFor()
   await change()
   await button(c, "Produce").click()
+  // The notice of an earlier record may still be there.
+  await dialog.waitFor({ state: "hidden" })
   await sees(c, "The record is stored")
 }
 
