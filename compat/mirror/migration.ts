@@ -1,14 +1,30 @@
 /**
  * Moves a topic and its group from Apache Kafka to Ottla and back, with the commands of docs/migration.md.
  *
- * Java's console consumer is the group. It must get each record exactly once over both moves.
+ * Java's console consumer is the group. It must get each record exactly once over both moves. A queue must
+ * continue in Ottla at the start offset that Apache Kafka reports.
  */
 import type { Check } from "../check.js"
-import { expect } from "../work.js"
-import { expectEachOnce, numbered } from "./steps.js"
+import { expect, expectEqual } from "../work.js"
+import { expectEachOnce, numbered, type Site } from "./steps.js"
 import { contents, startRunner, withKafkaAndOttla } from "./translated-steps.js"
 
 const topic = "orders"
+
+/** Adds jobs, and accepts as many, one after the other. Returns their offsets. */
+async function work({ client }: Site, count: number): Promise<number[]> {
+  await using producer = client.producer()
+  for (const value of numbered("job", count)) await producer.send({ topic: "jobs", value })
+  await using queue = client.queue({ group: "workers", topics: ["jobs"], from: "earliest" })
+  const offsets: number[] = []
+  while (offsets.length < count) {
+    const [delivery] = await queue.receive({ wait: "60s" })
+    expect(delivery !== undefined, "the queue has no job")
+    await delivery.accept()
+    offsets.push(Number(delivery.record.offset))
+  }
+  return offsets
+}
 
 export const migration: Check = {
   name: "migration",
@@ -17,16 +33,18 @@ export const migration: Check = {
   run: () =>
     withKafkaAndOttla(async (kafka, ottla) => {
       const [sent, counted]: [string[], string[]] = [[], []]
-      const send = async (site: typeof kafka, name: string) => {
+      const send = async (site: Site, name: string) => {
         const values = numbered(name, 300)
         await using producer = site.client.producer({ transactionalId: "shop" })
         await producer.transaction((each) => each.sendAll(values.map((value) => ({ topic, key: value, value }))))
         sent.push(...values)
       }
       await kafka.createTopic(topic, 3)
+      await kafka.createTopic("jobs", 1)
+      await work(kafka, 5)
       await send(kafka, "before")
       await ottla.mirror("create", "old", "--source", kafka.bootstrap)
-      await ottla.mirror("start", "old", "--topic", topic)
+      await ottla.mirror("start", "old", "--topic", topic, "--topic", "jobs")
       await send(kafka, "during")
       counted.push(...(await kafka.count(topic, 250)))
 
@@ -37,6 +55,10 @@ export const migration: Check = {
       await kafka.mirror("stop", "back", "--yes")
 
       await ottla.mirror("promote", "old")
+      const start = Number((await kafka.admin.listShareGroupOffsets("workers"))[0]?.offset)
+      expect(start > 0, `Apache Kafka reports the start offset ${start}`)
+      // The stop has added a marker at offset 5.
+      expectEqual(await work(ottla, 1), [start < 5 ? start : 6], "the first job in Ottla")
       await send(ottla, "moved")
       await kafka.mirror("start", "back", "--topic", topic)
       await send(ottla, "returning")
@@ -48,6 +70,6 @@ export const migration: Check = {
       await send(kafka, "returned")
       counted.push(...(await kafka.count(topic, sent.length - counted.length)))
       expectEachOnce(counted, sent)
-      return `the group counted ${counted.length} records once each`
+      return `the group counted ${counted.length} records once each; the queue continued at offset ${start} of 5`
     }),
 }

@@ -16,7 +16,11 @@ export const startRunner = (destination: Site, name: string, ...more: string[]):
 
 /** Runs `use` with a new broker of Apache Kafka and one of Ottla. */
 export async function withKafkaAndOttla<T>(use: (kafka: Site, ottla: Site) => Promise<T>): Promise<T> {
-  const settings = { ...brokerSettings, "transaction.state.log.num.partitions": "2" }
+  const settings = {
+    ...brokerSettings,
+    "transaction.state.log.num.partitions": "2",
+    "share.coordinator.state.topic.num.partitions": "2",
+  }
   const brokers = await Promise.all([
     KafkaProcess.start(join(temporaryDirectory("mirror-kafka"), "data"), settings),
     startOttla(),

@@ -12,9 +12,13 @@ type Settings = Readonly<Record<string, string>>
 class Site extends MirrorSite {
   #client: ClientCore | undefined
 
-  get admin() {
+  get client() {
     this.#client ??= new ClientCore(this.world.addNode(`${this.name}-admin`).env, { bootstrap: this.bootstrap })
-    return this.#client.admin()
+    return this.#client
+  }
+
+  get admin() {
+    return this.client.admin()
   }
 
   /** One batch for each key. A key that begins with a minus is deleted. */
@@ -41,6 +45,21 @@ class Site extends MirrorSite {
   async commit(groupId: string, offset: number): Promise<void> {
     const [result] = await this.admin.alterGroupOffsets(groupId, [{ topic, partition: 0, offset: BigInt(offset) }])
     assert.ifError(result!.error)
+  }
+
+  /** Receives all records that the share group has not finished, and accepts them except one. Returns their keys. */
+  async work(group: string, except?: string): Promise<string[]> {
+    const queue = this.client.queue({ group, topics: [topic], from: "earliest" })
+    await queue.ready()
+    const keys = []
+    const receive = () => queue.receive({ max: 100, wait: "2s" })
+    for (let some = await receive(); some.length > 0; some = await receive())
+      for (const delivery of some) {
+        keys.push(String(delivery.record.key))
+        if (keys.at(-1) !== except) await delivery.accept()
+      }
+    await queue.close()
+    return keys.sort()
   }
 
   async offsetOf(groupId: string): Promise<number> {
@@ -110,6 +129,48 @@ test("a fail-back moves groups that the source lacks back to the first removed r
     await a.admin.mirrors.promote(mirrorName)
     const offsets = await Promise.all(["late", "early", "console-consumer-1"].map((group) => a.offsetOf(group)))
     assert.deepEqual(offsets, [2, 1, 2])
+  }))
+
+test("after a promotion, a share group continues at its oldest unfinished record", () =>
+  withSites(async (a, b) => {
+    await a.createTopic(1)
+    await a.send(["1", "2", "3"])
+    await b.follow(a)
+    await Promise.all([a.work("done"), a.work("open", "2")])
+    await b.admin.mirrors.promote(mirrorName)
+    await b.send(["4"])
+    assert.deepEqual([await b.work("done"), await b.work("open")], [["4"], ["2", "3", "4"]])
+  }))
+
+test("a group whose id belongs to the other type of group here is reported, and does not prevent a promotion", () =>
+  withSites(async (a, b) => {
+    await a.createTopic(1)
+    await a.send(["1", "2"])
+    await b.follow(a)
+    await Promise.all([b.commit("x", 1), b.work("y", "2")])
+    await Promise.all([a.work("x"), a.commit("y", 2)])
+    await b.world.sleep(2000)
+    const { skipped } = await b.admin.mirrors.describe(mirrorName)
+    assert.deepEqual(skipped.map(({ name }) => name).sort(), ["x", "y"])
+    await b.admin.mirrors.promote(mirrorName)
+    assert.deepEqual([await b.offsetOf("x"), await b.work("y")], [1, ["2"]])
+  }))
+
+test("after a fail-back, share groups get the records that have replaced finished ones", () =>
+  withSites(async (a, b) => {
+    await a.createTopic(1)
+    await a.send(["1", "2"])
+    await b.follow(a)
+    await stop(b)
+    await a.send(["a1", "a2", "a3"])
+    await Promise.all([a.work("here"), a.work("here, open", "2"), a.work("both"), a.work("both, open", "2")])
+    await b.send(["b1"])
+    await Promise.all([b.work("both"), b.work("both, open", "2")])
+    await b.send(["b2"])
+    await a.follow(b, { failBack: true })
+    await a.admin.mirrors.promote(mirrorName)
+    const keys = await Promise.all(["here", "here, open", "both", "both, open"].map((group) => a.work(group)))
+    assert.deepEqual(keys.map(String), ["b1,b2", "2,b1,b2", "b2", "2,b1,b2"])
   }))
 
 const hasDeletedKey = async (site: Site) => Buffer.concat((await site.read(0)).batches).includes("gone")

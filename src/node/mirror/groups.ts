@@ -11,6 +11,14 @@ import type { ClientError } from "../../client/errors.js"
 import { mirrorText } from "../../config/mirror-configs.js"
 import { partitionMirror } from "../../metadata/mirrors.js"
 import {
+  type Groups,
+  groupsPerRequestMax,
+  isShareGroup,
+  listGroups,
+  readOffsets,
+  writeOffsets,
+} from "./group-offsets.js"
+import {
   activeTopics,
   chunks,
   failBackKey,
@@ -21,12 +29,8 @@ import {
   readSourceTopics,
   remember,
   remembered,
-  type Site,
 } from "./link-run.js"
 import { decideOffset } from "./offset-decision.js"
-
-const groupsPerRequestMax = 100
-const offsetsPerCommitMax = 2000
 
 interface Copy extends TopicPartition {
   readonly offset: number
@@ -59,12 +63,12 @@ export class GroupCopier {
     const failedBack = topics.filter(({ name }) => remembered(run).has(failBackKey(name)))
     if (topics.length === 0 || (include === "" && failedBack.length === 0)) return true
     const isSelected = groupFilter(include, exclude)
-    const listed = new Map((await run.source.admin.listGroups()).map((group) => [group.groupId, group]))
+    const listed = await listGroups(run.source)
     const groupIds = [...new Set([...listed.keys(), ...this.#copies.keys()])].filter(isSelected)
     const errors: ClientError[] = []
     const wanted = new Map<string, CommittedOffset[]>()
     const names = new Set(topics.map(({ name }) => name))
-    for (const [groupId, offsets] of await readOffsets(run.source, groupIds, errors)) {
+    for (const [groupId, offsets] of await readOffsets(run.source, listed, groupIds, errors)) {
       const own = offsets.filter(({ topic }) => names.has(topic))
       if (own.length > 0 || this.#copies.has(groupId)) wanted.set(groupId, own)
     }
@@ -79,14 +83,14 @@ export class GroupCopier {
     let isComplete = !present.some(({ states }) => states.includes("LOG_ALIGNMENT"))
     if (wanted.size > 0 || failedBack.length > 0) {
       const logs = await readLogs(run, ready, errors)
-      const groups = new Map((await run.destination.admin.listGroups()).map((group) => [group.groupId, group]))
+      const groups = await listGroups(run.destination)
       for (const part of chunks([...wanted.keys()], groupsPerRequestMax)) {
-        const found = [...(await readOffsets(run.destination, part, errors))]
+        const found = [...(await readOffsets(run.destination, groups, part, errors))]
         const copy = ([groupId, here]: (typeof found)[number]) =>
-          this.#copy(run, groupId, groups.get(groupId), wanted.get(groupId)!, here, logs, errors)
+          this.#copy(run, groupId, [listed.get(groupId), groups.get(groupId)], wanted.get(groupId)!, here, logs, errors)
         if ((await Promise.all(found.map(copy))).includes(false)) isComplete = false
       }
-      await leaveRemovedRecords(run, failedBack, [...groups.values()], wanted, logs, errors)
+      await leaveRemovedRecords(run, failedBack, groups, wanted, logs, errors)
     }
     if (errors.length > 0) throw errors[0]
     const aligned = present.filter(({ states }) => states.every((state) => state === "MIRRORING"))
@@ -101,7 +105,7 @@ export class GroupCopier {
   async #copy(
     run: LinkRun,
     groupId: string,
-    group: ListedGroup | undefined,
+    [original, group]: readonly [atSource: ListedGroup | undefined, here: ListedGroup | undefined],
     sourceOffsets: readonly CommittedOffset[],
     ownOffsets: readonly CommittedOffset[],
     logs: ReadonlyMap<string, Log>,
@@ -114,10 +118,16 @@ export class GroupCopier {
       run.skip("group", groupId, "it has members in this cluster")
       return true
     }
+    const isShare = isShareGroup(original ?? group)
+    if (group !== undefined && isShareGroup(group) !== isShare) {
+      run.skip("group", groupId, "it is a share group in only one cluster. To copy it, delete the group here")
+      return true
+    }
     const byPartition = (offsets: readonly CommittedOffset[]) => new Map(offsets.map((each) => [nameOf(each), each]))
     const [source, here] = [byPartition(sourceOffsets), byPartition(ownOffsets)]
     const numberOf = (found: CommittedOffset | undefined) => found && Number(found.offset)
     const isMarked = remembered(run).has(ownCommitsKey(groupId))
+    // A share group always has a protocol type, so its offsets are never deleted.
     const hadMembersHere = Boolean(group?.protocolType)
     // Without a sign of a consumer, an offset is the copy of an earlier owner of the link.
     const earlierCopy = (found: CommittedOffset | undefined) =>
@@ -148,7 +158,8 @@ export class GroupCopier {
         const missing = Number(wanted!.offset) - decision.offset
         // Programs store positions relative to the offset in its metadata.
         const metadata = missing === 0 ? wanted!.metadata : ""
-        if (decision.action === "commit" || here.get(key)!.metadata !== metadata)
+        // A share group may also have finished removed records beyond its start offset.
+        if (decision.action === "commit" || (isShare && log.isFailBack) || here.get(key)!.metadata !== metadata)
           commits.push({ topic, partition, offset: BigInt(decision.offset), metadata })
         if (decision.action === "keep") copies.set(key, { topic, partition, offset: decision.offset })
         else if (copy !== undefined) copies.set(key, copy)
@@ -162,10 +173,10 @@ export class GroupCopier {
       if (error.retriable) errors.push(error)
       else reason = error.message
     }
-    for (const part of chunks(commits, offsetsPerCommitMax))
-      for (const [index, { error, ...place }] of (await admin.alterGroupOffsets(groupId, part)).entries())
-        if (error === undefined) copies.set(nameOf(place), { ...place, offset: Number(part[index]!.offset) })
-        else refused(error)
+    const results = await writeOffsets(run.destination, groupId, isShare, commits)
+    for (const [index, { error, ...place }] of results.entries())
+      if (error === undefined) copies.set(nameOf(place), { ...place, offset: Number(commits[index]!.offset) })
+      else refused(error)
     if (deletions.length > 0)
       for (const { error, ...place } of await admin.deleteGroupOffsets(groupId, deletions))
         if (error === undefined) copies.delete(nameOf(place))
@@ -182,38 +193,28 @@ export class GroupCopier {
 async function leaveRemovedRecords(
   run: LinkRun,
   topics: readonly LinkedTopic[],
-  groups: readonly ListedGroup[],
+  groups: Groups,
   copied: ReadonlyMap<string, readonly CommittedOffset[]>,
   logs: ReadonlyMap<string, Log>,
   errors: ClientError[],
 ): Promise<void> {
   if (topics.length === 0) return
   const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
-  const idle = groups.filter((group) => !hasMembers(group)).map(({ groupId }) => groupId)
-  for (const [groupId, offsets] of await readOffsets(run.destination, idle, errors)) {
+  const idle = [...groups.values()].filter((group) => !hasMembers(group)).map(({ groupId }) => groupId)
+  for (const [groupId, offsets] of await readOffsets(run.destination, groups, idle, errors)) {
+    const isShare = isShareGroup(groups.get(groupId))
     const replaced = new Set(copied.get(groupId)?.map(nameOf))
     const commits = offsets.flatMap(({ offset, topic, partition }): NewOffset[] => {
       const key = nameOf({ topic, partition })
       const from = partitionMirror(run.image(), ids.get(topic) ?? "", partition)?.removedFromOffset ?? -1
       const log = logs.get(key)
-      if (from < 0 || offset <= from || log === undefined || replaced.has(key)) return []
-      return [{ topic, partition, offset: BigInt(Math.max(log.start, from)) }]
+      if (from < 0 || (offset <= from && !isShare) || log === undefined || replaced.has(key)) return []
+      return [{ topic, partition, offset: BigInt(Math.max(log.start, Math.min(Number(offset), from))) }]
     })
-    for (const part of chunks(commits, offsetsPerCommitMax))
-      for (const { error } of await run.destination.admin.alterGroupOffsets(groupId, part))
-        if (error?.retriable === true) errors.push(error)
-        else if (error !== undefined) run.skip("group", groupId, error.message)
+    for (const { error } of await writeOffsets(run.destination, groupId, isShare, commits))
+      if (error?.retriable === true) errors.push(error)
+      else if (error !== undefined) run.skip("group", groupId, error.message)
   }
-}
-
-/** Groups with an error are left out. */
-async function readOffsets({ admin }: Site, groupIds: readonly string[], errors: ClientError[]) {
-  const offsets = new Map<string, CommittedOffset[]>()
-  for (const part of chunks(groupIds, groupsPerRequestMax))
-    for (const found of await admin.listOffsetsOfGroups(part))
-      if (found.error === undefined) offsets.set(found.groupId, found.offsets)
-      else errors.push(found.error)
-  return offsets
 }
 
 async function readLogs(run: LinkRun, partitions: readonly TopicPartition[], errors: ClientError[]) {
