@@ -206,7 +206,8 @@ const groupAdvice: Readonly<Record<string, string>> = {
   REBALANCE_IN_PROGRESS: "the group is assigning partitions again; commit again after the rebalance",
   FENCED_INSTANCE_ID: "another consumer has joined with the same groupInstanceId; each consumer needs its own",
   UNRELEASED_INSTANCE_ID: "another consumer with this groupInstanceId is still a member; each consumer needs its own",
-  INCONSISTENT_GROUP_PROTOCOL: "the members of a group need a common assignor; see the option assignors",
+  INCONSISTENT_GROUP_PROTOCOL:
+    "the members of a group need a common assignor; see the option assignors. The id may also be that of a share or streams group",
   INVALID_SESSION_TIMEOUT:
     "the broker allows another range of sessionTimeoutMs (group.min.session.timeout.ms, group.max.session.timeout.ms)",
   GROUP_AUTHORIZATION_FAILED: "the user needs an ACL that allows to read this group",

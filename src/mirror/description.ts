@@ -9,7 +9,8 @@ const reportAgeMsMax = 2 * silenceMsMax
 /** From this age on, a report does not show what would be lost. */
 const reportLateMs = silenceMsMax + 1000
 
-export const noRunner = (name: string): string => `no runner is alive. Keep this running: ottla mirror run ${name}`
+export const noRunner = (name: string): string =>
+  `no runner is alive. Keep this running: ottla mirror run ${name} -b DESTINATION`
 
 export const hasRunner = ({ report }: StoredState, nowMs: number): boolean =>
   report !== undefined && report.runner !== null && nowMs - report.timeMs < reportAgeMsMax

@@ -38,7 +38,9 @@ export function requireTopics(mirror: MirrorDescription, patterns: readonly stri
 /** Errors: CommandError. */
 export function requireAnyTopic(mirror: MirrorDescription, flags: ShowFlags): void {
   if (mirror.mirroredTopics.length > 0) return
-  const next = mirrorCommand(flags, report.isHindered(mirror) ? "describe" : "start", mirror.name)
+  const next = report.isHindered(mirror)
+    ? mirrorCommand(flags, "describe", mirror.name)
+    : `${mirrorCommand(flags, "start", mirror.name)} --topic PATTERN`
   throw new CommandError(`the mirror ${mirror.name} has not copied any topic. First run: ${next}`)
 }
 

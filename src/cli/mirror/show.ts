@@ -43,7 +43,7 @@ export const describe = (flags: DescribeFlags, name: string): Promise<void> =>
     const mirror = await (await mirrorsWith(session, name)).describe(name)
     const { partitions: _, ...loss } = lossOf(mirror)
     const names = mirror.mirroredTopics.map((topic) => topic.name)
-    const lines = describeLines(mirror, flags.partitions, mirrorCommand(flags, "start", name))
+    const lines = describeLines(mirror, flags.partitions, `${mirrorCommand(flags, "start", name)} --topic PATTERN`)
     printResult(flags.output, { loss, ...mirror }, names, lines)
     return undefined
   })

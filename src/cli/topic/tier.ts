@@ -36,6 +36,8 @@ export const tier = (flags: DescribeFlags, topic: string): Promise<void> =>
       ...(flags.output === "table" && rows.length > 0 ? [summary(topic, rows)] : []),
       ...listingLines({ rows, columns, nameOf, none: "" }, flags.output),
     ])
+    if (rows.some(({ isTiered, remote, problem }) => isTiered && !remote && problem === null))
+      say("the leaders have not read the list of remote segments yet; try again in some seconds")
     for (const message of new Set(logs.flatMap(({ error }) => error?.message ?? []))) say(message)
     for (const row of rows) if (row.problem !== null) say(`partition ${nameOf(row)}: ${row.problem}`)
     return rows.some(({ problem }) => problem !== null)
