@@ -207,10 +207,12 @@ test("a configured port in use stops the start; if the default port is in use, t
   const defaultHolder = createServer().listen(8082, "127.0.0.1")
   // If another broker uses the port, it is in use as well.
   await new Promise<void>((resolve) => defaultHolder.once("listening", resolve).once("error", () => resolve()))
-  const without = broker("default")
+  const first = broker("default")
+  // That broker may have stopped meanwhile. Then the first one has the port.
+  const without = (await first.ready).includes(":8082") && !defaultHolder.listening ? broker("second") : first
   assert.match(await without.ready, /^ottla is ready: node 1 at 127\.0\.0\.1:\d+, data in /)
   assert.equal(without.output.err.split("the HTTP API is disabled: the port is in use").length, 2)
-  without.child.kill("SIGKILL")
+  for (const { child } of [first, without]) child.kill("SIGKILL")
   defaultHolder.close()
 
   const off = broker("off", "ottla.http.listeners=")
