@@ -29,7 +29,7 @@ test("the list leads to a broker with its partitions, directories, clients and s
     .first()
     .waitFor()
   await tab("Settings")
-  await page.getByRole("searchbox").fill("num.partitions")
+  await page.getByLabel("Filter settings").fill("num.partitions")
   await page.getByText("num.partitions", { exact: true }).waitFor()
 })
 
