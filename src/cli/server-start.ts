@@ -14,6 +14,7 @@ import { withObjects } from "../env/node/objects/index.js"
 import { prepareCompression } from "../protocol/compression/compression.js"
 import { outliveReaders } from "./broken-pipe.js"
 import { UsageError } from "./errors.js"
+import { adjustHeapGrowth } from "./heap-growth.js"
 import { nodeAccess } from "./http-access.js"
 import { HttpGateway, HttpStartError, httpSettings } from "./http-gateway.js"
 import { brokersOfMachine, brokersToRun } from "./machine-config.js"
@@ -96,6 +97,7 @@ async function startNode(env: Env, config: ServerConfig, { insecure }: StartOpti
     return true
   })
   announce([node], http.urls)
+  adjustHeapGrowth(env.timers)
   const ownProcess = new ProcessMetrics()
   const access = () => nodeAccess(env, config, (name) => addressesOf([node], name), insecure, node.changedSetting)
   http.serve(addressesOf([node]), access, {
