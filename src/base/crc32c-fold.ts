@@ -13,8 +13,8 @@ const vectorBytes = 16
 export const foldStepBytes = 4 * vectorBytes
 /** Length of the result. */
 export const foldedBytes = Math.ceil(distances[2] / foldStepBytes) * foldStepBytes
-/** The input is copied into the memory of WebAssembly in pieces of this size, which stay in the processor's cache. */
-const pieceBytes = 48 * 1024
+/** The input is copied into the memory of WebAssembly in pieces of this size, which fit in the first-level cache. */
+const pieceBytes = 24 * 1024
 
 /** The memory has the last `foldedBytes` removed bytes, then the current piece, then the result. */
 const pieceAt = foldedBytes
