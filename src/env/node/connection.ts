@@ -81,6 +81,9 @@ export class NodeConnection implements Connection {
     this.remotePort = addresses.remotePort ?? 0
     this.localPort = addresses.localPort ?? 0
     this.#watch(socket)
+    // Within a host there is no congestion. If the system uses BBR, its timers add half to the CPU time of sending.
+    const fd = this.#fd
+    if (fd !== undefined && socket.remoteAddress === socket.localAddress) native?.useReno(fd)
   }
 
   get queuedBytes(): number {

@@ -1,5 +1,5 @@
 /**
- * System calls that Node does not have: sendfile, preadv2, syncfs and open file description locks.
+ * System calls that Node does not have: sendfile, preadv2, syncfs, setsockopt and open file description locks.
  *
  * They are called through the optional foreign-function package of the platform. Without it, everything works but is
  * slower: callers check for it and have an alternative.
@@ -36,6 +36,8 @@ export interface Native {
    * error, which the next read reports.
    */
   load(fd: number, position: number, count: number, done: () => void): void
+  /** Selects Reno, the congestion control that every kernel has. If the system forbids this, nothing changes. */
+  useReno(socketFd: number): void
   /**
    * Undefined if write-back errors would not be reported (Linux before 5.8). `done` is called with false after a
    * failure.
@@ -56,6 +58,9 @@ const writeLock = 1
 const flockBytes = 32
 /** RWF_NOWAIT of preadv2. */
 const withoutWaiting = 8
+/** IPPROTO_TCP and TCP_CONGESTION. */
+const tcpLevel = 6
+const congestionOption = 13
 
 let loaded: { readonly native: Native | undefined } | undefined
 
@@ -76,9 +81,12 @@ function declareFunctions(): Native | undefined {
     // A type without a name, because a name can be declared only once, and a process may load this module twice.
     const iovec = koffi.pointer(koffi.struct({ base: "void *", length: "size_t" }))
     const preadv2 = libc.func("preadv2", "int64_t", ["int", iovec, "int", "int64_t", "int"])
+    const setsockopt = libc.func("int setsockopt(int fd, int level, int option, void *value, uint32_t length)")
+    const reno = Buffer.from("reno")
     const offset = Buffer.alloc(8)
     return {
       load: loadWith(sendfile),
+      useReno: (fd) => void setsockopt(fd, tcpLevel, congestionOption, reno, reno.length),
       sendfile(socketFd, fileFd, position, count) {
         offset.writeBigInt64LE(BigInt(position))
         const sent = Number(sendfile(socketFd, fileFd, offset, count))
