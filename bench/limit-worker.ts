@@ -68,7 +68,7 @@ function hold(): void {
 }
 
 async function sync(): Promise<void> {
-  const [groupBytes, rounds, everyMs] = process.argv.slice(4).map(Number) as [number, number, number]
+  const [groupBytes, rounds] = process.argv.slice(4).map(Number) as [number, number]
   const path = join(process.argv[3]!, `.sync-${groupBytes}`)
   const file = openSync(path, "w")
   const append = promisify(write) as (
@@ -87,7 +87,6 @@ async function sync(): Promise<void> {
     await promisify(fdatasync)(file)
     const took = performance.now() - before
     ms.push(took)
-    if (took < everyMs) await new Promise((resolve) => setTimeout(resolve, everyMs - took))
   }
   const seconds = (performance.now() - started) / 1000
   closeSync(file)

@@ -3,7 +3,17 @@
  *
  * The figures of a process come from /proc, so they exist only on Linux. Elsewhere they are undefined, never estimated.
  */
-import { closeSync, openSync, readdirSync, readFileSync, rmSync, statfsSync, writeFileSync, writeSync } from "node:fs"
+import {
+  closeSync,
+  existsSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs"
 import { spawnSync } from "node:child_process"
 import { availableParallelism, cpus, release, totalmem } from "node:os"
 import { join } from "node:path"
@@ -13,14 +23,16 @@ const ticksPerSecond = 100
 const gib = 2 ** 30
 
 /** The places of user and system time in /proc/PID/stat after the name: of the process, and of its ended children. */
-const [ownTimesAt, childrenTimesAt] = [11, 13]
+const [userAt, systemAt] = [11, 12]
+const ownTimesAt = [userAt, systemAt]
+const childrenTimesAt = [13, 14]
 
-function tickSeconds(pid: number, at: number): number | undefined {
+function tickSeconds(pid: number, places: readonly number[]): number | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1")
     // The name of the command can contain spaces, so the fields are counted after its closing parenthesis.
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ")
-    return (Number(fields[at]) + Number(fields[at + 1])) / ticksPerSecond
+    return places.reduce((sum, at) => sum + Number(fields[at]), 0) / ticksPerSecond
   } catch {
     return undefined
   }
@@ -60,6 +72,9 @@ export function cpuSeconds(pid: number): number | undefined {
     return rounded
   }
 }
+
+/** The part of `cpuSeconds` in the kernel, in steps of 10 ms. */
+export const kernelSeconds = (pid: number): number | undefined => tickSeconds(pid, [systemAt])
 
 /** CPU seconds of all child processes of this process that have ended, in steps of 10 ms. */
 export const endedChildrenCpuSeconds = (): number | undefined => tickSeconds(process.pid, childrenTimesAt)
@@ -137,10 +152,15 @@ export function freeDiskBytes(directory: string): number {
   return bavail * bsize
 }
 
+function congestionControl(): string {
+  const path = "/proc/sys/net/ipv4/tcp_congestion_control"
+  return existsSync(path) ? `, TCP with ${readFileSync(path, "latin1").trim()}` : ""
+}
+
 /** Describes the machine in one line, without names of hosts or paths. */
 export function machineLine(directory: string): string {
   const model = cpus()[0]?.model.trim() ?? "unknown processor"
   const type = spawnSync("stat", ["-f", "-c", "%T", directory], { encoding: "utf8" }).stdout?.trim() || "unknown"
   const memory = Math.round(totalmem() / gib)
-  return `${availableParallelism()} cores (${model}), ${memory} GiB, ${process.platform} ${release().split("-")[0]}, file system ${type}, Node ${process.version}`
+  return `${availableParallelism()} cores (${model}), ${memory} GiB, ${process.platform} ${release().split("-")[0]}, file system ${type}${congestionControl()}, Node ${process.version}`
 }

@@ -3,9 +3,10 @@
  *
  * Every group marks its measured phases with `inPhase` or `measureLoad`, so that a profile has no warm-up in it.
  */
+import { availableParallelism } from "node:os"
 import type { Context } from "./context.js"
 import type { LoadResult } from "./generator.js"
-import { endedChildrenCpuSeconds } from "./machine.js"
+import { endedChildrenCpuSeconds, kernelSeconds } from "./machine.js"
 import { type Server, type System, withCpuOf } from "./systems.js"
 
 export interface Phase {
@@ -40,11 +41,15 @@ export async function measureLoad(
   work: () => Promise<LoadResult>,
 ): Promise<void> {
   const { row, system, servers, bytes, alsoRows = [] } = load
-  const before = endedChildrenCpuSeconds()
+  const inKernel = (): number => servers.reduce((sum, { pid }) => sum + (kernelSeconds(pid) ?? Number.NaN), 0)
+  const [before, kernelBefore] = [endedChildrenCpuSeconds(), inKernel()]
   const { result, cpu } = await inPhase(context, load, () => withCpuOf(servers, work))
   const generatorCpu = (endedChildrenCpuSeconds() ?? Number.NaN) - (before ?? Number.NaN)
+  const kernelCpu = inKernel() - kernelBefore
+  const kernelRate = (result.rate * result.seconds * availableParallelism()) / (kernelCpu + generatorCpu)
   for (const each of [row, ...alsoRows].filter((name) => context.rows.has(name))) {
     context.samples.addLoad(each, system, result.rate, cpu, bytes)
+    if (system === "ottla") context.samples.addLoad(each, "kernel", kernelRate, kernelCpu, bytes)
     context.samples.add(`${each}/generator-cpu`, system, generatorCpu / (bytes / 1e9))
   }
 }

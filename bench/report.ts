@@ -10,7 +10,7 @@ import { type Figure, figures, groupNames, type Row, rows } from "./rows.js"
 import { median } from "./statistics.js"
 import { kafkaVersion } from "./systems.js"
 
-export type Subject = "ottla" | "kafka" | "limit"
+export type Subject = "ottla" | "kafka" | "limit" | "kernel"
 
 /** Where and when figures were measured. */
 export interface Occasion {
@@ -25,6 +25,8 @@ export interface Medians extends Occasion {
   readonly ottla?: number
   readonly kafka?: number
   readonly limit?: number
+  /** Ottla's value if it needed no CPU time outside the kernel, and no core was ever idle. */
+  readonly kernel?: number
   /** The value of the limit in the figure's `absoluteIf`. */
   readonly condition?: number
 }
@@ -65,6 +67,7 @@ export class Samples {
         ...defined("ottla", median(own)),
         ...defined("kafka", median(peer)),
         ...defined("limit", median(alone) ?? this.#valueOf(limit)),
+        ...defined("kernel", median(this.of(id, "kernel"))),
         ...defined("condition", this.#valueOf(absoluteIf?.limit)),
       }
     }
@@ -131,7 +134,9 @@ const ratio = (a: number | undefined, b: number | undefined) =>
 const header = ["work", "unit", "Ottla", "Apache Kafka", "ratio", "limit", "of it", "target"]
 
 function cells(figure: Figure, medians: Medians): string[] {
-  const { ottla, kafka, limit } = medians
+  const { ottla, kafka, limit, kernel } = medians
+  const targets = verdicts(figure, medians)
+  const showsKernel = kernel !== undefined && kafka !== undefined && targets.some(({ met }) => met === false)
   return [
     figure.work,
     figure.unit,
@@ -140,9 +145,8 @@ function cells(figure: Figure, medians: Medians): string[] {
     ratio(ottla, kafka),
     formatValue(limit, figure.unit),
     ratio(ottla, limit),
-    verdicts(figure, medians)
-      .map(({ text, met }) => `${text}${mark(met)}`)
-      .join(", "),
+    targets.map(({ text, met }) => `${text}${mark(met)}`).join(", ") +
+      (showsKernel ? `; kernel alone: ${ratio(kernel, kafka)} x` : ""),
   ]
 }
 
@@ -179,6 +183,7 @@ export function resultsText(
     "`npm run bench` measures Ottla beside Apache Kafka on one machine, which the load generator shares. `npm run bench -- NAME` measures one row or group, and `main` selects the most important rows. The systems run alternately and are warm. Figures are medians.",
     "Both systems have their default settings: Ottla syncs each record before it acknowledges it, Apache Kafka does not. CPU is the processor time of the broker; CPU-s/GB is per 10^9 bytes of records.",
     "The limit is what a minimal program reaches on the same machine. Another host is a network namespace on this machine, connected by veth.",
+    'A missed target has the calculated ratio "kernel alone": Ottla makes the same system calls, all its other work takes no time, and no core is ever idle. If this ratio misses the target too, faster code in the broker cannot meet it on this machine.',
     "",
     `- Load generator: ${rdkafkaDescription.name}; ${rdkafkaDescription.settings}`,
     `- Peer: Apache Kafka ${kafkaVersion}`,

@@ -91,7 +91,7 @@ export const catchingUp = limit(
   ["sink-node/rate", "copy/rate", ...diskRates],
   (socket, both, ...rates) => Math.min(socket, both, Math.max(...rates)),
 )
-export const syncBesideWrites = limit(
-  "one fdatasync of 1 KB while another file gets 8 MiB and an fdatasync at a time",
-  ["sync-beside/p99"],
+export const recordBesideCopy = limit(
+  "one synced record without replicas, while that copy runs at the rate of the target, in C",
+  ["copy/beside-p99"],
 )

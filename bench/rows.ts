@@ -49,6 +49,8 @@ export interface Row {
 
 export const readingGroups = 5
 export const replicas = 3
+/** The share of the limit that the rate of a catch-up must reach. */
+export const catchUpShare = 0.8
 
 export const groupNames = [
   "limits",
@@ -469,7 +471,7 @@ const declaredRows: readonly Row[] = [
         work: "a broker comes back and is behind by 10 GB (quick: 2 GB): until it is in sync everywhere",
         unit: "MB/s",
         better: "more",
-        ofLimit: 0.8,
+        ofLimit: catchUpShare,
         limit: limits.catchingUp,
       },
       {
@@ -483,7 +485,7 @@ const declaredRows: readonly Row[] = [
         work: "one record at a time, acks=all, meanwhile: p99",
         unit: "ms",
         better: "less",
-        limit: limits.syncBesideWrites,
+        limit: limits.recordBesideCopy,
       },
       { id: "catch-up/p99", work: "meanwhile to without", unit: "ratio", better: "less", absolute: 1.5 },
     ],
@@ -552,6 +554,7 @@ const declaredRows: readonly Row[] = [
   sendfileRow("sendfile-remote-cold", "sendfile loop to another host, page cache dropped"),
   limitRow("copy", [
     rate("limits/copy", "six sendfile loops from the disk to writers that are synced, in C: rate", { unit: "MB/s" }),
+    time("limits/copy/beside-p99", `limit-relay while they copy at ${catchUpShare} of this rate: p99`),
   ]),
   limitRow("disk", [
     ...transfer("disk-buffered", "append 8 MiB + fdatasync, four files at once, in C", "writers"),
@@ -577,9 +580,6 @@ const declaredRows: readonly Row[] = [
     time("limits/sync-16k/p99", "append 16 KiB + fdatasync: the sync, p99"),
     rate("limits/sync-1m", "append 1 MiB + fdatasync: rate", { unit: "MB/s" }),
     rate("limits/sync-8m", "append 8 MiB + fdatasync: rate", { unit: "MB/s" }),
-  ]),
-  limitRow("sync-beside", [
-    time("limits/sync-beside/p99", "append 1 KB + fdatasync while another file gets 8 MiB each: the sync, p99"),
   ]),
 ]
 

@@ -16,11 +16,13 @@ const recordBytes = 1000
 const away = 3
 const acksAll = -1
 /** Interval of the light load in ms. Each time it sends one record. */
-const everyMs = 5
+const lightEveryMs = 5
 const catchUpTimeoutMs = 600_000
 
+export const catchUpBytes = ({ quick }: Context): number => (quick ? 2e9 : 10e9)
+
 export async function catchUp(context: Context): Promise<void> {
-  const bytes = context.quick ? 2e9 : 10e9
+  const bytes = catchUpBytes(context)
   await byTurns(context, "catch-up", context.clusters, (system) =>
     onFreshCluster(context, system, async (cluster, client) => {
       await client.createTopic("load", replicatedPartitions)
@@ -46,7 +48,8 @@ async function measure(
   // The page cache does not hold the replicas of 10 GB on most machines. This makes all machines and sizes equal.
   dropCaches()
   const light = new LightLoad(client)
-  await light.run(() => new Promise((resolve) => setTimeout(resolve, 2000)))
+  // Without pauses, so that the brokers get enough requests to compile their code.
+  await light.run(() => new Promise((resolve) => setTimeout(resolve, context.quick ? 2000 : 8000)), 0)
   const alone = await light.run(() => new Promise((resolve) => setTimeout(resolve, 5000)))
   const release = await keepWarm(context, bytes)
   let seconds = 0
@@ -80,7 +83,7 @@ class LightLoad {
   constructor(private readonly client: ClusterClient) {}
 
   /** Runs `work` and meanwhile sends single records. Resolves with their latencies in ms. */
-  async run(work: () => Promise<unknown>): Promise<number[]> {
+  async run(work: () => Promise<unknown>, everyMs: number = lightEveryMs): Promise<number[]> {
     const samples: number[] = []
     const leader = await this.client.leader("light", 0)
     let isOver = false

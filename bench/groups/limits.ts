@@ -8,23 +8,24 @@ import { once } from "node:events"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { type Context, warm } from "../context.js"
+import { type Context, keepWarm, warm } from "../context.js"
 import { runGroupLoad } from "../group-load/start-worker.js"
 import { cpuSeconds, dropCaches, settleDisk, warmMemory, writeFile } from "../machine.js"
 import { stop } from "../processes.js"
+import { catchUpShare } from "../rows.js"
 import { quantile } from "../statistics.js"
 import { host } from "../systems.js"
+import { catchUpBytes } from "./catch-up.js"
 import { manyLoad } from "./latency.js"
 import { replicatedPartitions } from "./replicated.js"
 
 const workerPath = fileURLToPath(new URL("../limit-worker.js", import.meta.url))
 const bareServerPath = fileURLToPath(new URL("../bare-server.js", import.meta.url))
 const fileBytes = 1_000_000_000
-/** The amount of data that a follower writes during catch-up in a quick run. */
-const copiedBytes = 2_000_000_000
 /** As many files as the loads have partitions. */
 const filesAtOnce = 4
 const relayRounds = 2000
+const shortRelayRounds = 100
 
 /** A limit cannot be measured on this machine. */
 class Missing extends Error {}
@@ -38,7 +39,6 @@ const programs: readonly { readonly row: string; readonly readsFile?: true; read
   { row: "limit-relay", run: relay },
   { row: "limit-many", run: many },
   { row: "limit-syncs", run: syncs },
-  { row: "limit-sync-beside", run: syncBeside },
   { row: "limit-copy", run: copy },
   { row: "limit-sendfile", readsFile: true, run: sendfile("sendfile", {}) },
   { row: "limit-sendfile-remote", readsFile: true, run: sendfile("sendfile-remote", { isRemote: true }) },
@@ -107,23 +107,37 @@ function sendfile(name: string, { isRemote, isCold }: { readonly isRemote?: true
   }
 }
 
-/** One loop does not keep the disk busy, so there is one for each partition of the catch-up. */
+/**
+ * Copies the bytes of the catch-up with the same preparation of the memory: first as fast as possible, then at the rate
+ * of its target beside single records. One loop does not keep the disk busy, so there is one for each partition.
+ */
 async function copy(context: Context): Promise<void> {
-  const bytes = Math.round(copiedBytes / replicatedPartitions)
-  const pairs = Array.from({ length: replicatedPartitions }, (_, index) =>
-    ["source", "copy"].map((name) => join(context.directory, `${name}-${index}`)),
-  )
-  try {
-    for (const [source] of pairs) writeFile(source!, bytes)
+  const bytes = catchUpBytes(context)
+  const bytesEach = Math.round(bytes / replicatedPartitions)
+  const pathsOf = (name: string): string[] =>
+    Array.from({ length: replicatedPartitions }, (_, index) => join(context.directory, `${name}-${index}`))
+  const [sources, targets] = [pathsOf("source"), pathsOf("copy")]
+  const prepare = async (): Promise<void> => {
+    for (const path of targets) rmSync(path, { force: true })
     const reason = dropCaches()
     if (reason !== undefined) throw new Missing(reason)
-    // The pages of both files.
-    warm(context, 2 * copiedBytes)
-    const all = await Promise.all(pairs.map((paths) => inC(context, "copy", bytes, ...paths)))
-    const seconds = Math.max(...all.map(([each]) => each!))
-    addTransfer(context, "copy", copiedBytes, [seconds, all.reduce((sum, [, cpu]) => sum + cpu!, 0)])
+    const release = await keepWarm(context, bytes)
+    release()
+  }
+  const copyAll = async (secondsMin: number): Promise<number> => {
+    const copies = sources.map((source, index) => inC(context, "copy", bytesEach, source, targets[index]!, secondsMin))
+    return Math.max(...(await Promise.all(copies)).map(([seconds]) => seconds!))
+  }
+  try {
+    for (const source of sources) writeFile(source, bytesEach)
+    await prepare()
+    const seconds = await copyAll(0)
+    addTransfer(context, "copy", bytes, [seconds])
+    await prepare()
+    const besideMs = await relayWhile(context, copyAll(seconds / catchUpShare))
+    context.samples.add("limits/copy/beside-p99", "limit", quantile(besideMs, 0.99))
   } finally {
-    for (const path of pairs.flat()) rmSync(path, { force: true })
+    for (const path of [...sources, ...targets]) rmSync(path, { force: true })
     settleDisk()
   }
 }
@@ -143,13 +157,30 @@ async function disk(context: Context): Promise<void> {
   }
 }
 
-async function relay(context: Context): Promise<void> {
+async function relayed(context: Context, rounds: number): Promise<{ wholeMs: number[]; syncMs: number[] }> {
   const path = join(context.directory, "relay")
-  const pairs = await inC(context, "relay", relayRounds, path).finally(() => rmSync(path, { force: true }))
-  const [wholeMs, syncMs] = [0, 1].map((column) => pairs.filter((_, index) => index % 2 === column))
-  context.samples.add("limits/relay/p50", "limit", quantile(wholeMs!, 0.5))
-  context.samples.add("limits/relay/p99", "limit", quantile(wholeMs!, 0.99))
-  context.samples.add("limits/relay/sync-p99", "limit", quantile(syncMs!, 0.99))
+  const pairs = await inC(context, "relay", rounds, path).finally(() => rmSync(path, { force: true }))
+  // The first round also syncs the new file.
+  const column = (at: number): number[] => pairs.filter((_, index) => index % 2 === at).slice(1)
+  return { wholeMs: column(0), syncMs: column(1) }
+}
+
+/** The latencies of single records in ms, until `work` has ended. */
+async function relayWhile(context: Context, work: Promise<unknown>): Promise<number[]> {
+  const latencies: number[] = []
+  let isOver = false
+  const relaying = async (): Promise<void> => {
+    while (!isOver) latencies.push(...(await relayed(context, shortRelayRounds)).wholeMs)
+  }
+  await Promise.all([work.finally(() => (isOver = true)), relaying()])
+  return latencies
+}
+
+async function relay(context: Context): Promise<void> {
+  const { wholeMs, syncMs } = await relayed(context, relayRounds)
+  context.samples.add("limits/relay/p50", "limit", quantile(wholeMs, 0.5))
+  context.samples.add("limits/relay/p99", "limit", quantile(wholeMs, 0.99))
+  context.samples.add("limits/relay/sync-p99", "limit", quantile(syncMs, 0.99))
 }
 
 async function many(context: Context): Promise<void> {
@@ -187,9 +218,9 @@ interface Syncs {
   readonly bytesPerSecond: number
 }
 
-async function appendAndSync(context: Context, groupBytes: number, rounds: number, everyMs = 0): Promise<Syncs> {
+async function appendAndSync(context: Context, groupBytes: number, rounds: number): Promise<Syncs> {
   warmMemory(context.directory, groupBytes * rounds)
-  const args = [workerPath, "sync", context.directory, ...[groupBytes, rounds, everyMs].map(String)]
+  const args = [workerPath, "sync", context.directory, ...[groupBytes, rounds].map(String)]
   return JSON.parse(await context.processes.run(process.execPath, args)) as Syncs
 }
 
@@ -200,9 +231,4 @@ async function syncs(context: Context): Promise<void> {
   add("sync-16k/p99", small.p99Ms)
   add("sync-1m/rate", (await appendAndSync(context, 1 << 20, 500)).bytesPerSecond / 1e6)
   add("sync-8m/rate", (await appendAndSync(context, 8 << 20, 100)).bytesPerSecond / 1e6)
-}
-
-async function syncBeside(context: Context): Promise<void> {
-  const [, beside] = await Promise.all([appendAndSync(context, 8 << 20, 200), appendAndSync(context, 1000, 200, 5)])
-  context.samples.add("limits/sync-beside/p99", "limit", beside.p99Ms)
 }

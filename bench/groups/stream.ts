@@ -2,7 +2,7 @@
  * Measures how fast one broker stores records and sends them: the newest ones, from the page cache and from the disk,
  * to this host and to another one, and to five groups while they are written.
  *
- * One broker of each system serves all rows and all runs. It first gets every selected load once without measurement.
+ * One broker of each system serves all rows and all runs. It first gets every selected load without measurement.
  */
 import { freePort } from "../../src/cli/fixtures/free-port.js"
 import type { Client } from "../client.js"
@@ -26,6 +26,11 @@ export const partitions = 4
 const recentBytes = 16_000_000
 /** Small records need more space than their values, for their fields and the indexes. */
 const smallRecordsSpaceFactor = 1.3
+
+/** A load has only about 2,000 requests. The CPU time of both systems falls until their compilers have seen 8,000. */
+const warmRounds = 4
+/** One read from the page cache takes a third of a second on a fast machine, which is too short to measure. */
+const cachedPasses = 4
 
 /** The rows that read the records of `produce-1k`, in the order in which they run. */
 const reads: readonly {
@@ -61,7 +66,8 @@ export async function stream(context: Context): Promise<void> {
     await onFreshServer(context, system.with(extrasFor(remote)), async (server, client, logDirectory) => {
       const run = { context, system: system.name, server, client, logDirectory, remote }
       const { onPhase: _, ...unobserved } = context
-      await allRows({ ...run, name: "warm", context: { ...unobserved, samples: new Samples() } })
+      for (let index = 0; index < (context.quick ? 1 : warmRounds); index++)
+        await allRows({ ...run, name: `warm${index}`, context: { ...unobserved, samples: new Samples() } })
       await ready((index) => allRows({ ...run, name: `run${index}` }))
     })
   })
@@ -137,7 +143,13 @@ function produceAndRead(run: Run): Promise<void> {
       }
       // A broker need not keep what it writes in the page cache.
       if (!isCold) await read()
-      await measure(run, [row], load, read)
+      const passes = isCold || context.quick || reader === "client" ? 1 : cachedPasses
+      const records = load.records * passes
+      await measure(run, [row], { ...load, records }, async () => {
+        let seconds = 0
+        for (let pass = 0; pass < passes; pass++) seconds += (await read()).seconds
+        return { rate: records / seconds, seconds }
+      })
     }
   })
 }
