@@ -160,7 +160,8 @@ function congestionControl(): string {
 /** Describes the machine in one line, without names of hosts or paths. */
 export function machineLine(directory: string): string {
   const model = cpus()[0]?.model.trim() ?? "unknown processor"
-  const type = spawnSync("stat", ["-f", "-c", "%T", directory], { encoding: "utf8" }).stdout?.trim() || "unknown"
+  const type =
+    spawnSync("findmnt", ["-fno", "FSTYPE", "-T", directory], { encoding: "utf8" }).stdout?.trim() || "unknown"
   const memory = Math.round(totalmem() / gib)
   return `${availableParallelism()} cores (${model}), ${memory} GiB, ${process.platform} ${release().split("-")[0]}, file system ${type}${congestionControl()}, Node ${process.version}`
 }

@@ -155,6 +155,10 @@ async function main(): Promise<void> {
   }
   if (options.profiles)
     say("--profile runs Ottla alone and slows it down, so these figures do not show whether a target is met")
+  if (options.quick)
+    say(
+      "with --quick the brokers still compile their code, which changes ratios and profiles; a full run decides a target",
+    )
   for (const [name, why] of samples.skipped) say(`not measured: ${name}: ${why}`)
 }
 

@@ -32,7 +32,13 @@ export interface Options {
   readonly isPageOnly: boolean
 }
 
-export const usage = `npm run bench [-- names...] [--runs N] [--quick] [--peer DIR|none] [--generator PATH|typescript] [--data DIR] [--note TEXT] [--no-write] [--page-only] [--profile ROW]`
+export const usage = `npm run bench [-- names...] [--runs N] [--quick] [--peer DIR|none] [--generator PATH|typescript] [--data DIR] [--note TEXT] [--no-write] [--page-only] [--profile ROW]
+
+--quick      smaller loads and a shorter warm-up
+--peer       the folder with the jars of Apache Kafka
+--no-write   does not store the figures in bench/results.json and docs/performance.md
+--page-only  writes docs/performance.md from the stored figures
+--profile    shows where Ottla's time goes`
 
 const switches = ["--quick", "--no-write", "--page-only", "--profile"]
 const runsDefault = 5

@@ -5,7 +5,7 @@
  */
 export const rowTexts: Readonly<Record<string, string>> = {
   "produce-1k":
-    "The two cores decide the rate, and the load generator needs more than one of them. With a disk of 640 MB/s, the rate is 0.96 of the disk's. Of the broker's CPU, 38 % is the page cache and the file system, 26 % is the rest of the kernel, 13 % checksums with their copy, and 4 % parsing; the rest is JavaScript for each request, and Node. The limit uses O_DIRECT, which Ottla does not: the copy into aligned memory leaves a gain of only 7 to 16 %, and a consumer that is a moment behind would read from the disk.",
+    "The two cores decide the rate, and the load generator needs more than one of them. On another machine with a disk of 640 MB/s, the rate was 0.96 of the disk's. Of the broker's CPU, 38 % is the page cache and the file system, 26 % is the rest of the kernel, 13 % checksums with their copy, and 4 % parsing; the rest is JavaScript for each request, and Node. The limit uses O_DIRECT, which Ottla does not: the copy into aligned memory leaves a gain of only 7 to 16 %, and a consumer that is a moment behind would read from the disk.",
   "produce-100":
     "The load generator decides the rate: it needs more than one of the two cores. The broker has the costs of produce-1k, and checks ten times as many records.",
   "drain-cached":
@@ -13,10 +13,10 @@ export const rowTexts: Readonly<Record<string, string>> = {
   "drain-cold":
     "The broker reads several files at once, so it can exceed the limit of one loop. A thread loads the bytes, which is a second pass over their pages.",
   "remote-cached":
-    "The broker and the reader each need most of one core. The kernel here also does the work of the network card. The CPU target is below the limit.",
-  "remote-cold": "As drain-cold. The CPU target is below the limit.",
+    "The broker and the reader each need most of one core. The kernel here also does the work of the network card. The loop in C misses the CPU target too.",
+  "remote-cold": "As drain-cold. The loop in C misses the CPU target too.",
   "five-groups":
-    "The two cores decide the rate, and the load generator needs more than half of their work. The broker has the costs of produce-1k and five times those of drain-cached. About a fifth of its CPU is JavaScript and Node for six requests per batch; this part is not physical.",
+    "The two cores decide the rate, and the load generator needs more than half of their work. The broker has the costs of produce-1k and five times those of drain-cached. About a fifth of its CPU is JavaScript and Node for six requests per batch; faster code could reduce this part.",
   latency:
     "Each record waits for a sync, and that of Apache Kafka does not. The limit alone is above half of Kafka's p99. The rest is handling two requests and waking a thread.",
   "many-producers":
@@ -24,5 +24,5 @@ export const rowTexts: Readonly<Record<string, string>> = {
   replicated:
     "Three brokers and the load generator share one disk and two cores. Each replica has the costs of produce-1k, with smaller writes and more syncs. 10 % of the brokers' CPU are checksums; with the kernel's part, they exceed the CPU target. O_DIRECT on the followers saves at most 10 %.",
   "catch-up":
-    "All brokers share one disk, where a small sync waits for the large reads and writes. So the limit of the p99 is already above its target. The rate is a choice and not physical: the follower fetches 4 MiB ahead of its disk; with 12 MiB the rate is 12 % higher, but the p99 of other records 50 %. The limit of the rate has no checksums and no other records. Of the brokers' CPU, 56 % is the kernel, 9 % checksums and about 10 % compilation; the rest is JavaScript and Node.",
+    "All brokers share one disk, where a small sync waits for the large reads and writes. So the limit of the p99 is already above its target. The machine allows a higher rate: the follower fetches 4 MiB ahead of its disk; with 12 MiB the rate is 12 % higher, but the p99 of other records 50 %. The limit of the rate has no checksums and no other records. Of the brokers' CPU, 56 % is the kernel, 9 % checksums and about 10 % compilation; the rest is JavaScript and Node.",
 }

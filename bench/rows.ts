@@ -182,7 +182,7 @@ const declaredRows: readonly Row[] = [
     }),
     isMain: true,
   },
-  load("consume-recent", "stream", "read 1 KB, written last (16 MB of each partition over and over), headers only", {
+  load("consume-recent", "stream", "read 1 KB, written last (16 MB of each partition over and over), not decoded", {
     rate: { ratio: 1 },
     cpu: { ratio: 0.8 },
     limits: limits.fromMemory,
@@ -193,35 +193,35 @@ const declaredRows: readonly Row[] = [
   }),
   load("consume-cold", "stream", "consume 1 KB, page cache dropped", { rate: { ratio: 1 }, cpu: { ratio: 1.1 } }),
   {
-    ...load("drain-cached", "stream", "read 1 KB, old data in the page cache, headers only", {
+    ...load("drain-cached", "stream", "read 1 KB, old data in the page cache, not decoded", {
       ...toThisHost,
       limits: limits.fromCache,
     }),
     isMain: true,
   },
   {
-    ...load("drain-cold", "stream", "read 1 KB, page cache dropped, headers only", {
+    ...load("drain-cold", "stream", "read 1 KB, page cache dropped, not decoded", {
       ...toThisHost,
       limits: limits.fromDisk,
     }),
     isMain: true,
   },
   {
-    ...load("remote-cached", "stream", "read 1 KB from another host, old data in the page cache, headers only", {
+    ...load("remote-cached", "stream", "read 1 KB from another host, old data in the page cache, not decoded", {
       ...toOtherHost,
       limits: limits.fromCacheToOtherHost,
     }),
     isMain: true,
   },
   {
-    ...load("remote-cold", "stream", "read 1 KB from another host, page cache dropped, headers only", {
+    ...load("remote-cold", "stream", "read 1 KB from another host, page cache dropped, not decoded", {
       ...toOtherHost,
       limits: limits.fromDiskToOtherHost,
     }),
     isMain: true,
   },
   {
-    ...load("five-groups", "stream", "produce 1 KB while five groups read everything, headers only", {
+    ...load("five-groups", "stream", "produce 1 KB while five groups read everything, not decoded", {
       rate: { ratio: 1.5 },
       cpu: { ratio: 0.6 },
       limits: limits.storingAndSending(readingGroups),

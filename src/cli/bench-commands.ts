@@ -20,7 +20,8 @@ const aliases = { b: "bootstrapServer", n: "records", o: "output" } as const
 const produce = buildCommand({
   docs: {
     brief: "Measure how fast records are stored",
-    fullDescription: "The records stay in the topic.\nExample: ottla bench produce load -n 1000000 --size 100B",
+    fullDescription:
+      "The topic must exist, and the records stay in it.\nExample: ottla bench produce load -n 1000000 --size 100B",
   },
   parameters: {
     flags: {
@@ -53,6 +54,6 @@ export const benchRoutes = buildRouteMap({
   routes: { produce, consume },
   docs: {
     brief: "Measure the throughput of a cluster",
-    fullDescription: "Example: ottla bench produce load && ottla bench consume load",
+    fullDescription: "Example: ottla topic create load && ottla bench produce load && ottla bench consume load",
   },
 })

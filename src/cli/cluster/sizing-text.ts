@@ -107,6 +107,7 @@ function clusterReasons(requirements: Requirements, sizing: Sizing): Reason[] {
       lines: [
         `${brokersPerMachine} on each machine (--brokers ${brokersPerMachine}); a broker uses up to ${percentText(rules.utilizationMax)} of one core`,
         `${coresText(needs.CPU.total)} / ${remaining} = ${coresText(perMachine.cores)} each`,
+        "this assumes large batches; records that are sent one by one can need 30 times the CPU",
       ],
     },
     { name: "controllers", value: countText(sizing.controllers), lines: [controllersReason(sizing)] },
