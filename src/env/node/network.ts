@@ -62,6 +62,9 @@ export class NodeNetwork implements Network {
         })
         const bound = server.address() as net.AddressInfo
         const { port } = bound
+        // Connections inherit it. That is faster than the change in `NodeConnection`, after they have begun with BBR.
+        if (bound.address === "127.0.0.1" || bound.address === "::1")
+          this.native?.useReno((server as unknown as { _handle: { fd: number } })._handle.fd)
         const close = () =>
           new Promise<void>((closed) => {
             // The port is free immediately. The callback of `close` would wait for the last connection.
