@@ -133,6 +133,8 @@ static void transfer(long long total, char *path, char *target, char *host, char
   if (path && (file < 0 || fstat(file, &s) < 0 || s.st_size == 0)) fail(path);
   struct sockaddr_in address;
   int listener = listen_at(host, &address);
+  /* As Ottla does within a host. */
+  if (!command || !*command) setsockopt(listener, IPPROTO_TCP, TCP_CONGESTION, "reno", 4);
   char *buffer = filled(chunk_bytes);
   if (fork() == 0) {
     if (command && *command) read_elsewhere(command, program, host, ntohs(address.sin_port));
@@ -142,8 +144,6 @@ static void transfer(long long total, char *path, char *target, char *host, char
   }
   int out = accept(listener, 0, 0);
   if (out < 0) fail("accept");
-  /* As Ottla does within a host. */
-  if (!command || !*command) setsockopt(out, IPPROTO_TCP, TCP_CONGESTION, "reno", 4);
   double started = now(), used = cpu(RUSAGE_SELF);
   for (long long left = total; left > 0;) {
     size_t want = left < chunk_bytes ? (size_t)left : chunk_bytes;

@@ -56,7 +56,8 @@ const groups: Readonly<Record<GroupName, (context: Context) => Promise<void>>> =
   "catch-up": catchUp,
   "fail-over": failOver,
 }
-const freeDiskBytesMin = 20e9
+/** The full catch-up stores three replicas of 10 GB, and its limit two copies. */
+const diskBytesMax = { usual: 20e9, catchUp: 35e9 }
 
 const say = (line: string) => process.stderr.write(`bench: ${line}\n`)
 
@@ -79,6 +80,8 @@ async function main(): Promise<void> {
   const work = join(root, "bench", ".work")
   mkdirSync(work, { recursive: true })
   const directory = dataDirectory(options.data ?? work)
+  const catchesUp = !options.quick && (selected.rows.has("catch-up") || selected.rows.has("limit-copy"))
+  const freeDiskBytesMin = catchesUp ? diskBytesMax.catchUp : diskBytesMax.usual
   if (freeDiskBytes(directory) < freeDiskBytesMin) {
     throw new UsageError(
       `the data directory has ${Math.round(freeDiskBytes(directory) / 1e9)} GB free, a run may need ${freeDiskBytesMin / 1e9}`,
