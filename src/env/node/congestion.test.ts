@@ -1,16 +1,16 @@
 import assert from "node:assert/strict"
 import { once } from "node:events"
 import { createRequire } from "node:module"
-import { connect, createServer } from "node:net"
+import { type AddressInfo, connect, createServer } from "node:net"
 import { test } from "node:test"
 import { NodeConnection } from "./connection.js"
 import { loadNative } from "./native.js"
 import { NodeNetwork } from "./network.js"
 import { RegionBuffers } from "./region-buffers.js"
 
-const native = loadNative()
+const native = loadNative()!
 
-function congestionControlOf(fd) {
+function congestionControlOf(fd: number) {
   const libc = createRequire(import.meta.url)(`@koromix/koffi-linux-${process.arch}`).load(null)
   const getsockopt = libc.func("int getsockopt(int fd, int level, int option, void *value, void *length)")
   const [tcp, congestion, name] = [6, 13, Buffer.alloc(16)]
@@ -23,7 +23,7 @@ test("only a connection between equal addresses changes its congestion control",
   t.after(() => server.close())
   await once(server, "listening")
   for (const localAddress of ["127.0.0.1", "127.0.0.2"]) {
-    const client = connect({ host: "127.0.0.1", port: server.address().port, localAddress })
+    const client = connect({ host: "127.0.0.1", port: (server.address() as AddressInfo).port, localAddress })
     t.after(() => client.destroy())
     const [socket] = await once(server, "connection")
     const ofSystem = congestionControlOf(socket._handle.fd)
@@ -34,9 +34,9 @@ test("only a connection between equal addresses changes its congestion control",
 })
 
 test("only a listener on loopback changes its congestion control", { skip: !native }, async () => {
-  const changed = []
+  const changed: string[][] = []
   for (const host of ["127.0.0.1", "0.0.0.0"]) {
-    const useReno = (fd) => {
+    const useReno = (fd: number) => {
       native.useReno(fd)
       changed.push([host, congestionControlOf(fd)])
     }
