@@ -11,6 +11,9 @@ import type { OffsetIndex } from "./offset-index.js"
 /** Bytes read at a time to find a batch: one index interval and a header. */
 export const readScanBytes = 4096 + 512
 
+/** The memory of an earlier read. New memory of this size costs more than the read. */
+let unusedTail: Buffer | undefined
+
 /** A boundary between batches, with the offset of the next record. */
 export interface Boundary {
   readonly position: number
@@ -46,10 +49,15 @@ export async function endOfRunAt(
   const positionMax = Math.min(end, position + maxBytes)
   const candidate = lastCandidate(index, positionMax, limits)
   const near = candidate <= position || positionMax - position <= readScanBytes
-  const header = Buffer.allocUnsafe(near ? tailBytes(position, positionMax, end) : batchHeaderBytes)
-  const tail = near ? header : Buffer.allocUnsafe(tailBytes(candidate, positionMax, end))
-  const reading = file.read(header, 0, header.length, position)
-  const counts = near ? [await reading] : await Promise.all([reading, file.read(tail, 0, tail.length, candidate)])
+  const tail = unusedTail ?? Buffer.allocUnsafe(readScanBytes)
+  unusedTail = undefined
+  const header = near ? tail : Buffer.allocUnsafe(batchHeaderBytes)
+  const reading = file.read(header, 0, near ? tailBytes(position, positionMax, end) : batchHeaderBytes, position)
+  const counts = near
+    ? [await reading]
+    : await Promise.all([reading, file.read(tail, 0, tailBytes(candidate, positionMax, end), candidate)])
+  // The rest is synchronous, so the next read cannot overwrite it.
+  unusedTail = tail
   if (counts[0]! < batchHeaderBytes) return undefined
   if (headerProblem(header, 0, end - position, baseOffset, true) !== undefined) return undefined
   const size = batchBytes(header)

@@ -487,6 +487,19 @@ test("a sequential reader of old records needs at most two header reads per fetc
     )
 })
 
+test("reads of old records at the same time have the same results as one after the other", () =>
+  inLogWorld(
+    async (t) => {
+      for (let i = 0; i < 30; i++) t.append(1, { records: [{ value: Buffer.alloc(3000 + 100 * i) }] })
+      await t.log.flush()
+      const read = async (offset: number) => (await t.read(offset, { maxBytes: 12_000 })).offsets
+      const inTurn: number[][] = []
+      for (let offset = 0; offset < 30; offset++) inTurn.push(await read(offset))
+      assert.deepEqual(await Promise.all(inTurn.map((_, offset) => read(offset))), inTurn)
+    },
+    { ...cold, config: { segmentBytes: 300_000, indexIntervalBytes: 200 } },
+  ))
+
 test("the positions of readers are forgotten when the log is truncated", () =>
   inLogWorld(
     async (t) => {

@@ -83,17 +83,17 @@ function declareFunctions(): Native | undefined {
     const preadv2 = libc.func("preadv2", "int64_t", ["int", iovec, "int", "int64_t", "int"])
     const setsockopt = libc.func("int setsockopt(int fd, int level, int option, void *value, uint32_t length)")
     const reno = Buffer.from("reno")
-    const offset = Buffer.alloc(8)
+    const offset = new BigInt64Array(new ArrayBuffer(8))
     return {
       load: loadWith(sendfile),
       useReno: (fd) => void setsockopt(fd, tcpLevel, congestionOption, reno, reno.length),
       sendfile(socketFd, fileFd, position, count) {
-        offset.writeBigInt64LE(BigInt(position))
+        offset[0] = BigInt(position)
         const sent = Number(sendfile(socketFd, fileFd, offset, count))
         return sent < 0 ? -koffi.errno() : sent
       },
       readCached(fd, target, from, length, position) {
-        const vector = { base: target.subarray(from, from + length), length }
+        const vector = { base: from === 0 ? target : target.subarray(from), length }
         const count = Number(preadv2(fd, vector, 1, position, withoutWaiting))
         return count < 0 ? -koffi.errno() : count
       },
