@@ -55,6 +55,8 @@ export class SessionPartition implements AdvanceListener {
   isDirty = false
   /** It has changed since the last check. */
   isTouched = false
+  /** The client knows its present offsets, and only waits for records that did not fit. */
+  isOnlyBehind = false
   /** The client has named it since the last check. */
   isNamed = true
   isForgotten = false
@@ -102,7 +104,6 @@ export class FetchSession {
   readonly partitions = new Map<string, SessionPartition>()
   /** In the order in which they are checked. */
   #dirty: SessionPartition[] = []
-  #taken = 0
   /** A change since the last check would have ended a wait. */
   isStirred = false
   /** The request that waits for a change. */
@@ -158,6 +159,7 @@ export class FetchSession {
 
   stir(partition: SessionPartition): void {
     partition.isTouched = true
+    partition.isOnlyBehind = false
     if (partition.isDirty || partition.isForgotten) return
     partition.isDirty = true
     this.#dirty.push(partition)
@@ -172,14 +174,15 @@ export class FetchSession {
     const taken = known.filter(({ since }) => since <= request)
     for (const partition of taken) partition.isTouched = false
     this.#dirty = taken.length === known.length ? known : [...taken, ...known.filter(({ since }) => since > request)]
-    this.#taken = taken.length
     this.isStirred = false
     return taken
   }
 
-  /** Takes the results in the order of the last check. Returns whether the response must contain each. */
+  /**
+   * Takes the results of the checked partitions; the others keep their place. Returns whether the response must contain
+   * each.
+   */
   conclude(taken: readonly SessionPartition[], results: readonly FetchedPartition[]): boolean[] {
-    const kept: SessionPartition[] = []
     const served: SessionPartition[] = []
     const included = taken.map((partition, index) => {
       const result = results[index]!
@@ -192,15 +195,15 @@ export class FetchSession {
       partition.highWatermark = isReturned ? result.highWatermark : -1
       const hasMore = partition.request.fetchOffset < result.readableOffset
       const mustBeReturned = result.errorCode !== Errors.NONE || result.isSentElsewhere
-      if (mustBeReturned || hasMore || partition.isTouched) {
-        // Partitions with data move to the end, so that all get their turn under a size limit.
-        if (result.recordBytes > 0) served.push(partition)
-        else kept.push(partition)
-      } else partition.isDirty = false
+      const hasNews = mustBeReturned || partition.isTouched
+      partition.isOnlyBehind = hasMore && !hasNews
+      // Partitions with data leave the list and join it at the end, so that all get their turn under a size limit.
+      if (result.recordBytes > 0) served.push(partition)
+      if (result.recordBytes > 0 || !(hasMore || hasNews)) partition.isDirty = false
       return isChanged || mustBeReturned || result.recordBytes > 0
     })
-    this.#dirty = [...kept, ...this.#dirty.slice(this.#taken), ...served]
-    this.#taken = 0
+    this.#dirty = this.#dirty.filter(({ isDirty }) => isDirty)
+    for (const partition of served) this.stir(partition)
     return included
   }
 

@@ -453,8 +453,8 @@ export class Log {
       }
     if (offset < this.#common.remoteBelow) return movedToRemote(offset)
     const limit = Math.min(options.maxOffset ?? this.#common.logEndOffset, this.#common.logEndOffset)
-    if (offset >= limit) return emptyRead(offset)
     const minOne = options.minOneMessage ?? true
+    if (offset >= limit || (options.maxBytes === 0 && !minOne)) return emptyRead(offset)
     return (
       this.#memory.read(offset, limit, options.maxBytes, minOne) ??
       this.#reader.read(offset, limit, options.maxBytes, minOne)

@@ -123,6 +123,8 @@ class FetchRound implements AdvanceListener {
   #available = 0
   #wake: (() => void) | undefined
   #isHurried = false
+  /** The next batch of a partition did not fit into the response to a follower. */
+  #isFull = false
   #onDone: (() => void)[] | undefined
 
   constructor(
@@ -306,9 +308,20 @@ class FetchRound implements AdvanceListener {
     this.#reads.push(read)
     const bytes = read.records?.bytes ?? 0
     this.#bytes += bytes
+    const hasNoRoom = read.records?.bytes === 0 && this.#maxBytes - this.#bytes < request.partitionMaxBytes
+    if (hasNoRoom && this.#kind === "follower" && this.#bytes > 0 && !this.#isFull) this.#leaveOutBacklog()
     // A quota may hold back records of a follower.
     const hasMore = this.#kind === "consumer" && (read.records?.nextOffset ?? request.fetchOffset) < read.readableOffset
     this.#available += hasMore ? Math.max(bytes, request.partitionMaxBytes) : bytes
+  }
+
+  /** Otherwise each response to a follower that is behind would read a header of each partition. */
+  #leaveOutBacklog(): void {
+    this.#isFull = true
+    const looked = this.#looked
+    const stays = (_: unknown, index: number) => index < this.#reads.length || looked[index]?.isOnlyBehind !== true
+    this.#targets = this.#targets.filter(stays)
+    this.#looked = looked.filter(stays)
   }
 
   /** There is enough data, or nothing that waiting could change. */
@@ -376,6 +389,7 @@ class FetchRound implements AdvanceListener {
     for (const { records } of this.#reads) records?.release()
     this.#reads = []
     this.#bytes = this.#available = 0
+    this.#isFull = false
   }
 
   #answer(): Response {
