@@ -279,7 +279,8 @@ export const configDescriptions: Readonly<Record<ConfigScope, Readonly<Record<st
     "replica.fetch.backoff.ms": "Pause of a follower after a failed request to a leader.",
     "replica.fetch.max.bytes": "Number of bytes per partition that a follower requests at once.",
     "replica.fetch.min.bytes": "A leader responds to a follower when it has this number of bytes.",
-    "replica.fetch.response.max.bytes": "Largest size of one response to a follower.",
+    "replica.fetch.response.max.bytes":
+      "Largest size of one response to a follower. An in-sync follower requests at most 2 MiB for each started millisecond of the round trip to its leader, and one that catches up at most 2 MiB.",
     "replica.fetch.wait.max.ms": "Longest time that a leader waits for new records before it responds to a follower.",
     "replica.high.watermark.checkpoint.interval.ms": "Time between checkpoints of the high watermarks.",
     "replica.lag.time.max.ms": "A follower leaves the in-sync replicas if it has not caught up within this time.",

@@ -76,3 +76,17 @@ test("the memory for a peer depends on the bytes that it has sent, not on the an
   deliver(reader, bytes, () => 1000)
   assert.ok(reader.heldBytes <= receiveBufferBytes, `${reader.heldBytes} held for 16000 received`)
 })
+
+test("a frame gets all its memory at once if the peer has sent one of half its size, and no more than that", () => {
+  const mebibyte = 1 << 20
+  const heldAfterStart = (earlierBytes: number, announcedBytes: number): number => {
+    const reader = new FrameReader(new SharedReceiveBuffer(), new FramePool(0), 100 * mebibyte, new Collector())
+    const start = Buffer.alloc(20_000)
+    start.writeInt32BE(announcedBytes)
+    deliver(reader, Buffer.concat([framed(Buffer.alloc(earlierBytes)), framed(Buffer.alloc(8)), start]), () => mebibyte)
+    return reader.heldBytes
+  }
+  assert.equal(heldAfterStart(mebibyte, 10e6), 4 * mebibyte)
+  assert.equal(heldAfterStart(5e6, 10e6), 10 * mebibyte)
+  assert.equal(heldAfterStart(5e6, 100e6), 10 * mebibyte)
+})

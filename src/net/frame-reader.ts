@@ -3,7 +3,8 @@
  *
  * Frames are copied from a receive buffer that all connections share. Only the rest of a frame above 64 KiB is read
  * directly into the frame's own memory, when `directAfterBytes` have arrived. Invariant: an announced length alone
- * reserves no memory. The own memory has at most 4 MiB at first, and later at most 8 times the received bytes.
+ * reserves no memory. The own memory has at most 4 MiB at first, or twice the size of an earlier frame of the
+ * connection, and later at most 8 times the received bytes.
  */
 import type { FramePool } from "./frame-pool.js"
 
@@ -43,6 +44,8 @@ export class FrameReader {
   #need = 0
   #pooled = false
   #stopped = false
+  /** Grows with the frames, so that those of a follower or consumer of many partitions are not moved either. */
+  #firstBytesMax = ownBufferBytes
 
   constructor(
     private readonly shared: SharedReceiveBuffer,
@@ -124,7 +127,8 @@ export class FrameReader {
     }
     const count = Math.min(this.#need - this.#have, to - at)
     const wanted = this.#have + count
-    if (this.#need > receiveBufferBytes && wanted >= directAfterBytes) this.#own(Math.min(this.#need, ownBufferBytes))
+    if (this.#need > receiveBufferBytes && wanted >= directAfterBytes)
+      this.#own(Math.min(this.#need, this.#firstBytesMax))
     else if (wanted > this.#partial.length) this.#grow(Math.min(this.#need, Math.max(wanted, this.#partial.length * 2)))
     bytes.copy(this.#partial, this.#have, at, at + count)
     this.#have += count
@@ -152,6 +156,7 @@ export class FrameReader {
     const memory = this.#partial!
     const frame = memory.subarray(4, this.#need)
     const pooled = this.#pooled
+    this.#firstBytesMax = Math.max(this.#firstBytesMax, 2 * this.#need)
     this.#partial = undefined
     this.#have = 0
     this.#need = 0

@@ -11,6 +11,12 @@ import type { FollowerState } from "./follower-state.js"
 /** A response of at least this size shows that there are more records: the next fetch does not wait for the disk. */
 export const readAheadBytesMin = 256 * 1024
 
+/**
+ * Bytes of one response for each started millisecond of the round trip to the leader. A larger response leaves the
+ * processor's cache before it is checked and written. With a distant leader, the number of round trips matters more.
+ */
+export const responseBytesPerMs = 2 * 1024 * 1024
+
 /** Limits of one fetcher. */
 export interface FetchPace {
   /**
@@ -40,6 +46,8 @@ export class ReadAhead {
   #hasProgress = false
   #lastResponseBytes = 0
   #aheadBytes = 0
+  /** The shortest time that a fetch has taken. */
+  #roundTripMs = Number.POSITIVE_INFINITY
 
   constructor(
     private readonly pace: FetchPace,
@@ -59,6 +67,10 @@ export class ReadAhead {
   /** Bytes fetched since records last became safe. */
   get bytes(): number {
     return this.#aheadBytes
+  }
+
+  get responseBytesMax(): number {
+    return Math.min(this.pace.responseBytesMax, (Math.floor(this.#roundTripMs) + 1) * responseBytesPerMs)
   }
 
   /** Whether the last response was large, and the leader allows to read ahead. */
@@ -99,12 +111,14 @@ export class ReadAhead {
     this.#hasProgress = false
   }
 
-  onResponse(bytes: number): void {
+  onResponse(bytes: number, tookMs: number): void {
+    this.#roundTripMs = Math.min(this.#roundTripMs, tookMs)
     if (bytes > 0) this.#lastResponseBytes = bytes
   }
 
   /** The connection or session has ended. */
   reset(): void {
+    this.#roundTripMs = Number.POSITIVE_INFINITY
     this.#lastResponseBytes = 0
   }
 }

@@ -37,6 +37,8 @@ interface InFlight {
   /** The leader may wait for records before it responds. */
   readonly mayWait: boolean
   readonly isFull: boolean
+  /** Monotonic time. */
+  readonly sentMs: number
 }
 
 type Answer = PeerAnswer<typeof fetch>
@@ -62,7 +64,7 @@ export class ReplicaFetcher implements AnsweredFetcher {
 
   constructor(
     readonly leaderId: BrokerId,
-    private readonly pace: FetchPace,
+    pace: FetchPace,
     private readonly options: FetcherOptions,
     private readonly owner: FetcherOwner,
   ) {
@@ -232,10 +234,10 @@ export class ReplicaFetcher implements AnsweredFetcher {
       replicaState: { replicaId: nodeId, replicaEpoch: this.options.brokerEpoch() },
       maxWaitMs: mayWait ? settings.waitMaxMs : 0,
       minBytes: settings.minBytes,
-      maxBytes: Math.min(settings.responseMaxBytes, this.pace.responseBytesMax),
+      maxBytes: Math.min(settings.responseMaxBytes, this.#readAhead.responseBytesMax),
       ...session,
     }
-    const sent: InFlight = { number, mayWait, isFull }
+    const sent: InFlight = { number, mayWait, isFull, sentMs: this.options.env.clock.monotonicMs() }
     this.#inFlight.push(sent)
     const generation = this.#generation
     peer
@@ -288,6 +290,7 @@ export class ReplicaFetcher implements AnsweredFetcher {
 
   #answered(sent: InFlight, answer: Answer): void {
     const { response } = answer
+    const tookMs = this.options.env.clock.monotonicMs() - sent.sentMs
     this.#failures = 0
     this.#unreachableSinceMs = undefined
     this.#inFlight.shift()
@@ -315,7 +318,7 @@ export class ReplicaFetcher implements AnsweredFetcher {
       }
     }
     frame.release()
-    this.#readAhead.onResponse(this.#readAhead.bytes - bytesBefore)
+    this.#readAhead.onResponse(this.#readAhead.bytes - bytesBefore, tookMs)
     this.#settleHandOvers()
     this.#sendIfDue()
   }

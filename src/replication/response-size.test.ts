@@ -1,0 +1,75 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { inReplicationWorld, type ReplicationTest } from "./fixtures/replication-test.js"
+import { responseBytesPerMs } from "./read-ahead.js"
+
+const config = { segmentBytes: 10 << 20 }
+/** Large enough that the leader reads it from its file. */
+const value = "x".repeat(600_000)
+const numbers = (count: number) => Array.from({ length: count }, (_, index) => index)
+
+/** Creates a topic that broker 0 leads. */
+async function createTopic(t: ReplicationTest, partitions: number): Promise<void> {
+  await t.createTopic("t", { partitions, replicas: [0, 1], configs: { "min.insync.replicas": "1" } })
+  for (const partition of numbers(partitions)) await t.converged("t", partition)
+}
+
+/** The most bytes that an in-sync follower appends at once, after it has paused while 8 partitions got a batch. */
+async function largestResponse(latencyMs: number): Promise<number> {
+  let batches = 0
+  await inReplicationWorld(
+    async (t) => {
+      const [leader, follower] = [t.nodes[0]!, t.nodes[1]!]
+      t.world.network.slowLink(follower.name, leader.name, { least: latencyMs * 1e6, spread: 0 })
+      await createTopic(t, 8)
+      await t.produceAll(20)
+      t.world.network.slowLink(follower.name, leader.name, { least: 3e9, spread: 0 })
+      await t.pass(1000)
+      const appendsAt = new Map<number, number>()
+      for (const partition of numbers(8)) {
+        await t.produce(value, { partition, acks: 1 })
+        const log = t.log(1, "t", partition)
+        const append = log.append.bind(log)
+        log.append = (...values) => {
+          appendsAt.set(t.world.nowMs, (appendsAt.get(t.world.nowMs) ?? 0) + 1)
+          return append(...values)
+        }
+      }
+      t.world.network.quickLink(follower.name, leader.name)
+      for (const partition of numbers(8)) await t.converged("t", partition)
+      batches = Math.max(...appendsAt.values())
+    },
+    { config, brokers: 2 },
+  )
+  return batches * value.length
+}
+
+test("a follower near its leader fetches small responses, and a distant one fetches everything at once", async () => {
+  const near = await largestResponse(0)
+  assert.ok(near > responseBytesPerMs / 2 && near <= responseBytesPerMs, `${near} bytes`)
+  assert.equal(await largestResponse(10), 8 * value.length)
+})
+
+test("the leader's reads for each batch of a catch-up do not grow with the number of partitions", async () => {
+  const partitions = 90
+  await inReplicationWorld(
+    async (t) => {
+      await createTopic(t, partitions)
+      t.crash(1)
+      for (const partition of numbers(partitions)) await t.produce(value, { partition, acks: 1 })
+      let reads = 0
+      for (const partition of numbers(partitions)) {
+        const log = t.log(0, "t", partition)
+        const read = log.read.bind(log)
+        log.read = (...values) => {
+          reads++
+          return read(...values)
+        }
+      }
+      await t.start(1)
+      await t.until("it has all records", () => numbers(partitions).every((at) => t.log(1, "t", at).logEndOffset === 1))
+      assert.ok(reads <= 6 * partitions, `${reads} reads`)
+    },
+    { config, brokers: 2 },
+  )
+})
