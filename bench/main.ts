@@ -137,9 +137,10 @@ async function main(): Promise<void> {
     const ids = new Set(asked.flatMap((row) => row.figures.map(({ id }) => id)))
     process.stdout.write(`\n${plainTable(samples.results({}, occasion), ids)}\n\n`)
     if (!options.writes) return
-    const results = samples.results(before, occasion)
-    writeFileSync(resultsFile, encodeResults(results))
-    writeSection(root, "Broker", resultsText(results, samples.skipped))
+    const encoded = encodeResults(samples.results(before, occasion))
+    writeFileSync(resultsFile, encoded)
+    // From the rounded figures, so that `--page-only` writes the same page.
+    writeSection(root, "Broker", resultsText(JSON.parse(encoded) as Results, samples.skipped))
   }
   for (const group of groupNames) {
     const asked = rows.filter((row) => row.group === group && context.rows.has(row.row))

@@ -8,7 +8,7 @@ import { once } from "node:events"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { type Context, keepWarm, warm } from "../context.js"
+import { type Context, keepWarm, reportFailure, warm } from "../context.js"
 import { runGroupLoad } from "../group-load/start-worker.js"
 import { cpuSeconds, dropCaches, settleDisk, warmMemory, writeFile } from "../machine.js"
 import { stop } from "../processes.js"
@@ -61,8 +61,8 @@ export async function limits(context: Context): Promise<void> {
       try {
         for (let index = 0; index < context.runs; index++) await run(context, file)
       } catch (error) {
-        if (!(error instanceof Missing)) throw error
-        context.samples.skipped.set(row, error.message)
+        if (error instanceof Missing) context.samples.skipped.set(row, error.message)
+        else reportFailure(context, row, error)
       }
     }
   } finally {
