@@ -1,5 +1,5 @@
 /**
- * System calls that Node does not have: sendfile, preadv2, syncfs, setsockopt and open file description locks.
+ * System calls that Node does not have: sendfile, preadv2, fadvise, syncfs, setsockopt and open file description locks.
  *
  * They are called through the optional foreign-function package of the platform. Without it, everything works but is
  * slower: callers check for it and have an alternative.
@@ -58,9 +58,14 @@ const writeLock = 1
 const flockBytes = 32
 /** RWF_NOWAIT of preadv2. */
 const withoutWaiting = 8
+/** POSIX_FADV_SEQUENTIAL. */
+const sequentialAdvice = 2
 /** IPPROTO_TCP and TCP_CONGESTION. */
 const tcpLevel = 6
 const congestionOption = 13
+
+/** The offset argument of `sendfile`. With its own buffer, a garbage collection does not move it. */
+const newOffset = (): BigInt64Array => new BigInt64Array(new ArrayBuffer(8))
 
 let loaded: { readonly native: Native | undefined } | undefined
 
@@ -76,6 +81,7 @@ function declareFunctions(): Native | undefined {
     const koffi = createRequire(import.meta.url)(`@koromix/koffi-linux-${process.arch}`) as Koffi
     const libc = koffi.load(null)
     const sendfile = libc.func("int64_t sendfile(int out, int in, void *offset, size_t count)")
+    const fadvise = libc.func("int posix_fadvise(int fd, int64_t offset, int64_t length, int advice)")
     const fcntl = libc.func("int fcntl(int fd, int command, ...)")
     const syncfs = libc.func("int syncfs(int fd)")
     // A type without a name, because a name can be declared only once, and a process may load this module twice.
@@ -83,9 +89,9 @@ function declareFunctions(): Native | undefined {
     const preadv2 = libc.func("preadv2", "int64_t", ["int", iovec, "int", "int64_t", "int"])
     const setsockopt = libc.func("int setsockopt(int fd, int level, int option, void *value, uint32_t length)")
     const reno = Buffer.from("reno")
-    const offset = new BigInt64Array(new ArrayBuffer(8))
+    const offset = newOffset()
     return {
-      load: loadWith(sendfile),
+      load: loadWith(sendfile, fadvise),
       useReno: (fd) => void setsockopt(fd, tcpLevel, congestionOption, reno, reno.length),
       sendfile(socketFd, fileFd, position, count) {
         offset[0] = BigInt(position)
@@ -119,10 +125,10 @@ function declareFunctions(): Native | undefined {
 const loadsMax = 4
 
 /** Uses `sendfile` to /dev/null. Unlike `readahead(2)`, it waits for the bytes, and uses large pages. */
-function loadWith(sendfile: ForeignFunction): Native["load"] {
+function loadWith(sendfile: ForeignFunction, fadvise: ForeignFunction): Native["load"] {
   const nowhere = openSync("/dev/null", "w")
   // The kernel writes to an offset, and koffi does not protect the arguments of a call from garbage collection.
-  const freeOffsets = Array.from({ length: loadsMax }, () => Buffer.allocUnsafeSlow(8))
+  const freeOffsets = Array.from({ length: loadsMax }, newOffset)
   /** At most one for each connection. */
   const waiting: (() => void)[] = []
   const load: Native["load"] = (fd, position, count, done) => {
@@ -131,7 +137,9 @@ function loadWith(sendfile: ForeignFunction): Native["load"] {
       waiting.push(() => load(fd, position, count, done))
       return
     }
-    offset.writeBigInt64LE(BigInt(position))
+    offset[0] = BigInt(position)
+    // Doubles the kernel's read-ahead for this file. Fewer and larger reads of the disk need less CPU.
+    fadvise(fd, 0, 0, sequentialAdvice)
     sendfile.async(nowhere, fd, offset, count, () => {
       freeOffsets.push(offset)
       waiting.shift()?.()
