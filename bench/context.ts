@@ -138,21 +138,21 @@ export const alternate = (
   systems: readonly System[] = context.systems,
 ): Promise<void> => byTurns(context, group, systems, run)
 
-export async function byTurns<S extends Pick<System, "name" | "title">>(
+export async function byTurns<S extends Pick<System, "title">>(
   context: Context,
   group: string,
   systems: readonly S[],
   run: (system: S, index: number) => Promise<void>,
 ): Promise<void> {
-  const failed = new Set<string>()
+  const failed = new Set<S>()
   for (let index = 0; index < context.runs; index++) {
     for (const system of systems) {
-      if (failed.has(system.name)) continue
+      if (failed.has(system)) continue
       context.say(`${group}: ${system.title}, run ${index + 1} of ${context.runs}`)
       try {
         await run(system, index)
       } catch (error) {
-        failed.add(system.name)
+        failed.add(system)
         reportFailure(context, `${group}, ${system.title}, from run ${index + 1} on`, error)
       }
     }

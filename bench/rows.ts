@@ -51,6 +51,7 @@ export const readingGroups = 5
 export const replicas = 3
 /** The share of the limit that the rate of a catch-up must reach. */
 export const catchUpShare = 0.8
+export const catchUpBytes = (isQuick: boolean): number => (isQuick ? 2e9 : 10e9)
 
 export const groupNames = [
   "limits",

@@ -9,7 +9,9 @@ import type { ClusterClient } from "../cluster-client.js"
 import { dropCaches, settleDisk } from "../machine.js"
 import { makeBatch } from "../make-batch.js"
 import { inPhase } from "../measure.js"
+import { catchUpBytes } from "../rows.js"
 import { quantile } from "../statistics.js"
+import { copyLimit } from "./limits.js"
 import { replicatedPartitions } from "./replicated.js"
 
 const recordBytes = 1000
@@ -19,21 +21,24 @@ const acksAll = -1
 const lightEveryMs = 5
 const catchUpTimeoutMs = 600_000
 
-export const catchUpBytes = ({ quick }: Context): number => (quick ? 2e9 : 10e9)
+export function catchUp(context: Context): Promise<void> {
+  const turns = context.clusters.map((system) => ({ title: system.title, run: () => fillAndMeasure(context, system) }))
+  // The rate of a shared disk can change by a third within minutes, so the limit alternates with the systems.
+  if (context.rows.has("limit-copy")) turns.unshift({ title: "limit-copy", run: () => copyLimit(context) })
+  return byTurns(context, "catch-up", turns, ({ run }) => run())
+}
 
-export async function catchUp(context: Context): Promise<void> {
-  const bytes = catchUpBytes(context)
-  await byTurns(context, "catch-up", context.clusters, (system) =>
-    onFreshCluster(context, system, async (cluster, client) => {
-      await client.createTopic("load", replicatedPartitions)
-      await client.createTopic("light", 1)
-      const load = { port: cluster.ports[0]!, topic: "load", partitions: replicatedPartitions, recordBytes, acks: -1 }
-      await context.generator.produce({ ...load, records: 300_000, acks: -1 })
-      await cluster.stop([away])
-      await context.generator.produce({ ...load, records: bytes / recordBytes, acks: -1 })
-      await measure(context, system, cluster, client, bytes)
-    }),
-  )
+function fillAndMeasure(context: Context, system: ClusterSystem): Promise<void> {
+  const bytes = catchUpBytes(context.quick)
+  return onFreshCluster(context, system, async (cluster, client) => {
+    await client.createTopic("load", replicatedPartitions)
+    await client.createTopic("light", 1)
+    const load = { port: cluster.ports[0]!, topic: "load", partitions: replicatedPartitions, recordBytes }
+    await context.generator.produce({ ...load, records: 300_000, acks: acksAll })
+    await cluster.stop([away])
+    await context.generator.produce({ ...load, records: bytes / recordBytes, acks: acksAll })
+    await measure(context, system, cluster, client, bytes)
+  })
 }
 
 async function measure(

@@ -12,10 +12,9 @@ import { type Context, keepWarm, reportFailure, warm } from "../context.js"
 import { runGroupLoad } from "../group-load/start-worker.js"
 import { cpuSeconds, dropCaches, settleDisk, warmMemory, writeFile } from "../machine.js"
 import { stop } from "../processes.js"
-import { catchUpShare } from "../rows.js"
+import { catchUpBytes, catchUpShare } from "../rows.js"
 import { quantile } from "../statistics.js"
 import { host } from "../systems.js"
-import { catchUpBytes } from "./catch-up.js"
 import { manyLoad } from "./latency.js"
 import { replicatedPartitions } from "./replicated.js"
 
@@ -39,7 +38,7 @@ const programs: readonly { readonly row: string; readonly readsFile?: true; read
   { row: "limit-relay", run: relay },
   { row: "limit-many", run: many },
   { row: "limit-syncs", run: syncs },
-  { row: "limit-copy", run: copy },
+  { row: "limit-copy", run: copyLimit },
   { row: "limit-sendfile", readsFile: true, run: sendfile("sendfile", {}) },
   { row: "limit-sendfile-remote", readsFile: true, run: sendfile("sendfile-remote", { isRemote: true }) },
   { row: "limit-sendfile-cold", readsFile: true, run: sendfile("sendfile-cold", { isCold: true }) },
@@ -51,7 +50,9 @@ const programs: readonly { readonly row: string; readonly readsFile?: true; read
 ]
 
 export async function limits(context: Context): Promise<void> {
-  const selected = programs.filter(({ row }) => context.rows.has(row))
+  const { rows } = context
+  // The catch-up measures its limit itself.
+  const selected = programs.filter(({ row, run }) => rows.has(row) && !(run === copyLimit && rows.has("catch-up")))
   const file = join(context.directory, "sendfile")
   try {
     if (selected.some(({ readsFile }) => readsFile)) writeFile(file, fileBytes)
@@ -111,8 +112,8 @@ function sendfile(name: string, { isRemote, isCold }: { readonly isRemote?: true
  * Copies the bytes of the catch-up with the same preparation of the memory: first as fast as possible, then at the rate
  * of its target beside single records. One loop does not keep the disk busy, so there is one for each partition.
  */
-async function copy(context: Context): Promise<void> {
-  const bytes = catchUpBytes(context)
+export async function copyLimit(context: Context): Promise<void> {
+  const bytes = catchUpBytes(context.quick)
   const bytesEach = Math.round(bytes / replicatedPartitions)
   const pathsOf = (name: string): string[] =>
     Array.from({ length: replicatedPartitions }, (_, index) => join(context.directory, `${name}-${index}`))
