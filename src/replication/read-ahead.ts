@@ -37,7 +37,7 @@ export const inSyncPace: FetchPace = { responseBytesMax: Number.POSITIVE_INFINIT
  * For partitions that are not in sync: no producer waits for them, and large responses would delay those that are.
  * Smaller limits reduce the throughput. Larger ones only delay the syncs of other partitions.
  */
-export const catchUpPace: FetchPace = { responseBytesMax: 2 * 1024 * 1024, readAheadBytesMax: 4 * 1024 * 1024 }
+export const catchUpPace: FetchPace = { responseBytesMax: 2 * 1024 * 1024, readAheadBytesMax: 3 * 1024 * 1024 }
 
 export class ReadAhead {
   /** Partitions with records that are not safe on this broker yet. */

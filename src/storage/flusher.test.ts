@@ -101,6 +101,13 @@ test("logs with many unsynced bytes wait for each other, and other logs do not w
     assert.deepEqual([beginning(large), beginning(small)], [1, 2])
   }))
 
+test("two logs with a few megabytes each are synced at the same time, and a third waits", () =>
+  withFlusher(async ({ logs, write }) => {
+    const all = logs(3, 3_000_000)
+    await write(...all)
+    assert.equal(beginning(all), 2)
+  }))
+
 for (const bytes of [1, bulkBytesMin])
   test(`many logs with ${bytes} unsynced bytes share one sync of their file system`, async () => {
     let calls = 0

@@ -28,11 +28,12 @@ const paceWindowMs = 10_000
  */
 export const bulkBytesMin = 128 * 1024
 /**
- * No further bulk log is synced while those in progress have this number of bytes. More at once do not increase the
- * throughput, and every small sync waits for the bytes that the disk already has to write. Measured on ext4: a sync of
- * 1 KB takes 2 ms (p99) beside 512 KiB, 7 ms beside 2 MiB and 48 ms beside 8 MiB.
+ * No further bulk log is synced while those in progress have this number of bytes. Below it, a second sync keeps the
+ * disk busy between two others. Above it, that gains little, and every small sync waits for the bytes that the disk
+ * already has to write. Measured on ext4: a sync of 1 KB takes 2 ms (p99) beside 512 KiB, 7 ms beside
+ * 2 MiB and 48 ms beside 8 MiB.
  */
-export const concurrentBulkBytesMin = 512 * 1024
+export const concurrentBulkBytesMin = 8 * 1024 * 1024
 
 type Kind = keyof typeof concurrentSyncsMax
 
