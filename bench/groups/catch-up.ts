@@ -9,6 +9,7 @@ import type { ClusterClient } from "../cluster-client.js"
 import { dropCaches, settleDisk } from "../machine.js"
 import { makeBatch } from "../make-batch.js"
 import { inPhase } from "../measure.js"
+import { repeatDuring } from "../repeat-during.js"
 import { catchUpBytes } from "../rows.js"
 import { quantile } from "../statistics.js"
 import { copyLimit } from "./limits.js"
@@ -91,22 +92,13 @@ class LightLoad {
   async run(work: () => Promise<unknown>, everyMs: number = lightEveryMs): Promise<number[]> {
     const samples: number[] = []
     const leader = await this.client.leader("light", 0)
-    let isOver = false
-    const sending = (async () => {
-      while (!isOver) {
-        const started = performance.now()
-        await leader.produce("light", 0, this.#batch, acksAll)
-        const took = performance.now() - started
-        samples.push(took)
-        if (took < everyMs) await new Promise((resolve) => setTimeout(resolve, everyMs - took))
-      }
-    })()
-    try {
-      await work()
-    } finally {
-      isOver = true
-      await sending
-    }
+    await repeatDuring(work(), async () => {
+      const started = performance.now()
+      await leader.produce("light", 0, this.#batch, acksAll)
+      const took = performance.now() - started
+      samples.push(took)
+      if (took < everyMs) await new Promise((resolve) => setTimeout(resolve, everyMs - took))
+    })
     return samples
   }
 }

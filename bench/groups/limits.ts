@@ -12,6 +12,7 @@ import { type Context, keepWarm, reportFailure, warm } from "../context.js"
 import { runGroupLoad } from "../group-load/start-worker.js"
 import { cpuSeconds, dropCaches, settleDisk, warmMemory, writeFile } from "../machine.js"
 import { stop } from "../processes.js"
+import { repeatDuring } from "../repeat-during.js"
 import { catchUpBytes, catchUpShare } from "../rows.js"
 import { quantile } from "../statistics.js"
 import { host } from "../systems.js"
@@ -135,7 +136,10 @@ export async function copyLimit(context: Context): Promise<void> {
     const seconds = await copyAll(0)
     addTransfer(context, "copy", bytes, [seconds])
     await prepare()
-    const besideMs = await relayWhile(context, copyAll(seconds / catchUpShare))
+    const besideMs: number[] = []
+    await repeatDuring(copyAll(seconds / catchUpShare), async () =>
+      besideMs.push(...(await relayed(context, shortRelayRounds)).wholeMs),
+    )
     context.samples.add("limits/copy/beside-p99", "limit", quantile(besideMs, 0.99))
   } finally {
     for (const path of [...sources, ...targets]) rmSync(path, { force: true })
@@ -164,17 +168,6 @@ async function relayed(context: Context, rounds: number): Promise<{ wholeMs: num
   // The first round also syncs the new file.
   const column = (at: number): number[] => pairs.filter((_, index) => index % 2 === at).slice(1)
   return { wholeMs: column(0), syncMs: column(1) }
-}
-
-/** The latencies of single records in ms, until `work` has ended. */
-async function relayWhile(context: Context, work: Promise<unknown>): Promise<number[]> {
-  const latencies: number[] = []
-  let isOver = false
-  const relaying = async (): Promise<void> => {
-    while (!isOver) latencies.push(...(await relayed(context, shortRelayRounds)).wholeMs)
-  }
-  await Promise.all([work.finally(() => (isOver = true)), relaying()])
-  return latencies
 }
 
 async function relay(context: Context): Promise<void> {
