@@ -33,6 +33,8 @@ export interface FetchedPartition {
   /** The end of the readable records; -1 after an error. */
   readonly readableOffset: Offset
   readonly recordBytes: number
+  /** The partition got only the rest of the response, and has more records. That does not count as its turn. */
+  readonly isCutShort?: boolean
   /** The response tells the reader to truncate or to use another replica. */
   readonly isSentElsewhere: boolean
 }
@@ -198,8 +200,9 @@ export class FetchSession {
       const hasNews = mustBeReturned || partition.isTouched
       partition.isOnlyBehind = hasMore && !hasNews
       // Partitions with data leave the list and join it at the end, so that all get their turn under a size limit.
-      if (result.recordBytes > 0) served.push(partition)
-      if (result.recordBytes > 0 || !(hasMore || hasNews)) partition.isDirty = false
+      const isServed = result.recordBytes > 0 && result.isCutShort !== true
+      if (isServed) served.push(partition)
+      if (isServed || !(hasMore || hasNews)) partition.isDirty = false
       return isChanged || mustBeReturned || result.recordBytes > 0
     })
     this.#dirty = this.#dirty.filter(({ isDirty }) => isDirty)

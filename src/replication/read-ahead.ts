@@ -16,6 +16,9 @@ export const readAheadBytesMin = 256 * 1024
  * processor's cache before it is checked and written. With a distant leader, the number of round trips matters more.
  */
 export const responseBytesPerMs = 2 * 1024 * 1024
+/** That limit does not apply after this number of slow fetches in a row, because a link can become slower. */
+const slowFetchesMin = 8
+const slowFetchMs = 10
 
 /** Limits of one fetcher. */
 export interface FetchPace {
@@ -48,6 +51,7 @@ export class ReadAhead {
   #aheadBytes = 0
   /** The shortest time that a fetch has taken. */
   #roundTripMs = Number.POSITIVE_INFINITY
+  #slowFetches = 0
 
   constructor(
     private readonly pace: FetchPace,
@@ -70,6 +74,7 @@ export class ReadAhead {
   }
 
   get responseBytesMax(): number {
+    if (this.#slowFetches >= slowFetchesMin) return this.pace.responseBytesMax
     return Math.min(this.pace.responseBytesMax, (Math.floor(this.#roundTripMs) + 1) * responseBytesPerMs)
   }
 
@@ -113,7 +118,9 @@ export class ReadAhead {
 
   onResponse(bytes: number, tookMs: number): void {
     this.#roundTripMs = Math.min(this.#roundTripMs, tookMs)
-    if (bytes > 0) this.#lastResponseBytes = bytes
+    if (bytes <= 0) return
+    this.#lastResponseBytes = bytes
+    this.#slowFetches = tookMs >= slowFetchMs ? this.#slowFetches + 1 : 0
   }
 
   /** The connection or session has ended. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { inReplicationWorld, type ReplicationTest } from "./fixtures/replication-test.js"
-import { responseBytesPerMs } from "./read-ahead.js"
+import { inSyncPace, ReadAhead, responseBytesPerMs } from "./read-ahead.js"
 
 const config = { segmentBytes: 10 << 20 }
 /** Large enough that the leader reads it from its file. */
@@ -71,5 +71,42 @@ test("the leader's reads for each batch of a catch-up do not grow with the numbe
       assert.ok(reads <= 6 * partitions, `${reads} reads`)
     },
     { config, brokers: 2 },
+  )
+})
+
+for (const small of [0, 1, 2])
+  test(`partition ${small} with small batches gets its share beside two whose batches almost fill a response`, () =>
+    inReplicationWorld(
+      async (t) => {
+        const [largeBytes, smallBytes] = [1_030_000, 20_000]
+        const large = numbers(3).filter((partition) => partition !== small)
+        await createTopic(t, 3)
+        t.crash(1)
+        for (const partition of large)
+          for (const _ of numbers(8)) await t.produce("x".repeat(largeBytes), { partition, acks: 1 })
+        for (const _ of numbers(100)) await t.produce("x".repeat(smallBytes), { partition: small, acks: 1 })
+        const log = t.log(0, "t", small)
+        const read = log.read.bind(log)
+        let lastLargeEnd = 0
+        log.read = (...values) => {
+          if (t.log(1, "t", small).logEndOffset < 100) lastLargeEnd = t.log(1, "t", large[0]).logEndOffset
+          return read(...values)
+        }
+        await t.start(1)
+        for (const partition of numbers(3)) await t.converged("t", partition)
+        assert.ok(lastLargeEnd > 0 && lastLargeEnd <= 5, `2 MB came after ${lastLargeEnd} MB of another partition`)
+      },
+      { config, brokers: 2 },
+    ))
+
+test("responses are large for as long as a link is slow that was fast before", () => {
+  const readAhead = new ReadAhead(inSyncPace, 1, () => true)
+  const limitAfter = (responses: number, tookMs: number): number => {
+    for (const _ of numbers(responses)) readAhead.onResponse(responseBytesPerMs, tookMs)
+    return readAhead.responseBytesMax
+  }
+  assert.deepEqual(
+    [limitAfter(1, 0.5), limitAfter(2, 50), limitAfter(20, 50), limitAfter(1, 5)],
+    [responseBytesPerMs, responseBytesPerMs, inSyncPace.responseBytesMax, responseBytesPerMs],
   )
 })

@@ -392,6 +392,27 @@ class FetchRound implements AdvanceListener {
     this.#isFull = false
   }
 
+  #results(): FetchedPartition[] {
+    let used = 0
+    return this.#reads.map((read, index) => {
+      const { records, readableOffset } = read
+      const hasOnlyRest = used > 0 && this.#maxBytes - used < this.#targets[index]!.request.partitionMaxBytes
+      const recordBytes = records?.bytes ?? 0
+      used += recordBytes
+      return {
+        errorCode: read.errorCode,
+        highWatermark: read.highWatermark,
+        logStartOffset: read.logStartOffset,
+        readableOffset,
+        recordBytes,
+        // Consumers get Kafka's order. Two partitions can almost fill each of the small responses to a follower.
+        isCutShort:
+          this.#kind === "follower" && hasOnlyRest && records !== undefined && records.nextOffset < readableOffset,
+        isSentElsewhere: read.divergingEpoch !== undefined || read.preferredReadReplica !== undefined,
+      }
+    })
+  }
+
   #answer(): Response {
     this.#reads.forEach(({ records }, index) => {
       if (records === undefined) return
@@ -400,16 +421,7 @@ class FetchRound implements AdvanceListener {
       if (this.#kind === "follower") this.services.replicas.replicated(partition, records.bytes)
       else partition.traffic.bytesOut += records.bytes
     })
-    const results = this.#reads.map(
-      (read): FetchedPartition => ({
-        errorCode: read.errorCode,
-        highWatermark: read.highWatermark,
-        logStartOffset: read.logStartOffset,
-        readableOffset: read.readableOffset,
-        recordBytes: read.records?.bytes ?? 0,
-        isSentElsewhere: read.divergingEpoch !== undefined || read.preferredReadReplica !== undefined,
-      }),
-    )
+    const results = this.#results()
     const { session } = this.fetched
     const included = session?.conclude(this.#looked, results)
     const sessionId = session?.id ?? this.fetched.begin(results)
