@@ -149,7 +149,8 @@ async function main(): Promise<void> {
     const isAlone =
       options.names.includes(mainName) && asked.every((row) => row.figures.every(({ ratio }) => ratio === undefined))
     const startedMs = performance.now()
-    keep = () => report(asked)
+    const ownLimits = group === "catch-up" ? rows.filter(({ row }) => row === "limit-copy") : []
+    keep = () => report([...asked, ...ownLimits])
     const run = () =>
       groups[group](isAlone ? { ...context, systems: [own], clusters: context.clusters.slice(0, 1) } : context)
     if (profiler === undefined) await run()
