@@ -118,11 +118,13 @@ test("every main row has a limit, and every limit is calculated from figures tha
   for (const id of figures.flatMap(({ limit }) => limit?.needs ?? [])) assert.ok(figure(id), id)
 })
 
-test("only a missed target shows the ratio of the kernel alone", () => {
+test("only a missed target shows the ratio of the kernel and the checksums alone", () => {
   const samples = new Samples()
   samples.addLoad("produce-1k", "ottla", 900_000, 0.6, 1e9)
   samples.addLoad("produce-1k", "kernel", 1_000_000, 0.5, 1e9)
   samples.addLoad("produce-1k", "kafka", 500_000, 1.25, 1e9)
   const text = resultsText(samples.results({}, on("2026-01-02")), skipped)
-  assert.deepEqual(text.match(/\(\w+\); kernel alone: \S+ x/g), ["(missed); kernel alone: 0.40 x"])
+  assert.deepEqual(text.match(/\(\w+\); kernel and checksums alone: \S+ x/g), [
+    "(missed); kernel and checksums alone: 0.40 x",
+  ])
 })

@@ -25,7 +25,7 @@ export interface Medians extends Occasion {
   readonly ottla?: number
   readonly kafka?: number
   readonly limit?: number
-  /** Ottla's value if it needed no CPU time outside the kernel, and no core was ever idle. */
+  /** Ottla's value if it needed CPU time only for the kernel and the checksums, and no core was ever idle. */
   readonly kernel?: number
   /** The value of the limit in the figure's `absoluteIf`. */
   readonly condition?: number
@@ -146,7 +146,7 @@ function cells(figure: Figure, medians: Medians): string[] {
     formatValue(limit, figure.unit),
     ratio(ottla, limit),
     targets.map(({ text, met }) => `${text}${mark(met)}`).join(", ") +
-      (showsKernel ? `; kernel alone: ${ratio(kernel, kafka)} x` : ""),
+      (showsKernel ? `; kernel and checksums alone: ${ratio(kernel, kafka)} x` : ""),
   ]
 }
 
@@ -183,7 +183,7 @@ export function resultsText(
     "`npm run bench` measures Ottla beside Apache Kafka on one machine, which the load generator shares. `npm run bench -- NAME` measures one row or group, and `main` selects the most important rows. The systems run alternately, after loads that let their compilers finish. Figures are medians. Rows with different dates or machines cannot be compared.",
     "Both systems have their default settings: Ottla syncs each record before it acknowledges it, Apache Kafka does not. Within a host, Ottla selects another congestion control of TCP (see drain-cached). CPU is the processor time of the broker; CPU-s/GB is per 10^9 bytes of records.",
     "The limit is what a minimal program reaches on the same machine. Another host is a network namespace on this machine, connected by veth.",
-    'The targets are the goals of the project. Some missed ones have the calculated ratio "kernel alone". It assumes that Ottla makes the same system calls, that its other work takes no time, and that no core is idle, not even for the disk. If this ratio misses the target too, faster JavaScript cannot meet it on this machine. Other system calls could change it.',
+    'The targets are the goals of the project. Some missed ones have the calculated ratio "kernel and checksums alone". It assumes that Ottla makes the same system calls, that it checks each stored byte at the best speed of its CRC-32C, that its other work takes no time, and that no core is idle, not even for the disk. If this ratio misses the target too, faster JavaScript cannot meet it on this machine. Other system calls could change it.',
     "",
     `- Load generator: ${rdkafkaDescription.name}; ${rdkafkaDescription.settings}`,
     `- Peer: Apache Kafka ${kafkaVersion}`,

@@ -117,12 +117,15 @@ async function withTopic(
 
 const bytesOf = ({ records, recordBytes }: Load): number => records * recordBytes
 
-const measure = (
+function measure(
   { context, system, server }: Run,
   [row, ...alsoRows]: readonly [string, ...string[]],
   load: Load,
   work: () => Promise<LoadResult>,
-): Promise<void> => measureLoad(context, { row, alsoRows, system, servers: [server], bytes: bytesOf(load) }, work)
+): Promise<void> {
+  const isStored = !reads.some((read) => read.row === row)
+  return measureLoad(context, { row, alsoRows, system, servers: [server], bytes: bytesOf(load), isStored }, work)
+}
 
 function produceAndRead(run: Run): Promise<void> {
   const { context, system } = run
