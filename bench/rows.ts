@@ -268,7 +268,7 @@ const declaredRows: readonly Row[] = [
     figures: [
       time(
         "many-producers/p50",
-        "100 producers send 20,000 single records/s, acks=all, until five groups have them: p50",
+        "100 producers send 20,000 single records/s of 100 B, acks=all, until five groups have them: p50",
         { limit: limits.manyRecords("p50") },
       ),
       time("many-producers/p99", "the same: p99", { ratio: 1, absolute: 10, limit: limits.manyRecords("p99") }),
@@ -496,7 +496,7 @@ const declaredRows: readonly Row[] = [
     group: "fail-over",
     figures: [
       ...failOver("leader", "leader killed -9 under load", [800, 2000], true),
-      ...failOver("silent", "leader stops without a sound", [2500], true),
+      ...failOver("silent", "leader's process hangs", [2500], true),
       ...failOver("controller", "active controller killed -9", [1500]),
       ...failOver("planned", "planned restart of one broker after the other", [150]),
     ],

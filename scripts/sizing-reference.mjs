@@ -87,7 +87,7 @@ ottla cluster size --in 1GB/s --groups 5 --retention 7d --replicas 3 --disk 48TB
 
 The command needs no cluster. It prints each number with its arithmetic. \`--in\` is what all producers send, after compression. \`--disk\`, \`--disk-speed\`, \`--network\` and \`--cores\` describe one machine. A machine runs as many [brokers](#one-broker-per-core) as its load needs, and they share its disks and its network.
 
-The table uses the defaults: ${option("--replicas", "replicas")}, ${option("--record-size", "recordSize")}, ${option("--cores", "cores")}, ${option("--network", "network")}, ${option("--disk-speed", "diskSpeed")}, no TLS. Network and memory are what one machine needs.
+The table uses the defaults: ${option("--replicas", "replicas")}, ${option("--record-size", "recordSize")}, ${option("--cores", "cores")}, ${option("--network", "network")}, ${option("--disk-speed", "diskSpeed")}, no TLS. Network is the traffic of one machine, without room for peaks. Memory is the minimum of one machine.
 
 ${table([...loadOptions.map((name) => code(`--${name}`)), ...results], typicalLoads.map(loadRow))}
 
@@ -101,7 +101,7 @@ One machine is added, so that the others can do the work of a lost one. With \`-
 
 A partition gets at most ${rateText(rules.partitionRateMax)} and ${bytesText(rules.partitionBytesMax)}, and at most ${percentText(rules.partitionDiskShareMax)} of \`--disk\`. A group with more members than partitions needs more. Memory includes each broker with its full caches (\`ottla.hot.cache.bytes\`, \`ottla.frame.buffer.pool.bytes\`), and a page cache for ${rules.pageCacheSeconds} s of writes. From ${rules.largeClusterMachines} machines on, there are ${rules.largeClusterControllers} controllers.
 
-These costs were [measured](performance.md) with large batches, those of TLS on a slower processor than the others. Records that are sent one by one can need 30 times the CPU (row \`many-producers\`), so test with your own producers. A follower costs half of the difference between three replicas and one. The command warns above ${testedSize.brokers} brokers or ${countText(testedSize.partitions)} partitions, the largest cluster that was [simulated](verification.md#large-cluster).
+These costs were [measured](performance.md) with large batches, those of TLS on a slower processor than the others. Records that are sent one by one cost far more: 20,000 per second for five groups can need one core (row \`many-producers\`), so test with your own producers. A follower costs half of the difference between three replicas and one. These ran on one host, where sending costs less than on a network. The command warns above ${testedSize.brokers} brokers or ${countText(testedSize.partitions)} partitions, the largest cluster that was [simulated](verification.md#large-cluster).
 
 ${table(["work", "cost"], costRows)}`
   return {

@@ -219,16 +219,16 @@ export function reportText(
   )
   return [
     origin,
-    `The simulator runs the real nodes: ${size.brokers} brokers and ${racks} controllers in ${racks} racks, with ${numberText(size.topics)} topics, ${numberText(placement.length)} partitions x ${replicationFactor} replicas and \`min.insync.replicas=${minInsyncReplicas}\`. ${numberText(clients)} clients write and read one small record per partition every ${recordIntervalMs / 1000} s with \`acks=all\`. So logs are short: the figures show the cost of coordination, not of copying or checking records.`,
+    `The simulator runs the real nodes: ${size.brokers} brokers and ${racks} controllers in ${racks} racks, with ${numberText(size.topics)} topics, ${numberText(placement.length)} partitions x ${replicationFactor} replicas and \`min.insync.replicas=${minInsyncReplicas}\`. ${numberText(clients)} clients write and read one small record per partition every ${recordIntervalMs / 1000} s with \`acks=all\`. So logs are short: the figures show the cost of coordination, not of copying or checking records. A load of gigabytes per second is not simulated.`,
     "Times are simulated and contain no CPU time. Only the figures named CPU are real time; they differ from run to run. Those of the controller leave out garbage collection, because all nodes share one heap.",
     "### Targets",
     targetLines(results, years).join("\n"),
-    "A killed process is noticed at once, because its connections are reset. A silent machine is noticed at most 900 ms after its last heartbeat ([Clusters](clusters.md#fail-over)). A rack with the active controller takes longer, and all partitions together are available less often than one.",
+    "A killed process is noticed at once, because its connections are reset. A silent machine is noticed at most 900 ms after its last heartbeat ([Clusters](clusters.md#fail-over)). A rack with the active controller takes longer, and all partitions together are [available less often](#a-year) than one.",
     "### Time without a leader",
     `A leadership has moved when all running brokers know the new leader. Each partition that loses a replica or changes its leader is probed: a record is sent at that moment. A client repeats a failed request after ${retryBackoffMs} ms, and asks for metadata every ${lateMs} ms while a response is missing. A client that asks less often needs longer after a silent fault. Each scenario includes the return of the nodes and the election of the preferred leaders.${sizeSentences(result)}`,
     scenarioTable(result, waitColumns),
     "### Spread",
-    "Measured before the lost nodes return and before the preferred leaders are elected.",
+    "Measured before the lost nodes return and before the preferred leaders are elected. So after a rolling restart, the last broker leads nothing.",
     scenarioTable(result, spreadColumns),
     "### Metadata responses",
     "Each client asks for its own topic. A response also lists all brokers.",
@@ -245,7 +245,7 @@ export function reportText(
     ...aloneParts(alone),
     ...yearParts(years),
     "### Costs",
-    "A source in code font is a figure of `npm run bench -- limits`, from 21 December 2026 on an Intel Xeon.",
+    "A source in code font is a figure of `npm run bench -- limits`, from 21 December 2026 on a slower Intel Xeon than that of the limits above.",
     table(Object.values(costs), [
       ["cost", ({ what }) => what],
       ["value", ({ value, unit }) => `${numberText(value, 2)} ${unit}`],

@@ -5,15 +5,15 @@
  */
 export const measuredCosts = {
   /** In CPU-s/GB: write records of 1 KB, one replica. */
-  write: { figure: "produce-1k/cpu", value: 0.527 },
+  write: { figure: "produce-1k/cpu", value: 0.494 },
   /** In CPU-s/GB: write records of 100 B, one replica. */
-  writeSmall: { figure: "produce-100/cpu", value: 0.867 },
+  writeSmall: { figure: "produce-100/cpu", value: 0.823 },
   /** In CPU-s/GB: write records of 1 KB, three replicas together. */
-  writeReplicated: { figure: "replicated/cpu", value: 2.2 },
+  writeReplicated: { figure: "replicated/cpu", value: 2.05 },
   /** In CPU-s/GB: write records of 1 KB with TLS, one replica. */
   writeTls: { figure: "tls-produce/cpu", value: 4.6 },
   /** In CPU-s/GB: read records from another host. */
-  read: { figure: "remote-cached/cpu", value: 0.14 },
+  read: { figure: "remote-cached/cpu", value: 0.101 },
   /** In CPU-s/GB: read records with TLS. */
   readTls: { figure: "tls-consume/cpu", value: 1.2 },
   /** In MB: memory of a broker without partitions. */

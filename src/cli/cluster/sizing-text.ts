@@ -107,7 +107,7 @@ function clusterReasons(requirements: Requirements, sizing: Sizing): Reason[] {
       lines: [
         `${brokersPerMachine} on each machine (--brokers ${brokersPerMachine}); a broker uses up to ${percentText(rules.utilizationMax)} of one core`,
         `${coresText(needs.CPU.total)} / ${remaining} = ${coresText(perMachine.cores)} each`,
-        "this assumes large batches; records that are sent one by one can need 30 times the CPU",
+        "this assumes large batches; 20,000 records/s that are sent one by one to 5 groups can need one core",
       ],
     },
     { name: "controllers", value: countText(sizing.controllers), lines: [controllersReason(sizing)] },
