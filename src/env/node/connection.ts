@@ -4,11 +4,12 @@
  * Sends payloads in order. Consecutive payloads in memory are combined into one write. Regions of files are sent with
  * `sendfile(2)` if it is available, otherwise they are read and written in pieces. Received bytes are written directly
  * into the receiver's memory. Invariant: at most one write or region is in progress. So that other connections can send
- * in between, it sends about `bytesPerCallMax` bytes in a turn of the event loop, and a write that has reached this
+ * in between, it copies about `bytesPerCallMax` bytes in a turn of the event loop, and a write that has reached this
  * size takes no further payload.
  */
 import { writeSync, writevSync } from "node:fs"
 import * as net from "node:net"
+import { getSystemErrorName } from "node:util"
 import { type Connection, isFileRegion, NetworkError, type FileRegion, type Payload, type Receiver } from "../env.js"
 import { NodeFile } from "./file.js"
 import { errorNumbers, type Native } from "./native.js"
@@ -17,6 +18,8 @@ import { type RegionBuffers, regionBufferBytes } from "./region-buffers.js"
 
 /** Largest amount of memory that is passed to the socket at once, and the largest size of one `sendfile`. */
 const bytesPerCallMax = 1 << 20
+/** `sendfile` does not copy, so only this share of its bytes counts for a turn. */
+const sendfileCostShare = 1 / 4
 /** A system call takes at least as long as sending this number of bytes. */
 const callCostBytes = 32 * 1024
 /** Size of a piece of a region without `sendfile` if all `RegionBuffers` are in use. */
@@ -44,6 +47,8 @@ interface Queued {
   done: number
   /** Bytes of the region that are known to be in the page cache. */
   cached: number
+  /** The next payload is from the same `send`, and is a region with bytes. */
+  readonly isPrefix: boolean
   readonly sent: (() => void) | undefined
 }
 
@@ -174,7 +179,9 @@ export class NodeConnection implements Connection {
     }
     for (let index = 0; index <= last; index++) {
       const payload = payloads[index]!
-      this.#queue.push({ payload, done: 0, cached: 0, sent: index === last ? sent : undefined })
+      const next = index < last ? payloads[index + 1] : undefined
+      const isPrefix = next !== undefined && isFileRegion(next) && next.length > 0
+      this.#queue.push({ payload, done: 0, cached: 0, isPrefix, sent: index === last ? sent : undefined })
       this.#queuedBytes += payload.length
     }
     if (this.#pumpIsComing || this.#busy) return
@@ -267,9 +274,9 @@ export class NodeConnection implements Connection {
       bytes += queue[count++]!.payload.length
     const buffers = new Array<Uint8Array>(count)
     for (let index = 0; index < count; index++) buffers[index] = queue[index]!.payload as Uint8Array
-    const rest = this.#writeAtOnce(buffers, bytes)
-    if (rest.length === 0) this.#bytesSent(count, bytes)
-    else this.write(rest, () => this.#bytesSent(count, bytes))
+    const taken = queue[0]!.isPrefix ? this.#writePrefix(buffers[0]!) : this.#writeAtOnce(buffers)
+    if (taken === bytes) this.#bytesSent(count, bytes)
+    else this.write(withoutFirst(taken, buffers), () => this.#bytesSent(count, bytes))
   }
 
   #bytesSent(count: number, bytes: number): void {
@@ -286,18 +293,28 @@ export class NodeConnection implements Connection {
     return fd === undefined || fd < 0 || "encrypted" in this.#socket ? undefined : fd
   }
 
-  /** Returns the bytes that the kernel has not taken. The stream needs twice the time for a small message. */
-  #writeAtOnce(buffers: Uint8Array[], bytes: number): readonly Uint8Array[] {
+  /** Returns how many bytes the kernel has taken. The stream needs twice the time for a small message. */
+  #writeAtOnce(buffers: Uint8Array[]): number {
     const fd = this.#fd
-    if (fd === undefined) return buffers
+    if (fd === undefined) return 0
     try {
-      const count = buffers.length === 1 ? writeSync(fd, buffers[0]!) : writevSync(fd, buffers)
-      return count === bytes ? [] : withoutFirst(count, buffers)
+      return buffers.length === 1 ? writeSync(fd, buffers[0]!) : writevSync(fd, buffers)
     } catch (error) {
       const { code = "EIO", message } = error as NodeJS.ErrnoException
       if (code !== "EAGAIN") this.#error ??= new NetworkError(code, message)
-      return buffers
+      return 0
     }
+  }
+
+  /** Like `#writeAtOnce`, but saves a packet for each region. */
+  #writePrefix(bytes: Uint8Array): number {
+    const fd = this.#fd
+    if (fd === undefined || this.#native === undefined) return this.#writeAtOnce([bytes])
+    const result = this.#native.sendPrefix(fd, bytes)
+    if (result >= 0) return result
+    const code = getSystemErrorName(result)
+    if (code !== "EAGAIN") this.#error ??= new NetworkError(code, `send ${code}`)
+    return 0
   }
 
   /** `buffers` is not empty. `written` is also called after an error. */
@@ -334,7 +351,7 @@ export class NodeConnection implements Connection {
       file.release()
       if (sent > 0) {
         this.#progress(head, sent)
-        this.#takeTurns(sent)
+        this.#takeTurns(sent * sendfileCostShare)
         return
       }
       if (sent === -errorNumbers.EAGAIN) {

@@ -7,16 +7,11 @@
  */
 import * as fs from "node:fs"
 import { DiskError, type File } from "../env.js"
-import type { Native } from "./native.js"
+import { cachedReadBytesMax, type Native } from "./native.js"
 import { isReopenable, SyncedDescriptor } from "./reopen.js"
 
 /** Largest number of buffers per system call (IOV_MAX of Linux). */
 const buffersPerWriteMax = 1024
-
-/**
- * Largest read that is first tried without a thread. Copying more from the page cache takes longer than using a thread.
- */
-const cachedReadBytesMax = 16 * 1024
 
 export function diskError(error: unknown, operation: string, path: string): DiskError {
   if (error instanceof DiskError) return error

@@ -1,5 +1,5 @@
 /**
- * System calls that Node does not have: sendfile, preadv2, fadvise, syncfs, setsockopt and open file description locks.
+ * Provides system calls that Node does not have: sendfile, send, preadv2, fadvise, syncfs, setsockopt and file locks.
  *
  * They are called through the optional foreign-function package of the platform. Without it, everything works but is
  * slower: callers check for it and have an alternative.
@@ -14,9 +14,8 @@ interface ForeignFunction {
 }
 
 interface Koffi {
-  struct(fields: Readonly<Record<string, string>>): unknown
-  pointer(type: unknown): unknown
-  load(library: string | null): { func(signature: string, result?: string, parameters?: unknown[]): ForeignFunction }
+  address(memory: ArrayBuffer): bigint
+  load(library: string | null): { func(signature: string): ForeignFunction }
   errno(): number
 }
 
@@ -27,8 +26,13 @@ export interface Native {
    */
   sendfile(socketFd: number, fileFd: number, position: number, count: number): number
   /**
-   * Reads bytes without waiting for the disk. Returns fewer than `length` bytes or -EAGAIN if some are not in the page
-   * cache, or another negative error number.
+   * Sends bytes in one packet with those of the next call. Without that call, the kernel delays them for about 200 ms.
+   * The result is that of `sendfile`.
+   */
+  sendPrefix(socketFd: number, bytes: Uint8Array): number
+  /**
+   * Reads at most `cachedReadBytesMax` bytes without waiting for the disk. Returns fewer than `length` bytes or -EAGAIN
+   * if some are not in the page cache, or another negative error number.
    */
   readCached(fd: number, target: Uint8Array, offset: number, length: number, position: number): number
   /**
@@ -52,6 +56,11 @@ export interface Native {
 
 export const errorNumbers = { EINTR: 4, EAGAIN: 11, EACCES: 13, EINVAL: 22, EOVERFLOW: 75, ENOSYS: 38 } as const
 
+/** Copying more from the page cache takes longer than using a thread. */
+export const cachedReadBytesMax = 16 * 1024
+
+/** MSG_MORE of send. */
+const moreFollows = 0x8000
 /** F_OFD_SETLK, F_WRLCK and SEEK_SET of Linux. */
 const setOpenFileLock = 37
 const writeLock = 1
@@ -84,9 +93,8 @@ function declareFunctions(): Native | undefined {
     const fadvise = libc.func("int posix_fadvise(int fd, int64_t offset, int64_t length, int advice)")
     const fcntl = libc.func("int fcntl(int fd, int command, ...)")
     const syncfs = libc.func("int syncfs(int fd)")
-    // A type without a name, because a name can be declared only once, and a process may load this module twice.
-    const iovec = koffi.pointer(koffi.struct({ base: "void *", length: "size_t" }))
-    const preadv2 = libc.func("preadv2", "int64_t", ["int", iovec, "int", "int64_t", "int"])
+    const send = libc.func("int64_t send(int fd, void *bytes, size_t count, int flags)")
+    const preadv2 = libc.func("int64_t preadv2(int fd, uintptr_t vector, int count, int64_t offset, int flags)")
     const setsockopt = libc.func("int setsockopt(int fd, int level, int option, void *value, uint32_t length)")
     const reno = Buffer.from("reno")
     const offset = newOffset()
@@ -95,14 +103,10 @@ function declareFunctions(): Native | undefined {
       useReno: (fd) => void setsockopt(fd, tcpLevel, congestionOption, reno, reno.length),
       sendfile(socketFd, fileFd, position, count) {
         offset[0] = BigInt(position)
-        const sent = Number(sendfile(socketFd, fileFd, offset, count))
-        return sent < 0 ? -koffi.errno() : sent
+        return countOrError(koffi, sendfile(socketFd, fileFd, offset, count))
       },
-      readCached(fd, target, from, length, position) {
-        const vector = { base: from === 0 ? target : target.subarray(from), length }
-        const count = Number(preadv2(fd, vector, 1, position, withoutWaiting))
-        return count < 0 ? -koffi.errno() : count
-      },
+      sendPrefix: (socketFd, bytes) => countOrError(koffi, send(socketFd, bytes, bytes.length, moreFollows)),
+      readCached: readCachedWith(koffi, preadv2),
       syncfs: syncfsReportsErrors(release())
         ? (fd, done) => syncfs.async(fd, (error: unknown, result: unknown) => done(error === null && result === 0))
         : undefined,
@@ -118,6 +122,23 @@ function declareFunctions(): Native | undefined {
     }
   } catch {
     return undefined
+  }
+}
+
+const countOrError = (koffi: Koffi, result: unknown): number => (Number(result) < 0 ? -koffi.errno() : Number(result))
+
+/** Reads into memory with a fixed address. The copy costs less than koffi's conversion of a `struct iovec`. */
+function readCachedWith(koffi: Koffi, preadv2: ForeignFunction): Native["readCached"] {
+  const memory = new ArrayBuffer(cachedReadBytesMax)
+  const vector = new DataView(new ArrayBuffer(16))
+  const [baseAt, lengthAt] = [0, 8]
+  vector.setBigUint64(baseAt, koffi.address(memory), true)
+  const vectorAddress = koffi.address(vector.buffer)
+  return (fd, target, offset, length, position) => {
+    vector.setUint32(lengthAt, Math.min(length >>> 0, cachedReadBytesMax), true)
+    const count = countOrError(koffi, preadv2(fd, vectorAddress, 1, position, withoutWaiting))
+    if (count > 0) target.set(new Uint8Array(memory, 0, count), offset)
+    return count
   }
 }
 
