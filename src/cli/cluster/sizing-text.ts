@@ -98,6 +98,10 @@ function clusterReasons(requirements: Requirements, sizing: Sizing): Reason[] {
   const { inRate, retentionSeconds, machine, racks } = requirements
   const { machines, brokersPerMachine, needs, perMachine, partitionNeeds, memory } = sizing
   const remaining = `${counted(sizing.remainingMachines, "machine")}${afterLoss(requirements)}`
+  const received = (text: (rate: number) => string): string =>
+    sizing.remainingMachines < requirements.replicas
+      ? "one replica of every partition"
+      : `${text(sizing.networkInRate)} / ${remaining}`
   const inRacks = racks === 1 ? "" : `; rounded up to ${counted(racks, "rack")} x ${countText(machines / racks)}`
   return [
     { name: "machines", value: countText(machines), lines: [`decided by ${sizing.decidedBy}, see below${inRacks}`] },
@@ -125,14 +129,14 @@ function clusterReasons(requirements: Requirements, sizing: Sizing): Reason[] {
       value: `${countText(machines)} x ${bytesText(machine.diskBytes)}`,
       lines: [
         `stored: ${bytesText(needs["disk space"].total)} / ${counted(machines, "machine")} = ${bytesText(perMachine.storedBytes)} each (${percentText(perMachine.storedBytes / machine.diskBytes)} full)`,
-        `written: ${rateText(needs["disk speed"].total)} / ${remaining} = ${rateText(perMachine.diskRate)} each`,
+        `written: ${received(rateText)} = ${rateText(perMachine.diskRate)} each`,
       ],
     },
     {
       name: "network",
       value: `${bitRateText(Math.max(perMachine.networkInRate, perMachine.networkOutRate))} each`,
       lines: [
-        `in: ${bitRateText(sizing.networkInRate)} / ${remaining} = ${bitRateText(perMachine.networkInRate)}`,
+        `in: ${received(bitRateText)} = ${bitRateText(perMachine.networkInRate)}`,
         `out: ${bitRateText(sizing.networkOutRate)} / ${remaining} = ${bitRateText(perMachine.networkOutRate)}`,
       ],
     },

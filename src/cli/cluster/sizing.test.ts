@@ -125,3 +125,10 @@ test("after the loss that the reserve is for, no resource is above its limit", (
     { seed: 1, numRuns: 300 },
   )
 })
+
+test("a machine receives and writes each record at most once, also after the loss of another", () => {
+  for (const replicas of [1, 3, 5]) {
+    const { machines, perMachine } = sized({ in: 10e6, replicas })
+    assert.deepEqual([machines, perMachine.diskRate, perMachine.networkInRate], [replicas, 10e6, 10e6])
+  }
+})

@@ -188,7 +188,7 @@ export function sizeCluster(requirements: Requirements, costs: Costs): Sizing {
   const partitionNeeds = partitionNeedsOf(requirements)
   const partitions = roundUpToMultiple(Math.max(partitionNeeds.byRate, partitionNeeds.bySize), brokers)
   const replicasPerMachine = (partitions * replicas) / machines
-  const diskRate = writeRate / remainingMachines
+  const diskRate = Math.min(inRate, writeRate / remainingMachines)
   const memory = memoryOf(costs, diskRate)
   const processBytes = brokersPerMachine * memory.brokerBytes + replicasPerMachine * memory.replicaBytes
   return {
