@@ -128,3 +128,10 @@ test("only a missed target shows the ratio of the kernel and the checksums alone
     "(missed); kernel and checksums alone: 0.40 x",
   ])
 })
+
+test("rounding does not show a missed ratio as its target", () => {
+  const samples = new Samples()
+  samples.add("drain-cached/rate", "ottla", 1098)
+  samples.add("drain-cached/rate", "kafka", 1000)
+  assert.match(resultsText(samples.results({}, on("2026-01-02")), skipped), / 1\.0980 .*>= 1\.1 x \(missed\)/)
+})

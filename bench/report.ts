@@ -128,8 +128,13 @@ function either(list: readonly Verdict[]): Verdict {
 }
 
 const mark = (met: boolean | undefined) => (met === undefined ? "" : met ? " (met)" : " (missed)")
-const ratio = (a: number | undefined, b: number | undefined) =>
-  a === undefined || b === undefined ? "-" : (a / b).toFixed(2)
+
+/** A ratio that rounds to its target gets more digits, so that a miss is visible. */
+function ratio(a: number | undefined, b: number | undefined, target: number | undefined): string {
+  if (a === undefined || b === undefined) return "-"
+  const short = (a / b).toFixed(2)
+  return Number(short) === target ? (a / b).toFixed(4) : short
+}
 
 const header = ["work", "unit", "Ottla", "Apache Kafka", "ratio", "limit", "Ottla / limit", "target"]
 
@@ -142,11 +147,11 @@ function cells(figure: Figure, medians: Medians): string[] {
     figure.unit,
     formatValue(ottla, figure.unit),
     formatValue(kafka, figure.unit),
-    ratio(ottla, kafka),
+    ratio(ottla, kafka, figure.ratio),
     formatValue(limit, figure.unit),
-    ratio(ottla, limit),
+    ratio(ottla, limit, figure.ofLimit),
     targets.map(({ text, met }) => `${text}${mark(met)}`).join(", ") +
-      (showsKernel ? `; kernel and checksums alone: ${ratio(kernel, kafka)} x` : ""),
+      (showsKernel ? `; kernel and checksums alone: ${ratio(kernel, kafka, figure.ratio)} x` : ""),
   ]
 }
 

@@ -214,6 +214,9 @@ const declaredRows: readonly Row[] = [
     }),
     isMain: true,
   },
+  load("remote-own-cores", "stream", "as remote-cached; the broker and the reader each have half of the cores", {
+    rate: {},
+  }),
   {
     ...load("remote-cold", "stream", "read 1 KB from another host, page cache dropped, not decoded", {
       ...toOtherHost,

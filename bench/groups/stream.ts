@@ -7,6 +7,7 @@
 import { freePort } from "../../src/cli/fixtures/free-port.js"
 import type { Client } from "../client.js"
 import { type Context, onFreshServer, warm } from "../context.js"
+import { clientPrefix, onBrokerCores, separateCores } from "../cores.js"
 import { drain, drainInC, type Load, type LoadResult } from "../generator.js"
 import { coordinatorReady } from "../group-load/coordinator.js"
 import { runGroupLoad } from "../group-load/start-worker.js"
@@ -27,21 +28,22 @@ const recentBytes = 16_000_000
 /** Small records need more space than their values, for their fields and the indexes. */
 const smallRecordsSpaceFactor = 1.3
 
-/** A load has only about 2,000 requests. The CPU time of both systems falls until their compilers have seen 8,000. */
-const warmRounds = 4
+/** A load has only about 2,000 requests. The CPU time of Apache Kafka falls during its first ten loads of a kind. */
+const warmRounds = 10
 /** One read from the page cache takes a third of a second on a fast machine, which is too short to measure. */
 const cachedPasses = 4
 
 /** The rows that read the records of `produce-1k`, in the order in which they run. */
 const reads: readonly {
   readonly row: string
-  readonly reader: "newest" | "client" | "headers" | "other host"
+  readonly reader: "newest" | "client" | "headers" | "other host" | "other host and cores"
   readonly isCold?: true
 }[] = [
   { row: "consume-recent", reader: "newest" },
   { row: "consume-cached", reader: "client" },
   { row: "drain-cached", reader: "headers" },
   { row: "remote-cached", reader: "other host" },
+  { row: "remote-own-cores", reader: "other host and cores" },
   { row: "consume-cold", reader: "client", isCold: true },
   { row: "drain-cold", reader: "headers", isCold: true },
   { row: "remote-cold", reader: "other host", isCold: true },
@@ -74,7 +76,7 @@ export async function stream(context: Context): Promise<void> {
 }
 
 async function otherHostIfNeeded(context: Context): Promise<OtherHost | undefined> {
-  const rows = reads.filter(({ row, reader }) => reader === "other host" && context.rows.has(row))
+  const rows = reads.filter(({ row, reader }) => reader.startsWith("other host") && context.rows.has(row))
   const otherHost = rows.length === 0 ? undefined : await context.otherHost?.()
   if (otherHost === undefined || !("missing" in otherHost)) return otherHost
   for (const { row } of rows) context.samples.skipped.set(row, otherHost.missing)
@@ -137,7 +139,7 @@ function produceAndRead(run: Run): Promise<void> {
     await measure(run, ["produce-1k", ...alsoRows], load, () => context.generator.produce(load))
     settleDisk()
     for (const { row, reader, isCold } of reads) {
-      const read = context.rows.has(row) ? readerOf(run, reader, load) : undefined
+      const read = context.rows.has(row) ? readerOf(run, { row, reader }, load) : undefined
       if (read === undefined) continue
       const reason = isCold ? dropCaches() : undefined
       if (reason !== undefined) {
@@ -158,8 +160,8 @@ function produceAndRead(run: Run): Promise<void> {
 }
 
 function readerOf(
-  { context, remote }: Run,
-  reader: (typeof reads)[number]["reader"],
+  { context, remote, server }: Run,
+  { row, reader }: (typeof reads)[number],
   load: Load,
 ): (() => Promise<LoadResult>) | undefined {
   const { processes, drainProgram } = context
@@ -174,6 +176,14 @@ function readerOf(
       return () => headers(load)
     case "other host":
       return remote && (() => headers({ ...load, ...remote }))
+    case "other host and cores": {
+      const cores = separateCores()
+      if (cores === undefined) context.samples.skipped.set(row, "separate cores need taskset and two cores")
+      if (cores === undefined || remote === undefined) return undefined
+      const commandPrefix = [...clientPrefix(cores), ...remote.otherHost.commandPrefix]
+      const otherHost = { ...remote.otherHost, commandPrefix }
+      return () => onBrokerCores(server.pid, cores, () => headers({ ...load, ...remote, otherHost }))
+    }
   }
 }
 
