@@ -97,7 +97,7 @@ The resource that needs the most machines decides:
 - **Disk speed, network and CPU** are used up to ${percentText(rules.utilizationMax)}. The rest is for peaks and for replicas that catch up. Each replica is written once. Each follower and each group reads every record once, from memory.
 - **Placement** needs a machine for each replica and each rack, and ${rules.controllers} machines for the controllers if there is more than one replica.
 
-One machine is added, so that the others can do the work of a lost one. With \`--racks 3 --reserve rack\`, the other racks can do the work of a lost rack; they get no disk space for its replicas.
+One machine is added, so that the others can do the work of a lost one. Disks that can take one replica of every partition do not need it. With \`--racks 3 --reserve rack\`, the other racks can do the work of a lost rack; they get no disk space for its replicas.
 
 A partition gets at most ${rateText(rules.partitionRateMax)} and ${bytesText(rules.partitionBytesMax)}, and at most ${percentText(rules.partitionDiskShareMax)} of \`--disk\`. A group with more members than partitions needs more. Memory includes each broker with its full caches (\`ottla.hot.cache.bytes\`, \`ottla.frame.buffer.pool.bytes\`), and a page cache for ${rules.pageCacheSeconds} s of writes. From ${rules.largeClusterMachines} machines on, there are ${rules.largeClusterControllers} controllers.
 

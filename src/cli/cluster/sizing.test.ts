@@ -132,3 +132,15 @@ test("a machine receives and writes each record at most once, also after the los
     assert.deepEqual([machines, perMachine.diskRate, perMachine.networkInRate], [replicas, 10e6, 10e6])
   }
 })
+
+test("disks that can take one replica of every partition need no further machine", () => {
+  const machines = (flags: Partial<SizeFlags>): number => sized({ groups: 1, ...flags }).machines
+  assert.deepEqual(
+    [300e6, 301e6].map((rate) => machines({ in: rate, retention: hourMs })),
+    [3, 5],
+  )
+  assert.deepEqual(
+    [2e6, 3e6].map((rate) => machines({ in: rate, disk: 2e12 })),
+    [3, 5],
+  )
+})

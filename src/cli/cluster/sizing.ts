@@ -167,9 +167,12 @@ export function sizeCluster(requirements: Requirements, costs: Costs): Sizing {
     needOf(total, capacity * rules.utilizationMax, reserve, racks)
   // The replicas of a lost rack are not copied to other racks. Those of one machine can be moved to the others.
   const spaceReserve = reserve === "rack" ? "machine" : reserve
+  // A machine has at most one replica of a partition. If it can take one of each, a loss adds nothing to that.
+  const ofDisk = (need: Need): Need =>
+    need.machinesWithoutReserve <= replicas ? { ...need, machines: Math.min(need.machines, replicas) } : need
   const needs: Sizing["needs"] = {
-    "disk space": needOf(storedBytes, machine.diskBytes * (1 - freeDiskShare), spaceReserve, racks),
-    "disk speed": loadNeed(writeRate, machine.diskRate),
+    "disk space": ofDisk(needOf(storedBytes, machine.diskBytes * (1 - freeDiskShare), spaceReserve, racks)),
+    "disk speed": ofDisk(loadNeed(writeRate, machine.diskRate)),
     network: loadNeed(Math.max(writeRate, sendRate), machine.networkRate),
     CPU: loadNeed(cores, machine.cores),
   }
