@@ -491,7 +491,13 @@ const declaredRows: readonly Row[] = [
         better: "less",
         limit: limits.recordBesideCopy,
       },
-      { id: "catch-up/p99", work: "meanwhile to without", unit: "ratio", better: "less", absolute: 1.5 },
+      {
+        id: "catch-up/p99",
+        work: "meanwhile to without: median of the runs' ratios",
+        unit: "ratio",
+        better: "less",
+        absolute: 1.5,
+      },
     ],
   },
   {

@@ -27,3 +27,7 @@ test("everything that the checksum function calls counts as checksums", () => {
   const callers = frames("javascript", "(anonymous) a.js:1", "crc32c a.js:2")
   assert.equal(categoryOf([...frames("builtin", "JS:wasm-function[0]-0-turbofan"), ...callers]), "checksums")
 })
+
+test("memory that the optimizer allocates counts as compilation", () => {
+  assert.equal(categoryOf(frames("native", "malloc", "v8::internal::compiler::GraphReducer::ReduceTop")), "compilation")
+})

@@ -14,6 +14,7 @@ export const categories = [
   "checksums",
   "parsing and encoding",
   "garbage collection",
+  "compilation",
   "other JavaScript",
   "Node, libuv and other native code",
 ] as const
@@ -55,6 +56,7 @@ const rules: readonly Rule[] = [
     kinds: ["native"],
     pattern: /Heap::(Collect|Perform|Scavenge)|Scaveng|MarkCompact|Marking|Sweep|Evacuat|^\(garbage collector\)/,
   },
+  { category: "compilation", kinds: ["native"], pattern: /^v8::internal::(compiler|maglev|baseline|Compiler)::/ },
   // Generated codecs, the checks of batches, and the functions that read and write fields.
   ...[
     /^(decode|encode|parse|compileCodec)/,

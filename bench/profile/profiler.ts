@@ -17,6 +17,8 @@ import { v8Recorder } from "./v8.js"
 
 /** Brokers can start and end during a phase. */
 const lookForBrokersEveryMs = 200
+/** About 1,000 samples of a busy thread. */
+const reliableSecondsMin = 1
 
 interface Recorded {
   readonly profile: RowProfile
@@ -82,7 +84,8 @@ export class Profiler {
     const title = `Profile of ${row}: ${totals.seconds.toFixed(1)} s, recorded with ${this.recorder.description}.`
     if (profile.stacks.length === 0) return `${title}\nThere are no samples of a broker.\n`
     const path = join(this.folder, row)
-    const text = `${title}\nFlame graph: ${relative(process.cwd(), path)}.html\n\n${summary(profile, totals)}`
+    const warning = totals.seconds < reliableSecondsMin ? " That is too short for reliable shares." : ""
+    const text = `${title}${warning}\nFlame graph: ${relative(process.cwd(), path)}.html\n\n${summary(profile, totals)}`
     writeFileSync(`${path}.html`, flameGraph(row, profile.stacks))
     writeFileSync(`${path}.txt`, text)
     return text
