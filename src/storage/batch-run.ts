@@ -20,6 +20,11 @@ export interface Boundary {
   readonly nextOffset: number
 }
 
+/** The limits do not allow the first batch. */
+export interface NoRun {
+  readonly firstBatchBytes: number
+}
+
 export interface RunLimits {
   /** Position in the file where the complete batches of the segment end. */
   readonly end: number
@@ -31,9 +36,8 @@ export interface RunLimits {
 }
 
 /**
- * The end of the run that starts at `position` with the batch whose base offset is `baseOffset`. "nothing": the limits
- * allow no batch. Undefined: there is no such batch, or the index is wrong, and a search finds out which. Rejects only
- * if a read fails.
+ * The end of the run that starts at `position` with the batch whose base offset is `baseOffset`. Undefined: there is
+ * no such batch, or the index is wrong, and a search finds out which. Rejects only if a read fails.
  *
  * Needs at most two reads, which run at the same time: one of the first header and one where the last header may be.
  */
@@ -43,7 +47,7 @@ export async function endOfRunAt(
   position: number,
   baseOffset: number,
   limits: RunLimits,
-): Promise<Boundary | "nothing" | undefined> {
+): Promise<Boundary | NoRun | undefined> {
   const { end, maxBytes } = limits
   if (position + batchHeaderBytes > end) return undefined
   const positionMax = Math.min(end, position + maxBytes)
@@ -62,7 +66,7 @@ export async function endOfRunAt(
   if (headerProblem(header, 0, end - position, baseOffset, true) !== undefined) return undefined
   const size = batchBytes(header)
   const first = { position: position + size, nextOffset: batchLastOffset(header) + 1 }
-  if (!allowed(size, first.nextOffset, limits)) return "nothing"
+  if (!allowed(size, first.nextOffset, limits)) return { firstBatchBytes: size }
   if (near) {
     const run = wholeBatches(header, counts[0]!, position, baseOffset, positionMax, limits)
     return run !== undefined && run.position > position ? run : first
@@ -83,8 +87,8 @@ export async function endOfRunAfter(
   size: number,
   nextOffset: number,
   limits: RunLimits,
-): Promise<Boundary | "nothing"> {
-  if (!allowed(size, nextOffset, limits)) return "nothing"
+): Promise<Boundary | NoRun> {
+  if (!allowed(size, nextOffset, limits)) return { firstBatchBytes: size }
   const first = { position: position + size, nextOffset }
   const positionMax = Math.min(limits.end, position + limits.maxBytes)
   if (first.position + batchHeaderBytes > positionMax) return first

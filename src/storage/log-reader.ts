@@ -8,7 +8,7 @@ import { invariant } from "../base/assert.js"
 import { DiskError } from "../env/env.js"
 import { batchBaseOffset, batchLastOffset } from "../protocol/batch-header.js"
 import { Errors } from "../protocol/errors.js"
-import { type Boundary, endOfRunAfter, endOfRunAt, readScanBytes } from "./batch-run.js"
+import { type Boundary, endOfRunAfter, endOfRunAt, type NoRun, readScanBytes } from "./batch-run.js"
 import { scanBatches } from "./batch-scan.js"
 import type { PooledFile } from "./file-pool.js"
 import { isMissing, type LogCommon, nothing } from "./log-common.js"
@@ -36,7 +36,15 @@ export class LogReader {
   }
 
   /** Like `Log.read`, for an offset that is in the log but not in memory. */
-  async read(offset: number, limit: number, maxBytes: number, minOne: boolean): Promise<ReadResult> {
+  read(offset: number, limit: number, maxBytes: number, minOne: boolean): ReadResult | Promise<ReadResult> {
+    // If a response is almost full, each fetch asks all remaining partitions for the same batches again.
+    const { segments } = this.#common
+    if (!minOne && this.#positions.batchBytes(segments[floorSegment(segments, offset)], offset) > maxBytes)
+      return emptyRead(offset)
+    return this.#readFiles(offset, limit, maxBytes, minOne)
+  }
+
+  async #readFiles(offset: number, limit: number, maxBytes: number, minOne: boolean): Promise<ReadResult> {
     const { home } = this.#common
     let wanted = offset
     let indexRebuilt = false
@@ -116,14 +124,15 @@ export class LogReader {
   }
 
   #found(
-    run: Boundary | "nothing",
+    run: Boundary | NoRun,
     offset: number,
     segment: Segment,
     position: number,
     pooled: PooledFile,
     generation: number,
   ): ReadResult {
-    if (run === "nothing") {
+    if ("firstBatchBytes" in run) {
+      this.#positions.remember(generation, segment, offset, position, run.firstBatchBytes)
       pooled.release()
       return emptyRead(offset)
     }

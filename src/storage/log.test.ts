@@ -487,6 +487,33 @@ test("a sequential reader of old records needs at most two header reads per fetc
     )
 })
 
+test("a batch that did not fit is refused again without the disk, until it fits or is replaced", async () => {
+  // At the start of the segment, at the start of a later batch, and inside that batch.
+  for (const [offset, baseOffset] of [
+    [0, 0],
+    [8, 8],
+    [9, 8],
+  ] as const)
+    await inLogWorld(
+      async (t) => {
+        for (let i = 0; i < 3; i++) t.append(8)
+        await t.log.flush()
+        const size = records(8).length
+        const atMost = (maxBytes: number) => ({ maxBytes, minOneMessage: false })
+        assert.deepEqual((await t.read(offset, atMost(1))).offsets, [])
+        const again = t.log.read(offset, atMost(size - 1))
+        assert.ok(!(again instanceof Promise) && again.ok && again.bytes === 0)
+        assert.deepEqual((await t.read(offset, atMost(size))).offsets, [baseOffset])
+        assert.deepEqual((await t.read(offset, { maxBytes: 1 })).offsets, [baseOffset])
+        await t.log.truncateTo(baseOffset)
+        t.append(2)
+        await t.log.flush()
+        assert.deepEqual((await t.read(offset, atMost(size - 1))).offsets, [baseOffset])
+      },
+      { ...cold, config: { segmentBytes: 100_000 } },
+    )
+})
+
 test("reads of old records at the same time have the same results as one after the other", () =>
   inLogWorld(
     async (t) => {

@@ -1,7 +1,7 @@
 /**
  * Remembers where the last reads of a log ended in its files, so that sequential readers need no search.
  *
- * A position is the boundary behind a batch whose header was read. The next read checks the header there again. Every
+ * A position is a boundary of a batch whose header was read. The next read checks the header there again. Every
  * removal of bytes from the log clears all positions.
  */
 import type { Segment } from "./segment.js"
@@ -12,6 +12,7 @@ export const readPositionsMax = 32
 interface ReadPosition {
   readonly segment: Segment
   readonly position: number
+  readonly batchBytes: number
 }
 
 export class ReadPositions {
@@ -28,17 +29,23 @@ export class ReadPositions {
     return this.#positions.size
   }
 
-  /** Position in `segment` of the batch that starts with `offset`. Undefined: no reader stopped there. */
+  /** Position in `segment` of the batch with `offset`. Undefined: no reader stopped there. */
   find(segment: Segment, offset: number): number | undefined {
     if (offset === segment.baseOffset) return 0
     const known = this.#positions.get(offset)
     return known?.segment === segment ? known.position : undefined
   }
 
-  remember(generation: number, segment: Segment, offset: number, position: number): void {
+  /** Size of the batch with `offset`. 0: it is not known. */
+  batchBytes(segment: Segment | undefined, offset: number): number {
+    const known = this.#positions.get(offset)
+    return known !== undefined && known.segment === segment ? known.batchBytes : 0
+  }
+
+  remember(generation: number, segment: Segment, offset: number, position: number, batchBytes = 0): void {
     if (generation !== this.#generation) return
     this.#positions.delete(offset)
-    this.#positions.set(offset, { segment, position })
+    this.#positions.set(offset, { segment, position, batchBytes })
     if (this.#positions.size <= readPositionsMax) return
     for (const oldest of this.#positions.keys()) {
       this.#positions.delete(oldest)
