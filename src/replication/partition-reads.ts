@@ -20,7 +20,7 @@ export interface PartitionRead {
   /** Undefined: there is nothing to return. `release` must be called when the payloads have been sent. */
   readonly records: (ReadResult & { ok: true }) | undefined
   /** The aborted transactions in the records, in the order of their markers. Only for `read_committed`. */
-  readonly aborted?: readonly AbortedTransaction[]
+  readonly aborted?: readonly AbortedTransaction[] | undefined
   /** The records are only in the object store. Then there are none here. */
   readonly isRemote?: boolean
   /** A replica in the reader's rack that it should read from instead (KIP-392). Then there are no records. */
@@ -101,6 +101,7 @@ export function readRecords(
     logStartOffset,
     readableOffset,
     records: undefined,
+    aborted: undefined,
   } satisfies PartitionRead
   if (request.fetchOffset >= readableOffset) return frame
   const done = (result: ReadResult): PartitionRead | Promise<PartitionRead> => {

@@ -43,7 +43,8 @@ export class PartitionTransactions {
   /** The caller asks the coordinator, and sets `errorCode` to its answer. */
   beginConfirmation(producer: ProducerIdentity): Confirmation {
     const confirmation: Confirmation = {
-      ...producer,
+      producerId: producer.producerId,
+      producerEpoch: producer.producerEpoch,
       leaderEpoch: this.partition.leaderEpoch,
       errorCode: Errors.INVALID_TXN_STATE,
     }

@@ -327,7 +327,7 @@ export class Partition implements LogListener {
    */
   appendAsFollower(
     batches: Buffer,
-    options: Omit<AppendOptions, "leaderEpoch" | "origin"> & { readonly currentLeaderEpoch: LeaderEpoch },
+    options: Pick<AppendOptions, "nowMs" | "release"> & { readonly currentLeaderEpoch: LeaderEpoch },
   ): AppendResult {
     const refused = this.#checkFollowing(options.currentLeaderEpoch)
     if (refused !== undefined) {
@@ -335,7 +335,7 @@ export class Partition implements LogListener {
       return { ok: false, error: Errors.NOT_LEADER_OR_FOLLOWER, message: refused }
     }
     const isCold = !this.#wasRead && !this.offsets.readers.hasConsumers
-    return this.#log.append(batches, { ...options, origin: "replication", leaderEpoch: -1, isCold, isLastCopy: true })
+    return this.#log.append(batches, { origin: "replication", leaderEpoch: -1, isCold, isLastCopy: true, ...options })
   }
 
   /** Appends verified batches of a mirror's source as the leader. They keep their offsets and epochs. */
@@ -346,7 +346,7 @@ export class Partition implements LogListener {
     }
     const isLastCopy = this.#state.replicas.length === 1
     const isCold = isLastCopy && !this.#wasRead && !this.offsets.readers.hasConsumers
-    const result = this.#log.append(batches, { ...options, origin: "replication", leaderEpoch: -1, isCold, isLastCopy })
+    const result = this.#log.append(batches, { origin: "replication", leaderEpoch: -1, isCold, isLastCopy, ...options })
     if (result.ok) {
       this.traffic.bytesIn += batches.length
       this.traffic.recordsIn += result.lastOffset - result.baseOffset + 1

@@ -15,5 +15,5 @@ export const consumerGroupHeartbeatHandler = handler(consumerGroupHeartbeat, (se
   const { identity, api, clientId } = context
   const access = accessOf(services, { identity, api, clientId })
   const seesTopic = (name: string) => access.allows("describe", "topic", name)
-  return services.groups.consumerGroupHeartbeat(request, { ...groupClient(context), seesTopic })
+  return services.groups.consumerGroupHeartbeat(request, { seesTopic, ...groupClient(context) })
 })

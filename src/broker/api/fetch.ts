@@ -79,7 +79,7 @@ export const fetchHandler = handler(fetch, (services, request, context) => {
       }),
       forgotten: request.forgottenTopicsData.flatMap((topic) => {
         const name = named(topic)
-        return topic.partitions.map((partition) => ({ ...name, partition }))
+        return topic.partitions.map((partition) => ({ partition, ...name }))
       }),
     },
     services.env.clock.monotonicMs(),

@@ -34,7 +34,7 @@ export async function writeMarkers(
   return {
     markers: await Promise.all(
       markers.map(async ({ transactionResult, transactionVersion = 0, topics, ...identity }) => {
-        const marker = { ...identity, isCommit: transactionResult, transactionVersion }
+        const marker = { isCommit: transactionResult, transactionVersion, ...identity }
         return {
           producerId: marker.producerId,
           topics: await Promise.all(

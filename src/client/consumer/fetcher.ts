@@ -371,7 +371,10 @@ export class Fetcher {
       sessionEpoch,
       rackId,
       topics: byTopic(named, ({ partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch }) => ({
-        ...{ partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch },
+        partition,
+        fetchOffset,
+        currentLeaderEpoch,
+        lastFetchedEpoch,
         partitionMaxBytes,
       })),
       forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),

@@ -194,7 +194,7 @@ export class TransactionRequests {
   ): Promise<ProducerIdentity | undefined> {
     const what = `${this.#name}: the transaction is not ${committed ? "committed" : "aborted"}`
     let next: ProducerIdentity | undefined
-    const request = { ...this.#identityOf(producer), committed }
+    const request = { committed, ...this.#identityOf(producer) }
     try {
       await this.#ask(what, isVersion2 ? endTxn : endBefore, request, ({ errorCode, producerId, producerEpoch }) => {
         if (producerId >= 0) next = { producerId, producerEpoch, isTransactional: true }

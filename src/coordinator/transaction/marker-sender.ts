@@ -77,7 +77,7 @@ export class MarkerSender {
    */
   send(result: TransactionResult, isWanted: () => boolean, done: () => void): void {
     const markers: Marker[] = []
-    const job: Job = { ...result, left: 0, isWanted, done }
+    const job: Job = { left: 0, isWanted, done, ...result }
     for (const { topic, partitionIds } of result.partitions)
       for (const partition of partitionIds) markers.push({ job, topic, partition })
     job.left = markers.length

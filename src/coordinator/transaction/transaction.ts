@@ -279,10 +279,10 @@ function prepared(current: Transaction, isCommit: boolean, transactionVersion: n
   const needsNewId = isExhausted(current.producerEpoch)
   if (needsNewId && newProducerId === undefined) return needsProducerId
   return changed(current, status, occasion, {
-    ...common,
-    nextProducerId: needsNewId ? newProducerId! : -1,
     producerEpoch: Math.min(current.producerEpoch + 1, epochMax),
     lastProducerEpoch: current.producerEpoch,
+    ...common,
+    nextProducerId: needsNewId ? newProducerId! : -1,
   })
 }
 
