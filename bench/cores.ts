@@ -1,5 +1,5 @@
 /** Gives a broker and its client separate cores, as they have on two machines. Uses `taskset`. */
-import { execFileSync, spawnSync } from "node:child_process"
+import { spawnSync } from "node:child_process"
 
 export interface Cores {
   readonly broker: string
@@ -24,13 +24,21 @@ export function separateCores(): Cores | undefined {
 
 export const clientPrefix = ({ client }: Cores): string[] => ["taskset", "-c", client]
 
+/** `taskset` fails if a thread ends meanwhile. */
+const triesMax = 10
+
+function allow(pid: number, list: string): void {
+  for (let tries = 0; tries < triesMax; tries++)
+    if (spawnSync("taskset", ["-apc", list, String(pid)]).status === 0) return
+  throw new Error(`taskset cannot move process ${pid} to the cores ${list}`)
+}
+
 /** Keeps all threads of the broker on its cores during `work`. */
 export async function onBrokerCores<T>(pid: number, { broker, client }: Cores, work: () => Promise<T>): Promise<T> {
-  const allow = (list: string): void => void execFileSync("taskset", ["-apc", list, String(pid)])
-  allow(broker)
   try {
+    allow(pid, broker)
     return await work()
   } finally {
-    allow(`${broker},${client}`)
+    allow(pid, `${broker},${client}`)
   }
 }

@@ -17,7 +17,7 @@ export function replicated(context: Context): Promise<void> {
   const records = context.quick ? 600_000 : 2_000_000
   // The JIT compilers of three brokers share the processors: Kafka's rate rises by two thirds within the first half
   // minute.
-  const warmLoads = context.quick ? 1 : 6
+  const warmLoads = context.quick ? 1 : 10
   const bytes = records * recordBytes
   return onWarmBrokers(context, "replicated", context.clusters, (system, ready) =>
     onFreshCluster(context, system, async (cluster, client) => {
