@@ -33,7 +33,7 @@ export interface FetchedPartition {
   /** The end of the readable records; -1 after an error. */
   readonly readableOffset: Offset
   readonly recordBytes: number
-  /** The partition got only the rest of the response, and has more records. That does not count as its turn. */
+  /** The partition got less than half of its limit, because the response was full. That does not count as its turn. */
   readonly isCutShort?: boolean
   /** The response tells the reader to truncate or to use another replica. */
   readonly isSentElsewhere: boolean
@@ -64,6 +64,9 @@ export class SessionPartition implements AdvanceListener {
   isForgotten = false
   /** The first request of the session with the present fields. Earlier responses would be ignored. */
   since: number
+  /** The last request of a follower that got records, and their offset. */
+  sentIn = -1
+  sentOffset: Offset = -1
   #watched: Watched | undefined
   #entry: BagEntry<AdvanceListener> | undefined
 

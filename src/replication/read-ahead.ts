@@ -120,12 +120,14 @@ export class ReadAhead {
     this.#roundTripMs = Math.min(this.#roundTripMs, tookMs)
     if (bytes <= 0) return
     this.#lastResponseBytes = bytes
-    this.#slowFetches = tookMs >= slowFetchMs ? this.#slowFetches + 1 : 0
+    if (tookMs < slowFetchMs) this.#slowFetches = 0
+    // A smaller response may have waited for its records.
+    else if (bytes >= responseBytesPerMs / 2) this.#slowFetches++
   }
 
   /** The connection or session has ended. */
   reset(): void {
     this.#roundTripMs = Number.POSITIVE_INFINITY
-    this.#lastResponseBytes = 0
+    this.#lastResponseBytes = this.#slowFetches = 0
   }
 }

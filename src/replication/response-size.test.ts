@@ -99,6 +99,55 @@ for (const small of [0, 1, 2])
       { config, brokers: 2 },
     ))
 
+for (const [partitions, batchBytes] of [
+  [1, 1e6],
+  [2, 1e6],
+  [3, 400e3],
+  [4, 220e3],
+  [4, 600e3],
+  [6, 600e3],
+  [12, 400e3],
+] as const)
+  test(`a catch-up of ${partitions} partitions with batches of ${batchBytes} bytes sends each batch once, in turns`, () =>
+    inReplicationWorld(
+      async (t) => {
+        const batches = Math.ceil(8e6 / batchBytes)
+        await createTopic(t, partitions)
+        t.crash(1)
+        let [sentBatches, spread] = [0, 0]
+        for (const partition of numbers(partitions)) {
+          for (const _ of numbers(batches)) await t.produce("x".repeat(batchBytes), { partition, acks: 1 })
+        }
+        for (const partition of numbers(partitions)) {
+          const log = t.log(0, "t", partition)
+          const read = log.read.bind(log)
+          log.read = async (offset, options) => {
+            const ends = numbers(partitions).map((each) => t.log(1, "t", each).logEndOffset)
+            spread = Math.max(spread, Math.max(...ends) - Math.min(...ends))
+            const result = await read(offset, options)
+            if (result.ok) sentBatches += result.nextOffset - offset
+            return result
+          }
+        }
+        await t.start(1)
+        await t.until("it has all records", () =>
+          numbers(partitions).every((at) => t.log(1, "t", at).logEndOffset === batches),
+        )
+        assert.equal(sentBatches, partitions * batches)
+        assert.ok(spread <= 0.4 * batches, `one partition was ${spread} of ${batches} batches ahead`)
+      },
+      { config, brokers: 2 },
+    ))
+
+test("neither waiting for small records nor an earlier connection counts as a slow link", () => {
+  const readAhead = new ReadAhead(inSyncPace, 1, () => true)
+  for (const _ of numbers(20)) readAhead.onResponse(responseBytesPerMs, 50)
+  readAhead.reset()
+  readAhead.onResponse(0, 0.5)
+  for (const _ of numbers(20)) readAhead.onResponse(100, 50)
+  assert.equal(readAhead.responseBytesMax, responseBytesPerMs)
+})
+
 test("responses are large for as long as a link is slow that was fast before", () => {
   const readAhead = new ReadAhead(inSyncPace, 1, () => true)
   const limitAfter = (responses: number, tookMs: number): number => {

@@ -125,6 +125,8 @@ class FetchRound implements AdvanceListener {
   #isHurried = false
   /** The next batch of a partition did not fit into the response to a follower. */
   #isFull = false
+  /** Records were left out because the follower is still receiving them. */
+  #hasRepeats = false
   #onDone: (() => void)[] | undefined
 
   constructor(
@@ -232,7 +234,7 @@ class FetchRound implements AdvanceListener {
   #read(from = 0): void | Promise<void> {
     for (let index = from; index < this.#targets.length; index++) {
       const target = this.#targets[index]!
-      const read = this.#readOne(target)
+      const read = this.#readOne(target, index)
       if (read instanceof Promise) {
         return read.then((result) => {
           this.#took(result, target)
@@ -265,7 +267,7 @@ class FetchRound implements AdvanceListener {
     }
   }
 
-  #readOne({ request, partition, errorCode, isNamed }: Target): PartitionRead | Promise<PartitionRead> {
+  #readOne({ request, partition, errorCode, isNamed }: Target, index: number): PartitionRead | Promise<PartitionRead> {
     if (partition === undefined || errorCode !== Errors.NONE) return failedRead(errorCode)
     const wanted = this.#wanted(request)
     if (this.#kind === "consumer") {
@@ -279,7 +281,11 @@ class FetchRound implements AdvanceListener {
     const reportedPosition = isNamed ? this.#position(request) : undefined
     // The partition stays in the session as one with more data, and is read again for the follower's next fetch.
     const isThrottled = this.services.replicas.isThrottled(partition, this.replicaId)
-    const limits = isThrottled ? { ...wanted, maxBytes: 0, minOneMessage: false } : wanted
+    // A follower can send a request before it has the previous response. It would discard the same records.
+    const known = this.#looked[index]
+    const isRepeat = known?.sentIn === this.fetched.number - 1 && known.sentOffset === request.fetchOffset
+    this.#hasRepeats ||= isRepeat
+    const limits = isThrottled || isRepeat ? { ...wanted, maxBytes: 0, minOneMessage: false } : wanted
     return partition.readAsFollower(limits, this.replicaId, reportedPosition)
   }
 
@@ -330,6 +336,7 @@ class FetchRound implements AdvanceListener {
     return (
       this.request.maxWaitMs <= 0 ||
       this.#isHurried ||
+      this.#hasRepeats ||
       (session === undefined && this.#targets.length === 0) ||
       this.#available >= this.#minBytes ||
       this.#reads.some(
@@ -396,8 +403,9 @@ class FetchRound implements AdvanceListener {
     let used = 0
     return this.#reads.map((read, index) => {
       const { records, readableOffset } = read
-      const hasOnlyRest = used > 0 && this.#maxBytes - used < this.#targets[index]!.request.partitionMaxBytes
+      const { partitionMaxBytes } = this.#targets[index]!.request
       const recordBytes = records?.bytes ?? 0
+      const hasOnlyRest = used > 0 && this.#maxBytes - used < partitionMaxBytes && recordBytes < partitionMaxBytes / 2
       used += recordBytes
       return {
         errorCode: read.errorCode,
@@ -417,9 +425,8 @@ class FetchRound implements AdvanceListener {
     this.#reads.forEach(({ records }, index) => {
       if (records === undefined) return
       this.context.onSent(records.release)
-      const partition = this.#targets[index]!.partition!
-      if (this.#kind === "follower") this.services.replicas.replicated(partition, records.bytes)
-      else partition.traffic.bytesOut += records.bytes
+      if (this.#kind === "follower") this.#replicated(index, records.bytes)
+      else this.#targets[index]!.partition!.traffic.bytesOut += records.bytes
     })
     const results = this.#results()
     const { session } = this.fetched
@@ -451,6 +458,15 @@ class FetchRound implements AdvanceListener {
     const nodeEndpoints = this.context.version >= 16 ? this.#endpoints(leaders) : []
     const readsAhead = this.#kind === "follower"
     return { errorCode: Errors.NONE, sessionId, responses, nodeEndpoints, readsAhead }
+  }
+
+  #replicated(index: number, bytes: number): void {
+    const { partition, request } = this.#targets[index]!
+    this.services.replicas.replicated(partition!, bytes)
+    const known = this.#looked[index]
+    if (known === undefined || bytes === 0) return
+    known.sentIn = this.fetched.number
+    known.sentOffset = request.fetchOffset
   }
 
   #partitionAnswer(partitionIndex: number, read: PartitionRead): PartitionAnswer {
