@@ -185,13 +185,14 @@ export function resultsText(
     .map((row) => ({ ...row, figures: row.figures.filter(({ id }) => results[id]) }))
     .filter((row) => row.figures.length > 0)
   return [
-    "`npm run bench` measures Ottla beside Apache Kafka on one machine, which the load generator shares. `npm run bench -- NAME` measures one row or group, and `main` selects the most important rows. The systems run alternately, after loads that let their compilers finish. Figures are medians. Rows with different dates or machines cannot be compared.",
+    "`npm run bench` measures Ottla beside Apache Kafka on one machine, which the load generator shares. `npm run bench -- NAME` measures one row or group, and `main` selects the most important rows. The systems run alternately, after loads that let their compilers finish. Figures are medians, and ratios differ by 10 to 20 % between two measurements. Rows with different dates or machines cannot be compared.",
     "Both systems have their default settings: Ottla syncs each record before it acknowledges it, Apache Kafka does not. Within a host, Ottla and the limits use TCP's congestion control Reno, and Apache Kafka uses the system's. If that is BBR, Ottla saves CPU in every row that sends records within the host, also between replicas. It does not save this between machines. CPU is the processor time of the broker; CPU-s/GB is per 10^9 bytes of records.",
     "The limit is what a minimal program reaches on the same machine. A broker can exceed the limit of a single loop by doing several things at once. Another host is a network namespace on this machine, connected by veth.",
-    'The targets are the goals of the project. Some missed ones have the calculated ratio "kernel and checksums alone". It assumes that Ottla makes the same system calls, that it checks each stored byte at the best speed of its CRC-32C, that its other work takes no time, and that no core is idle, not even for the disk. If this ratio misses the target too, faster JavaScript cannot meet it on this machine. Other system calls could change it.',
+    'The targets are the goals of the project; "x" is the ratio to Apache Kafka. Some missed ones have the calculated ratio "kernel and checksums alone". It assumes that Ottla makes the same system calls, that it checks each stored byte at the best speed of its CRC-32C, that its other work takes no time, and that it and the load generator keep all cores busy. It ignores waiting, so it can exceed the limit. If this ratio clearly misses the target, faster JavaScript cannot meet it on this machine. Other system calls could change it.',
     "",
     `- Load generator: ${rdkafkaDescription.name}; ${rdkafkaDescription.settings}`,
     '- Rows that say "not decoded" use a smaller reader, which looks only at batch headers: in C for old records, otherwise in Node.js',
+    "- The group stream writes and reads 0.8 to 2 GB in 4 partitions",
     `- Peer: Apache Kafka ${kafkaVersion}`,
     ...[...skipped].map(([name, reason]) => `- Not measured: ${name}: ${reason}`),
     "",

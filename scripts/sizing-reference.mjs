@@ -101,7 +101,7 @@ One machine is added, so that the others can do the work of a lost one. Disks th
 
 A partition gets at most ${rateText(rules.partitionRateMax)} and ${bytesText(rules.partitionBytesMax)}, and at most ${percentText(rules.partitionDiskShareMax)} of \`--disk\`. A group with more members than partitions needs more. Memory includes each broker with its full caches (\`ottla.hot.cache.bytes\`, \`ottla.frame.buffer.pool.bytes\`), and a page cache for ${rules.pageCacheSeconds} s of writes. From ${rules.largeClusterMachines} machines on, there are ${rules.largeClusterControllers} controllers.
 
-These costs were [measured](performance.md) with large batches, those of TLS on a slower processor than the others. Records that are sent one by one cost far more: 20,000 per second for five groups can need one core (row \`many-producers\`), so test with your own producers. A follower costs half of the difference between three replicas and one. These ran on one host, where sending costs less than on a network. The command warns above ${testedSize.brokers} brokers or ${countText(testedSize.partitions)} partitions, the largest cluster that was [simulated](verification.md#large-cluster).
+These costs were [measured](performance.md) with large batches. Records that are sent one by one cost far more: 20,000 per second for five groups can need one core (row \`many-producers\`), so test with your own producers. A follower costs half of the difference between three replicas and one. These ran on one host, where sending costs less than on a network. The command warns above ${testedSize.brokers} brokers or ${countText(testedSize.partitions)} partitions, the largest cluster that was [simulated](verification.md#large-cluster).
 
 ${table(["work", "cost"], costRows)}`
   return {

@@ -5,17 +5,17 @@
  */
 export const measuredCosts = {
   /** In CPU-s/GB: write records of 1 KB, one replica. */
-  write: { figure: "produce-1k/cpu", value: 0.494 },
+  write: { figure: "produce-1k/cpu", value: 0.48 },
   /** In CPU-s/GB: write records of 100 B, one replica. */
-  writeSmall: { figure: "produce-100/cpu", value: 0.823 },
+  writeSmall: { figure: "produce-100/cpu", value: 0.787 },
   /** In CPU-s/GB: write records of 1 KB, three replicas together. */
-  writeReplicated: { figure: "replicated/cpu", value: 2.05 },
+  writeReplicated: { figure: "replicated/cpu", value: 2.03 },
   /** In CPU-s/GB: write records of 1 KB with TLS, one replica. */
-  writeTls: { figure: "tls-produce/cpu", value: 4.6 },
+  writeTls: { figure: "tls-produce/cpu", value: 1.77 },
   /** In CPU-s/GB: read records from another host. */
-  read: { figure: "remote-cached/cpu", value: 0.101 },
+  read: { figure: "remote-cached/cpu", value: 0.0965 },
   /** In CPU-s/GB: read records with TLS. */
-  readTls: { figure: "tls-consume/cpu", value: 1.2 },
+  readTls: { figure: "tls-consume/cpu", value: 0.733 },
   /** In MB: memory of a broker without partitions. */
   emptyBroker: { figure: "start/resident", value: 69.8 },
   /** In MB: memory of a broker with 10,000 replicas. */
