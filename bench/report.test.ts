@@ -131,6 +131,8 @@ test("only a missed target shows the ratio of the kernel and the checksums alone
 
 test("rounding does not show a missed ratio as its target", () => {
   const samples = new Samples()
+  samples.add("catch-up/p99", "ottla", 1.503)
+  assert.match(resultsText(samples.results({}, on("2026-01-02")), skipped), / 1\.5030 .*<= 1\.50 \(missed\)/)
   samples.add("drain-cached/rate", "ottla", 1098)
   samples.add("drain-cached/rate", "kafka", 1000)
   assert.match(resultsText(samples.results({}, on("2026-01-02")), skipped), / 1\.0980 .*>= 1\.1 x \(missed\)/)

@@ -145,7 +145,7 @@ function cells(figure: Figure, medians: Medians): string[] {
   return [
     figure.work,
     figure.unit,
-    formatValue(ottla, figure.unit),
+    figure.unit === "ratio" ? ratio(ottla, 1, figure.absolute) : formatValue(ottla, figure.unit),
     formatValue(kafka, figure.unit),
     ratio(ottla, kafka, figure.ratio),
     formatValue(limit, figure.unit),
