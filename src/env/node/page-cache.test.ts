@@ -1,16 +1,14 @@
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { randomBytes } from "node:crypto"
-import { once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
-import { connect } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
 import { NodeDisk } from "./disk.js"
 import type { NodeFile } from "./file.js"
+import { receivedOf } from "./fixtures/received.js"
 import { errorNumbers, loadNative, type Native } from "./native.js"
-import { NodeNetwork } from "./network.js"
 
 const native = loadNative()!
 const bytes = randomBytes(6_000_001)
@@ -36,19 +34,8 @@ test("the event loop does not wait for the disk to send a region", { skip: nativ
     if (!isCached(file, position + (count >> 2))) sentFromDisk.push(position)
     return native.sendfile(socketFd, fileFd, position, count)
   }
-  const network = new NodeNetwork({ ...native, sendfile }, { log() {} })
-  const listener = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
-    connection.receive({ buffer: () => Buffer.alloc(1), received() {}, ended() {}, closed() {} })
-    connection.send([{ file, position: 0, length: bytes.length }])
-    connection.end()
-  })
-  const received: Buffer[] = []
-  await once(
-    connect(listener.port, "127.0.0.1").on("data", (data) => received.push(data)),
-    "close",
-  )
-  await listener.close()
-  assert.ok(Buffer.concat(received).equals(bytes))
+  const received = await receivedOf([[{ file, position: 0, length: bytes.length }]], { ...native, sendfile })
+  assert.ok(received.equals(bytes))
   assert.ok(calls > 0)
   assert.deepEqual(sentFromDisk, [])
 })

@@ -1,15 +1,13 @@
 import assert from "node:assert/strict"
-import { once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
-import { connect } from "node:net"
-import { tmpdir } from "node:os"
+import { constants, tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, test } from "node:test"
 import { isFileRegion, type Payload } from "../env.js"
 import { NodeDisk } from "./disk.js"
 import type { NodeFile } from "./file.js"
-import { cachedReadBytesMax, errorNumbers, loadNative, type Native } from "./native.js"
-import { NodeNetwork } from "./network.js"
+import { receivedOf } from "./fixtures/received.js"
+import { cachedReadBytesMax, errorNumbers, loadNative } from "./native.js"
 
 const native = loadNative()!
 const options = { skip: native === undefined }
@@ -24,22 +22,6 @@ const text = (value: string) => Buffer.from(value)
 const bytesOf = (each: Payload) =>
   isFileRegion(each) ? stored.subarray(each.position, each.position + each.length) : each
 
-async function receivedOf(messages: Payload[][], calls: Partial<Native>): Promise<Buffer> {
-  const network = new NodeNetwork({ ...native, ...calls }, { log() {} })
-  const listener = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
-    connection.receive({ buffer: () => Buffer.alloc(1), received() {}, ended() {}, closed() {} })
-    for (const message of messages) connection.send(message)
-    connection.end()
-  })
-  const received: Buffer[] = []
-  await once(
-    connect(listener.port, "127.0.0.1").on("data", (data) => received.push(data)),
-    "close",
-  )
-  await listener.close()
-  return Buffer.concat(received)
-}
-
 test("bytes wait in the kernel only if a region with bytes follows in their message", options, async () => {
   const messages = [
     [text("first"), region(10), text("second"), region(5, 3), text("end")],
@@ -49,6 +31,7 @@ test("bytes wait in the kernel only if a region with bytes follows in their mess
   ]
   const waited: string[] = []
   const received = await receivedOf(messages, {
+    ...native,
     sendPrefix(fd, bytes) {
       waited.push(String(bytes))
       return native.sendPrefix(fd, bytes)
@@ -61,12 +44,13 @@ test("bytes wait in the kernel only if a region with bytes follows in their mess
 test("the bytes before a region arrive once if the socket takes only a part of them, or none", options, async () => {
   const message = [text("small"), region(10), stored, region(100_000, 1), text("end")]
   for (const sendPrefix of [native.sendPrefix, () => -errorNumbers.EAGAIN])
-    assert.ok((await receivedOf([message], { sendPrefix })).equals(Buffer.concat(message.map(bytesOf))))
+    assert.ok((await receivedOf([message], { ...native, sendPrefix })).equals(Buffer.concat(message.map(bytesOf))))
 })
 
 test("a socket that is never full sends at most 4 MiB of a file in a turn of the event loop", options, async () => {
   let [inTurn, inTurnMax] = [0, 0]
   await receivedOf([[region(stored.length)]], {
+    ...native,
     readCached: () => 1,
     sendfile(_socketFd, _fileFd, _position, count) {
       setImmediate(() => (inTurn = 0))
@@ -79,7 +63,8 @@ test("a socket that is never full sends at most 4 MiB of a file in a turn of the
 })
 
 test("a read from the page cache changes only the bytes that it reports", options, (t) => {
-  if (native.readCached(file.fd, Buffer.alloc(1), 0, 1, 0) < 0) return t.skip("the file system has no such reads")
+  if (native.readCached(file.fd, Buffer.alloc(1), 0, 1, 0) === -constants.errno.EOPNOTSUPP)
+    return t.skip("the file system has no such reads")
   for (const [length, position, count] of [
     [2 * cachedReadBytesMax, 1, cachedReadBytesMax],
     [1, 2, 1],
