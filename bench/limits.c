@@ -4,8 +4,7 @@
  *   limits write BYTES              one process writes from memory to a loopback socket, another only reads
  *   limits sendfile BYTES FILE ADDRESS [COMMAND...]
  *                                   sends the file repeatedly from ADDRESS; COMMAND runs the reader on another host
- *   limits copy BYTES FILE TARGET SECONDS
- *                                   as sendfile, spread over at least SECONDS; the reader writes to a new file, which
+ *   limits copy BYTES FILE TARGET   as sendfile; the reader writes to a new file, which
  *                                   a third process keeps syncing
  *   limits buffered BYTES FILE...   one process for each file appends and syncs
  *   limits direct BYTES FILE...     the same with O_DIRECT, if the file system has it
@@ -126,8 +125,7 @@ static void read_elsewhere(char **command, char *program, char *host, int port_n
 }
 
 /* Without `path` it sends from memory. With `target` the reader stores the bytes. */
-static void transfer(long long total, char *path, char *target, char *host, char **command, char *program,
-                     double seconds_min) {
+static void transfer(long long total, char *path, char *target, char *host, char **command, char *program) {
   struct stat s = {0};
   int file = path ? open(path, O_RDONLY) : -1;
   if (path && (file < 0 || fstat(file, &s) < 0 || s.st_size == 0)) fail(path);
@@ -151,8 +149,6 @@ static void transfer(long long total, char *path, char *target, char *host, char
     ssize_t sent = path ? sendfile(out, file, &at, want) : write(out, buffer, want);
     if (sent <= 0) fail("send");
     left -= sent;
-    double ahead = started + seconds_min * (total - left) / total - now();
-    if (ahead > 0) usleep(ahead * 1e6);
   }
   used = cpu(RUSAGE_SELF) - used;
   close(out);
@@ -258,9 +254,9 @@ int main(int argc, char **argv) {
   if (argc < 3) return 2;
   const char *mode = argv[1];
   long long amount = atoll(argv[2]);
-  if (strcmp(mode, "write") == 0) transfer(amount, 0, 0, "127.0.0.1", 0, 0, 0);
-  else if (strcmp(mode, "sendfile") == 0 && argc >= 5) transfer(amount, argv[3], 0, argv[4], argv + 5, argv[0], 0);
-  else if (strcmp(mode, "copy") == 0 && argc == 6) transfer(amount, argv[3], argv[4], "127.0.0.1", 0, 0, atof(argv[5]));
+  if (strcmp(mode, "write") == 0) transfer(amount, 0, 0, "127.0.0.1", 0, 0);
+  else if (strcmp(mode, "sendfile") == 0 && argc >= 5) transfer(amount, argv[3], 0, argv[4], argv + 5, argv[0]);
+  else if (strcmp(mode, "copy") == 0 && argc == 5) transfer(amount, argv[3], argv[4], "127.0.0.1", 0, 0);
   else if (strcmp(mode, "buffered") == 0 && argc >= 4) append(amount, argv + 3, argc - 3, 0);
   else if (strcmp(mode, "direct") == 0 && argc >= 4) append(amount, argv + 3, argc - 3, O_DIRECT);
   else if (strcmp(mode, "relay") == 0 && argc == 4) relay(amount, argv[3]);

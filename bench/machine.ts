@@ -11,6 +11,7 @@ import {
   readFileSync,
   rmSync,
   statfsSync,
+  statSync,
   writeFileSync,
   writeSync,
 } from "node:fs"
@@ -23,8 +24,7 @@ const ticksPerSecond = 100
 const gib = 2 ** 30
 
 /** The places of user and system time in /proc/PID/stat after the name: of the process, and of its ended children. */
-const [userAt, systemAt] = [11, 12]
-const ownTimesAt = [userAt, systemAt]
+const ownTimesAt = [11, 12]
 const childrenTimesAt = [13, 14]
 
 function tickSeconds(pid: number, places: readonly number[]): number | undefined {
@@ -72,9 +72,6 @@ export function cpuSeconds(pid: number): number | undefined {
     return rounded
   }
 }
-
-/** The part of `cpuSeconds` in the kernel, in steps of 10 ms. */
-export const kernelSeconds = (pid: number): number | undefined => tickSeconds(pid, [systemAt])
 
 /** CPU seconds of all child processes of this process that have ended, in steps of 10 ms. */
 export const endedChildrenCpuSeconds = (): number | undefined => tickSeconds(process.pid, childrenTimesAt)
@@ -131,9 +128,21 @@ export function writeFile(path: string, bytes: number): void {
 
 /**
  * Waits until all written data is on the disk, so that the write-back of one step does not run during the next step.
+ * With `paths`, it waits only for their file systems.
  */
-export function settleDisk(): void {
-  spawnSync("sync")
+export function settleDisk(paths: readonly string[] = []): void {
+  spawnSync("sync", paths.length === 0 ? [] : ["-f", ...paths])
+}
+
+/** The writes and flushes that the block devices of these paths have completed. NaN if a path has no such device. */
+export function diskWrites(paths: readonly string[]): number {
+  let writes = 0
+  for (const device of new Set(paths.map((path) => statSync(path).dev))) {
+    const [major, minor] = [(device >> 8) & 0xfff, (device & 0xff) | ((device >>> 12) & 0xfff00)]
+    const file = `/sys/dev/block/${major}:${minor}/stat`
+    writes += existsSync(file) ? Number(readFileSync(file, "latin1").trim().split(/\s+/)[4]) : Number.NaN
+  }
+  return writes
 }
 
 /** Empties the page cache. Returns undefined on success, otherwise the reason why it is not possible. */

@@ -2,12 +2,11 @@
  * `npm run bench`: compares Ottla with Apache Kafka and with the physical limits of the machine.
  *
  * Prints a table to stdout, and writes bench/results.json and one section of docs/performance.md. They are written
- * after every group and after a signal, so an interrupted run keeps its figures. With `--profile`, it records
- * a profile of Ottla instead (see `profile/profiler.ts`).
+ * after every group, every ordinary load and a signal, so an interrupted run keeps its figures. With `--profile`, it
+ * records a profile of Ottla instead (see `profile/profiler.ts`).
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import type { Context } from "./context.js"
 import { rdkafkaPerformance, typescriptGenerator } from "./generator.js"
 import { acls } from "./groups/acls.js"
 import { catchUp } from "./groups/catch-up.js"
@@ -17,6 +16,7 @@ import { latency } from "./groups/latency.js"
 import { limits } from "./groups/limits.js"
 import { manyPartitions } from "./groups/many-partitions.js"
 import { manyReplicas } from "./groups/many-replicas.js"
+import { ordinary, type OrdinaryContext } from "./groups/ordinary.js"
 import { quotas } from "./groups/quotas.js"
 import { recovery } from "./groups/recovery.js"
 import { replicated } from "./groups/replicated.js"
@@ -29,16 +29,20 @@ import { kafkaCluster, ottlaCluster } from "./clusters.js"
 import { dataDirectory } from "./data-directory.js"
 import { freeDiskBytes, machineLine } from "./machine.js"
 import { parseOptions, usage, UsageError } from "./options.js"
+import { JavaClients } from "./ordinary/java-clients.js"
+import { shapeSyntax } from "./ordinary/shape.js"
 import { openOtherHost } from "./other-host.js"
 import { writeSection } from "./page.js"
 import { Processes } from "./processes.js"
 import { Profiler } from "./profile/profiler.js"
 import { plainTable, encodeResults, type Results, resultsText, Samples } from "./report.js"
-import { type GroupName, groupNames, mainName, type Row, rows, selectRows } from "./rows.js"
+import { type GroupName, groupNames, mainName, type Row, rows, rowsWith, selectRows } from "./rows.js"
 import { kafka, ottla } from "./systems.js"
 import { compiled, kafkaJars, rdkafkaProgram } from "./tools.js"
 
-const groups: Readonly<Record<GroupName, (context: Context) => Promise<void>>> = {
+const groups: Readonly<Record<GroupName, (context: OrdinaryContext, rows: readonly Row[]) => Promise<void>>> = {
+  ordinary,
+  cloud: ordinary,
   limits,
   stream,
   acls,
@@ -64,13 +68,15 @@ const say = (line: string) => process.stderr.write(`bench: ${line}\n`)
 async function main(): Promise<void> {
   if (process.argv.includes("--help")) {
     const names = rows.map(({ row }) => row).join(", ")
-    process.stdout.write(`${usage}\n\ngroups: ${mainName}, ${groupNames.join(", ")}\nrows: ${names}\n`)
+    process.stdout.write(
+      `${usage}\n\ngroups: ${mainName}, ${groupNames.join(", ")}\nrows: ${names}\nany ordinary load: ${shapeSyntax}\n`,
+    )
     return
   }
   const options = parseOptions(process.argv.slice(2), process.env)
   const selected = selectRows(options.names)
   if (selected.unknown.length > 0) {
-    const known = new Set([mainName, ...groupNames, ...rows.map(({ row }) => row)])
+    const known = new Set([mainName, ...groupNames, ...rows.map(({ row }) => row), shapeSyntax])
     throw new UsageError(`there is no ${selected.unknown.join(", ")}; there are ${[...known].join(", ")}`)
   }
   const root = process.cwd()
@@ -89,9 +95,12 @@ async function main(): Promise<void> {
   }
   let keep = () => {}
   const processes = new Processes(() => keep())
-  const program = await rdkafkaProgram(processes, work, options.generator, say)
+  const known = rowsWith(options.names)
+  // The main rows have their own generators.
+  const needsGenerator = known.some(({ row, isMain }) => selected.rows.has(row) && !isMain)
+  const program = await rdkafkaProgram(processes, work, needsGenerator ? options.generator : "typescript", say)
   const generator = "path" in program ? rdkafkaPerformance(processes, program.path) : typescriptGenerator(processes)
-  if ("missing" in program)
+  if ("missing" in program && needsGenerator)
     say(`load comes from bench/load-worker.ts, as there is no rdkafka_performance: ${program.missing}`)
   const profiler = options.profiles ? await Profiler.open(processes, join(work, "profile"), selected.rows) : undefined
   const nodeOptions = profiler?.recorder.nodeOptions
@@ -104,7 +113,12 @@ async function main(): Promise<void> {
     say(`bench/load-worker.ts reads old records, which limits their rate: ${drainProgram.missing}`)
   const samples = new Samples()
   let otherHost: ReturnType<typeof openOtherHost> | undefined
-  const context: Context = {
+  const clientJars = async () =>
+    options.peer === "none" ? kafkaJars(processes, work, process.env.OTTLA_KAFKA, say) : jars
+  const context: OrdinaryContext = {
+    java: new JavaClients(processes, clientJars, directory),
+    seconds: options.seconds,
+    onFinished: (name) => report(known.filter(({ row }) => row === name)),
     processes,
     systems: peer === undefined ? [own] : [own, peer],
     clusters: [
@@ -125,7 +139,7 @@ async function main(): Promise<void> {
   }
   const notes = [
     ...(options.quick ? ["Smaller loads (`--quick`)."] : []),
-    ...("path" in program ? [] : [`Load generator: ${generator.name}; ${generator.settings}.`]),
+    ...("path" in program || !needsGenerator ? [] : [`Load generator: ${generator.name}; ${generator.settings}.`]),
     ...(options.note === undefined ? [] : [options.note]),
   ]
   const occasion = {
@@ -134,8 +148,7 @@ async function main(): Promise<void> {
     ...(notes.length > 0 && { note: notes.join(" ") }),
   }
   const report = (asked: readonly Row[]) => {
-    const ids = new Set(asked.flatMap((row) => row.figures.map(({ id }) => id)))
-    process.stdout.write(`\n${plainTable(samples.results({}, occasion), ids)}\n\n`)
+    process.stdout.write(`\n${plainTable(samples.results({}, occasion, known), asked)}\n\n`)
     if (!options.writes) return
     const encoded = encodeResults(samples.results(before, occasion))
     writeFileSync(resultsFile, encoded)
@@ -143,16 +156,12 @@ async function main(): Promise<void> {
     writeSection(root, "Broker", resultsText(JSON.parse(encoded) as Results, samples.skipped))
   }
   for (const group of groupNames) {
-    const asked = rows.filter((row) => row.group === group && context.rows.has(row.row))
+    const asked = known.filter((row) => row.group === group && context.rows.has(row.row))
     if (asked.length === 0) continue
-    // To save time, `main` runs Apache Kafka only where a target is a ratio to it.
-    const isAlone =
-      options.names.includes(mainName) && asked.every((row) => row.figures.every(({ ratio }) => ratio === undefined))
     const startedMs = performance.now()
     const ownLimits = group === "catch-up" ? rows.filter(({ row }) => row === "limit-copy") : []
     keep = () => report([...asked, ...ownLimits])
-    const run = () =>
-      groups[group](isAlone ? { ...context, systems: [own], clusters: context.clusters.slice(0, 1) } : context)
+    const run = () => groups[group](context, asked)
     if (profiler === undefined) await run()
     else process.stdout.write(`\n${await profiler.record(run)}`)
     keep()

@@ -3,11 +3,9 @@
  *
  * Every group marks its measured phases with `inPhase` or `measureLoad`, so that a profile has no warm-up in it.
  */
-import { availableParallelism } from "node:os"
-import { crc32c } from "../src/base/crc32c.js"
 import type { Context } from "./context.js"
 import type { LoadResult } from "./generator.js"
-import { endedChildrenCpuSeconds, kernelSeconds } from "./machine.js"
+import { endedChildrenCpuSeconds } from "./machine.js"
 import { type Server, type System, withCpuOf } from "./systems.js"
 
 export interface Phase {
@@ -31,21 +29,8 @@ export async function inPhase<T>(context: Context, phase: Phase, work: () => Pro
 export interface MeasuredLoad extends Required<Phase> {
   readonly system: System["name"]
   readonly servers: readonly Server[]
-  /** Each of the servers stores all bytes, so it must check their checksums. */
-  readonly isStored?: boolean
   /** Further rows that get the same figures. */
   readonly alsoRows?: readonly string[]
-}
-
-/** A lower bound: the fastest of many passes over bytes that are in the processor's cache. */
-function checksumSeconds(bytes: number): number {
-  const piece = Buffer.alloc(256 * 1024, 1)
-  const passesMs = Array.from({ length: 1000 }, () => {
-    const startedMs = performance.now()
-    crc32c(piece)
-    return performance.now() - startedMs
-  })
-  return (Math.min(...passesMs) / 1000) * (bytes / piece.length)
 }
 
 /** Adds one run of a row to the samples. `work` resolves after the processes of its load have ended. */
@@ -55,15 +40,11 @@ export async function measureLoad(
   work: () => Promise<LoadResult>,
 ): Promise<void> {
   const { row, system, servers, bytes, alsoRows = [] } = load
-  const inKernel = (): number => servers.reduce((sum, { pid }) => sum + (kernelSeconds(pid) ?? Number.NaN), 0)
-  const [before, kernelBefore] = [endedChildrenCpuSeconds(), inKernel()]
+  const before = endedChildrenCpuSeconds()
   const { result, cpu } = await inPhase(context, load, () => withCpuOf(servers, work))
   const generatorCpu = (endedChildrenCpuSeconds() ?? Number.NaN) - (before ?? Number.NaN)
-  const kernelCpu = inKernel() - kernelBefore + (load.isStored ? checksumSeconds(bytes * servers.length) : 0)
-  const kernelRate = (result.rate * result.seconds * availableParallelism()) / (kernelCpu + generatorCpu)
   for (const each of [row, ...alsoRows].filter((name) => context.rows.has(name))) {
     context.samples.addLoad(each, system, result.rate, cpu, bytes)
-    if (system === "ottla") context.samples.addLoad(each, "kernel", kernelRate, kernelCpu, bytes)
     context.samples.add(`${each}/generator-cpu`, system, generatorCpu / (bytes / 1e9))
   }
 }

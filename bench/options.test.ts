@@ -22,7 +22,7 @@ test("a profile is one run of Ottla alone, and its figures are not stored", () =
 })
 
 test("an unknown option or an invalid value is refused", () => {
-  for (const args of [["--fast"], ["--runs"], ["--runs", "0"], ["--runs", "many"], ["--profile"]]) {
+  for (const args of [["--fast"], ["--runs"], ["--runs", "0"], ["--runs", "many"], ["--seconds", "0"], ["--profile"]]) {
     assert.throws(() => parseOptions(args, {}), UsageError, args.join(" "))
   }
 })

@@ -12,6 +12,8 @@ export interface Options {
   readonly names: readonly string[]
   /** Number of runs of each system. Every figure is their median. */
   readonly runs: number
+  /** The duration of one run of an ordinary load. Undefined: each row has its own. */
+  readonly seconds: number | undefined
   readonly quick: boolean
   /** Folder with Apache Kafka's jars in `libs/`. "none": run only Ottla. Undefined: download the jars. */
   readonly peer: string | undefined
@@ -32,10 +34,11 @@ export interface Options {
   readonly isPageOnly: boolean
 }
 
-export const usage = `npm run bench [-- names...] [--runs N] [--quick] [--peer DIR|none] [--generator PATH|typescript] [--data DIR] [--note TEXT] [--no-write] [--page-only] [--profile ROW]
+export const usage = `npm run bench [-- names...] [--runs N] [--seconds S] [--quick] [--peer DIR|none] [--generator PATH|typescript] [--data DIR] [--note TEXT] [--no-write] [--page-only] [--profile ROW]
 
+--seconds    the duration of one run of an ordinary load; the figures are not stored
 --quick      smaller loads and a shorter warm-up
---peer       the folder with the jars of Apache Kafka
+--peer       the folder with the jars of Apache Kafka; none: Ottla runs alone
 --no-write   does not store the figures in bench/results.json and docs/performance.md
 --page-only  writes docs/performance.md from the stored figures
 --profile    shows where Ottla's time goes`
@@ -53,7 +56,7 @@ export function parseOptions(
   for (let index = 0; index < args.length; index++) {
     const argument = args[index]!
     if (switches.includes(argument)) given.set(argument, "")
-    else if (["--runs", "--peer", "--generator", "--data", "--note"].includes(argument)) {
+    else if (["--runs", "--seconds", "--peer", "--generator", "--data", "--note"].includes(argument)) {
       const value = args[++index]
       if (value === undefined) throw new UsageError(`${argument} wants a value`)
       given.set(argument, value)
@@ -66,15 +69,19 @@ export function parseOptions(
   const runs = Number(given.get("--runs") ?? (profiles ? 1 : quick ? runsQuick : runsDefault))
   if (!Number.isInteger(runs) || runs < 1)
     throw new UsageError(`--runs wants a whole number, not ${given.get("--runs")}`)
+  const seconds = given.has("--seconds") ? Number(given.get("--seconds")) : undefined
+  if (seconds !== undefined && !(seconds > 0 && Number.isFinite(seconds)))
+    throw new UsageError(`--seconds wants a positive number, not ${given.get("--seconds")}`)
   return {
     names,
     runs,
+    seconds,
     quick,
     peer: profiles ? "none" : (given.get("--peer") ?? environment.OTTLA_KAFKA),
     generator: given.get("--generator") ?? environment.OTTLA_RDKAFKA_PERFORMANCE,
     data: given.get("--data"),
     note: given.get("--note"),
-    writes: !given.has("--no-write") && !profiles,
+    writes: !given.has("--no-write") && !profiles && seconds === undefined,
     profiles,
     isPageOnly: given.has("--page-only"),
   }

@@ -59,12 +59,20 @@ test("a target is met, missed, or unknown if the value to compare with was not m
   assert.deepEqual(met(less, { ottla: 1.9 }), [undefined, true])
 })
 
-test("the rate of produce-1k is met by the ratio to Apache Kafka or by the share of the disk's limit", () => {
-  const rate = figure("produce-1k/rate")
-  assert.deepEqual(met(rate, { ottla: 150, kafka: 100, limit: 1000 }), [true])
-  assert.deepEqual(met(rate, { ottla: 95, kafka: 100, limit: 100 }), [true])
-  assert.deepEqual(met(rate, { ottla: 80, kafka: 100, limit: 100 }), [false])
-  assert.deepEqual(met(rate, { ottla: 80, limit: 100 }), [undefined])
+test("a target can be a difference to Apache Kafka", () => {
+  const p50 = figure("cloud/steady/lz4/500/5000/p50")
+  assert.deepEqual(
+    [17, 17.1].flatMap((ottla) => met(p50, { ottla, kafka: 14 })),
+    [true, false],
+  )
+  assert.deepEqual(met(p50, { ottla: 1 }), [undefined])
+})
+
+test("an ordinary load is selected with any positive numbers and a known codec", () => {
+  const valid = ["flood/lz4/100/50", "cloud/steady/gzip/7/300/200"]
+  const invalid = ["flood/lz5/1/1", "flood/lz4/0/1", "flood/lz4/1"]
+  const selected = selectRows([...valid, ...invalid])
+  assert.deepEqual([[...selected.rows], selected.unknown], [valid, invalid])
 })
 
 test("the latency of 2 ms is a target only where the p99 of a sync is at most 1 ms", () => {
@@ -72,7 +80,7 @@ test("the latency of 2 ms is a target only where the p99 of a sync is at most 1 
     const samples = new Samples()
     samples.add("latency/p99", "ottla", 3)
     samples.add("limits/relay/sync-p99", "limit", syncMs)
-    return met(figure("latency/p99"), samples.results({}, on("2026-01-01"))["latency/p99"]!)[1]
+    return met(figure("latency/p99"), samples.results({}, on("2026-01-01"))["latency/p99"]!)[0]
   }
   assert.deepEqual([absoluteTarget(0.9), absoluteTarget(1.1)], [false, undefined])
 })
@@ -94,8 +102,8 @@ test("each table names its own machine and date, and has the texts of its rows b
     "start/time": { ...on("2026-01-02", "second machine"), runs: 3, ottla: 1 },
   }
   const explained = rows.map((row) => ({ ...row, text: `About ${row.row}.` }))
-  const [, latency, start] = resultsText(results, skipped, explained).split("### ")
-  assert.match(latency!, /^latency\n\nfirst machine, 2026-01-01, 5 runs\.\n.*\|\n\n- latency: About latency\.\n\n$/s)
+  const [, start, latency] = resultsText(results, skipped, explained).split("### ")
+  assert.match(latency!, /^latency\n\nfirst machine, 2026-01-01, 5 runs\.\n.*\|\n\n- latency: About latency\.\n$/s)
   assert.match(start!, /^start\n\nsecond machine, 2026-01-02, 3 runs\./)
 })
 
@@ -111,28 +119,14 @@ test("a row selects only the limits that it is compared with", () => {
   assert.deepEqual([...selectRows(["start"]).limitRows], [])
 })
 
-test("every main row has a limit, and every limit is calculated from figures that exist", () => {
-  const main = rows.filter(({ row }) => selectRows(["main"]).rows.has(row))
-  assert.ok(main.length > 0 && main.length < rows.length)
-  for (const { row, figures } of main) assert.ok(figures[0]!.limit, row)
+test("every limit is calculated from figures that exist", () => {
   for (const id of figures.flatMap(({ limit }) => limit?.needs ?? [])) assert.ok(figure(id), id)
-})
-
-test("only a missed target shows the ratio of the kernel and the checksums alone", () => {
-  const samples = new Samples()
-  samples.addLoad("produce-1k", "ottla", 900_000, 0.6, 1e9)
-  samples.addLoad("produce-1k", "kernel", 1_000_000, 0.5, 1e9)
-  samples.addLoad("produce-1k", "kafka", 500_000, 1.25, 1e9)
-  const text = resultsText(samples.results({}, on("2026-01-02")), skipped)
-  assert.deepEqual(text.match(/\(\w+\); kernel and checksums alone: \S+ x/g), [
-    "(missed); kernel and checksums alone: 0.40 x",
-  ])
 })
 
 test("rounding does not show a missed ratio as its target", () => {
   const samples = new Samples()
-  samples.add("catch-up/p99", "ottla", 1.503)
-  assert.match(resultsText(samples.results({}, on("2026-01-02")), skipped), / 1\.5030 .*<= 1\.50 \(missed\)/)
+  samples.add("start/ratio", "ottla", 1.103)
+  assert.match(resultsText(samples.results({}, on("2026-01-02")), skipped), / 1\.1030 .*<= 1\.10 \(missed\)/)
   samples.add("drain-cached/rate", "ottla", 1098)
   samples.add("drain-cached/rate", "kafka", 1000)
   assert.match(resultsText(samples.results({}, on("2026-01-02")), skipped), / 1\.0980 .*>= 1\.1 x \(missed\)/)

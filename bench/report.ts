@@ -5,12 +5,13 @@
  * writes the files.
  */
 import { rdkafkaDescription } from "./generator.js"
+import { shapeSyntax } from "./ordinary/shape.js"
 import type { Limit } from "./row-limits.js"
-import { type Figure, figures, groupNames, type Row, rows } from "./rows.js"
+import { type Figure, groupNames, type Row, rows } from "./rows.js"
 import { median } from "./statistics.js"
 import { kafkaVersion } from "./systems.js"
 
-export type Subject = "ottla" | "kafka" | "limit" | "kernel"
+export type Subject = "ottla" | "kafka" | "limit"
 
 /** Where and when figures were measured. */
 export interface Occasion {
@@ -25,8 +26,6 @@ export interface Medians extends Occasion {
   readonly ottla?: number
   readonly kafka?: number
   readonly limit?: number
-  /** Ottla's value if it needed CPU time only for the kernel and the checksums, and no core was ever idle. */
-  readonly kernel?: number
   /** The value of the limit in the figure's `absoluteIf`. */
   readonly condition?: number
 }
@@ -56,9 +55,9 @@ export class Samples {
     return this.#values.get(`${id} ${subject}`) ?? []
   }
 
-  results(before: Results, occasion: Occasion): Results {
+  results(before: Results, occasion: Occasion, all: readonly Row[] = rows): Results {
     const results: Record<string, Medians> = { ...before }
-    for (const { id, limit, absoluteIf } of figures) {
+    for (const { id, limit, absoluteIf } of all.flatMap((row) => row.figures)) {
       const [own, peer, alone] = [this.of(id, "ottla"), this.of(id, "kafka"), this.of(id, "limit")]
       if (own.length + peer.length + alone.length === 0) continue
       results[id] = {
@@ -67,7 +66,6 @@ export class Samples {
         ...defined("ottla", median(own)),
         ...defined("kafka", median(peer)),
         ...defined("limit", median(alone) ?? this.#valueOf(limit)),
-        ...defined("kernel", median(this.of(id, "kernel"))),
         ...defined("condition", this.#valueOf(absoluteIf?.limit)),
       }
     }
@@ -87,7 +85,7 @@ export function formatValue(value: number | undefined, unit: Figure["unit"]): st
   if (value === undefined) return "-"
   if (unit === "ratio" || unit === "CPU-s/GB" || unit === "CPU-s") return value.toFixed(2)
   if (unit === "cores") return value.toFixed(3)
-  if (unit === "CPU-us") return value.toFixed(1)
+  if (unit === "CPU-us") return value.toFixed(value < 10 ? 2 : 1)
   if (unit === "ms") return value < 10 ? value.toFixed(2) : Math.round(value).toLocaleString("en-US")
   return Math.round(value).toLocaleString("en-US")
 }
@@ -108,11 +106,13 @@ export function verdicts(figure: Figure, medians: Pick<Medians, Subject | "condi
     met: value === undefined ? undefined : more ? value >= target : value <= target,
   })
   const over = (other: number | undefined) => (ottla === undefined || other === undefined ? undefined : ottla / other)
-  const relative: Verdict[] = []
-  if (figure.ratio !== undefined) relative.push(verdict(over(kafka), figure.ratio, `${figure.ratio} x`))
-  if (figure.ofLimit !== undefined)
-    relative.push(verdict(over(limit), figure.ofLimit, `${figure.ofLimit} of the limit`))
-  const list = figure.isEither ? [either(relative)] : relative
+  const list: Verdict[] = []
+  if (figure.ratio !== undefined) list.push(verdict(over(kafka), figure.ratio, `${figure.ratio} x`))
+  if (figure.ofLimit !== undefined) list.push(verdict(over(limit), figure.ofLimit, `${figure.ofLimit} of the limit`))
+  if (figure.difference !== undefined) {
+    const difference = ottla === undefined || kafka === undefined ? undefined : ottla - kafka
+    list.push(verdict(difference, figure.difference, `Kafka's + ${figure.difference} ${unit}`))
+  }
   if (absolute === undefined) return list
   const text = `${formatValue(absolute, unit)}${unit === "ratio" ? "" : ` ${unit}`}`
   if (absoluteIf === undefined) return [...list, verdict(ottla, absolute, text)]
@@ -120,11 +120,6 @@ export function verdicts(figure: Figure, medians: Pick<Medians, Subject | "condi
   const here = condition === undefined ? "not measured" : `${formatValue(condition, unit)} ${unit}`
   const where = `where ${absoluteIf.limit.text} is <= ${absoluteIf.max} ${unit}; here it is ${here}`
   return [...list, verdict(holds ? ottla : undefined, absolute, `${text} ${where}`)]
-}
-
-function either(list: readonly Verdict[]): Verdict {
-  const has = (met: Verdict["met"]) => list.some((each) => each.met === met)
-  return { text: list.map(({ text }) => text).join(" or "), met: has(true) || (has(undefined) ? undefined : false) }
 }
 
 const mark = (met: boolean | undefined) => (met === undefined ? "" : met ? " (met)" : " (missed)")
@@ -139,9 +134,8 @@ function ratio(a: number | undefined, b: number | undefined, target: number | un
 const header = ["work", "unit", "Ottla", "Apache Kafka", "ratio", "limit", "Ottla / limit", "target"]
 
 function cells(figure: Figure, medians: Medians): string[] {
-  const { ottla, kafka, limit, kernel } = medians
+  const { ottla, kafka, limit } = medians
   const targets = verdicts(figure, medians)
-  const showsKernel = kernel !== undefined && kafka !== undefined && targets.some(({ met }) => met === false)
   return [
     figure.work,
     figure.unit,
@@ -150,30 +144,44 @@ function cells(figure: Figure, medians: Medians): string[] {
     ratio(ottla, kafka, figure.ratio),
     formatValue(limit, figure.unit),
     ratio(ottla, limit, figure.ofLimit),
-    targets.map(({ text, met }) => `${text}${mark(met)}`).join(", ") +
-      (showsKernel ? `; kernel and checksums alone: ${ratio(kernel, kafka, figure.ratio)} x` : ""),
+    targets.map(({ text, met }) => `${text}${mark(met)}`).join(", "),
   ]
 }
 
 /** The table for the terminal: only the figures of this run, in aligned columns. */
-export function plainTable(results: Results, ids: ReadonlySet<string>): string {
-  const lines = [
-    header,
-    ...figures.filter(({ id }) => ids.has(id) && results[id]).map((each) => cells(each, results[each.id]!)),
-  ]
-  const widths = header.map((_name, column) => Math.max(...lines.map((line) => line[column]!.length)))
-  return lines
-    .map((line) =>
-      line
-        .map((cell, column) => (column === 0 ? cell.padEnd(widths[column]!) : cell.padStart(widths[column]!)))
-        .join("  "),
-    )
-    .join("\n")
+export function plainTable(results: Results, list: readonly Row[]): string {
+  const lines = tableCells(results, list)
+  const widths = lines[0]!.map((_name, column) => Math.max(...lines.map((line) => line[column]!.length)))
+  const padded = (cell: string, column: number): string =>
+    column < 2 ? cell.padEnd(widths[column]!) : cell.padStart(widths[column]!)
+  return lines.map((line) => line.map(padded).join("  ").trimEnd()).join("\n")
+}
+
+/** The header and a line for each measured figure. Columns without a value are left out. */
+function tableCells(results: Results, list: readonly Row[]): string[][] {
+  const lines = list.flatMap(({ row, figures }) =>
+    figures
+      .filter(({ id }) => results[id])
+      .map((figure, index) => [index === 0 ? row : "", ...cells(figure, results[figure.id]!)]),
+  )
+  const isUsed = (_cell: string, column: number): boolean => lines.some((line) => !["", "-"].includes(line[column]!))
+  return [["row", ...header], ...lines].map((line) => line.filter(isUsed))
 }
 
 const round = (_key: string, value: unknown) => (typeof value === "number" ? Number(value.toPrecision(6)) : value)
 
 export const encodeResults = (results: Results): string => `${JSON.stringify(results, round, 2)}\n`
+
+const ordinaryText: readonly string[] = [
+  `The groups ordinary and cloud send keyed orders in JSON with acks=all. The name of a row is \`${shapeSyntax}\`, and any numbers can be measured. Records have 1,000 bytes by default.`,
+  "",
+  "- flood: eight connections have five open requests each. A request has one prepared batch of AMOUNT records.",
+  "- steady: four Java producers send AMOUNT records/s to one Java consumer, all with default settings. Latency is from the planned send to the consumer, and includes `linger.ms=5`.",
+  "- group: as steady, but a consumer group of three members reads, and commits every second.",
+  "- replicated: three brokers with three replicas get AMOUNT single records/s from a light generator without linger, with one connection for each partition. Latency is from the send to the consumer. CPU and disk operations are those of all brokers.",
+  "- cloud: each broker has ext4 on a model of a cloud volume with 3,000 operations/s, 125 MB/s and 0.8 ms. The model uses CPU of the same machine, and saves unused capacity for one second. Its flushes are free, but are counted.",
+  "- The page cache is written to the disk after each run. This counts as disk operations, but not as time. On a cloud volume it is done only for Apache Kafka, so that Ottla's checkpoints keep their work.",
+]
 
 /** The section of the manual. `skipped`: what the last run could not measure, with the reasons. */
 export function resultsText(
@@ -185,10 +193,14 @@ export function resultsText(
     .map((row) => ({ ...row, figures: row.figures.filter(({ id }) => results[id]) }))
     .filter((row) => row.figures.length > 0)
   return [
-    "`npm run bench` measures Ottla beside Apache Kafka on one machine, which the load generator shares. `npm run bench -- NAME` measures one row or group, and `main` selects the most important rows. The systems run alternately, after loads that let their compilers finish. Figures are medians, and ratios differ by 10 to 20 % between two measurements. Rows with different dates or machines cannot be compared.",
+    "`npm run bench` measures Ottla beside Apache Kafka on one machine, which the load generator shares. `npm run bench -- NAME` measures one row or group, and `main` selects the groups ordinary, cloud and start. The systems run alternately, after loads that let their compilers finish. Figures are medians, and ratios differ by 10 to 20 % between two measurements. Rows with different dates or machines cannot be compared.",
     "Both systems have their default settings: Ottla syncs each record before it acknowledges it, Apache Kafka does not. Within a host, Ottla and the limits use TCP's congestion control Reno, and Apache Kafka uses the system's. If that is BBR, Ottla saves CPU in every row that sends records within the host, also between replicas. It does not save this between machines. CPU is the processor time of the broker; CPU-s/GB is per 10^9 bytes of records.",
     "The limit is what a minimal program reaches on the same machine. A broker can exceed the limit of a single loop by doing several things at once. Another host is a network namespace on this machine, connected by veth.",
-    'The targets are the goals of the project; "x" is the ratio to Apache Kafka. Some missed ones have the calculated ratio "kernel and checksums alone". It assumes that Ottla makes the same system calls, that it checks each stored byte at the best speed of its CRC-32C, that its other work takes no time, and that it and the load generator keep all cores busy. It ignores waiting, so it can exceed the limit. If this ratio clearly misses the target, faster JavaScript cannot meet it on this machine. Other system calls could change it.',
+    'The targets are the goals of the project; "x" is the ratio to Apache Kafka.',
+    "",
+    ...ordinaryText,
+    "",
+    "The other groups:",
     "",
     `- Load generator: ${rdkafkaDescription.name}; ${rdkafkaDescription.settings}`,
     '- Rows that say "not decoded" use a smaller reader, which looks only at batch headers: in C for old records, otherwise in Node.js',
@@ -205,17 +217,16 @@ export function resultsText(
 
 function groupLines(results: Results, list: readonly Row[]): string[] {
   const line = (texts: readonly string[]) => `| ${texts.join(" | ")} |`
+  const [names = [], ...lines] = tableCells(results, list)
   const remarks = list.flatMap((row) => {
     const text = [...limitSentences(results, row), ...(row.text === undefined ? [] : [row.text])].join(" ")
     return text === "" ? [] : [`- ${row.row}: ${text}`]
   })
   return [
     ...occasionLines(results, list).flatMap((text) => [text, ""]),
-    line(["row", ...header]),
-    `|${"---|".repeat(header.length + 1)}`,
-    ...list.flatMap(({ row, figures }) =>
-      figures.map((figure, index) => line([index === 0 ? row : "", ...cells(figure, results[figure.id]!)])),
-    ),
+    line(names),
+    `|${"---|".repeat(names.length)}`,
+    ...lines.map(line),
     "",
     ...(remarks.length === 0 ? [] : [...remarks, ""]),
   ]

@@ -91,7 +91,3 @@ export const catchingUp = limit(
   ["sink-node/rate", "copy/rate", ...diskRates],
   (socket, both, ...rates) => Math.min(socket, both, Math.max(...rates)),
 )
-export const recordBesideCopy = limit(
-  "one synced record without replicas, while that copy runs at the rate of the target, in C",
-  ["copy/beside-p99"],
-)

@@ -4,6 +4,8 @@
  * A target is a ratio to Apache Kafka, a share of a physical limit, or an absolute value. `groups/` measure the figures
  * and `report.ts` prints them.
  */
+import { ordinaryRow, ordinaryRows } from "./ordinary/rows.js"
+import { releaseCommit } from "./regression/release.js"
 import * as limits from "./row-limits.js"
 import { rowTexts } from "./row-texts.js"
 
@@ -12,6 +14,7 @@ export interface Figure {
   readonly work: string
   readonly unit:
     | "records/s"
+    | "operations/s"
     | "commits/s"
     | "connections/s"
     | "CPU-s/GB"
@@ -30,8 +33,8 @@ export interface Figure {
   readonly absolute?: number
   /** Share of the physical limit, which is measured in the same run. */
   readonly ofLimit?: number
-  /** One of `ratio` and `ofLimit` is enough. */
-  readonly isEither?: true
+  /** Ottla's value minus Apache Kafka's. */
+  readonly difference?: number
   /** `absolute` holds only on a machine on which this limit, in the unit of the figure, is at most `max`. */
   readonly absoluteIf?: { readonly limit: limits.Limit; readonly max: number }
   readonly limit?: limits.Limit
@@ -49,16 +52,16 @@ export interface Row {
 
 export const readingGroups = 5
 export const replicas = 3
-/** The share of the limit that the rate of a catch-up must reach. */
-export const catchUpShare = 0.8
 export const catchUpBytes = (isQuick: boolean): number => (isQuick ? 2e9 : 10e9)
 
 export const groupNames = [
+  "ordinary",
+  "cloud",
+  "start",
   "limits",
   "stream",
   "acls",
   "latency",
-  "start",
   "recovery",
   "many-partitions",
   "consumer-groups",
@@ -93,7 +96,7 @@ const load = (
   row: string,
   group: GroupName,
   work: string,
-  targets: { readonly rate: Partial<Figure>; readonly cpu?: Partial<Figure>; readonly limits?: limits.LoadLimits },
+  targets: { readonly rate?: Partial<Figure>; readonly cpu?: Partial<Figure>; readonly limits?: limits.LoadLimits },
 ): Row => ({
   row,
   group,
@@ -104,7 +107,6 @@ const load = (
   ],
 })
 const toThisHost = { rate: { ratio: 1.1 }, cpu: { ratio: 0.9 } }
-const toOtherHost = { rate: { ratio: 1.2, ofLimit: 0.8 }, cpu: { ratio: 0.35 } }
 
 const time = (id: string, work: string, rest: Partial<Figure> = {}): Figure => ({
   id,
@@ -166,23 +168,14 @@ const failOver = (fault: string, work: string, [p99, max]: readonly [number, num
 ]
 
 const declaredRows: readonly Row[] = [
-  {
-    ...load("produce-1k", "stream", "produce 1 KB, acks=1; Ottla syncs before every ack, Kafka never", {
-      rate: { ratio: 1.5, ofLimit: 0.9, isEither: true },
-      cpu: { ratio: 0.35 },
-      limits: limits.storing(1000),
-    }),
-    isMain: true,
-  },
+  ...ordinaryRows,
+  load("produce-1k", "stream", "produce 1 KB, acks=1; Ottla syncs before every ack, Kafka never", {
+    limits: limits.storing(1000),
+  }),
   load("produce-1k-synced", "stream", "produce 1 KB, Kafka with flush.messages=1", { rate: { ratio: 4 } }),
-  {
-    ...load("produce-100", "stream", "produce 100 B, acks=1; Ottla synced, Kafka not", {
-      rate: { ratio: 1.8 },
-      cpu: { ratio: 0.3 },
-      limits: limits.storing(100),
-    }),
-    isMain: true,
-  },
+  load("produce-100", "stream", "produce 100 B, acks=1; Ottla synced, Kafka not", {
+    limits: limits.storing(100),
+  }),
   load("consume-recent", "stream", "read 1 KB, written last (16 MB of each partition over and over), not decoded", {
     rate: { ratio: 1 },
     cpu: { ratio: 0.8 },
@@ -193,45 +186,25 @@ const declaredRows: readonly Row[] = [
     cpu: { ratio: 1.1 },
   }),
   load("consume-cold", "stream", "consume 1 KB, page cache dropped", { rate: { ratio: 1 }, cpu: { ratio: 1.1 } }),
-  {
-    ...load("drain-cached", "stream", "read 1 KB, old data in the page cache, not decoded", {
-      ...toThisHost,
-      limits: limits.fromCache,
-    }),
-    isMain: true,
-  },
-  {
-    ...load("drain-cold", "stream", "read 1 KB, page cache dropped, not decoded", {
-      ...toThisHost,
-      limits: limits.fromDisk,
-    }),
-    isMain: true,
-  },
-  {
-    ...load("remote-cached", "stream", "read 1 KB from another host, old data in the page cache, not decoded", {
-      ...toOtherHost,
-      limits: limits.fromCacheToOtherHost,
-    }),
-    isMain: true,
-  },
-  load("remote-own-cores", "stream", "as remote-cached; the broker and the reader each have half of the cores", {
-    rate: {},
+  load("drain-cached", "stream", "read 1 KB, old data in the page cache, not decoded", {
+    ...toThisHost,
+    limits: limits.fromCache,
   }),
-  {
-    ...load("remote-cold", "stream", "read 1 KB from another host, page cache dropped, not decoded", {
-      ...toOtherHost,
-      limits: limits.fromDiskToOtherHost,
-    }),
-    isMain: true,
-  },
-  {
-    ...load("five-groups", "stream", "produce 1 KB while five groups read everything, not decoded", {
-      rate: { ratio: 1.5 },
-      cpu: { ratio: 0.6 },
-      limits: limits.storingAndSending(readingGroups),
-    }),
-    isMain: true,
-  },
+  load("drain-cold", "stream", "read 1 KB, page cache dropped, not decoded", {
+    ...toThisHost,
+    limits: limits.fromDisk,
+  }),
+  load("remote-cached", "stream", "read 1 KB from another host, old data in the page cache, not decoded", {
+    rate: { ofLimit: 0.8 },
+    limits: limits.fromCacheToOtherHost,
+  }),
+  load("remote-cold", "stream", "read 1 KB from another host, page cache dropped, not decoded", {
+    rate: { ratio: 1.2, ofLimit: 0.8 },
+    limits: limits.fromDiskToOtherHost,
+  }),
+  load("five-groups", "stream", "produce 1 KB while five groups read everything, not decoded", {
+    limits: limits.storingAndSending(readingGroups),
+  }),
   {
     row: "produce-acls",
     group: "acls",
@@ -251,13 +224,11 @@ const declaredRows: readonly Row[] = [
   {
     row: "latency",
     group: "latency",
-    isMain: true,
     figures: [
       time("latency/p50", "one record at a time, acks=all, produce to consume: p50", {
         limit: limits.oneRecord("p50"),
       }),
       time("latency/p99", "the same: p99", {
-        ratio: 0.5,
         absolute: 2,
         absoluteIf: { limit: limits.syncP99, max: 1 },
         limit: limits.oneRecord("p99"),
@@ -267,7 +238,6 @@ const declaredRows: readonly Row[] = [
   {
     row: "many-producers",
     group: "latency",
-    isMain: true,
     figures: [
       time(
         "many-producers/p50",
@@ -282,9 +252,18 @@ const declaredRows: readonly Row[] = [
   {
     row: "start",
     group: "start",
+    isMain: true,
     figures: [
       { id: "start/time", work: "start to first metadata answer", unit: "ms", better: "less", absolute: 300 },
       { id: "start/resident", work: "resident memory then", unit: "MB", better: "less", absolute: 90 },
+      time("start/release", `start of the last release, ${releaseCommit.slice(0, 7)}`),
+      {
+        id: "start/ratio",
+        work: "start, divided by that of the last release",
+        unit: "ratio",
+        better: "less",
+        absolute: 1.1,
+      },
     ],
   },
   {
@@ -437,19 +416,14 @@ const declaredRows: readonly Row[] = [
       },
     ],
   },
-  {
-    ...load(
-      "replicated",
-      "replicated",
-      "three brokers, 6 partitions x 3 replicas, 1 KB, acks=all; Ottla synced on every replica, Kafka not",
-      {
-        rate: { ratio: 2 },
-        cpu: { ratio: 0.4 },
-        limits: limits.replicating(replicas),
-      },
-    ),
-    isMain: true,
-  },
+  load(
+    "replicated",
+    "replicated",
+    "three brokers, 6 partitions x 3 replicas, 1 KB, acks=all; Ottla synced on every replica, Kafka not",
+    {
+      limits: limits.replicating(replicas),
+    },
+  ),
   {
     row: "many-replicas",
     group: "many-replicas",
@@ -468,14 +442,13 @@ const declaredRows: readonly Row[] = [
   {
     row: "catch-up",
     group: "catch-up",
-    isMain: true,
     figures: [
       {
         id: "catch-up/rate",
         work: "a broker comes back and is behind by 10 GB (quick: 2 GB): until it is in sync everywhere",
         unit: "MB/s",
         better: "more",
-        ofLimit: catchUpShare,
+        ofLimit: 0.8,
         limit: limits.catchingUp,
       },
       {
@@ -489,14 +462,6 @@ const declaredRows: readonly Row[] = [
         work: "one record at a time, acks=all, meanwhile: p99",
         unit: "ms",
         better: "less",
-        limit: limits.recordBesideCopy,
-      },
-      {
-        id: "catch-up/p99",
-        work: "meanwhile to without: median of the runs' ratios",
-        unit: "ratio",
-        better: "less",
-        absolute: 1.5,
       },
     ],
   },
@@ -564,7 +529,6 @@ const declaredRows: readonly Row[] = [
   sendfileRow("sendfile-remote-cold", "sendfile loop to another host, page cache dropped"),
   limitRow("copy", [
     rate("limits/copy", "six sendfile loops from the disk to writers that are synced, in C: rate", { unit: "MB/s" }),
-    time("limits/copy/beside-p99", `limit-relay while they copy at ${catchUpShare} of this rate: p99`),
   ]),
   limitRow("disk", [
     ...transfer("disk-buffered", "append 8 MiB + fdatasync, four files at once, in C", "writers"),
@@ -597,6 +561,12 @@ export const rows: readonly Row[] = declaredRows.map((row) => ({ ...row, text: r
 
 export const figures: readonly Figure[] = rows.flatMap((row) => row.figures)
 
+/** The declared rows, and a row for each other name of an ordinary load. */
+export const rowsWith = (names: readonly string[]): Row[] => [
+  ...rows,
+  ...[...new Set(names)].flatMap((name) => (rows.some(({ row }) => row === name) ? [] : (ordinaryRow(name) ?? []))),
+]
+
 /** The name that selects the rows with `isMain`. */
 export const mainName = "main"
 
@@ -611,7 +581,8 @@ export function selectRows(names: readonly string[]): {
 } {
   const hasName = ({ row, group, isMain }: Row, name: string) =>
     name === row || name === group || (name === mainName && isMain === true)
-  const selected = rows.filter((row) => names.length === 0 || names.some((name) => hasName(row, name)))
+  const known = rowsWith(names)
+  const selected = known.filter((row) => names.length === 0 || names.some((name) => hasName(row, name)))
   const needed = selected
     .flatMap((row) => row.figures)
     .flatMap(({ limit, absoluteIf }) => [...(limit?.needs ?? []), ...(absoluteIf?.limit.needs ?? [])])
@@ -619,6 +590,6 @@ export function selectRows(names: readonly string[]): {
   return {
     rows: new Set(selected.map(({ row }) => row)),
     limitRows: new Set(limitRows.map(({ row }) => row)),
-    unknown: names.filter((name) => !rows.some((row) => hasName(row, name))),
+    unknown: names.filter((name) => !known.some((row) => hasName(row, name))),
   }
 }

@@ -29,18 +29,35 @@ export async function onWarmBrokers<S extends Pick<System, "name" | "title">>(
   systems: readonly S[],
   open: (system: S, ready: (run: Run) => Promise<void>) => Promise<void>,
 ): Promise<void> {
-  const runs = new Map<S, Run>()
+  await withAllOpen<S, { readonly title: string; readonly run: Run }>(
+    context,
+    group,
+    systems,
+    (system, ready) => open(system, (run) => ready({ title: system.title, run })),
+    (all) => byTurns(context, group, all, ({ run }, index) => run(index)),
+  )
+}
+
+/** Like `onWarmBrokers`, but `work` decides what to do with the values that `ready` got. */
+export async function withAllOpen<S extends Pick<System, "title">, T>(
+  context: Context,
+  group: string,
+  systems: readonly S[],
+  open: (system: S, ready: (value: T) => Promise<void>) => Promise<void>,
+  work: (all: readonly T[]) => Promise<void>,
+): Promise<void> {
+  const opened = new Map<S, T>()
   const openFrom = async ([system, ...others]: readonly S[]): Promise<void> => {
-    if (system === undefined) return byTurns(context, group, [...runs.keys()], (each, index) => runs.get(each)!(index))
+    if (system === undefined) return work([...opened.values()])
     context.say(`${group}: ${system.title} starts and gets warm`)
     try {
-      await open(system, (run) => {
-        runs.set(system, run)
+      await open(system, (value) => {
+        opened.set(system, value)
         return openFrom(others)
       })
     } catch (error) {
       reportFailure(context, `${group}, ${system.title}`, error)
-      if (!runs.has(system)) await openFrom(others)
+      if (!opened.has(system)) await openFrom(others)
     }
   }
   await openFrom(systems)

@@ -76,7 +76,6 @@ async function measure(
   add("rate", bytes / 1e6 / seconds)
   add("alone/p99", quantile(alone, 0.99))
   add("beside/p99", quantile(beside, 0.99))
-  add("p99", quantile(beside, 0.99)! / quantile(alone, 0.99)!)
 }
 
 async function untilNamed(client: ClusterClient): Promise<void> {

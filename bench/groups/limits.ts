@@ -12,8 +12,7 @@ import { type Context, keepWarm, reportFailure, warm } from "../context.js"
 import { runGroupLoad } from "../group-load/start-worker.js"
 import { cpuSeconds, dropCaches, settleDisk, warmMemory, writeFile } from "../machine.js"
 import { stop } from "../processes.js"
-import { repeatDuring } from "../repeat-during.js"
-import { catchUpBytes, catchUpShare } from "../rows.js"
+import { catchUpBytes } from "../rows.js"
 import { quantile } from "../statistics.js"
 import { host } from "../systems.js"
 import { manyLoad } from "./latency.js"
@@ -25,7 +24,6 @@ const fileBytes = 1_000_000_000
 /** As many files as the loads have partitions. */
 const filesAtOnce = 4
 const relayRounds = 2000
-const shortRelayRounds = 100
 
 /** A limit cannot be measured on this machine. */
 class Missing extends Error {}
@@ -110,8 +108,8 @@ function sendfile(name: string, { isRemote, isCold }: { readonly isRemote?: true
 }
 
 /**
- * Copies the bytes of the catch-up with the same preparation of the memory: first as fast as possible, then at the rate
- * of its target beside single records. One loop does not keep the disk busy, so there is one for each partition.
+ * Copies the bytes of the catch-up with the same preparation of the memory. One loop does not keep the disk busy,
+ * so there is one for each partition.
  */
 export async function copyLimit(context: Context): Promise<void> {
   const bytes = catchUpBytes(context.quick)
@@ -119,28 +117,16 @@ export async function copyLimit(context: Context): Promise<void> {
   const pathsOf = (name: string): string[] =>
     Array.from({ length: replicatedPartitions }, (_, index) => join(context.directory, `${name}-${index}`))
   const [sources, targets] = [pathsOf("source"), pathsOf("copy")]
-  const prepare = async (): Promise<void> => {
-    for (const path of targets) rmSync(path, { force: true })
+  try {
+    for (const source of sources) writeFile(source, bytesEach)
     const reason = dropCaches()
     if (reason !== undefined) throw new Missing(reason)
     const release = await keepWarm(context, bytes)
     release()
-  }
-  const copyAll = async (secondsMin: number): Promise<number> => {
-    const copies = sources.map((source, index) => inC(context, "copy", bytesEach, source, targets[index]!, secondsMin))
-    return Math.max(...(await Promise.all(copies)).map(([seconds]) => seconds!))
-  }
-  try {
-    for (const source of sources) writeFile(source, bytesEach)
-    await prepare()
-    const seconds = await copyAll(0)
-    addTransfer(context, "copy", bytes, [seconds])
-    await prepare()
-    const besideMs: number[] = []
-    await repeatDuring(copyAll(seconds / catchUpShare), async () =>
-      besideMs.push(...(await relayed(context, shortRelayRounds)).wholeMs),
+    const copies = await Promise.all(
+      sources.map((source, index) => inC(context, "copy", bytesEach, source, targets[index]!)),
     )
-    context.samples.add("limits/copy/beside-p99", "limit", quantile(besideMs, 0.99))
+    addTransfer(context, "copy", bytes, [Math.max(...copies.map(([seconds]) => seconds!))])
   } finally {
     for (const path of [...sources, ...targets]) rmSync(path, { force: true })
     settleDisk()
@@ -162,16 +148,12 @@ async function disk(context: Context): Promise<void> {
   }
 }
 
-async function relayed(context: Context, rounds: number): Promise<{ wholeMs: number[]; syncMs: number[] }> {
+async function relay(context: Context): Promise<void> {
   const path = join(context.directory, "relay")
-  const pairs = await inC(context, "relay", rounds, path).finally(() => rmSync(path, { force: true }))
+  const pairs = await inC(context, "relay", relayRounds, path).finally(() => rmSync(path, { force: true }))
   // The first round also syncs the new file.
   const column = (at: number): number[] => pairs.filter((_, index) => index % 2 === at).slice(1)
-  return { wholeMs: column(0), syncMs: column(1) }
-}
-
-async function relay(context: Context): Promise<void> {
-  const { wholeMs, syncMs } = await relayed(context, relayRounds)
+  const [wholeMs, syncMs] = [column(0), column(1)]
   context.samples.add("limits/relay/p50", "limit", quantile(wholeMs, 0.5))
   context.samples.add("limits/relay/p99", "limit", quantile(wholeMs, 0.99))
   context.samples.add("limits/relay/sync-p99", "limit", quantile(syncMs, 0.99))

@@ -32,7 +32,7 @@ export function replicated(context: Context): Promise<void> {
       await ready((index) =>
         withTopic(`run${index}`, (load) => {
           warm(context, bytes * replicas)
-          const measured = { row: "replicated", system: system.name, servers: cluster.servers, bytes, isStored: true }
+          const measured = { row: "replicated", system: system.name, servers: cluster.servers, bytes }
           return measureLoad(context, measured, () => context.generator.produce(load))
         }),
       )

@@ -1,20 +1,44 @@
 /**
  * Reports how long a broker needs from the start of its process to the first Metadata response, and its memory use
- * then. `systems.ts` measures both.
+ * then. `systems.ts` measures both. Ottla's last release starts in turn with the other systems.
  */
-import { type Context, alternate, onFreshServer } from "../context.js"
+import { join } from "node:path"
+import { type Context, alternate, onFreshServer, reportFailure } from "../context.js"
 import { inPhase } from "../measure.js"
+import { buildCommit, findCommit, releaseCommit } from "../regression/release.js"
+import { median } from "../statistics.js"
+import { ottla, type System } from "../systems.js"
+
+async function lastRelease(context: Context): Promise<System[]> {
+  const { processes } = context
+  const root = process.cwd()
+  try {
+    const hash = await findCommit(processes, root, releaseCommit)
+    const build = await buildCommit(processes, root, join(root, "bench", ".work"), hash)
+    return [{ ...ottla(processes, build), title: "the last release" }]
+  } catch (error) {
+    reportFailure(context, "start, the last release", error)
+    return []
+  }
+}
 
 export async function start(context: Context): Promise<void> {
-  await alternate(context, "start", (system) => {
+  const { samples } = context
+  const release = context.onPhase === undefined ? await lastRelease(context) : []
+  const run = async (system: System): Promise<void> => {
+    // Reads the program into the page cache, and warms the memory that it takes.
+    if (system.name === "ottla") await onFreshServer(context, system, async () => {})
     const observed = {
       ...system,
       start: (directory: string) => inPhase(context, { row: "start" }, () => system.start(directory)),
     }
-    return onFreshServer(context, observed, async (server) => {
-      context.samples.add("start/time", system.name, server.startMs)
-      const resident = server.startResidentBytes
-      context.samples.add("start/resident", system.name, resident === undefined ? undefined : resident / 1e6)
+    await onFreshServer(context, observed, async ({ startMs, startResidentBytes: resident }) => {
+      if (release.includes(system)) return samples.add("start/release", "ottla", startMs)
+      samples.add("start/time", system.name, startMs)
+      samples.add("start/resident", system.name, resident === undefined ? undefined : resident / 1e6)
     })
-  })
+  }
+  await alternate(context, "start", run, [...release, ...context.systems])
+  const ms = (id: string): number => median(samples.of(id, "ottla")) ?? Number.NaN
+  samples.add("start/ratio", "ottla", ms("start/time") / ms("start/release"))
 }

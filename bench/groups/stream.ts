@@ -7,7 +7,6 @@
 import { freePort } from "../../src/cli/fixtures/free-port.js"
 import type { Client } from "../client.js"
 import { type Context, onFreshServer, warm } from "../context.js"
-import { clientPrefix, onBrokerCores, separateCores } from "../cores.js"
 import { drain, drainInC, type Load, type LoadResult } from "../generator.js"
 import { coordinatorReady } from "../group-load/coordinator.js"
 import { runGroupLoad } from "../group-load/start-worker.js"
@@ -36,14 +35,13 @@ const cachedPasses = 4
 /** The rows that read the records of `produce-1k`, in the order in which they run. */
 const reads: readonly {
   readonly row: string
-  readonly reader: "newest" | "client" | "headers" | "other host" | "other host and cores"
+  readonly reader: "newest" | "client" | "headers" | "other host"
   readonly isCold?: true
 }[] = [
   { row: "consume-recent", reader: "newest" },
   { row: "consume-cached", reader: "client" },
   { row: "drain-cached", reader: "headers" },
   { row: "remote-cached", reader: "other host" },
-  { row: "remote-own-cores", reader: "other host and cores" },
   { row: "consume-cold", reader: "client", isCold: true },
   { row: "drain-cold", reader: "headers", isCold: true },
   { row: "remote-cold", reader: "other host", isCold: true },
@@ -76,7 +74,7 @@ export async function stream(context: Context): Promise<void> {
 }
 
 async function otherHostIfNeeded(context: Context): Promise<OtherHost | undefined> {
-  const rows = reads.filter(({ row, reader }) => reader.startsWith("other host") && context.rows.has(row))
+  const rows = reads.filter(({ row, reader }) => reader === "other host" && context.rows.has(row))
   const otherHost = rows.length === 0 ? undefined : await context.otherHost?.()
   if (otherHost === undefined || !("missing" in otherHost)) return otherHost
   for (const { row } of rows) context.samples.skipped.set(row, otherHost.missing)
@@ -125,8 +123,7 @@ function measure(
   load: Load,
   work: () => Promise<LoadResult>,
 ): Promise<void> {
-  const isStored = !reads.some((read) => read.row === row)
-  return measureLoad(context, { row, alsoRows, system, servers: [server], bytes: bytesOf(load), isStored }, work)
+  return measureLoad(context, { row, alsoRows, system, servers: [server], bytes: bytesOf(load) }, work)
 }
 
 function produceAndRead(run: Run): Promise<void> {
@@ -139,7 +136,7 @@ function produceAndRead(run: Run): Promise<void> {
     await measure(run, ["produce-1k", ...alsoRows], load, () => context.generator.produce(load))
     settleDisk()
     for (const { row, reader, isCold } of reads) {
-      const read = context.rows.has(row) ? readerOf(run, { row, reader }, load) : undefined
+      const read = context.rows.has(row) ? readerOf(run, reader, load) : undefined
       if (read === undefined) continue
       const reason = isCold ? dropCaches() : undefined
       if (reason !== undefined) {
@@ -160,8 +157,8 @@ function produceAndRead(run: Run): Promise<void> {
 }
 
 function readerOf(
-  { context, remote, server }: Run,
-  { row, reader }: (typeof reads)[number],
+  { context, remote }: Run,
+  reader: (typeof reads)[number]["reader"],
   load: Load,
 ): (() => Promise<LoadResult>) | undefined {
   const { processes, drainProgram } = context
@@ -176,14 +173,6 @@ function readerOf(
       return () => headers(load)
     case "other host":
       return remote && (() => headers({ ...load, ...remote }))
-    case "other host and cores": {
-      const cores = separateCores()
-      if (cores === undefined) context.samples.skipped.set(row, "separate cores need taskset and two cores")
-      if (cores === undefined || remote === undefined) return undefined
-      const commandPrefix = [...clientPrefix(cores), ...remote.otherHost.commandPrefix]
-      const otherHost = { ...remote.otherHost, commandPrefix }
-      return () => onBrokerCores(server.pid, cores, () => headers({ ...load, ...remote, otherHost }))
-    }
   }
 }
 

@@ -83,7 +83,7 @@ export class Profiler {
   #report(row: string, { profile, totals }: Recorded): string {
     const title = `Profile of ${row}: ${totals.seconds.toFixed(1)} s, recorded with ${this.recorder.description}.`
     if (profile.stacks.length === 0) return `${title}\nThere are no samples of a broker.\n`
-    const path = join(this.folder, row)
+    const path = join(this.folder, row.replaceAll("/", "-"))
     const warning = totals.seconds < reliableSecondsMin ? " That is too short for reliable shares." : ""
     const text = `${title}${warning}\nFlame graph: ${relative(process.cwd(), path)}.html\n\n${summary(profile, totals)}`
     writeFileSync(`${path}.html`, flameGraph(row, profile.stacks))

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:regression`: fails if a main row needs more CPU per GB than in the last release.
+ * `npm run bench:regression`: fails if a row needs more CPU per GB than in the last release.
  *
  * It compares CPU time and not rates, because other programs on the machine change rates much more. Exit codes: 0 no
  * regression, or a system without /proc; 1 a regression, or the measurement failed; 2 a wrong argument.
@@ -18,20 +18,30 @@ import { ProcessError, Processes } from "../processes.js"
 import { Samples } from "../report.js"
 import { median } from "../statistics.js"
 import { ottla } from "../systems.js"
-import { measurePair } from "./pair.js"
+import { type Costs, measurePair } from "./pair.js"
 import { buildCommit, findCommit, releaseCommit } from "./release.js"
 import { diskBytesMax, type Row, rows } from "./rows.js"
-import { measureUntilDecided, medianRatio, type Pair, ratioMax, ratioOf, verdictOf } from "./verdict.js"
+import { measureUntilDecided, medianRatio, type Pair, ratioOf, verdictOf } from "./verdict.js"
 
-const usage = `npm run bench:regression [-- rows...] [--against COMMIT] [--build DIR]
+const usage = `npm run bench:regression [-- rows...] [--against COMMIT] [--build DIR] [--strict]
 
 --against  the commit to compare with; default: the last release, ${releaseCommit.slice(0, 7)}
 --build    a built checkout to measure; default: this one
+--strict   also compares elapsed time and resident memory, and allows 10 % instead of 15 %; needs a quiet machine
 rows: ${rows.map(({ name }) => name).join(", ")}`
 
 const say = (line: string): void => void process.stderr.write(`regression: ${line}\n`)
 
+interface Rule {
+  readonly costs: readonly (keyof Costs)[]
+  readonly tolerance: number
+}
+
+const usualRule: Rule = { costs: ["CPU-s/GB"], tolerance: 0.15 }
+const strictRule: Rule = { costs: ["CPU-s/GB", "s/GB", "resident MB"], tolerance: 0.1 }
+
 interface Options {
+  readonly strict: boolean
   readonly help: boolean
   readonly against: string
   readonly build: string
@@ -45,6 +55,7 @@ function readOptions(): Options {
       allowPositionals: true,
       options: {
         help: { type: "boolean", default: false },
+        strict: { type: "boolean", default: false },
         against: { type: "string", default: releaseCommit },
         build: { type: "string", default: "." },
       },
@@ -77,27 +88,26 @@ function contextOf(processes: Processes, build: string, directory: string): Cont
 }
 
 /** The build that starts first changes with each pair. */
-function measureRow(row: Row, release: Context, current: Context): Promise<Pair[]> {
+function measureRow(row: Row, rule: Rule, release: Context, current: Context): Promise<Pair[][]> {
   return measureUntilDecided(async (index) => {
     const isReleaseFirst = index % 2 === 0
     const [first, second] = await (isReleaseFirst
       ? measurePair(row, release, current)
       : measurePair(row, current, release))
-    const pair = isReleaseFirst ? { release: first, current: second } : { release: second, current: first }
-    say(`${row.name}, pair ${index + 1}: ratio ${ratioOf(pair).toFixed(2)}`)
-    return pair
-  })
+    const [before, now] = isReleaseFirst ? [first, second] : [second, first]
+    const pairs = rule.costs.map((cost) => ({ release: before[cost], current: now[cost] }))
+    say(`${row.name}, pair ${index + 1}: ratio ${pairs.map((pair) => ratioOf(pair).toFixed(2)).join(", ")}`)
+    return pairs
+  }, rule.tolerance)
 }
 
-function cells(row: Row, pairs: readonly Pair[]): string[] {
+function cells(pairs: readonly Pair[]): string[] {
   const ratios = pairs.map(ratioOf)
   return [
-    row.work,
     median(pairs.map(({ release }) => release))!.toFixed(2),
     median(pairs.map(({ current }) => current))!.toFixed(2),
     medianRatio(pairs).toFixed(2),
     `${pairs.length}: ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`,
-    verdictOf(pairs),
   ]
 }
 
@@ -124,16 +134,18 @@ async function main(): Promise<number> {
   say(`building ${short}`)
   const release = contextOf(processes, await buildCommit(processes, root, work, hash), join(data, "release"))
   const current = contextOf(processes, options.build, join(data, "current"))
-  const results: { readonly row: Row; readonly pairs: readonly Pair[] }[] = []
-  for (const row of options.rows) results.push({ row, pairs: await measureRow(row, release, current) })
-  const lines = table(
-    ["CPU-s/GB", short, "current", "ratio", "pairs", "verdict"],
-    results.map(({ row, pairs }) => cells(row, pairs)),
-  )
-  process.stdout.write(`${lines.join("\n")}\n`)
-  const failed = results.filter(({ pairs }) => verdictOf(pairs) === "failed").map(({ row }) => row.name)
+  const rule = options.strict ? strictRule : usualRule
+  const lines: string[][] = []
+  const failed: string[] = []
+  for (const row of options.rows)
+    for (const [index, pairs] of (await measureRow(row, rule, release, current)).entries()) {
+      const verdict = verdictOf(pairs, rule.tolerance)
+      lines.push([row.work, rule.costs[index]!, ...cells(pairs), verdict])
+      if (verdict === "failed") failed.push(`${row.name} (${rule.costs[index]})`)
+    }
+  process.stdout.write(`${table(["work", "cost", short, "current", "ratio", "pairs", "verdict"], lines).join("\n")}\n`)
   if (failed.length === 0) return 0
-  say(`over ${Math.round((ratioMax - 1) * 100)} % more CPU per GB than ${short}: ${failed.join(", ")}`)
+  say(`over ${Math.round(rule.tolerance * 100)} % more than ${short}: ${failed.join(", ")}`)
   return 1
 }
 

@@ -1,5 +1,5 @@
 /**
- * Measures the CPU time of two builds for one row.
+ * Measures the CPU time, the elapsed time and the memory of two builds for one row.
  *
  * Each pair has new brokers, because the CPU time of equal processes differs by some percent for their whole life. The
  * brokers of both builds run at the same time and get the load in short turns, so that other programs on the machine
@@ -8,6 +8,9 @@
 import { type Context, onFreshCluster, onFreshServer, warm } from "../context.js"
 import { drain, type Load } from "../generator.js"
 import { partitions } from "../groups/stream.js"
+import { residentBytes } from "../machine.js"
+import { type Flood, prepareFlood } from "../ordinary/flood.js"
+import { shapeOf } from "../ordinary/shape.js"
 import { ProcessError } from "../processes.js"
 import { type Server, withCpuOf } from "../systems.js"
 import type { Row } from "./rows.js"
@@ -22,28 +25,35 @@ interface Target {
   readonly context: Context
   readonly servers: readonly Server[]
   readonly load: Omit<Load, "records">
+  readonly flood?: Flood | undefined
 }
 
-/** Each context has the system, the cluster and the folder of one build. Returns CPU seconds per GB of each. */
-export function measurePair(row: Row, first: Context, second: Context): Promise<readonly [number, number]> {
+/** The memory is that of all brokers after the load. */
+export type Costs = Readonly<Record<"CPU-s/GB" | "s/GB" | "resident MB", number>>
+
+/** Each context has the system, the cluster and the folder of one build. */
+export function measurePair(row: Row, first: Context, second: Context): Promise<readonly [Costs, Costs]> {
   return onTarget(row, first, (one) =>
     onTarget(row, second, async (other) => {
       const targets = [one, other] as const
       for (const target of targets) await prepare(row, target)
+      const seconds: [number, number] = [0, 0]
       // Both are measured during all turns. This includes work that a broker does after its last response.
       const outer = await withCpuOf(one.servers, () =>
         withCpuOf(other.servers, async () => {
-          for (const index of turns) await takeTurn(row, targets[index])
+          for (const index of turns) seconds[index] += await takeTurn(row, targets[index])
         }),
       )
-      return [perGigabyte(row, outer.cpu), perGigabyte(row, outer.result.cpu)]
+      return [costsOf(row, one, outer.cpu, seconds[0]), costsOf(row, other, outer.result.cpu, seconds[1])]
     }),
   )
 }
 
-function perGigabyte(row: Row, cpuSeconds: number | undefined): number {
+function costsOf(row: Row, { servers }: Target, cpuSeconds: number | undefined, seconds: number): Costs {
   if (cpuSeconds === undefined) throw new ProcessError(`${row.name}: a broker ended during the measurement`)
-  return cpuSeconds / ((row.turnBytes * turnsOfEach) / 1e9)
+  const gigabytes = (row.turnBytes * turnsOfEach) / 1e9
+  const resident = servers.reduce((sum, { pid }) => sum + (residentBytes(pid) ?? Number.NaN), 0)
+  return { "CPU-s/GB": cpuSeconds / gigabytes, "s/GB": seconds / gigabytes, "resident MB": resident / 1e6 }
 }
 
 async function onTarget<T>(row: Row, context: Context, work: (target: Target) => Promise<T>): Promise<T> {
@@ -51,8 +61,16 @@ async function onTarget<T>(row: Row, context: Context, work: (target: Target) =>
   let result: T | undefined
   if (row.replicas === 1)
     await onFreshServer(context, context.systems[0]!, async (server, client) => {
-      for (const name of [topic, newerTopic]) await client.createTopic(name, partitions)
-      result = await work({ context, servers: [server], load: { port: server.port, topic, partitions, recordBytes } })
+      const shape = shapeOf(row.name)
+      await client.createTopic(topic, shape?.partitions ?? partitions)
+      await client.createTopic(newerTopic, partitions)
+      const flood = shape && prepareFlood(shape, topic)
+      result = await work({
+        context,
+        servers: [server],
+        flood,
+        load: { port: server.port, topic, partitions, recordBytes },
+      })
     })
   else
     await onFreshCluster(context, context.clusters[0]!, async ({ servers }, client) => {
@@ -76,13 +94,15 @@ async function prepare(row: Row, target: Target): Promise<void> {
   await runLoad(row, target)
 }
 
-async function takeTurn(row: Row, target: Target): Promise<void> {
+/** Returns the seconds that the load took. */
+async function takeTurn(row: Row, target: Target): Promise<number> {
   if (row.reads === undefined) warm(target.context, row.turnBytes * row.replicas)
-  await runLoad(row, target)
+  return (await runLoad(row, target)).seconds
 }
 
-async function runLoad(row: Row, { context, load }: Target): Promise<void> {
+function runLoad(row: Row, { context, load, flood }: Target): Promise<{ readonly seconds: number }> {
   const whole: Load = { ...load, records: row.turnBytes / row.recordBytes }
-  if (row.reads === undefined) await context.generator.produce(whole)
-  else await drain(context.processes, whole, row.reads.storedBytes / load.partitions)
+  if (flood !== undefined) return flood(load.port, whole)
+  if (row.reads === undefined) return context.generator.produce(whole)
+  return drain(context.processes, whole, row.reads.storedBytes / load.partitions)
 }

@@ -1,5 +1,5 @@
 /**
- * Declares the loads of the regression check: short versions of the main rows of `npm run bench`.
+ * Declares the loads of the regression check: short versions of rows of `npm run bench`.
  *
  * A row needs some tenths of a CPU second in each pair, because /proc counts in steps of 10 ms. The data of both builds
  * and the file that warms the memory must fit into `diskBytesMax`.
@@ -8,7 +8,7 @@
 export const diskBytesMax = 5e9
 
 export interface Row {
-  /** As in `bench/rows.ts`. */
+  /** As in `npm run bench`. The name of a flood defines its load. */
   readonly name: string
   readonly work: string
   readonly replicas: 1 | 3
@@ -24,6 +24,8 @@ export interface Row {
 }
 
 export const rows: readonly Row[] = [
+  { name: "flood/lz4/100/50", work: "lz4, 100 partitions", replicas: 1, recordBytes: 1000, turnBytes: 80e6 },
+  { name: "flood/none/100/1", work: "single records, 100 partitions", replicas: 1, recordBytes: 1000, turnBytes: 8e6 },
   { name: "produce-1k", work: "produce 1 KB", replicas: 1, recordBytes: 1000, turnBytes: 200e6 },
   { name: "produce-100", work: "produce 100 B", replicas: 1, recordBytes: 100, turnBytes: 120e6 },
   {

@@ -4,8 +4,8 @@ import { measureUntilDecided, pairsMax, pairsMin, type Verdict, verdictOf } from
 
 /** Returns the verdict and the number of pairs. */
 async function decide(ratioAt: (index: number) => number): Promise<[Verdict, number]> {
-  const pairs = await measureUntilDecided(async (index) => ({ release: 1, current: ratioAt(index) }))
-  return [verdictOf(pairs), pairs.length]
+  const [pairs = []] = await measureUntilDecided(async (index) => [{ release: 1, current: ratioAt(index) }], 0.15)
+  return [verdictOf(pairs, 0.15), pairs.length]
 }
 
 test("an equal or faster build passes with the smallest number of pairs", async () => {
@@ -27,9 +27,17 @@ test("a few pairs that look good do not hide a regression", async () => {
 
 test("a change of the machine's speed between pairs has no effect", () => {
   const pairs = [1, 5, 2].map((cost) => ({ release: cost, current: cost }))
-  assert.equal(verdictOf(pairs), "passed")
+  assert.equal(verdictOf(pairs, 0.15), "passed")
 })
 
 test("a measurement without a result does not pass", async () => {
   assert.deepEqual(await decide(() => Number.NaN), ["failed", pairsMax])
+})
+
+test("each cost gets its own verdict with the given tolerance", async () => {
+  const costs = await measureUntilDecided(async () => [1, 1.12].map((current) => ({ release: 1, current })), 0.1)
+  assert.deepEqual(
+    costs.map((pairs) => verdictOf(pairs, 0.1)),
+    ["passed", "failed"],
+  )
 })

@@ -1,31 +1,29 @@
 /**
- * Decides from pairs of measurements whether a row needs more CPU than in the release.
+ * Decides from pairs of measurements whether a row costs more than in the release.
  *
  * Other programs disturb single measurements. So the median of the pairs decides, and a row can fail only after the
  * largest number of pairs.
  */
 import { median } from "../statistics.js"
 
-/** CPU seconds per GB of both builds, measured in the same period. */
+/** One cost of both builds, measured in the same period. */
 export interface Pair {
   readonly release: number
   readonly current: number
 }
 
-/** A row fails if it needs more than this multiple of the release's CPU. */
-export const ratioMax = 1.15
 export const pairsMin = 3
 export const pairsMax = 15
 
 /**
- * A row passes after this number of pairs if its ratio is at most this value. The median of few pairs is less exact, so
- * it must be further below `ratioMax`. There are only a few stages, because each is a chance to pass by accident.
+ * A row passes after this number of pairs if it uses at most this share of the tolerance. The median of few pairs is
+ * less exact, so its share is smaller. There are only a few stages, because each is a chance to pass by accident.
  */
-const stages: readonly { readonly pairs: number; readonly ratioMax: number }[] = [
-  { pairs: pairsMin, ratioMax: 1.05 },
-  { pairs: 5, ratioMax: 1.08 },
-  { pairs: 9, ratioMax: 1.12 },
-  { pairs: pairsMax, ratioMax },
+const stages: readonly { readonly pairs: number; readonly share: number }[] = [
+  { pairs: pairsMin, share: 1 / 3 },
+  { pairs: 5, share: 0.53 },
+  { pairs: 9, share: 0.8 },
+  { pairs: pairsMax, share: 1 },
 ]
 
 export type Verdict = "passed" | "failed" | "undecided"
@@ -35,15 +33,23 @@ export const ratioOf = ({ release, current }: Pair): number => current / release
 /** NaN without pairs. */
 export const medianRatio = (pairs: readonly Pair[]): number => median(pairs.map(ratioOf)) ?? Number.NaN
 
-export function verdictOf(pairs: readonly Pair[]): Verdict {
-  const stage = stages.find((each) => each.pairs === Math.min(pairs.length, pairsMax))
-  if (stage !== undefined && medianRatio(pairs) <= stage.ratioMax) return "passed"
+/** `tolerance`: 0.1 allows 10 % more than the release. A cost that has passed a stage stays passed. */
+export function verdictOf(pairs: readonly Pair[], tolerance: number): Verdict {
+  const reached = stages.filter((stage) => stage.pairs <= pairs.length)
+  if (reached.some((stage) => medianRatio(pairs.slice(0, stage.pairs)) <= 1 + tolerance * stage.share)) return "passed"
   return pairs.length < pairsMax ? "undecided" : "failed"
 }
 
-/** Measures pairs until there is a verdict. `measure` gets the number of earlier pairs. */
-export async function measureUntilDecided(measure: (index: number) => Promise<Pair>): Promise<Pair[]> {
-  const pairs: Pair[] = []
-  while (verdictOf(pairs) === "undecided") pairs.push(await measure(pairs.length))
-  return pairs
+/**
+ * Measures until each cost has a verdict, and returns the pairs of each. `measure` gets the number of its earlier
+ * calls, and returns one pair for each cost.
+ */
+export async function measureUntilDecided(
+  measure: (index: number) => Promise<readonly Pair[]>,
+  tolerance: number,
+): Promise<Pair[][]> {
+  const costs = (await measure(0)).map((pair) => [pair])
+  for (let index = 1; costs.some((pairs) => verdictOf(pairs, tolerance) === "undecided"); index++)
+    for (const [cost, pair] of (await measure(index)).entries()) costs[cost]!.push(pair)
+  return costs
 }

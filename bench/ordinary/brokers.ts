@@ -1,0 +1,64 @@
+/** Starts the brokers of each system for ordinary loads: one or three, on the local disk or on a cloud volume each. */
+import { mkdirSync, symlinkSync } from "node:fs"
+import { join } from "node:path"
+import type { Client } from "../client.js"
+import { type ClusterSystem, nodeIds } from "../clusters.js"
+import { type Context, onFreshCluster, onFreshServer } from "../context.js"
+import { deletesSoon, type Server, type System } from "../systems.js"
+import { withAllOpen } from "../warm-brokers.js"
+import { onCloudVolumes } from "./cloud-volume.js"
+import type { Shape } from "./shape.js"
+
+export interface Brokers extends Pick<System, "name" | "title"> {
+  readonly servers: readonly Server[]
+  readonly logDirectories: readonly string[]
+  readonly client: Client
+  readonly topics: Pick<Client, "createTopic">
+}
+
+type Ready = (brokers: Brokers) => Promise<void>
+
+function openOne(context: Context, system: System, volumes: readonly string[], ready: Ready): Promise<void> {
+  const { name, title } = system
+  return onFreshServer(
+    { ...context, directory: volumes[0] ?? context.directory },
+    system.with({ settings: [deletesSoon, "group.initial.rebalance.delay.ms=0"] }),
+    (server, client, path) => ready({ name, title, servers: [server], logDirectories: [path], client, topics: client }),
+  )
+}
+
+function openThree(context: Context, system: ClusterSystem, volumes: readonly string[], ready: Ready): Promise<void> {
+  const { name, title } = system
+  const prepare = (directory: string): Promise<void> => {
+    mkdirSync(directory, { recursive: true })
+    for (const [index, volume] of volumes.entries()) symlinkSync(volume, join(directory, `node-${nodeIds[index]}`))
+    return system.prepare(directory)
+  }
+  return onFreshCluster(context, { ...system, prepare }, async ({ servers, logDirectories, ports }, topics) =>
+    ready({ name, title, servers, logDirectories, client: await topics.on(ports[0]!), topics }),
+  )
+}
+
+/** `work` gets the systems that have started. All `shapes` need the same disk and the same number of brokers. */
+export function onBrokersFor(
+  context: Context,
+  shapes: readonly Shape[],
+  work: (all: readonly Brokers[]) => Promise<void>,
+): Promise<void> {
+  const { kind, isCloud } = shapes[0]!
+  const isCluster = kind === "replicated"
+  const open = (system: System | ClusterSystem, ready: Ready): Promise<void> => {
+    const on = (volumes: readonly string[]): Promise<void> =>
+      "startNode" in system ? openThree(context, system, volumes, ready) : openOne(context, system, volumes, ready)
+    const folders = (isCluster ? nodeIds : [0]).map((id) => join(context.directory, `${system.name}-cloud-${id}`))
+    return isCloud ? onCloudVolumes(folders, on) : on([])
+  }
+  const title = `${isCloud ? "cloud" : "ordinary"}, ${isCluster ? "three brokers" : "one broker"}`
+  return withAllOpen<System | ClusterSystem, Brokers>(
+    context,
+    title,
+    isCluster ? context.clusters : context.systems,
+    open,
+    work,
+  )
+}

@@ -1,0 +1,64 @@
+/**
+ * Runs loads with Kafka's own clients in `Steady.java`.
+ *
+ * One process serves all systems and rows until the benchmark ends, so that its code is compiled once.
+ */
+import { writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { createInterface } from "node:readline"
+import { ProcessError, type Processes } from "../processes.js"
+import { host } from "../systems.js"
+import type { Tool } from "../tools.js"
+import { order } from "./orders.js"
+import type { Outcome, Run, Shape } from "./shape.js"
+
+const groupMembers = 3
+const valuesBytes = 4_000_000
+const javaOptions = ["-Xms512m", "-Xmx512m", "-XX:+AlwaysPreTouch", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"]
+
+interface Program {
+  readonly input: NodeJS.WritableStream
+  readonly lines: AsyncIterator<string>
+}
+
+export class JavaClients {
+  #program: Program | undefined
+
+  constructor(
+    private readonly processes: Processes,
+    private readonly jars: () => Promise<Tool>,
+    private readonly directory: string,
+  ) {}
+
+  /** Errors of a run: ProcessError, also if Java or the jars are missing. */
+  prepare({ kind, codec, partitions, amount, recordBytes }: Shape, topic: string, port: number): Run {
+    const file = join(this.directory, "orders.jsonl")
+    const values = Array.from({ length: Math.ceil(valuesBytes / recordBytes) }, (_, index) => order(index, recordBytes))
+    writeFileSync(file, values.join("\n"))
+    const members = kind === "group" ? Math.min(groupMembers, partitions) : 0
+    return async (seconds, measured) => {
+      this.#program ??= await this.#start()
+      this.#program.input.write(
+        `${host}:${port} ${topic} ${codec} ${partitions} ${amount} ${seconds} ${members} ${file}\n`,
+      )
+      await this.#nextLine()
+      await measured(async () => JSON.parse(await this.#nextLine()) as Outcome)
+      await this.#nextLine()
+    }
+  }
+
+  async #nextLine(): Promise<string> {
+    const line = await this.#program!.lines.next()
+    if (!line.done) return line.value
+    this.#program = undefined
+    throw new ProcessError("the Java clients ended with an error")
+  }
+
+  async #start(): Promise<Program> {
+    const jars = await this.jars()
+    if ("missing" in jars) throw new ProcessError(`this load needs a JDK and Kafka's jars: ${jars.missing}`)
+    const args = [...javaOptions, "-cp", join(jars.path, "*"), join("bench", "ordinary", "Steady.java")]
+    const { stdin, stdout } = this.processes.start("java", args, { stdio: ["pipe", "pipe", "inherit"] })
+    return { input: stdin!, lines: createInterface({ input: stdout! })[Symbol.asyncIterator]() }
+  }
+}
