@@ -52,7 +52,11 @@ function install() {
 
 function stamp() {
   const scripts = ["prepare.mjs", "build-console.mjs"].map((name) => join(root, "scripts", name))
-  const others = [...sourceFiles(".cts"), ...sourceFiles("", ["src/console/web"])]
+  const others = [
+    ...sourceFiles(".cts"),
+    ...sourceFiles(".wasm", ["src/protocol"]),
+    ...sourceFiles("", ["src/console/web"]),
+  ]
   return [join(root, "package-lock.json"), ...scripts, ...sourceFiles(), ...others]
     .map((file) => {
       const stat = statSync(file)
@@ -109,7 +113,7 @@ function build() {
   say(`built in ${Number((process.hrtime.bigint() - started) / 1000000n)} ms`)
 }
 
-/** Writes `required-packages.cjs`, and the code and licence of zstd for versions of Node without zstd. */
+/** Writes `required-packages.cjs`, and the code and licence of each codec. */
 function writeRequiredPackages(buildSync, folder) {
   buildSync({
     entryPoints: [join(root, "src/base/required-packages.cts")],
@@ -118,10 +122,12 @@ function writeRequiredPackages(buildSync, folder) {
     platform: "node",
     logLevel: "warning",
   })
-  const from = join(root, "node_modules", "@foxglove", "wasm-zstd")
-  const code = gzipSync(readFileSync(join(from, "dist", "wasm-zstd.wasm")), { level: 9 }).toString("base64")
-  const licence = `/*! @foxglove/wasm-zstd\n${readFileSync(join(from, "LICENSE"), "utf8")}*/`
-  writeFileSync(join(folder, "wasm-zstd.cjs"), `${licence}\nmodule.exports = "${code}"\n`)
+  for (const name of ["gzip", "lz4", "snappy", "zstd"]) {
+    const from = join(root, "src/protocol/compression/wasm", name)
+    const code = gzipSync(readFileSync(`${from}.wasm`)).toString("base64")
+    const licence = `/*! ${name}.wasm\n${readFileSync(`${from}.LICENSE`, "utf8")}*/`
+    writeFileSync(join(folder, `wasm-${name}.cjs`), `${licence}\nmodule.exports = "${code}"\n`)
+  }
 }
 
 export function prepare() {

@@ -6,12 +6,13 @@
  * these packages imports modules of Node, which would be missing in a bundle of ES modules.
  */
 export = {
-  fflate: (): typeof import("fflate") => require("fflate/browser"),
-  fzstd: (): typeof import("fzstd") => require("fzstd"),
   re2js: (): typeof import("re2js") => require("re2js"),
   /**
-   * The code of `@foxglove/wasm-zstd`, compressed with gzip and encoded in base64, because bundlers include code but no
-   * other files. Written by `scripts/prepare.mjs`.
+   * The WebAssembly modules of the codecs, compressed with gzip and encoded in base64, because bundlers include code
+   * but no other files. Written by `scripts/prepare.mjs`.
    */
+  wasmGzip: (): string => require("./wasm-gzip.cjs"),
+  wasmLz4: (): string => require("./wasm-lz4.cjs"),
+  wasmSnappy: (): string => require("./wasm-snappy.cjs"),
   wasmZstd: (): string => require("./wasm-zstd.cjs"),
 }

@@ -33,7 +33,7 @@ import {
 import { compress, DecompressError } from "./compression/compression.js"
 import { type ErrorCode, Errors } from "./errors.js"
 import { LargeRecordWalk } from "./large-record-walk.js"
-import { payloadPieces, recordsPayload, sealBatch, wholePayloadBytesMax } from "./record-batch.js"
+import { payloadPieces, sealBatch, wholePayloadBytesMax, withRecordsPayload } from "./record-batch.js"
 import { type RecordFindings, RecordWalk } from "./record-walk.js"
 
 export interface BatchRules {
@@ -199,17 +199,26 @@ function checkRecords(batch: Buffer, rules: BatchRules): ValidBatch | RefusedBat
     target === source
       ? (rules.wholePayloadBytesMax ?? wholePayloadBytesMax)
       : Math.max(wholePayloadBytesMax, recompressedRatioMax * rules.maxMessageBytes)
-  const payload = recordsPayload(batch, 0, batch.length, maxBytes)
-  if (payload instanceof DecompressError) {
-    if (payload.kind !== "too-large")
-      return refuse(Errors.INVALID_RECORD, `Failed to decompress record stream: ${payload.message}`)
-    if (target === source) return { ok: "later", check: () => checkLarge(batch, rules) }
-    const message = `The topic's compression.type is ${target}, so the batch must be compressed again, and for that its records may have ${maxBytes} bytes at most. Send it with ${target}, or with fewer records`
-    return refuse(Errors.MESSAGE_TOO_LARGE, message)
-  }
+  const result = withRecordsPayload(batch, 0, batch.length, { maxBytes, isStrict: true }, (payload) =>
+    checkPayload(batch, payload, target, rules),
+  )
+  if (!(result instanceof DecompressError)) return result
+  if (result.kind !== "too-large")
+    return refuse(Errors.INVALID_RECORD, `Failed to decompress record stream: ${result.message}`)
+  if (target === source) return { ok: "later", check: () => checkLarge(batch, rules) }
+  const message = `The topic's compression.type is ${target}, so the batch must be compressed again, and for that its records may have ${maxBytes} bytes at most. Send it with ${target}, or with fewer records`
+  return refuse(Errors.MESSAGE_TOO_LARGE, message)
+}
+
+function checkPayload(
+  batch: Buffer,
+  payload: Buffer,
+  target: CompressionType,
+  rules: BatchRules,
+): ValidBatch | RefusedBatch {
   const walk = new RecordWalk(payload, batchBaseTimestamp(batch))
   if (!walk.run(...walkRules(batch, rules))) return refuse(Errors.INVALID_RECORD, walk.fault)
-  const isKept = target === source || walk.faultyRecords > 0
+  const isKept = target === compressionTypes[batchCompression(batch)] || walk.faultyRecords > 0
   const bytes = isKept ? batch : recompress(batch, payload, target, rules.compressionLevel)
   return finished(batch, bytes, walk, rules)
 }
@@ -217,7 +226,7 @@ function checkRecords(batch: Buffer, rules: BatchRules): ValidBatch | RefusedBat
 function* checkLarge(batch: Buffer, rules: BatchRules): Generator<undefined, ValidBatch | RefusedBatch> {
   // The attempt to decompress the records at once also took the time of a step.
   yield
-  const walk = new LargeRecordWalk(payloadPieces(batch, 0, batch.length), batchBaseTimestamp(batch))
+  const walk = new LargeRecordWalk(payloadPieces(batch, 0, batch.length, { isStrict: true }), batchBaseTimestamp(batch))
   const isIntact = yield* walk.run(...walkRules(batch, rules))
   return isIntact ? finished(batch, batch, walk, rules) : refuse(Errors.INVALID_RECORD, walk.fault)
 }
@@ -271,10 +280,8 @@ function finished(batch: Buffer, bytes: Buffer, walk: RecordFindings, rules: Bat
 
 /** The bytes of the records do not change, only their compression. */
 function recompress(batch: Buffer, payload: Buffer, target: CompressionType, level: number | undefined): Buffer {
-  const body = compress(target, payload, level)
-  const bytes = Buffer.allocUnsafe(batchHeaderBytes + body.length)
+  const bytes = compress(target, payload, level, batchHeaderBytes)
   batch.copy(bytes, 0, 0, batchHeaderBytes)
-  body.copy(bytes, batchHeaderBytes)
   setInt32(bytes, 8, bytes.length - batchLogOverheadBytes)
   bytes[22] = (bytes[22]! & ~attributeBits.compression) | compressionTypes.indexOf(target)
   return bytes

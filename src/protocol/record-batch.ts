@@ -30,7 +30,15 @@ import {
   setInt32,
   setInt64,
 } from "./batch-header.js"
-import { compress, DecompressError, decompress, decompressPieces } from "./compression/compression.js"
+import {
+  compress,
+  DecompressError,
+  decompress,
+  decompressPieces,
+  type ReadLimits,
+  type ReadRules,
+  withDecompressed,
+} from "./compression/compression.js"
 import { hasValidOldChecksum, oldRecordsOf } from "./old-formats.js"
 import { PieceReader } from "./piece-reader.js"
 
@@ -123,9 +131,7 @@ export function buildBatch(input: BatchInput): Buffer {
   })
   const compression = input.compression ?? "none"
   const payload = writer.length === 0 ? Buffer.alloc(0) : writer.finishBuffer()
-  const body = compress(compression, payload, input.compressionLevel)
-  const batch = Buffer.allocUnsafe(batchHeaderBytes + body.length)
-  body.copy(batch, batchHeaderBytes)
+  const batch = compress(compression, payload, input.compressionLevel, batchHeaderBytes)
   setHeader(batch, input, compression, records.length, Math.max(offsetDelta, 0), baseTimestamp, maxTimestamp)
   sealBatch(batch, 0, batch.length)
   return batch
@@ -226,6 +232,19 @@ export function recordsPayload(bytes: Buffer, at: number, end: number, maxBytes:
   return decompress(type, bytes.subarray(at + batchHeaderBytes, end), { maxBytes })
 }
 
+/** Like `recordsPayload` without a copy. `use` must not keep the records or a view of them. */
+export function withRecordsPayload<Result>(
+  bytes: Buffer,
+  at: number,
+  end: number,
+  limits: ReadLimits,
+  use: (payload: Buffer) => Result,
+): Result | DecompressError {
+  const type = compressionTypes[batchCompression(bytes, at)]
+  if (type === undefined) return new DecompressError("unavailable", `compression type ${batchCompression(bytes, at)}`)
+  return withDecompressed(type, bytes.subarray(at + batchHeaderBytes, end), limits, use)
+}
+
 /**
  * Returns the records of the batch at `at` one by one.
  *
@@ -262,8 +281,8 @@ export function* recordsOf(bytes: Buffer, at = 0, wholeBytesMax: number = wholeP
 }
 
 /** Returns the decompressed records of a batch at `[at, end)` in pieces. Throws `DecompressError`. */
-export const payloadPieces = (bytes: Buffer, at: number, end: number): Generator<Buffer> =>
-  decompressPieces(compressionTypes[batchCompression(bytes, at)]!, bytes.subarray(at + batchHeaderBytes, end))
+export const payloadPieces = (bytes: Buffer, at: number, end: number, rules?: ReadRules): Generator<Buffer> =>
+  decompressPieces(compressionTypes[batchCompression(bytes, at)]!, bytes.subarray(at + batchHeaderBytes, end), rules)
 
 function* largeRecordsOf(bytes: Buffer, at: number, end: number): Generator<RecordView> {
   const pieces = new PieceReader(payloadPieces(bytes, at, end))

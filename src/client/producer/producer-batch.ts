@@ -202,11 +202,7 @@ export class ProducerBatch {
     let maxTimestamp = -1
     for (const timestamp of timestamps) if (timestamp > maxTimestamp) maxTimestamp = timestamp
     let batch = memory.subarray(0, this.#length)
-    if (compression !== "none") {
-      const body = compress(compression, batch.subarray(batchHeaderBytes), level)
-      batch = Buffer.allocUnsafe(batchHeaderBytes + body.length)
-      body.copy(batch, batchHeaderBytes)
-    }
+    if (compression !== "none") batch = compress(compression, batch.subarray(batchHeaderBytes), level, batchHeaderBytes)
     const { producerId, producerEpoch, baseSequence } = this
     setHeader(
       batch,

@@ -7,8 +7,6 @@ import { gzipSync } from "node:zlib"
 import fc from "fast-check"
 import type { CompressionType } from "../batch-header.js"
 import { compress, DecompressError, decompress, decompressPieces, prepareCompression } from "./compression.js"
-import { xxh32 } from "./xxh32.js"
-import { storeZstd } from "./zstd.js"
 
 const codecs = ["gzip", "snappy", "lz4", "zstd"] as const
 const maxBytes = 1 << 20
@@ -210,33 +208,17 @@ test("an lz4 frame starts as Java writes it: 64 KiB independent blocks, no check
 
 test("lz4 frames that Java's reader refuses are refused", () => {
   const frame = compress("lz4", inputs.text1500!)
-  const patched = (at: number, value: number, fixChecksum: boolean) => {
+  const patched = (at: number, value: number) => {
     const copy = Buffer.from(frame)
     copy[at] = value
-    if (fixChecksum) copy[6] = (xxh32(copy, 4, 6) >>> 8) & 0xff
     return decompress("lz4", copy, { maxBytes })
   }
-  assert.match(String(patched(4, 0x40, true)), /depend on each other/)
-  assert.match(String(patched(4, 0xa0, true)), /version/)
-  assert.match(String(patched(4, 0x62, true)), /reserved flag/)
-  assert.match(String(patched(5, 0x41, true)), /reserved descriptor/)
-  assert.match(String(patched(5, 0x30, true)), /block maximum/)
-  assert.match(String(patched(6, 0, false)), /header checksum/)
-})
-
-test("xxh32 returns the values of its specification", () => {
-  assert.equal(xxh32(Buffer.alloc(0), 0, 0), 0x02cc5d05)
-  assert.equal(xxh32(Buffer.from("abc"), 0, 3), 0x32d153ff)
-  const text = Buffer.from("Nobody inspects the spammish repetition")
-  assert.equal(xxh32(text, 0, text.length), 0xe2293b2f)
-})
-
-test("every decoder can read a zstd frame of uncompressed blocks", () => {
-  for (const length of [0, 1, 131072, 131073, 300000]) {
-    const bytes = Buffer.alloc(length, 7)
-    const out = decompress("zstd", storeZstd(bytes), { maxBytes })
-    assert.ok(Buffer.isBuffer(out) && out.equals(bytes), `${length} ${String(out)}`)
-  }
+  assert.match(String(patched(4, 0x40)), /depend on each other/)
+  assert.match(String(patched(4, 0xa0)), /version/)
+  assert.match(String(patched(4, 0x62)), /reserved flag/)
+  assert.match(String(patched(5, 0x41)), /reserved descriptor/)
+  assert.match(String(patched(5, 0x30)), /block maximum/)
+  assert.match(String(patched(6, 0)), /header checksum/)
 })
 
 interface ZstdOracle {

@@ -1,97 +1,92 @@
 /**
  * Compresses and decompresses the records of a batch with one of the four codecs.
  *
- * `decompress` returns an error for damaged input or too large output, and `decompressPieces` throws it. Neither uses
- * more memory than allowed. The functions are synchronous, because waiting for a thread pool could not be simulated
+ * The codecs are loaded on first use and work in reused memory. Only `withDecompressed` shows that memory to a caller;
+ * all other results are copies. The functions are synchronous, because waiting for a thread pool could not be simulated
  * exactly.
  */
 import type { CompressionType } from "../batch-header.js"
-import { compressGzip, decompressGzip, gzipPieces } from "./gzip.js"
-import { compressLz4, decompressLz4, lz4Pieces } from "./lz4.js"
-import { DecompressError } from "./output.js"
-import { compressSnappy, decompressSnappy, snappyPieces } from "./snappy.js"
-import { compressZstd, decompressZstd, prepareZstd, zstdPieces } from "./zstd.js"
+import { DecompressError } from "./decompress-error.js"
+import type { Format, ReadLimits, ReadRules } from "./format.js"
+import { gzip } from "./gzip.js"
+import { lz4 } from "./lz4.js"
+import { snappy } from "./snappy.js"
+import { zstd } from "./zstd.js"
 
-export { DecompressError }
+export { DecompressError, type ReadLimits, type ReadRules }
 
-/** Kafka's defaults. -1 is the default of zlib. */
-export const defaultCompressionLevels = { gzip: -1, lz4: 9, zstd: 3 } as const
+const formats: Readonly<Record<Exclude<CompressionType, "none">, Format>> = { gzip, snappy, lz4, zstd }
 
-/**
- * Loads the codecs that Node does not have, which takes some milliseconds. Without this call, they are loaded with the
- * first batch.
- */
-export const prepareCompression = async (): Promise<void> => prepareZstd()
+/** Does nothing, because each codec is loaded with its first batch. */
+export const prepareCompression = async (): Promise<void> => {}
+
+function copyOf(bytes: Buffer, headerBytes = 0): Buffer {
+  const copy = Buffer.allocUnsafe(headerBytes + bytes.length)
+  copy.set(bytes, headerBytes)
+  return copy
+}
 
 /**
  * Compresses bytes as the records of a batch.
  *
- * Shape: snappy in Java's framing, lz4 as a frame, none returns `bytes` itself.
- * Units: `level` as in `compression.<type>.level`. Ignored for codecs without levels.
+ * Shape: snappy in Java's framing, lz4 as a frame. The result starts with `headerBytes` that the caller must write.
+ * Units: `level` as in `compression.<type>.level`. Ignored for snappy and lz4.
  */
-export function compress(type: CompressionType, bytes: Buffer, level?: number): Buffer {
-  switch (type) {
-    case "none":
-      return bytes
-    case "gzip":
-      return compressGzip(bytes, level ?? defaultCompressionLevels.gzip)
-    case "snappy":
-      return compressSnappy(bytes)
-    case "lz4":
-      return compressLz4(bytes)
-    case "zstd":
-      return compressZstd(bytes, level ?? defaultCompressionLevels.zstd)
-  }
+export function compress(type: CompressionType, bytes: Buffer, level?: number, headerBytes = 0): Buffer {
+  if (type === "none") return copyOf(bytes, headerBytes)
+  const format = formats[type]
+  const encoder = format.encoders.take()
+  const compressed = copyOf(format.compress(encoder, bytes, level), headerBytes)
+  format.encoders.giveBack(encoder)
+  return compressed
 }
 
 /**
- * Decompresses the records of a batch.
+ * Decompresses the records of a batch and lends them to `use`, which must not keep them or a view of them. It may call
+ * the other functions of this module.
  *
- * Shape: none returns `bytes` itself, also above the limit.
- * Units: the result has at most `maxBytes`, and decoding uses at most twice that memory.
+ * Shape: none passes `bytes` itself, also above the limit.
+ * Units: the records have at most `maxBytes`. Decoding needs at most twice that memory, a block, and a copy of `bytes`.
  * Errors: a `DecompressError` as value: `corrupt`, `too-large`.
  */
-export function decompress(
+export function withDecompressed<Result>(
   type: CompressionType,
   bytes: Buffer,
-  limits: { maxBytes: number },
-): Buffer | DecompressError {
+  limits: ReadLimits,
+  use: (records: Buffer) => Result,
+): Result | DecompressError {
+  if (type === "none") return use(bytes)
+  const format = formats[type]
+  const decoder = format.decoders.take()
   try {
-    switch (type) {
-      case "none":
-        return bytes
-      case "gzip":
-        return decompressGzip(bytes, limits.maxBytes)
-      case "snappy":
-        return decompressSnappy(bytes, limits.maxBytes)
-      case "lz4":
-        return decompressLz4(bytes, limits.maxBytes)
-      case "zstd":
-        return decompressZstd(bytes, limits.maxBytes)
-    }
+    return use(format.decompress(decoder, bytes, limits))
   } catch (error) {
     if (error instanceof DecompressError) return error
     throw error
+  } finally {
+    format.decoders.giveBack(decoder)
   }
 }
 
-const pieceReaders: Readonly<
-  Record<Exclude<CompressionType, "none">, (bytes: Buffer, isHeaderChecked: boolean) => Generator<Buffer>>
-> = { gzip: gzipPieces, snappy: snappyPieces, lz4: lz4Pieces, zstd: zstdPieces }
+/** Like `withDecompressed`, for callers that keep the records. */
+export function decompress(type: CompressionType, bytes: Buffer, limits: ReadLimits): Buffer | DecompressError {
+  return type === "none" ? bytes : withDecompressed(type, bytes, limits, copyOf)
+}
 
 /**
  * Decompresses the records of a batch of any size in pieces.
  *
- * Units: a piece has at most some megabytes. Memory is used for a piece and for the window of the codec: at most 128
- * MiB, usually a few.
- * Errors: throws `DecompressError`, `corrupt`, after the pieces that could be decoded.
+ * Units: a piece has at most 4 MiB. Memory is used for a piece, a copy of `bytes`, and the window of the codec: at most
+ * 128 MiB, usually a few.
+ * Errors: throws `DecompressError` after the pieces that could be decoded.
  */
-export function* decompressPieces(
-  type: CompressionType,
-  bytes: Buffer,
-  /** False: does not verify the header checksum of an lz4 frame. */
-  { isHeaderChecked = true }: { readonly isHeaderChecked?: boolean } = {},
-): Generator<Buffer> {
-  if (type === "none") yield bytes
-  else yield* pieceReaders[type](bytes, isHeaderChecked)
+export function* decompressPieces(type: CompressionType, bytes: Buffer, rules: ReadRules = {}): Generator<Buffer> {
+  if (type === "none") return yield bytes
+  const format = formats[type]
+  const decoder = format.decoders.take()
+  try {
+    for (const piece of format.pieces(decoder, bytes, rules)) if (piece.length > 0) yield copyOf(piece)
+  } finally {
+    format.decoders.giveBack(decoder)
+  }
 }

@@ -1,45 +1,109 @@
 /**
- * Gzip with Node's zlib and a limit for the output. Several members in sequence are one stream (RFC 1952, 2.2).
+ * Reads gzip members with zlib, as Java and librdkafka do, and writes them with libdeflate.
  *
- * Large payloads are decoded in pieces by fflate, because Node cannot do this synchronously.
+ * Java reads several members in sequence as one stream, but librdkafka stops after the first. Source: RFC 1952.
  */
-import { gunzipSync, gzipSync } from "node:zlib"
+import * as zlib from "node:zlib"
 import { packages } from "../../base/packages.js"
-import { bufferOf, corrupt, tooLarge } from "./output.js"
+import { corrupt, tooLarge } from "./decompress-error.js"
+import type { Format, ReadLimits, ReadRules } from "./format.js"
+import { Inflater } from "./inflater.js"
+import { Pool } from "./pool.js"
+import { type WasmCodec, wasmCodecs } from "./wasm-codec.js"
 
-const pieceBytesMax = 1 << 20
+const magicAndMethod = 0x1f8b08
+const fixedHeaderBytes = 10
+const trailerBytes = 8
+const flagBits = { headerChecksum: 2, extra: 4, name: 8, comment: 16, reserved: 0xe0 } as const
+const pieceBytes = 128 << 10
+/** Kafka's default is -1, which leaves the level to the library. */
+const defaultLevel = 6
 
-/** Throws `DecompressError`. */
-export function decompressGzip(bytes: Buffer, maxBytes: number): Buffer {
-  const chunkSize = Math.min(Math.max(bytes.length * 4, 16384), pieceBytesMax)
-  try {
-    // zlib does not accept zero as a limit. The additional byte is detected below.
-    const out = gunzipSync(bytes, { maxOutputLength: Math.max(maxBytes, 1), chunkSize })
-    if (out.length <= maxBytes) return out
-  } catch (error) {
-    if ((error as { code?: string }).code === "ERR_BUFFER_TOO_LARGE") throw tooLarge(maxBytes)
-    throw corrupt(`gzip: ${(error as Error).message}`)
-  }
-  throw tooLarge(maxBytes)
+/** Returns the position after a text that ends with a zero. */
+const skipText = (bytes: Buffer, at: number): number => bytes.indexOf(0, at) + 1 || bytes.length
+
+/** Returns the start of the deflate stream of the member at `start`. */
+function readHeader(bytes: Buffer, start: number): number {
+  if (bytes.length - start < fixedHeaderBytes + trailerBytes) throw corrupt("gzip: shorter than a member")
+  if (bytes.readUIntBE(start, 3) !== magicAndMethod) throw corrupt("gzip: not a member")
+  const flags = bytes[start + 3]!
+  if ((flags & flagBits.reserved) !== 0) throw corrupt("gzip: reserved flag set")
+  let at = start + fixedHeaderBytes
+  if ((flags & flagBits.extra) !== 0) at += 2 + bytes.readUInt16LE(at)
+  if ((flags & flagBits.name) !== 0) at = skipText(bytes, at)
+  if ((flags & flagBits.comment) !== 0) at = skipText(bytes, at)
+  if (bytes.length - at < trailerBytes) throw corrupt("gzip: truncated inside the header")
+  if ((flags & flagBits.headerChecksum) === 0) return at
+  if (bytes.readUInt16LE(at) !== (zlib.crc32(bytes.subarray(start, at)) & 0xffff))
+    throw corrupt("gzip: header checksum differs")
+  return at + 2
 }
 
-/** Size of the input per step. The output is at most a thousand times as large. */
-const inputBytes = 512
+/** Verifies the trailer at `at`. Returns the start of the next member, if there is one. */
+function readTrailer(
+  bytes: Buffer,
+  at: number,
+  checksum: number,
+  length: number,
+  rules: ReadRules,
+): number | undefined {
+  if (bytes.length - at < trailerBytes) throw corrupt("gzip: truncated before the checksum")
+  if (bytes.readUInt32LE(at) !== checksum) throw corrupt("gzip: checksum differs")
+  if (bytes.readUInt32LE(at + 4) !== length >>> 0) throw corrupt("gzip: content size differs")
+  const next = at + trailerBytes
+  // Every reader ignores padding with zeros.
+  if (next === bytes.length || bytes[next] === 0) return undefined
+  if (rules.isStrict) throw corrupt("gzip: data after the first member, which librdkafka does not read")
+  return next
+}
 
-/** Like `decompressGzip`, for any size, in pieces. */
-export function* gzipPieces(bytes: Buffer): Generator<Buffer> {
-  const { Gunzip } = packages.fflate()
-  let pieces: Buffer[] = []
-  const stream = new Gunzip((piece) => pieces.push(bufferOf(piece)))
-  for (let at = 0; at < bytes.length; at += inputBytes) {
-    try {
-      stream.push(bytes.subarray(at, at + inputBytes), at + inputBytes >= bytes.length)
-    } catch (error) {
-      throw corrupt(`gzip: ${(error as Error).message}`)
+function decompress(inflater: Inflater, bytes: Buffer, limits: ReadLimits): Buffer {
+  const { maxBytes } = limits
+  let length = 0
+  for (let at: number | undefined = 0; at !== undefined; ) {
+    const start = length
+    inflater.open(bytes, readHeader(bytes, at), maxBytes)
+    for (;;) {
+      // One more byte than allowed shows whether the stream ends at the limit.
+      const end = Math.min(inflater.output.length, maxBytes + 1)
+      length += inflater.read(bytes, length, end - length)
+      if (length < end) break
+      if (length > maxBytes) throw tooLarge(maxBytes)
+      inflater.grow(length * 4 > maxBytes ? maxBytes + 1 : length * 2)
     }
-    yield* pieces
-    pieces = []
+    at = readTrailer(bytes, inflater.at, zlib.crc32(inflater.output.subarray(start, length)), length - start, limits)
+  }
+  return inflater.output.subarray(0, length)
+}
+
+function* pieces(inflater: Inflater, bytes: Buffer, rules: ReadRules): Generator<Buffer> {
+  if (inflater.output.length < pieceBytes) inflater.grow(pieceBytes)
+  for (let at: number | undefined = 0; at !== undefined; ) {
+    inflater.open(bytes, readHeader(bytes, at), Number.POSITIVE_INFINITY)
+    let checksum = 0
+    let total = 0
+    for (let length = pieceBytes; length === pieceBytes; total += length) {
+      length = inflater.read(bytes, 0, pieceBytes)
+      if (length === 0) break
+      const piece = inflater.output.subarray(0, length)
+      checksum = zlib.crc32(piece, checksum)
+      yield piece
+    }
+    at = readTrailer(bytes, inflater.at, checksum, total, rules)
   }
 }
 
-export const compressGzip = (bytes: Buffer, level: number): Buffer => gzipSync(bytes, { level })
+function compress(codec: WasmCodec, bytes: Buffer, level = -1): Buffer {
+  // Above libdeflate's bound, which is 5 bytes more for every 5,000, with header and trailer.
+  const roomBytes = bytes.length + (bytes.length >>> 9) + 64
+  codec.load(bytes, roomBytes)
+  return codec.output(codec.compress(0, bytes.length, 0, roomBytes, level === -1 ? defaultLevel : level))
+}
+
+export const gzip: Format<Inflater> = {
+  encoders: wasmCodecs(packages.wasmGzip),
+  decoders: new Pool(() => new Inflater()),
+  compress,
+  decompress,
+  pieces,
+}

@@ -30,7 +30,7 @@ import { compress } from "../../protocol/compression/compression.js"
 import { buildBatch, controlRecordType, recordsOf, sealBatch } from "../../protocol/record-batch.js"
 import { varintBytes, Writer } from "../../base/writer.js"
 import { type KeyMap, keysAtOnceMax } from "./key-map.js"
-import { payloadOf, PayloadRecords } from "./payload-records.js"
+import { withPayload, PayloadRecords } from "./payload-records.js"
 import type { TransactionWalk } from "./transaction-walk.js"
 
 /** The last batch of a producer in the log: after a restart, its sequence numbers continue from there. */
@@ -119,9 +119,12 @@ export class BatchCleaner {
 
   /** `isMarker`: all records stay, and get a delete horizon. */
   #cleanRecords(batch: Buffer, mustStay: boolean, isMarker: boolean): Buffer | undefined {
+    if (batchRecordCount(batch) === 0) return this.#withoutRecords(batch, mustStay)
+    return withPayload(batch, 0, batch.length, (payload) => this.#cleanPayload(batch, payload, mustStay, isMarker))
+  }
+
+  #cleanPayload(batch: Buffer, payload: Buffer, mustStay: boolean, isMarker: boolean): Buffer | undefined {
     const count = batchRecordCount(batch)
-    if (count === 0) return this.#withoutRecords(batch, mustStay)
-    const payload = payloadOf(batch, 0, batch.length)
     const { keys, mappedEnd, nowMs, deleteRetentionMs } = this.rules
     const baseOffset = batchBaseOffset(batch)
     const horizonMs = deleteHorizonOf(batch)
@@ -252,10 +255,8 @@ function rebuilt(
   maxTimestamp: number,
   hasNewHorizon: boolean,
 ): Buffer {
-  const body = compress(compressionTypes[batchCompression(original)] ?? "none", records)
-  const batch = Buffer.allocUnsafe(batchHeaderBytes + body.length)
+  const batch = compress(compressionTypes[batchCompression(original)] ?? "none", records, undefined, batchHeaderBytes)
   original.copy(batch, 0, 0, batchHeaderBytes)
-  body.copy(batch, batchHeaderBytes)
   setInt32(batch, 8, batch.length - batchLogOverheadBytes)
   if (hasNewHorizon) batch[22] = batch[22]! | attributeBits.deleteHorizon
   setInt64(batch, 27, baseTimestamp)

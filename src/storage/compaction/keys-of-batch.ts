@@ -2,7 +2,7 @@
 import { batchBaseOffset, batchRecordCount, isOldFormat } from "../../protocol/batch-header.js"
 import { recordsOf } from "../../protocol/record-batch.js"
 import { type KeyMap, keysAtOnceMax } from "./key-map.js"
-import { payloadOf, PayloadRecords } from "./payload-records.js"
+import { withPayload, PayloadRecords } from "./payload-records.js"
 
 const records = new PayloadRecords()
 const offsets = new Float64Array(keysAtOnceMax)
@@ -13,7 +13,10 @@ const offsets = new Float64Array(keysAtOnceMax)
  */
 export function keysOf(bytes: Buffer, at: number, end: number, fromOffset: number, keys: KeyMap): number {
   if (isOldFormat(bytes, at)) return oldKeysOf(bytes, at, fromOffset, keys)
-  const payload = payloadOf(bytes, at, end)
+  return withPayload(bytes, at, end, (payload) => newKeysOf(bytes, at, payload, fromOffset, keys))
+}
+
+function newKeysOf(bytes: Buffer, at: number, payload: Buffer, fromOffset: number, keys: KeyMap): number {
   const baseOffset = batchBaseOffset(bytes, at)
   records.open(payload)
   for (let left = batchRecordCount(bytes, at); left > 0; ) {

@@ -6,7 +6,7 @@
  */
 import { MalformedError } from "../../base/reader.js"
 import { DecompressError } from "../../protocol/compression/compression.js"
-import { recordsPayload } from "../../protocol/record-batch.js"
+import { withRecordsPayload } from "../../protocol/record-batch.js"
 
 /** Largest size of the decompressed records of one batch. */
 export const cleanedPayloadBytesMax = 128 * 1024 * 1024
@@ -14,12 +14,15 @@ export const cleanedPayloadBytesMax = 128 * 1024 * 1024
 /** The records of a batch are valid, but need too much memory. */
 export class OversizedBatch extends Error {}
 
-/** Returns the decompressed records of the batch at `[at, end)`. Errors: MalformedError, OversizedBatch. */
-export function payloadOf(bytes: Buffer, at: number, end: number): Buffer {
-  const payload = recordsPayload(bytes, at, end, cleanedPayloadBytesMax)
-  if (!(payload instanceof DecompressError)) return payload
-  if (payload.kind === "too-large") throw new OversizedBatch(`a batch ${payload.message}`)
-  throw new MalformedError(payload.message, { cause: payload })
+/**
+ * Lends the decompressed records of the batch at `[at, end)` to `use`, which must not return a view of them. Errors:
+ * MalformedError, OversizedBatch.
+ */
+export function withPayload<Result>(bytes: Buffer, at: number, end: number, use: (payload: Buffer) => Result): Result {
+  const result = withRecordsPayload(bytes, at, end, { maxBytes: cleanedPayloadBytesMax }, use)
+  if (!(result instanceof DecompressError)) return result
+  if (result.kind === "too-large") throw new OversizedBatch(`a batch ${result.message}`)
+  throw new MalformedError(result.message, { cause: result })
 }
 
 export class PayloadRecords {
