@@ -2,14 +2,12 @@
  * `npm run bench:clients`: compares Ottla's client with other TypeScript clients, against Ottla and against Apache
  * Kafka.
  *
- * The libraries run alternately, and the first run of each is a warm-up. Writes two sections of
- * docs/performance.md; `--only throughput` or `--only rebalances` selects one. `worker.ts` has the settings of each
- * library.
+ * The libraries run alternately, and the first run of each is a warm-up. Writes three sections of
+ * docs/performance.md, unless `--no-write` is given; `--only throughput`, `codecs` or `rebalances` selects one, and
+ * `--codec NAME` one codec. `worker.ts` has the settings of each library.
  */
-import { execFileSync } from "node:child_process"
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { fileURLToPath } from "node:url"
 import { Client } from "../client.js"
 import { machineLine, settleDisk } from "../machine.js"
 import { writeSection } from "../page.js"
@@ -17,10 +15,11 @@ import { Processes } from "../processes.js"
 import { median } from "../statistics.js"
 import { host, kafka, ottla, type System } from "../systems.js"
 import { kafkaJars } from "../tools.js"
+import { codecSection } from "./codecs.js"
+import { install, type Library, type Result, runWorker, versions } from "./libraries.js"
 import { rebalanceSection } from "./rebalances.js"
 
-const libraries = { ottla: "", kafkajs: "2.2.4", "@platformatic/kafka": "1.35.0", "node-rdkafka": "3.6.1" } as const
-type Library = keyof typeof libraries
+const libraries: readonly Library[] = ["ottla", "kafkajs", "@platformatic/kafka", "node-rdkafka"]
 const partitions = 4
 const loads = [
   { recordBytes: 1000, records: 400_000 },
@@ -35,44 +34,10 @@ const targets: Record<(typeof operations)[number], Partial<Record<Library | "bes
   consume: { best: 1.5 },
 }
 
-interface Result {
-  readonly rate: number
-  readonly cpuMicros: number
-  readonly residentMb: number
-}
-
 const say = (line: string) => process.stderr.write(`bench: ${line}\n`)
+const runs = Number(optionOf("--runs")) || 3
 const root = process.cwd()
 const work = join(root, "bench", ".work")
-const worker = fileURLToPath(new URL("./worker.js", import.meta.url))
-
-/**
- * Installs the other libraries once; node-rdkafka compiles for a minute or two. Returns the libraries that are
- * installed.
- */
-function install(modules: string, wanted: readonly Library[]): Library[] {
-  mkdirSync(modules, { recursive: true })
-  const file = join(modules, "package.json")
-  if (!existsSync(file)) writeFileSync(file, '{ "private": true }\n')
-  return wanted.filter((library) => {
-    if (library === "ottla" || existsSync(join(modules, "node_modules", library, "package.json"))) return true
-    say(`installing ${library} ${libraries[library]} (once)`)
-    try {
-      execFileSync(
-        "npm",
-        ["install", "--no-audit", "--no-fund", "--loglevel=error", `${library}@${libraries[library]}`],
-        {
-          cwd: modules,
-          stdio: ["ignore", "ignore", "inherit"],
-        },
-      )
-      return true
-    } catch {
-      say(`not measured: ${library} cannot be installed here`)
-      return false
-    }
-  })
-}
 
 const figures = new Map<string, Result[]>()
 const keyOf = (system: string, operation: string, recordBytes: number, library: string) =>
@@ -98,12 +63,18 @@ async function measure(
           await admin.createTopic(topic, partitions)
           const count = Math.round(records / (slowerBy[library] ?? 1))
           for (const operation of operations) {
-            const args = [worker, library, operation, `${server.port}`, topic, `${count}`, `${recordBytes}`, modules]
-            const printed = await processes.run(process.execPath, args)
+            const result = await runWorker(processes, [
+              library,
+              operation,
+              server.port,
+              topic,
+              count,
+              recordBytes,
+              modules,
+            ])
             if (run === 0) continue
             const key = keyOf(system.title, operation, recordBytes, library)
-            const line = printed.split("\n").find((each) => each.startsWith("{"))!
-            figures.set(key, [...(figures.get(key) ?? []), JSON.parse(line) as Result])
+            figures.set(key, [...(figures.get(key) ?? []), result])
           }
           settleDisk()
           say(`${system.title}: ${library}, ${recordBytes} B, run ${run} of ${runs}${run === 0 ? " (warming)" : ""}`)
@@ -151,13 +122,12 @@ function table(systems: readonly System[], present: readonly Library[]): string 
 }
 
 async function throughputSection(processes: Processes, systems: readonly System[], modules: string): Promise<string> {
-  const runs = Number(optionOf("--runs")) || 3
-  const present = install(modules, Object.keys(libraries) as Library[])
+  const present = install(modules, libraries, say)
   for (const system of systems) await measure(processes, system, runs, present, modules)
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { version: string }
-  const versions = present.map((library) => `${library} ${libraries[library] || version}`).join(", ")
+  const names = present.map((library) => `${library} ${versions[library] || version}`).join(", ")
   return `\`npm run bench:clients\` measures TypeScript clients alternately, each in its own process, with one broker on the same machine. Figures are medians of ${runs} runs; broker and client are warm. There are ${partitions} partitions, and
-all in-sync replicas acknowledge. The program passes 1,000 records in each call and has sixteen calls in progress. \`bench/clients/worker.ts\` has the options of each client. ${versions}.
+all in-sync replicas acknowledge. The program passes 1,000 records in each call and has sixteen calls in progress. \`bench/clients/worker.ts\` has the options of each client. ${names}.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.
 
@@ -172,18 +142,24 @@ function optionOf(name: string): string | undefined {
 
 async function main(): Promise<void> {
   const only = optionOf("--only")
-  if (only !== undefined && only !== "throughput" && only !== "rebalances")
-    throw new Error(`--only ${only}: use throughput or rebalances`)
+  if (only !== undefined && !["throughput", "codecs", "rebalances"].includes(only))
+    throw new Error(`--only ${only}: use throughput, codecs or rebalances`)
+  const isWanted = (section: string): boolean => only === undefined || only === section
   const processes = new Processes()
   const modules = join(work, "clients")
-  const jars = await kafkaJars(processes, work, optionOf("--peer"), say)
+  const jars = await kafkaJars(processes, work, only === "codecs" ? "none" : optionOf("--peer"), say)
   const systems = [ottla(processes, root), ...("path" in jars ? [kafka(processes, jars.path)] : [])]
   const write = (title: string, text: string): void => {
-    writeSection(root, title, text)
+    if (!process.argv.includes("--no-write")) writeSection(root, title, text)
     process.stdout.write(`\n${text}`)
   }
-  if (only !== "rebalances") write("Clients", await throughputSection(processes, systems, modules))
-  if (only !== "throughput" && install(modules, ["kafkajs"]).length > 0)
+  if (isWanted("throughput")) write("Clients", await throughputSection(processes, systems, modules))
+  if (isWanted("codecs"))
+    write(
+      "Clients with compression",
+      await codecSection({ processes, work, say, runs, codec: optionOf("--codec") }, systems[0]!),
+    )
+  if (isWanted("rebalances") && install(modules, ["kafkajs"], say).length > 0)
     write("Rebalances", await rebalanceSection({ processes, work, modules, say }, systems))
 }
 

@@ -1,6 +1,6 @@
 /**
  * Runs one load with one client library, in its own process: `worker.js LIBRARY produce|consume PORT TOPIC RECORDS
- * BYTES MODULES`.
+ * BYTES MODULES [CODEC]`. With a codec, the records are orders in JSON with keys.
  *
  * Each library has the settings that its documentation recommends for throughput: acks from all replicas and, where the
  * library supports them, a linger of 5 ms and requests of up to 1 MB. Prints one line of JSON: the rate and the
@@ -11,8 +11,11 @@ import { createRequire } from "node:module"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { Client } from "../../src/client/index.js"
+import { order } from "../ordinary/orders.js"
+import { type Codec, codecPartitions } from "./codec-load.js"
+import { addKafkajsCodecs } from "./kafkajs-codecs.js"
 
-const [library, operation, port, topic, recordsText, bytesText, modules] = process.argv.slice(2) as [
+const [library, operation, port, topic, recordsText, bytesText, modules, codec] = process.argv.slice(2) as [
   string,
   "produce" | "consume",
   string,
@@ -20,7 +23,9 @@ const [library, operation, port, topic, recordsText, bytesText, modules] = proce
   string,
   string,
   string,
+  Codec?,
 ]
+const compression = codec ?? "none"
 const records = Number(recordsText)
 /**
  * Warm-up records, sent before the measured ones in the same process. The result is then the rate of a program that
@@ -37,13 +42,26 @@ const callsAtOnce = 16
  * read.
  */
 interface Run {
-  produce(value: Buffer, count: number): Promise<void>
+  produce(count: number): Promise<void>
   /** Calls `took` with the number of records each time records arrive. Ends when `took` returns true. */
   consume(took: (count: number) => boolean): Promise<void>
   close(): Promise<void>
 }
 
 const value = Buffer.alloc(Number(bytesText), "0123456789abcdef")
+/** So many that no batch contains an order twice. */
+const differentOrders = 20_000
+const orders = Array.from(
+  { length: codec !== undefined && operation === "produce" ? differentOrders : 0 },
+  (_, number) => ({ key: Buffer.from(`user_${number}`), value: Buffer.from(order(number, value.length)) }),
+)
+let createdRecords = 0
+
+function nextRecord(): { topic: string; key?: Buffer; value: Buffer } {
+  if (codec === undefined) return { topic, value }
+  const next = orders[createdRecords++ % differentOrders]!
+  return { topic, key: next.key, value: next.value }
+}
 
 /** Calls `send(count)` repeatedly, several calls at once, until all records are sent. */
 async function sendAll(records: number, send: (count: number) => Promise<unknown>): Promise<void> {
@@ -63,10 +81,9 @@ const installed = createRequire(join(modules, "package.json"))
 const libraries: Record<string, () => Promise<Run>> = {
   ottla: async () => {
     const client = new Client({ bootstrap })
-    const producer = client.producer({ batchBytes: 1_000_000, maxRequestBytes: 1_000_000 })
+    const producer = client.producer({ batchBytes: 1_000_000, maxRequestBytes: 1_000_000, compression })
     return {
-      produce: (each, records) =>
-        sendAll(records, (count) => producer.sendAll(Array.from({ length: count }, () => ({ topic, value: each })))),
+      produce: (records) => sendAll(records, (count) => producer.sendAll(Array.from({ length: count }, nextRecord))),
       consume: async (took) => {
         const consumer = client.consumer({ topics: [topic], from: "earliest" })
         for await (const batch of consumer.batches()) if (took(batch.length)) break
@@ -76,6 +93,7 @@ const libraries: Record<string, () => Promise<Run>> = {
   },
   kafkajs: async () => {
     const { Kafka, logLevel } = installed("kafkajs")
+    const codecId = codec === undefined ? 0 : addKafkajsCodecs(installed)[codec]
     const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING })
     const producer = kafka.producer({ idempotent: false, maxInFlightRequests: 5 })
     const consumer = kafka.consumer({
@@ -85,9 +103,9 @@ const libraries: Record<string, () => Promise<Run>> = {
     })
     await (operation === "produce" ? producer : consumer).connect()
     return {
-      produce: (each, records) =>
+      produce: (records) =>
         sendAll(records, (count) =>
-          producer.send({ topic, acks: -1, messages: Array.from({ length: count }, () => ({ value: each })) }),
+          producer.send({ topic, acks: -1, compression: codecId, messages: Array.from({ length: count }, nextRecord) }),
         ),
       consume: async (took) => {
         await consumer.subscribe({ topic, fromBeginning: true })
@@ -108,9 +126,9 @@ const libraries: Record<string, () => Promise<Run>> = {
     if (operation === "produce") {
       const producer = new Producer({ clientId: "bench", bootstrapBrokers: [bootstrap] })
       return {
-        produce: (each, records) =>
+        produce: (records) =>
           sendAll(records, (count) =>
-            producer.send({ acks: -1, messages: Array.from({ length: count }, () => ({ topic, value: each })) }),
+            producer.send({ acks: -1, compression, messages: Array.from({ length: count }, nextRecord) }),
           ),
         consume: async () => {},
         close: () => producer.close(),
@@ -137,72 +155,84 @@ const libraries: Record<string, () => Promise<Run>> = {
       close: () => consumer.close(true),
     }
   },
-  "node-rdkafka": async () => {
-    const kafka = installed("node-rdkafka")
-    if (operation === "produce") {
-      const producer = new kafka.Producer(
-        {
-          "bootstrap.servers": bootstrap,
-          "linger.ms": 5,
-          "batch.size": 1_000_000,
-          "batch.num.messages": 10_000,
-          "queue.buffering.max.messages": 500_000,
-          dr_cb: true,
-        },
-        { acks: -1 },
-      )
-      await new Promise((resolve, reject) =>
-        producer.connect({}, (error: Error) => (error ? reject(error) : resolve(undefined))),
-      )
-      producer.setPollInterval(1)
-      return {
-        produce: async (each, records) => {
-          let reported = 0
-          const done = new Promise<void>((resolve) => {
-            producer.removeAllListeners("delivery-report")
-            producer.on("delivery-report", () => ++reported === records && resolve())
-          })
-          for (let sent = 0; sent < records; ) {
-            try {
-              producer.produce(topic, null, each)
-              // The library empties its queue only when this thread returns to the event loop.
-              if (++sent % 10_000 === 0) await new Promise(setImmediate)
-            } catch {
-              await new Promise((resolve) => setTimeout(resolve, 1))
-            }
-          }
-          await done
-        },
-        consume: async () => {},
-        close: () => new Promise<void>((resolve) => producer.disconnect(() => resolve())),
-      }
-    }
-    const consumer = new kafka.KafkaConsumer(
-      { "bootstrap.servers": bootstrap, "group.id": `bench-${process.pid}`, "enable.auto.commit": false },
-      { "auto.offset.reset": "earliest" },
+  "node-rdkafka": librdkafka,
+  "@confluentinc/kafka-javascript": librdkafka,
+}
+
+/** Both packages have this interface. Confluent's interface for kafkajs programs is a layer above it. */
+async function librdkafka(): Promise<Run> {
+  const kafka = installed(library)
+  if (operation === "produce") {
+    const producer = new kafka.Producer(
+      {
+        "bootstrap.servers": bootstrap,
+        "linger.ms": 5,
+        "batch.size": 1_000_000,
+        "batch.num.messages": 10_000,
+        "queue.buffering.max.messages": 500_000,
+        "compression.codec": compression,
+        dr_cb: true,
+      },
+      { acks: -1 },
     )
     await new Promise((resolve, reject) =>
-      consumer.connect({}, (error: Error) => (error ? reject(error) : resolve(undefined))),
+      producer.connect({}, (error: Error) => (error ? reject(error) : resolve(undefined))),
     )
+    producer.setPollInterval(1)
     return {
-      produce: async () => {},
-      consume: async (took) => {
-        consumer.subscribe([topic])
-        for (let isOver = false; !isOver; )
-          isOver = await new Promise<boolean>((resolve, reject) =>
-            consumer.consume(1000, (error: Error | null, messages: unknown[]) =>
-              error ? reject(error) : resolve(took(messages.length)),
-            ),
-          )
+      produce: async (records) => {
+        let reported = 0
+        const done = new Promise<void>((resolve) => {
+          producer.removeAllListeners("delivery-report")
+          producer.on("delivery-report", () => ++reported === records && resolve())
+        })
+        for (let sent = 0; sent < records; ) {
+          try {
+            const { key, value } = nextRecord()
+            producer.produce(topic, null, value, key)
+            // The library empties its queue only when this thread returns to the event loop.
+            if (++sent % 10_000 === 0) await new Promise(setImmediate)
+          } catch {
+            await new Promise((resolve) => setTimeout(resolve, 1))
+          }
+        }
+        await done
       },
-      close: () => new Promise<void>((resolve) => consumer.disconnect(() => resolve())),
+      consume: async () => {},
+      close: () => new Promise<void>((resolve) => producer.disconnect(() => resolve())),
     }
-  },
+  }
+  const consumer = new kafka.KafkaConsumer(
+    {
+      "bootstrap.servers": bootstrap,
+      "group.id": `bench-${process.pid}`,
+      "enable.auto.commit": false,
+      "fetch.queue.backoff.ms": 10,
+    },
+    { "auto.offset.reset": "earliest" },
+  )
+  await new Promise((resolve, reject) =>
+    consumer.connect({}, (error: Error) => (error ? reject(error) : resolve(undefined))),
+  )
+  return {
+    produce: async () => {},
+    consume: async (took) => {
+      if (codec === undefined) consumer.subscribe([topic])
+      else consumer.assign(Array.from({ length: codecPartitions }, (_, partition) => ({ topic, partition, offset: 0 })))
+      for (let isOver = false; !isOver; )
+        isOver = await new Promise<boolean>((resolve, reject) =>
+          consumer.consume(1000, (error: Error | null, messages: unknown[]) =>
+            error ? reject(error) : resolve(took(messages.length)),
+          ),
+        )
+    },
+    close: () => new Promise<void>((resolve) => consumer.disconnect(() => resolve())),
+  }
 }
 
 const start = libraries[library]
 if (start === undefined) throw new Error(`no library ${library}; there are ${Object.keys(libraries).join(", ")}`)
-const run = await start()
+let run = await start()
 let usedBefore = process.cpuUsage()
 let began = performance.now()
 const begin = () => {
@@ -211,9 +241,18 @@ const begin = () => {
 }
 let measured = records
 if (operation === "produce") {
-  await run.produce(value, warming)
+  await run.produce(warming)
   begin()
-  await run.produce(value, records)
+  await run.produce(records)
+} else if (codec !== undefined) {
+  // Some libraries decompress far ahead of the program. So a second consumer is measured, from its start.
+  const read = (left: number): Promise<void> => run.consume((count) => (left -= count) <= 0)
+  await read(warming)
+  await run.close()
+  run = await start()
+  measured = warming + records
+  begin()
+  await read(measured)
 } else {
   let read = 0
   await run.consume((count) => {

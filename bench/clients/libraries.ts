@@ -1,0 +1,59 @@
+/** Installs the other client libraries, and runs a load with one of them in `worker.ts`. */
+import { execFileSync } from "node:child_process"
+import { existsSync, mkdirSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { fileURLToPath } from "node:url"
+import type { Processes } from "../processes.js"
+
+export const versions = {
+  ottla: "",
+  kafkajs: "2.2.4",
+  "@platformatic/kafka": "1.35.0",
+  "node-rdkafka": "3.6.1",
+  "@confluentinc/kafka-javascript": "1.10.1",
+  snappy: "7.4.4",
+  "lz4-napi": "2.10.0",
+  "@mongodb-js/zstd": "1.2.2",
+} as const
+export type Library = keyof typeof versions
+
+export interface Result {
+  readonly rate: number
+  readonly cpuMicros: number
+  readonly residentMb: number
+}
+
+const worker = fileURLToPath(new URL("./worker.js", import.meta.url))
+
+/**
+ * Installs the other libraries once; node-rdkafka compiles for a minute or two. Returns the libraries that are
+ * installed.
+ */
+export function install(modules: string, wanted: readonly Library[], say: (line: string) => void): Library[] {
+  mkdirSync(modules, { recursive: true })
+  const file = join(modules, "package.json")
+  if (!existsSync(file)) writeFileSync(file, '{ "private": true }\n')
+  return wanted.filter((library) => {
+    if (library === "ottla" || existsSync(join(modules, "node_modules", library, "package.json"))) return true
+    say(`installing ${library} ${versions[library]} (once)`)
+    try {
+      execFileSync(
+        "npm",
+        ["install", "--no-audit", "--no-fund", "--loglevel=error", `${library}@${versions[library]}`],
+        {
+          cwd: modules,
+          stdio: ["ignore", "ignore", "inherit"],
+        },
+      )
+      return true
+    } catch {
+      say(`not measured: ${library} cannot be installed here`)
+      return false
+    }
+  })
+}
+
+export async function runWorker(processes: Processes, args: readonly (string | number)[]): Promise<Result> {
+  const printed = await processes.run(process.execPath, [worker, ...args.map(String)])
+  return JSON.parse(printed.split("\n").find((line) => line.startsWith('{"rate"'))!) as Result
+}
