@@ -276,6 +276,14 @@ for (const { rule, batch, rules: changed, error, says } of refusals.filter(
     assert.match(result.message, says)
   })
 
+test("a batch that librdkafka cannot decompress is refused, but is read if it is stored", () => {
+  const batch = Buffer.concat([buildBatch({ ...plain, compression: "lz4" }), Buffer.of(1)])
+  setInt32(batch, 8, batch.length - 12)
+  sealBatch(batch, 0, batch.length)
+  assert.match(refused(batch).message, /data after the frame/)
+  assert.equal([...recordsOf(batch)].length, plain.records.length)
+})
+
 for (const compression of ["gzip", "snappy", "lz4", "zstd"] as const)
   test(`a ${compression} batch with forty megabytes of records is accepted and read with limited memory`, () => {
     const value = Buffer.from('{"id":1,"state":"idle"}'.repeat(45_000))

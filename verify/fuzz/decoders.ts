@@ -4,6 +4,7 @@
  * An execution depends only on its seed, so that a finding can be repeated by its number. A target throws when a
  * decoder breaks its rules. Refusing damaged bytes is correct.
  */
+import { gunzipSync } from "node:zlib"
 import { MalformedError, Reader } from "../../src/base/reader.js"
 import { loadServerConfig } from "../../src/config/server-config.js"
 import { decodeGroupRecord, encodeGroupRecord } from "../../src/coordinator/group/group-records.js"
@@ -11,7 +12,13 @@ import { FramePool } from "../../src/net/frame-pool.js"
 import { FrameReader, SharedReceiveBuffer } from "../../src/net/frame-reader.js"
 import { type CompressionType, compressionTypes } from "../../src/protocol/batch-header.js"
 import { type RefusedBatch, type ValidBatch, validateBatches } from "../../src/protocol/batch-validator.js"
-import { compress, DecompressError, decompress } from "../../src/protocol/compression/compression.js"
+import {
+  compress,
+  DecompressError,
+  decompress,
+  decompressPieces,
+  type ReadLimits,
+} from "../../src/protocol/compression/compression.js"
 import { type NextInt, randomMessage } from "../../src/protocol/generate.js"
 import type { Message, RecordMessage } from "../../src/protocol/message.js"
 import { groupRecords } from "../../src/protocol/messages/group-records.js"
@@ -256,6 +263,26 @@ const recordWalk: FuzzTarget = {
   },
 }
 
+type Decompressed = Buffer | DecompressError
+
+const isSame = (one: Decompressed, other: Decompressed): boolean =>
+  one instanceof DecompressError ? other instanceof DecompressError : Buffer.isBuffer(other) && one.equals(other)
+
+function joinedPieces(type: CompressionType, bytes: Buffer, limits: ReadLimits): Decompressed {
+  const pieces: Buffer[] = []
+  let length = 0
+  try {
+    for (const piece of decompressPieces(type, bytes, limits)) {
+      pieces.push(piece)
+      if ((length += piece.length) > limits.maxBytes) break
+    }
+  } catch (error) {
+    if (error instanceof DecompressError) return error
+    throw error
+  }
+  return Buffer.concat(pieces)
+}
+
 function decompressor(type: CompressionType): FuzzTarget {
   return {
     name: `decompress ${type}`,
@@ -264,12 +291,23 @@ function decompressor(type: CompressionType): FuzzTarget {
         nextInt(4) === 0
           ? Buffer.alloc(nextInt(300_000), nextInt(256))
           : Buffer.concat(
-              Array.from({ length: nextInt(6) }, () => Buffer.alloc(nextInt(80), seededBytes(1 + nextInt(9), nextInt))),
+              Array.from({ length: nextInt(nextInt(4) === 0 ? 300 : 6) }, () =>
+                Buffer.alloc(nextInt(80), seededBytes(1 + nextInt(9), nextInt)),
+              ),
             )
       const packed = compress(type, plain)
       const given = nextInt(8) === 0 ? packed : damaged(packed, nextInt)
       const maxBytes = nextInt(3) === 0 ? nextInt(1000) : 200_000
-      const result = decompress(type, given, { maxBytes })
+      const limits = { maxBytes, isStrict: nextInt(2) === 0 }
+      const result = decompress(type, given, limits)
+      // This overwrites the reused memory.
+      decompress(type, compress(type, Buffer.alloc(plain.length + 100, nextInt(256))), { maxBytes: 1 << 20 })
+      promise(isSame(result, decompress(type, given, limits)), "the result depends on an earlier batch")
+      const pieces = joinedPieces(type, given, limits)
+      if (limits.isStrict && !(result instanceof DecompressError)) {
+        promise(isSame(result, pieces), "accepted bytes have another result in pieces")
+        if (type === "gzip") promise(result.equals(gunzipSync(given)), "zlib has another result")
+      }
       if (result instanceof DecompressError) {
         if (given.equals(packed) && plain.length <= maxBytes) {
           throw new Finding(`undamaged compressed bytes cannot be decompressed: ${result.message}`)

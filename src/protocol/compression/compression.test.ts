@@ -1,4 +1,5 @@
 import assert from "node:assert/strict"
+import { createHash } from "node:crypto"
 import { readFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { join } from "node:path"
@@ -175,6 +176,12 @@ for (const { name, codec, bytes, kind } of bombs) {
     assert.ok(after - before <= 2 * maxBytes + (1 << 18), `${after - before} bytes taken`)
   })
 }
+
+test("the compressed bytes are the same on every machine", () => {
+  const hash = createHash("sha256")
+  for (const codec of codecs) for (const input of Object.values(inputs)) hash.update(compress(codec, input))
+  assert.equal(hash.digest("hex").slice(0, 16), "beb3e2c2ddcc5903")
+})
 
 test("a raw snappy block, as librdkafka and Go send it, is read", () => {
   const text = Buffer.from("abcdabcdabcdabcdabcd")

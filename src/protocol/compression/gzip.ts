@@ -7,7 +7,7 @@ import * as zlib from "node:zlib"
 import { packages } from "../../base/packages.js"
 import { corrupt, tooLarge } from "./decompress-error.js"
 import type { Format, ReadLimits, ReadRules } from "./format.js"
-import { Inflater } from "./inflater.js"
+import { Inflater, outputBytesMin as pieceBytes } from "./inflater.js"
 import { Pool } from "./pool.js"
 import { type WasmCodec, wasmCodecs } from "./wasm-codec.js"
 
@@ -15,9 +15,8 @@ const magicAndMethod = 0x1f8b08
 const fixedHeaderBytes = 10
 const trailerBytes = 8
 const flagBits = { headerChecksum: 2, extra: 4, name: 8, comment: 16, reserved: 0xe0 } as const
-const pieceBytes = 128 << 10
-/** Kafka's default is -1, which leaves the level to the library. */
-const defaultLevel = 6
+/** For Kafka's default of -1. The output is within 2 % of that of zlib's default, which Java uses, for JSON. */
+const defaultLevel = 5
 
 /** Returns the position after a text that ends with a zero. */
 const skipText = (bytes: Buffer, at: number): number => bytes.indexOf(0, at) + 1 || bytes.length
@@ -77,7 +76,6 @@ function decompress(inflater: Inflater, bytes: Buffer, limits: ReadLimits): Buff
 }
 
 function* pieces(inflater: Inflater, bytes: Buffer, rules: ReadRules): Generator<Buffer> {
-  if (inflater.output.length < pieceBytes) inflater.grow(pieceBytes)
   for (let at: number | undefined = 0; at !== undefined; ) {
     inflater.open(bytes, readHeader(bytes, at), Number.POSITIVE_INFINITY)
     let checksum = 0

@@ -21,13 +21,13 @@ interface StreamInternals {
   readonly _writeState?: Uint32Array
 }
 
-const initialBytes = 128 << 10
+export const outputBytesMin = 128 << 10
 /** Without a handle, all output of a stream is in memory at once. */
 const wholeStreamBytesMax = 256 << 20
 const noBytes = Buffer.alloc(0)
 
 export class Inflater implements Pooled {
-  output: Buffer = Buffer.allocUnsafeSlow(initialBytes)
+  output: Buffer = Buffer.allocUnsafeSlow(outputBytesMin)
   /** Position in the input. After the last `read` of a stream, this is its end. */
   at = 0
   readonly #handle: Handle | undefined
