@@ -19,7 +19,6 @@ import {
   isControlBatch,
   isTransactionalBatch,
 } from "../../src/protocol/batch-header.js"
-import { prepareCompression } from "../../src/protocol/compression/compression.js"
 import { batchesIn, buildBatch, type RecordInput, recordsOf } from "../../src/protocol/record-batch.js"
 import { oldEntries } from "../../src/protocol/testdata/old-formats.js"
 import { cleanerOffsetFile, decodeOffsetCheckpoint } from "../../src/storage/checkpoint-files.js"
@@ -238,7 +237,6 @@ const filler = (records: () => RecordInput[]): Buffer[] =>
   )
 
 async function compareRandom(): Promise<string> {
-  await prepareCompression()
   const seed = Number(process.env.OTTLA_COMPAT_SEED ?? Date.now() % 100_000)
   const random = new SeededRandom(String(seed))
   const more = filler(() => randomRecords(random))

@@ -12,7 +12,6 @@ import type { Check } from "../check.js"
 import { parseAddress, WireClient } from "../client.js"
 import { KafkaProcess, kafkaTool, kafkaVersion } from "../kafka.js"
 import { compressionTypes } from "../../src/protocol/batch-header.js"
-import { prepareCompression } from "../../src/protocol/compression/compression.js"
 import { buildBatch } from "../../src/protocol/record-batch.js"
 import { expect, expectEqual, freePort, temporaryDirectory } from "../work.js"
 
@@ -75,7 +74,6 @@ function judge(records: readonly string[], newest: Newest, name: string): void {
 }
 
 async function both(sides: readonly Side[]): Promise<string> {
-  await prepareCompression()
   const directory = join(temporaryDirectory("compaction"), "data")
   mkdirSync(directory)
   const newest: Newest = new Map()

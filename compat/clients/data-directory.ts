@@ -11,7 +11,6 @@ import type { Check } from "../check.js"
 import { parseAddress, WireClient } from "../client.js"
 import { KafkaProcess, kafkaVersion } from "../kafka.js"
 import { compressionTypes } from "../../src/protocol/batch-header.js"
-import { prepareCompression } from "../../src/protocol/compression/compression.js"
 import { buildBatch } from "../../src/protocol/record-batch.js"
 import { oldEntries } from "../../src/protocol/testdata/old-formats.js"
 import { expect, expectEqual, freePort, repository, run, runOk, temporaryDirectory } from "../work.js"
@@ -28,7 +27,6 @@ interface AnyBroker {
 }
 
 async function write(broker: AnyBroker, from: string): Promise<void> {
-  await prepareCompression()
   const client = await WireClient.connect(parseAddress(broker.bootstrap))
   try {
     await client.createTopic(topic, partitions, { "segment.bytes": "1048576" })

@@ -5,7 +5,6 @@
 import type { Check } from "../check.js"
 import { WireClient } from "../client.js"
 import { compressionTypes } from "../../src/protocol/batch-header.js"
-import { prepareCompression } from "../../src/protocol/compression/compression.js"
 import { buildBatch } from "../../src/protocol/record-batch.js"
 import { expectEqual } from "../work.js"
 
@@ -18,7 +17,6 @@ export const wire: Check = {
   needsCalm: "it connects to one broker only",
   about: "Ottla's own codec",
   async run({ host, port, topic }) {
-    await prepareCompression()
     const client = await WireClient.connect({ host, port })
     try {
       const name = topic("wire")

@@ -1,15 +1,12 @@
 import assert from "node:assert/strict"
-import { before, test } from "node:test"
+import { test } from "node:test"
 import type { ConsumerRecord } from "../client/consumer/record.js"
-import { prepareCompression } from "../protocol/compression/compression.js"
 import type { RequestInputOf } from "../protocol/message.js"
 import { endTxn } from "../protocol/messages/end-txn.js"
 import type { FaultAction } from "../testing/faults.js"
 import { withTwoClusters } from "./fixtures/two-clusters.js"
 import { offsetSyncOf } from "./mirror-maker.js"
 import { all } from "./side.js"
-
-before(() => prepareCompression())
 
 const contentOf = ({ key, value, timestamp, headers }: ConsumerRecord) => ({ key, value, timestamp, headers })
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict"
-import { before, test } from "node:test"
+import { test } from "node:test"
 import fc from "fast-check"
 import { batchAttributes, batchMaxTimestamp, compressionTypes, setInt32, setInt64 } from "./batch-header.js"
 import {
@@ -10,11 +10,8 @@ import {
   type ValidBatch,
 } from "./batch-validator.js"
 import { Errors } from "./errors.js"
-import { prepareCompression } from "./compression/compression.js"
 import { type BatchInput, buildBatch, hasValidChecksum, recordsOf, sealBatch } from "./record-batch.js"
 import { recordFaultsMax } from "./record-walk.js"
-
-before(() => prepareCompression())
 
 const nowMs = 1_700_000_000_000
 const rules: BatchRules = {

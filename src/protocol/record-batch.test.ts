@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { before, test } from "node:test"
+import { test } from "node:test"
 import fc from "fast-check"
 import { MalformedError } from "../base/reader.js"
 import {
@@ -17,7 +17,6 @@ import {
   isControlBatch,
   isTransactionalBatch,
 } from "./batch-header.js"
-import { prepareCompression } from "./compression/compression.js"
 import {
   batchEnd,
   batchesIn,
@@ -30,8 +29,6 @@ import {
   recordsOf,
   type RecordView,
 } from "./record-batch.js"
-
-before(() => prepareCompression())
 
 /** The batch of the expected bytes: three records with a null value, headers and decreasing timestamps. */
 const golden = JSON.parse(readFileSync(join(process.cwd(), "src/protocol/testdata/batches.json"), "utf8")) as Record<

@@ -5,7 +5,6 @@
  * real clock, network and disk. Also exports the other public names. Works with every test runner, because it uses none
  * of their globals, and leaves nothing behind after `close`.
  */
-import { prepareCompression } from "../protocol/compression/compression.js"
 import type { Broker } from "./broker.js"
 import * as creation from "./create-broker.js"
 import type { BrokerOptions } from "./create-broker.js"
@@ -20,10 +19,7 @@ import type { SimulatedWorld, SimulateOptions } from "./simulate.js"
  * Errors: ConfigError, which names the option; StartError; NetworkError for a port that is in use.
  */
 export async function createBroker(options: BrokerOptions = {}): Promise<Broker> {
-  const prepared = prepareCompression()
-  const broker = await creation.createBroker(options, createRealWorld())
-  await prepared
-  return broker
+  return creation.createBroker(options, createRealWorld())
 }
 
 /**
@@ -41,7 +37,6 @@ export async function simulate(
   options: SimulateOptions,
   scenario: (world: SimulatedWorld) => Promise<void>,
 ): Promise<{ readonly seeds: number }> {
-  await prepareCompression()
   return simulation.simulate(options, scenario, createRealWorld(), wantedSeed())
 }
 

@@ -11,7 +11,6 @@ import { join } from "node:path"
 import { Node } from "../../src/node/node.js"
 import { loadServerConfig } from "../../src/config/server-config.js"
 import { createNodeEnv } from "../../src/env/node/index.js"
-import { prepareCompression } from "../../src/protocol/compression/compression.js"
 import { freePort } from "../../src/cli/fixtures/free-port.js"
 
 export interface BrokerReport {
@@ -38,7 +37,6 @@ export async function serveFuzzedBroker(): Promise<void> {
   }
   const { config, errors } = loadServerConfig({ overrides })
   if (config === undefined) throw new Error(errors.join("; "))
-  await prepareCompression()
   const env = { ...createNodeEnv(), log: { log: () => {} } }
   const broker = await Node.start(env, config, {
     hostname: hostname(),

@@ -5,7 +5,6 @@
  * Decoders run first, for part of the time; then a broker is tested over sockets. For a finding, it prints the command
  * that repeats it, and the exit code is 1.
  */
-import { prepareCompression } from "../../src/protocol/compression/compression.js"
 import type { NextInt } from "../../src/protocol/generate.js"
 import { FuzzedBroker, serveFuzzedBroker } from "./broker.js"
 import { decoderTargets, type FuzzTarget } from "./decoders.js"
@@ -208,7 +207,6 @@ async function countIdleMemory({ connections }: Options): Promise<number> {
 
 async function main(): Promise<number> {
   const options = parseOptions(process.argv.slice(2))
-  await prepareCompression()
   const startMs = performance.now()
   const endMs = startMs + options.seconds * 1000
   if (options.target === idleTarget) return countIdleMemory(options)

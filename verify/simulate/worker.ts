@@ -1,6 +1,5 @@
 /** A process of `npm run simulate` that runs one seed after another for its parent process, and ends with it. */
 import { loadMirrorLinks } from "../../src/node/mirror/links.js"
-import { prepareCompression } from "../../src/protocol/compression/compression.js"
 import type { JobAnswer } from "./jobs.js"
 import { runTask, type SeedTask } from "./seeds.js"
 
@@ -12,7 +11,7 @@ function answer(message: JobAnswer, then: () => void = () => {}): void {
 }
 
 Error.stackTraceLimit = batchStackFrames
-const ready = Promise.all([prepareCompression(), loadMirrorLinks()])
+const ready = loadMirrorLinks()
 process.on("message", (task: SeedTask) => {
   void ready.then(() => runTask(task)).then((report) => answer({ report }))
 })

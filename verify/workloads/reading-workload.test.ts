@@ -1,10 +1,7 @@
 import assert from "node:assert/strict"
-import { before, test } from "node:test"
-import { prepareCompression } from "../../src/protocol/compression/compression.js"
+import { test } from "node:test"
 import { readingWorkload } from "./reading-workload.js"
 import { runSeed } from "./workload.js"
-
-before(() => prepareCompression())
 
 test("seeds of the reading workload pass, and two runs of a seed have one trace", async () => {
   let errors = 0

@@ -6,7 +6,6 @@
 import { once } from "node:events"
 import type { Consumer } from "../../client/consumer/consumer.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { prepareCompression } from "../../protocol/compression/compression.js"
 import type { ConsumerConfig, GroupConsumerConfig } from "../../client/options.js"
 import { CommandError, exitCodes } from "../errors.js"
 import { locate } from "../../client/admin/positions.js"
@@ -80,7 +79,6 @@ export async function consoleConsumer(args: readonly string[]): Promise<void> {
     const { env } = session
     const stopping = new AbortController()
     whenAskedToStop(() => stopping.abort())
-    await prepareCompression()
     const topics = await topicsOf(session, options)
     const config = consumerConfigOf(properties)
     const reading =

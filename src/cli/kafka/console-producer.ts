@@ -1,6 +1,5 @@
 /** `kafka-console-producer.sh`: sends each line of stdin as a record. */
 import type { ProducerRecord } from "../../client/index.js"
-import { prepareCompression } from "../../protocol/compression/compression.js"
 import { CommandError, exitCodes } from "../errors.js"
 import { linesOf } from "../records/lines.js"
 import { PacedSender, type SendOutcome } from "../records/paced-sender.js"
@@ -63,7 +62,6 @@ export async function consoleProducer(args: readonly string[]): Promise<void> {
   const properties = producerProperties(options)
   const config = producerConfigOf(properties)
   const produce = async ({ client, say, env }: Session) => {
-    await prepareCompression()
     const producer = client.producer(config)
     let failed = 0
     let number = 0

@@ -1,5 +1,4 @@
 /** `kafka-consumer-perf-test.sh`: measures how fast records are read. */
-import { prepareCompression } from "../../protocol/compression/compression.js"
 import { CommandError } from "../errors.js"
 import type { Session } from "../session.js"
 import { clientProperties, consumerConfigOf, groupConfigOf } from "./client-properties.js"
@@ -39,7 +38,6 @@ export async function consumerPerfTest(args: readonly string[]): Promise<void> {
   const timeoutMs = numberOf(options, "timeout") ?? 10_000
   const properties = clientProperties(options, { files: ["consumer.config"] })
   const consume = async ({ client, admin, env }: Session) => {
-    await prepareCompression()
     const isMeant = matcher(options.value("topic") ?? options.value("include")!)
     const topics = options.has("topic")
       ? [options.value("topic")!]

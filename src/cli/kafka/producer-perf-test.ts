@@ -15,7 +15,6 @@ import {
   readText,
   transactionConfigOf,
 } from "./client-properties.js"
-import { prepareCompression } from "../../protocol/compression/compression.js"
 import { numberOf, OptionError, type Options, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
@@ -51,7 +50,6 @@ export async function producerPerfTest(args: readonly string[]): Promise<void> {
   const config = producerConfigOf(new Map([["client.id", "perf-producer-client"], ...properties]))
   const transactional = transactionsOf(options, properties)
   const produce = async ({ client, env }: Session) => {
-    if (config.compression !== undefined) await prepareCompression()
     const producer = transactional === undefined ? client.producer(config) : undefined
     const transactionalProducer =
       transactional && client.producer({ ...config, ...transactional.config } as TransactionalProducerConfig)

@@ -5,7 +5,6 @@
  * Test harnesses parse these lines, so their format must not change.
  */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { prepareCompression } from "../../protocol/compression/compression.js"
 import type { Session } from "../session.js"
 import { clientProperties, consumerConfigOf, groupConfigOf } from "./client-properties.js"
 import { numberOf, OptionError, readOptions, required } from "./options.js"
@@ -72,7 +71,6 @@ export async function verifiableConsumer(args: readonly string[]): Promise<void>
         event("shutdown_requested")
         stopping.abort()
       })
-    await prepareCompression()
     const consumer = client.consumer(config)
     const names = (partitions: readonly { topic: string; partition: number }[]) =>
       partitions.map((each) => ({ topic: each.topic, partition: each.partition }))

@@ -7,7 +7,6 @@ import { resolveHttpListeners } from "../../config/http-listeners.js"
 import { HttpServer } from "../../http/sockets/server.js"
 import { Runner } from "../../mirror/runner.js"
 import { exposition, Samples } from "../../observe/exposition.js"
-import { prepareCompression } from "../../protocol/compression/compression.js"
 import { clientOptionsFor } from "../connection/connection.js"
 import { CommandError, UsageError } from "../errors.js"
 import { ProcessMetrics } from "../process-metrics.js"
@@ -62,7 +61,6 @@ export const run = (flags: RunFlags, name: string): Promise<void> =>
       const local = [...sourceProperties(flags)].filter(([setting]) => !setting.startsWith("mirror."))
       if ((await mirrorsWith(session, name)) === session.admin.mirrors)
         throw new CommandError(`the mirror ${name} is exact: its brokers copy, so it needs no runner`)
-      await prepareCompression()
       const runner = new Runner(client, name, async ({ settings, secrets }) => {
         if (secrets.length > 0 && flags.sourceConfig === undefined && flags.sourceProfile === undefined)
           throw new ConfigError(

@@ -5,7 +5,6 @@ import { configureTopics } from "../../assignment/streams-topology.js"
 import type { Position } from "../../client/admin/positions.js"
 import type { ListedTopic } from "../../client/admin/topics.js"
 import { thrownText } from "../../client/thrown-text.js"
-import { prepareCompression } from "../../protocol/compression/compression.js"
 import { Topology } from "../../streams/dsl/topology.js"
 import { type ErrorDecision, type Failure, recordText } from "../../streams/errors.js"
 import { StreamsCore } from "../../streams/runtime/core.js"
@@ -187,7 +186,7 @@ async function runText(session: Session, flags: QueryFlags, sql: string | undefi
   const decodeSchema = await schemaDecoder(session, flags)
   const run = new Run(session, decodeSchema)
   const { signal } = run.stopping
-  const [topics] = await Promise.all([session.admin.listTopics(), prepareCompression()])
+  const topics = await session.admin.listTopics()
   const definitions = await savedDefinitions(session, topics, signal)
   const program = compileProgram(statements, { topics: topics.map(({ name }) => name), definitions, decodeSchema })
   checkOrder(program, flags)

@@ -3,7 +3,6 @@ import { once } from "node:events"
 import type { Consumer } from "../../client/consumer/consumer.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Env } from "../../env/env.js"
-import { prepareCompression } from "../../protocol/compression/compression.js"
 import { CommandError, exitCodes, UsageError } from "../errors.js"
 import { locate, type LocatedPartition } from "../../client/admin/positions.js"
 import { parsePosition } from "../position.js"
@@ -43,7 +42,6 @@ export const consume = (flags: ConsumeFlags, topic: string): Promise<void> =>
     const decode = hasSchema && (await (await import("../schema/records.js")).recordDecoder(session, flags))
     const stopping = new AbortController()
     whenAskedToStop(() => stopping.abort())
-    await prepareCompression()
     const reading =
       flags.group === undefined
         ? await readAlone(session, flags, topic)

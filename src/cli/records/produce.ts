@@ -3,7 +3,6 @@ import { fstatSync, readFileSync } from "node:fs"
 import { once } from "node:events"
 import type { ProducerRecord } from "../../client/index.js"
 import { ClientError } from "../../client/errors.js"
-import { prepareCompression } from "../../protocol/compression/compression.js"
 import { CommandError, exitCodes, UsageError } from "../errors.js"
 import { readText } from "../kafka/client-properties.js"
 import { jsonText } from "../output.js"
@@ -36,7 +35,6 @@ export const produce = (flags: ProduceFlags, topic: string): Promise<void> =>
       throw new UsageError(
         "--key and --key-delimiter cannot be used together: --key sets the key of all records, --key-delimiter reads a key from each line",
       )
-    if (flags.compression !== "none") await prepareCompression()
     const recordOf = recordMaker(flags, topic)
     const encode = await encoderOf(session, flags, topic)
     await createIfMissing(session, topic)

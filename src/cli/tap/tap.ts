@@ -11,7 +11,6 @@ import { type Connection, type Env, NetworkError } from "../../env/env.js"
 import { createNodeEnv } from "../../env/node/index.js"
 import type { PeerAddress } from "../../net/peer.js"
 import { apiNames } from "../../protocol/api-names.js"
-import { prepareCompression } from "../../protocol/compression/compression.js"
 import type { ConnectionSecurity } from "../../security/connection-security.js"
 import { connectionOf } from "../connection/connection.js"
 import { CommandError, exitCodes, UsageError } from "../errors.js"
@@ -52,7 +51,6 @@ export async function tap(flags: TapFlags): Promise<void> {
     const listen = parseListen(flags)
     const isWanted = filterOf(flags)
     const env = createNodeEnv({ json: false })
-    if (flags.records) await prepareCompression()
     const { bootstrap, security, hasCertificate } = await connectionOf(env, flags)
     if (hasCertificate && !isLoopbackHost(listen.host))
       throw new UsageError(`--listen ${flags.listen}: other machines would use your client certificate; use 127.0.0.1`)

@@ -1,14 +1,11 @@
 import assert from "node:assert/strict"
-import { before, test } from "node:test"
+import { test } from "node:test"
 import { type BrokerWorld, type BrokerWorldOptions, inBrokerWorld } from "../../node/fixtures/broker-world.js"
-import { prepareCompression } from "../../protocol/compression/compression.js"
 import { buildBatch } from "../../protocol/record-batch.js"
 import { ClientCore } from "../core.js"
 import type { ClientOptions, ConsumerConfig } from "../options.js"
 import type { Consumer } from "./consumer.js"
 import type { ConsumerRecord } from "./record.js"
-
-before(() => prepareCompression())
 
 interface Story extends BrokerWorldOptions {
   readonly client?: ClientOptions

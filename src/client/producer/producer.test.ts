@@ -1,7 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { type BrokerWorld, type BrokerWorldOptions, inBrokerWorld } from "../../node/fixtures/broker-world.js"
-import { prepareCompression } from "../../protocol/compression/compression.js"
 import { batchesIn, recordsOf } from "../../protocol/record-batch.js"
 import { ClientCore } from "../core.js"
 import type { ClientError } from "../errors.js"
@@ -115,9 +114,6 @@ test("no batch is in flight together with the first one of a partition, because 
     assert.equal(await onTheirWay(), 3)
     await client.close()
   }))
-
-// Loads the codecs before the tests, because simulated time does not wait for it.
-await prepareCompression()
 
 for (const compression of ["none", "gzip", "snappy", "lz4", "zstd"] as const)
   test(`all contents of a record are stored, with compression ${compression}`, () =>

@@ -3,16 +3,14 @@ import { createHash } from "node:crypto"
 import { readFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { join } from "node:path"
-import { before, test } from "node:test"
+import { test } from "node:test"
 import { gzipSync } from "node:zlib"
 import fc from "fast-check"
 import type { CompressionType } from "../batch-header.js"
-import { compress, DecompressError, decompress, decompressPieces, prepareCompression } from "./compression.js"
+import { compress, DecompressError, decompress, decompressPieces } from "./compression.js"
 
 const codecs = ["gzip", "snappy", "lz4", "zstd"] as const
 const maxBytes = 1 << 20
-
-before(() => prepareCompression())
 
 /** The inputs that belong to the expected bytes. */
 const inputs: Record<string, Buffer> = {
