@@ -80,25 +80,38 @@ function build() {
   writeFileSync(join(buildDir, "src", "console", "console-assets.cjs"), consoleAssets)
   // The command and the published modules are bundled into few files, because each module increases the start-up time.
   rmSync(join(root, "dist"), { recursive: true, force: true })
-  buildSync({
+  const bundled = {
     ...common,
-    entryPoints: {
-      main: join(root, "src/cli/main.ts"),
-      "server-worker": join(root, "src/cli/server-worker.ts"),
-      client: join(root, "src/client/index.ts"),
-      kafkajs: join(root, "src/kafkajs/index.ts"),
-      streams: join(root, "src/streams/index.ts"),
-      testing: join(root, "src/testing/index.ts"),
-    },
     outdir: join(root, "dist"),
     outExtension: { ".js": ".mjs" },
     bundle: true,
     splitting: true,
     packages: "external",
     external: ["*/required-packages.cjs", "*/console-assets.cjs"],
-    chunkNames: "chunk-[hash]",
     legalComments: "none",
     sourcemap: false,
+  }
+  mkdirSync(join(root, "dist"))
+  const bundle = (options) => {
+    for (const { path, text } of buildSync({ ...bundled, ...options, write: false }).outputFiles)
+      writeFileSync(path, asAscii(text))
+  }
+  bundle({
+    entryPoints: {
+      main: join(root, "src/cli/main.ts"),
+      client: join(root, "src/client/index.ts"),
+      kafkajs: join(root, "src/kafkajs/index.ts"),
+      streams: join(root, "src/streams/index.ts"),
+      testing: join(root, "src/testing/index.ts"),
+    },
+    chunkNames: "chunk-[hash]",
+  })
+  // A server has its own bundle. esbuild writes a file for each set of entry points that share code. Here all of them
+  // import the code of the start, so that code is one file and not dozens.
+  bundle({
+    entryPoints: ["server-main", "server-worker"].map((name) => join(root, `src/cli/${name}.ts`)),
+    inject: [join(root, "src/cli/server-start.ts")],
+    chunkNames: "server-[hash]",
   })
   buildSync({
     ...common,
@@ -112,6 +125,10 @@ function build() {
   writeFileSync(stampFile, now)
   say(`built in ${Number((process.hrtime.bigint() - started) / 1000000n)} ms`)
 }
+
+/** esbuild keeps other characters in comments and patterns. With one of them, Node decodes the whole file slowly. */
+const asAscii = (code) =>
+  code.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`)
 
 /** Writes `required-packages.cjs`, and the code and licence of each codec. */
 function writeRequiredPackages(buildSync, folder) {

@@ -1,12 +1,11 @@
 /**
  * `ottla dev`: runs a broker for development and creates topics. It has short log output and keeps its data in ./data.
  */
-import { Client } from "../client/index.js"
 import { BrokerError } from "../client/errors.js"
 import { Errors } from "../protocol/errors.js"
 import { UsageError } from "./errors.js"
-import { say } from "./session.js"
 import { startServer } from "./server-start.js"
+import { say } from "./text.js"
 
 export interface DevFlags {
   readonly port: number
@@ -40,6 +39,7 @@ export async function dev({ port, data, topic = [], set = [] }: DevFlags): Promi
   // `server start` has printed the reason.
   if (process.exitCode !== undefined) return
   const bootstrap = `127.0.0.1:${port}`
+  const { Client } = await import("../client/index.js")
   const client = new Client({ bootstrap })
   for (const { name, error } of await client.admin().createTopics([...topic])) {
     const isThere = error instanceof BrokerError && error.errorCode === Errors.TOPIC_ALREADY_EXISTS

@@ -19,18 +19,28 @@ function brokersOnThisMachine(): number {
 process.env.UV_THREADPOOL_SIZE ??= String(
   Math.min(threadsMax, Math.max(threadsMin, threadsPerBroker * brokersOnThisMachine())),
 )
-// V8 collects the whole heap of an idle process repeatedly to reduce its memory. In a node with ten thousand
-// partitions, this costs more than all other work, so a very long delay disables it. `--no-memory-reducer` has no
-// effect at this point. Other commands end before the first such collection. They start faster without the flag,
-// because Node compiles its own modules again when a flag has changed.
-const runsNode = process.argv.slice(2, 4).some((word) => /^(server|dev|(kafka-)?server-start(\.sh)?)$/.test(word))
-if (runsNode) {
-  const v8 = require("node:v8") as typeof import("node:v8")
+
+/** The modules of Node that the start of a server uses. `net` loads `cluster` when it listens. */
+const startModules = "cluster crypto dns/promises fs/promises http os perf_hooks worker_threads zlib".split(" ")
+
+/** Other commands end before these flags have an effect. */
+async function setServerFlags(): Promise<void> {
+  // After a flag has changed, Node compiles its own modules instead of using their cached code.
+  const [v8] = await Promise.all([import("node:v8"), ...startModules.map((name) => import(`node:${name}`))])
+  // V8 collects the whole heap of an idle process repeatedly to reduce its memory. In a node with ten thousand
+  // partitions, this costs more than all other work, so a very long delay disables it. `--no-memory-reducer` has no
+  // effect at this point. The first such collection is already scheduled, and frees what the start has left.
   v8.setFlagsFromString(`--gc-memory-reducer-start-delay-ms=${2 ** 31 - 1}`)
   // After one moment in which many requests wait, V8 would create the objects of all later requests in the old
   // generation. Each small collection then takes 5 ms instead of 0.6 ms.
   v8.setFlagsFromString("--no-allocation-site-pretenuring")
 }
-// In the same folder of `dist`.
-const command = "./main.mjs"
-void import(command)
+
+async function launch(words: readonly string[]): Promise<void> {
+  if (words.some((word) => /^(server|dev|(kafka-)?server-start(\.sh)?)$/.test(word))) await setServerFlags()
+  // In the same folder of `dist`.
+  const command = words[0] === "server" || words[0] === "dev" ? "./server-main.mjs" : "./main.mjs"
+  await import(command)
+}
+
+void launch(process.argv.slice(2, 4))

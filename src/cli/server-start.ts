@@ -11,7 +11,6 @@ import { loadServerConfig, type ServerConfig } from "../config/server-config.js"
 import type { Env, LogLevel } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { withObjects } from "../env/node/objects/index.js"
-import { prepareCompression } from "../protocol/compression/compression.js"
 import { outliveReaders } from "./broken-pipe.js"
 import { UsageError } from "./errors.js"
 import { adjustHeapGrowth } from "./heap-growth.js"
@@ -81,7 +80,6 @@ function reasonText({ message }: Error): string {
 }
 
 async function startNode(env: Env, config: ServerConfig, { insecure }: StartOptions, http: HttpGateway): Promise<void> {
-  const compression = prepareCompression()
   const node = await Node.start(env, config, {
     hostname: hostname(),
     insecure,
@@ -90,7 +88,6 @@ async function startNode(env: Env, config: ServerConfig, { insecure }: StartOpti
       process.exit(1)
     },
   })
-  await compression
   runUntilStopped(env, async () => {
     await http.close()
     await node.stop()

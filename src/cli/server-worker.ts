@@ -5,7 +5,6 @@ import { Node, StartError } from "../node/node.js"
 import { loadServerConfig } from "../config/server-config.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { withObjects } from "../env/node/objects/index.js"
-import { prepareCompression } from "../protocol/compression/compression.js"
 import type { FromWorker, ToWorker, WorkerTask } from "./server-machine.js"
 
 const send = (message: FromWorker) => parentPort?.postMessage(message)
@@ -26,13 +25,11 @@ async function run(task: WorkerTask): Promise<void> {
   const env = withObjects(createNodeEnv({ json: task.json }))
   const textOf = (error: unknown) => (error instanceof Error ? (error.stack ?? error.message) : String(error))
   try {
-    const compression = prepareCompression()
     const node = await Node.start(env, config!, {
       hostname: hostname(),
       insecure: task.insecure,
       onFatal: (reason) => end({ kind: "failed", reason }, 1),
     })
-    await compression
     parentPort?.on("message", (message: ToWorker) => {
       if (message.kind === "observe") {
         const { question, aspect } = message

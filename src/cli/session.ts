@@ -11,7 +11,7 @@ import type { Env, NetworkError } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { type ConnectionChoice, type ConnectionFlags, clientOptionsFor } from "./connection/connection.js"
 import { CommandError, exitCodes } from "./errors.js"
-import { visibleLines } from "./text.js"
+import { say } from "./text.js"
 
 export type SessionFlags = ConnectionFlags
 
@@ -90,9 +90,7 @@ export const reasonOf = (error: unknown): string =>
     .replace(/^registry:/, "--registry:")
     .replace(/, but (none is|TLS is not) configured$/, "$&; set security.protocol in the file of --command-config")
 
-export const say = (line: string): void => {
-  process.stderr.write(`ottla: ${visibleLines(line)}\n`)
-}
+export { say }
 
 /** Undefined: a defect of the command. */
 export function exitCodeOf(error: unknown): number | undefined {

@@ -55,3 +55,7 @@ export function sizeText(bytes: number): string {
   const unit = Math.min(sizeUnits.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10))
   return unit === 0 ? `${bytes} B` : `${(bytes / 1024 ** unit).toFixed(1)} ${sizeUnits[unit]}`
 }
+
+export const say = (line: string): void => {
+  process.stderr.write(`ottla: ${visibleLines(line)}\n`)
+}

@@ -1,0 +1,111 @@
+/** Declares the commands that run a node: `ottla server start` and `ottla dev`. */
+import { buildCommand, buildRouteMap } from "@stricli/core"
+import type { DevFlags } from "./dev.js"
+import { UsageError } from "./errors.js"
+import { wholeNumber } from "./units.js"
+
+interface StartFlags {
+  readonly config?: string
+  readonly brokers: number | "auto"
+  readonly set?: readonly string[]
+  readonly insecure: boolean
+  readonly log: "text" | "json"
+}
+
+function brokerCount(text: string): number | "auto" {
+  if (text === "auto") return "auto"
+  if (!/^[1-9]\d?$/.test(text)) throw new UsageError(`--brokers ${text}: give a number from 1 to 64, or auto`)
+  return Number(text)
+}
+
+const serverStart = buildCommand({
+  docs: {
+    brief: "Run a broker",
+    fullDescription:
+      "Runs a broker in the foreground. Settings have Kafka's names and come from --config (a server.properties file) and --set, which has priority. Without settings it listens on 127.0.0.1:9092 and keeps its data in ./data. SIGINT, SIGTERM and SIGHUP stop it cleanly.\nExample: ottla server start --config server.properties --set log.dirs=/var/lib/ottla",
+  },
+  parameters: {
+    flags: {
+      config: {
+        kind: "parsed",
+        parse: String,
+        brief: "A server.properties file",
+        optional: true,
+        placeholder: "file",
+      },
+      brokers: {
+        kind: "parsed",
+        parse: brokerCount,
+        brief: "Number of brokers on this machine, each in its own thread; auto: one per core",
+        default: "1",
+        placeholder: "count",
+      },
+      set: {
+        kind: "parsed",
+        parse: String,
+        brief: "A setting such as listeners=PLAINTEXT://127.0.0.1:9093; may be given several times",
+        variadic: true,
+        optional: true,
+        placeholder: "name=value",
+      },
+      insecure: {
+        kind: "boolean",
+        brief: "Allow addresses that other machines can reach, although there is no authentication",
+        default: false,
+      },
+      log: { kind: "enum", values: ["text", "json"], brief: "Format of the log on standard error", default: "text" },
+    },
+  },
+  loader: async () => {
+    const { startServer } = await import("./server-start.js")
+    return (flags: StartFlags) => startServer(flags)
+  },
+})
+
+const devCommand = buildCommand({
+  docs: {
+    brief: "Run a broker for development",
+    fullDescription: "Like `server start`, and creates topics.\nExample: ottla dev --topic orders:6 --topic payments",
+  },
+  parameters: {
+    flags: {
+      port: { kind: "parsed", parse: wholeNumber("--port", 1, 65535), brief: "Port of the broker", default: "9092" },
+      data: {
+        kind: "parsed",
+        parse: String,
+        brief: "Directory of the data",
+        default: "./data",
+        placeholder: "directory",
+      },
+      topic: {
+        kind: "parsed",
+        parse: (text: string) => import("./dev.js").then(({ parseSeededTopic }) => parseSeededTopic(text)),
+        brief: "Topic to create, as name or name:partitions; may be given several times",
+        variadic: true,
+        optional: true,
+        placeholder: "name:partitions",
+      },
+      set: {
+        kind: "parsed",
+        parse: String,
+        brief: "A setting of the broker; may be given several times",
+        variadic: true,
+        optional: true,
+        placeholder: "name=value",
+      },
+    },
+    aliases: { p: "port", t: "topic" },
+  },
+  loader: async () => {
+    const { dev } = await import("./dev.js")
+    return (flags: DevFlags) => dev(flags)
+  },
+})
+
+export const serverCommands = {
+    dev: devCommand,
+    server: buildRouteMap({
+      routes: { start: serverStart },
+      docs: { brief: "Run a broker", fullDescription: "Example: ottla server start --config server.properties" },
+    }),
+}

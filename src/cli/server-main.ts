@@ -1,0 +1,8 @@
+/** Runs `ottla server` and `ottla dev` without loading the other commands. */
+import { buildRouteMap } from "@stricli/core"
+import { endWithReader } from "./broken-pipe.js"
+import { runCommand, wordsOf } from "./run-command.js"
+import { serverCommands } from "./server-commands.js"
+
+endWithReader()
+await runCommand(buildRouteMap({ routes: serverCommands, docs: { brief: "" } }), wordsOf(process.argv.slice(2)))
