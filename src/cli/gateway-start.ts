@@ -24,6 +24,7 @@ import { runUntilStopped } from "./run-until-stopped.js"
 import { chosenRegistry, transportFor } from "./schema/registry.js"
 import { exitCodeOf, reasonOf, say } from "./session.js"
 import { readText } from "./kafka/client-properties.js"
+import { version } from "./version.js"
 
 export interface GatewayStartOptions {
   readonly bootstrapServer?: string
@@ -75,12 +76,13 @@ export async function startGateway(options: GatewayStartOptions, service: Servic
     if (isRegistry && !isValidTopicName(service.topic))
       throw new UsageError(`--topic ${schemasTopic} is not the name of a topic`)
     const listeners = listenersOf(options)
+    const isOnLoopback = listeners.every(({ host }) => isLoopbackHost(host))
     const allowed = allowedOf(options)
     const { bootstrap, access } = await gatewayAccess(env, options, isRegistry)
     parseBootstrap(bootstrap)
     const console = service.kind === "console" ? await consoleSettings(env, options, service) : undefined
     const hasLogin = Boolean(access?.methods.length) || console?.password !== undefined
-    if (console !== undefined && !hasLogin && !listeners.every(({ host }) => isLoopbackHost(host)))
+    if (console !== undefined && !hasLogin && !isOnLoopback)
       throw new UsageError(
         `--listen ${options.listen} can be reached from other machines, so the console needs a login; set OTTLA_CONSOLE_PASSWORD, or name a cluster with SASL in --command-config`,
       )
@@ -90,15 +92,24 @@ export async function startGateway(options: GatewayStartOptions, service: Servic
       areSet: true,
       insecure: options.insecure,
       allowed,
-      schemasTopic,
-      isRegistry,
-      console,
       bodyBytesMax: bodyBytesMaxDefault,
       tls: tlsSettings(options),
       danger: hasLogin ? undefined : "there is no authentication; name a cluster with SASL in --command-config",
     })
     const ownProcess = new ProcessMetrics()
-    http.serve(bootstrap, async () => access, { samples: () => ownProcess.samples() })
+    http.serve(async () =>
+      (await import("../gateway/load-gateway.js")).loadGateway(env, {
+        bootstrap,
+        version,
+        isOnLoopback,
+        allowed,
+        schemasTopic,
+        isRegistry,
+        console: console && { ...console, recordsFromStart: true },
+        access,
+        probes: { samples: () => [...ownProcess.samples(), ...http.samples()] },
+      }),
+    )
     runUntilStopped(env, () => http.close().then(() => true))
     const what = serviceNames[service.kind]
     process.stdout.write(`ottla is ready: ${what} at ${http.urls.join(", ")}, in front of ${bootstrap.join(", ")}\n`)

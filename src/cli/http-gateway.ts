@@ -8,18 +8,19 @@ import type { HttpAllowed } from "../config/http-allowed.js"
 import { type HttpListener, isLoopbackHost } from "../config/http-listeners.js"
 import type { ServerConfig } from "../config/server-config.js"
 import type { Env } from "../env/env.js"
-import type { GatewayOptions } from "../gateway/gateway.js"
-import { gatewaySettings } from "../gateway/gateway-settings.js"
-import type { LoadedGateway } from "./load-gateway.js"
-import { HttpServer, notReady } from "../http/sockets/server.js"
+import { type HttpListenerFunction, HttpServer, refuseForNow, whenLoaded } from "../http/sockets/server.js"
 import type { HttpTls } from "../http/sockets/tls-server.js"
 import { Samples, type Series } from "../observe/exposition.js"
 import type { Settings } from "../security/settings.js"
 import type { CertificateStore } from "../security/tls/certificate-store.js"
-import { type OpenAccess, remoteDanger } from "./http-access.js"
-import { version } from "./version.js"
+import { remoteDanger } from "./http-access.js"
 
-export interface HttpSettings extends Pick<GatewayOptions, "schemasTopic" | "isRegistry" | "console"> {
+export interface HttpService {
+  readonly listener: HttpListenerFunction
+  close(): Promise<void>
+}
+
+export interface HttpSettings {
   readonly listeners: readonly HttpListener[]
   /** The listeners are set explicitly, so a listener that cannot open is an error. */
   readonly areSet: boolean
@@ -38,7 +39,8 @@ export const httpSettings = (config: ServerConfig, insecure: boolean): HttpSetti
   listeners: config.isBroker ? config.httpListeners : [],
   areSet: config.values.has("ottla.http.listeners"),
   insecure,
-  ...gatewaySettings(config),
+  allowed: config.httpAllowed,
+  bodyBytesMax: config.int("ottla.http.body.bytes.max"),
   tls: config.security.settingsOf("HTTP"),
   danger: remoteDanger(config),
 })
@@ -56,10 +58,9 @@ const urlOf = ({ host, port, hasTls }: HttpListener): string =>
 
 export class HttpGateway {
   readonly #server = new HttpServer()
-  #gateway: Promise<LoadedGateway> | undefined
+  #service: Promise<HttpService> | undefined
   #urls: string[] = []
   #certificate: CertificateStore | undefined
-  #access: OpenAccess | undefined
 
   private constructor(
     private readonly env: Env,
@@ -69,7 +70,7 @@ export class HttpGateway {
   /** Resolves when all listeners are open or their problems are logged. Errors: HttpStartError. */
   static async listen(env: Env, settings: HttpSettings): Promise<HttpGateway> {
     const gateway = new HttpGateway(env, settings)
-    gateway.#server.handle(notReady(settings.allowed))
+    gateway.#server.handle(refuseForNow(settings.allowed))
     for (const listener of settings.listeners) await gateway.#listen(listener)
     return gateway
   }
@@ -120,7 +121,7 @@ export class HttpGateway {
     return { store: this.#certificate, failed }
   }
 
-  #samples(): readonly Series[] {
+  samples(): readonly Series[] {
     const samples = new Samples({ listener: "HTTP" })
     const expiresMs = this.#certificate?.expiresMs
     if (expiresMs !== undefined) samples.add("ottla_certificate_expiry_timestamp_seconds", expiresMs / 1000)
@@ -132,45 +133,21 @@ export class HttpGateway {
     return this.#urls
   }
 
-  /** Starts the gateway. Requests wait until it is loaded. */
-  serve(
-    bootstrap: readonly string[],
-    openAccess: () => Promise<OpenAccess | undefined>,
-    probes?: GatewayOptions["probes"],
-  ): void {
+  /** Requests wait until `open` has resolved. Without a listener it is not called. */
+  serve(open: () => Promise<HttpService>): void {
     if (this.#urls.length === 0) return
-    const { env, settings } = this
-    const loading = import("./load-gateway.js").then(async ({ loadGateway }) => {
-      this.#access = await openAccess()
-      const gateway = loadGateway(env, {
-        bootstrap,
-        version,
-        isOnLoopback: settings.listeners.every(({ host }) => isLoopbackHost(host)),
-        allowed: settings.allowed,
-        bodyBytesMax: settings.bodyBytesMax,
-        schemasTopic: settings.schemasTopic,
-        isRegistry: settings.isRegistry,
-        console: settings.console && { ...settings.console, recordsFromStart: true },
-        access: this.#access,
-        probes: { ...probes, samples: async () => [...((await probes?.samples?.()) ?? []), ...this.#samples()] },
-      })
-      this.#server.handle(gateway.listener)
-      return gateway
-    })
-    loading.catch((error: unknown) =>
-      env.log.log("error", "the HTTP API could not be loaded", { error: String(error) }),
+    this.#service = open()
+    this.#server.handle(whenLoaded(this.#service))
+    this.#service.then(
+      ({ listener }) => this.#server.handle(listener),
+      (error: unknown) => this.env.log.log("error", "the HTTP API could not be loaded", { error: String(error) }),
     )
-    this.#gateway = loading
-    this.#server.handle((incoming, outgoing) => {
-      loading.then(({ listener }) => listener(incoming, outgoing)).catch(() => outgoing.destroy())
-    })
   }
 
   /** Finishes the accepted requests, leaves the consumer groups and closes the sockets. */
   async close(): Promise<void> {
     this.#server.stopAccepting()
-    await (await this.#gateway)?.close()
-    this.#access?.close?.()
+    await (await this.#service)?.close()
     this.#certificate?.close()
     this.#server.close()
   }

@@ -21,7 +21,7 @@ process.env.UV_THREADPOOL_SIZE ??= String(
 )
 
 /** The modules of Node that the start of a server uses. `net` loads `cluster` when it listens. */
-const startModules = "cluster crypto dns/promises fs/promises http os perf_hooks worker_threads zlib".split(" ")
+const startModules = "cluster crypto dns/promises fs/promises http os zlib".split(" ")
 
 /** Other commands end before these flags have an effect. */
 async function setServerFlags(): Promise<void> {

@@ -1,5 +1,14 @@
 /** Parses the arguments of `ottla` for a tree of commands, and runs the command that they name. */
-import { type Application, buildApplication, type CommandContext, help, proposeCompletions, type RouteMap, run, version as versionFlag } from "@stricli/core"
+import {
+  type Application,
+  buildApplication,
+  type CommandContext,
+  help,
+  proposeCompletions,
+  type RouteMap,
+  run,
+  version as versionFlag,
+} from "@stricli/core"
 import { CommandError, exitCodes } from "./errors.js"
 import { version } from "./version.js"
 import { type CalledCommand, wrongArguments } from "./wrong-arguments.js"
@@ -8,7 +17,9 @@ type Routes = RouteMap<CommandContext>
 
 /** Replaces `help COMMAND` and the short form `--bootstrap`. */
 export const wordsOf = (args: readonly string[]): string[] =>
-  (args[0] === "help" ? [...args.slice(1), "--help"] : args).map((word) => word.replace(/^--bootstrap(?=$|=)/, "--bootstrap-server"))
+  (args[0] === "help" ? [...args.slice(1), "--help"] : args).map((word) =>
+    word.replace(/^--bootstrap(?=$|=)/, "--bootstrap-server"),
+  )
 
 /** Finds the command at the beginning of these words. */
 function calledCommand(routes: Routes, words: readonly string[]): CalledCommand {
@@ -24,31 +35,32 @@ function calledCommand(routes: Routes, words: readonly string[]): CalledCommand 
   return { path: path.join(" "), description, words }
 }
 
-const applicationOf = (routes: Routes, words: readonly string[]): Application<CommandContext> => buildApplication(
-  routes,
-  {
-    name: "ottla",
-    localization: { text: wrongArguments(calledCommand(routes, words)) },
-    versionInfo: { currentVersion: version },
-    determineExitCode: (error) => (error instanceof CommandError ? error.exitCode : exitCodes.failed),
-    scanner: { caseStyle: "allow-kebab-for-camel", allowArgumentEscapeSequence: words[0] === "queue" },
-    documentation: { caseStyle: "convert-camel-to-kebab", useAliasInUsageLine: true },
-  },
-  // Listed one by one, because the parser's own list would use -H, which produce needs for headers.
-  {
-    help: help({
-      brief: "Show this help",
-      alias: "h",
-      defaultForRouteMap: true,
-      formatting: {
-        caseStyle: "convert-camel-to-kebab",
-        useAliasInUsageLine: true,
-        onlyRequiredInUsageLine: true,
-      },
-    }),
-    version: versionFlag({ brief: "Show the version", info: { currentVersion: version }, alias: "v" }),
-  },
-)
+const applicationOf = (routes: Routes, words: readonly string[]): Application<CommandContext> =>
+  buildApplication(
+    routes,
+    {
+      name: "ottla",
+      localization: { text: wrongArguments(calledCommand(routes, words)) },
+      versionInfo: { currentVersion: version },
+      determineExitCode: (error) => (error instanceof CommandError ? error.exitCode : exitCodes.failed),
+      scanner: { caseStyle: "allow-kebab-for-camel", allowArgumentEscapeSequence: words[0] === "queue" },
+      documentation: { caseStyle: "convert-camel-to-kebab", useAliasInUsageLine: true },
+    },
+    // Listed one by one, because the parser's own list would use -H, which produce needs for headers.
+    {
+      help: help({
+        brief: "Show this help",
+        alias: "h",
+        defaultForRouteMap: true,
+        formatting: {
+          caseStyle: "convert-camel-to-kebab",
+          useAliasInUsageLine: true,
+          onlyRequiredInUsageLine: true,
+        },
+      }),
+      version: versionFlag({ brief: "Show the version", info: { currentVersion: version }, alias: "v" }),
+    },
+  )
 
 // The parser sets an exit code where Node has none yet. Its types do not show this.
 const context = { process: process as typeof process & { exitCode: number } }

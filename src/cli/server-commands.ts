@@ -103,9 +103,9 @@ const devCommand = buildCommand({
 })
 
 export const serverCommands = {
-    dev: devCommand,
-    server: buildRouteMap({
-      routes: { start: serverStart },
-      docs: { brief: "Run a broker", fullDescription: "Example: ottla server start --config server.properties" },
-    }),
+  dev: devCommand,
+  server: buildRouteMap({
+    routes: { start: serverStart },
+    docs: { brief: "Run a broker", fullDescription: "Example: ottla server start --config server.properties" },
+  }),
 }

@@ -9,6 +9,7 @@ import { Worker } from "node:worker_threads"
 import type { Logger } from "../env/env.js"
 import type { Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
+import type { BrokerEndpoint } from "./broker-addresses.js"
 import type { Overrides } from "./machine-config.js"
 
 export interface WorkerTask {
@@ -20,7 +21,7 @@ export interface WorkerTask {
 
 export interface ReadyBroker {
   readonly nodeId: number
-  readonly endpoints: readonly { readonly name: string; readonly host: string; readonly port: number }[]
+  readonly endpoints: readonly BrokerEndpoint[]
   readonly directories: readonly string[]
 }
 

@@ -11,15 +11,16 @@ import { loadServerConfig, type ServerConfig } from "../config/server-config.js"
 import type { Env, LogLevel } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { withObjects } from "../env/node/objects/index.js"
+import type { ProbeSource } from "../gateway/gateway.js"
 import { outliveReaders } from "./broken-pipe.js"
+import { addressesOf } from "./broker-addresses.js"
 import { UsageError } from "./errors.js"
 import { adjustHeapGrowth } from "./heap-growth.js"
-import { nodeAccess } from "./http-access.js"
 import { HttpGateway, HttpStartError, httpSettings } from "./http-gateway.js"
+import type { ChangedSettings, ServerFacts } from "./http-thread/thread.js"
 import { brokersOfMachine, brokersToRun } from "./machine-config.js"
-import { ProcessMetrics } from "./process-metrics.js"
 import { runUntilStopped } from "./run-until-stopped.js"
-import { Machine, type ReadyBroker } from "./server-machine.js"
+import type { ReadyBroker } from "./server-machine.js"
 import { keepFilesPrivate, readSettings, type SettingsFlags, type SettingsInput } from "./server-settings.js"
 
 export interface StartOptions extends SettingsFlags {
@@ -28,6 +29,14 @@ export interface StartOptions extends SettingsFlags {
   readonly log: "text" | "json"
   /** Default: info. */
   readonly logLevel?: LogLevel
+}
+
+/** One node, or the brokers of a machine. */
+interface Running extends Required<Pick<ProbeSource, "samples" | "readiness">> {
+  readonly brokers: readonly ReadyBroker[]
+  changedSettings(): ChangedSettings
+  /** False: the stop was not clean. */
+  stop(): Promise<boolean>
 }
 
 const exitUsage = 2
@@ -54,14 +63,20 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
   keepFilesPrivate(config)
   // Keeps the process alive while the node waits for other nodes.
   setInterval(() => {}, 2 ** 30)
-  const env = withObjects(createNodeEnv({ json: options.log === "json", level: options.logLevel ?? "info" }))
+  const log = { json: options.log === "json", level: options.logLevel ?? "info" }
+  const env = withObjects(createNodeEnv(log))
   for (const warning of warnings) env.log.log("warn", warning)
   let count = 1
   try {
     count = await brokersToRun(env, config, options.brokers, availableParallelism())
     const http = await HttpGateway.listen(env, httpSettings(config, options.insecure))
-    if (count === 1) await startNode(env, config, options, http)
-    else await startMachine(env, config, input, options, count, http)
+    const running = await (count === 1
+      ? startNode(env, config, options)
+      : startMachine(env, config, input, options, count))
+    runUntilStopped(env, () => http.close().then(running.stop))
+    const endpoints = running.brokers.flatMap((broker) => broker.endpoints)
+    announce(running.brokers, [...addressesOf(endpoints), ...http.urls])
+    serveHttp(env, config, http, running, { settings: input, endpoints, insecure: options.insecure, log })
     if (http.urls.length > 0 && config.bool("ottla.console.enable")) onConsole?.(http.urls[0]!)
   } catch (thrown) {
     const error = startError(thrown)
@@ -79,7 +94,7 @@ function reasonText({ message }: Error): string {
     : `${taken} is in use, perhaps by another broker; choose another port with --set listeners=PLAINTEXT://127.0.0.1:9192, or ottla dev --port 9192`
 }
 
-async function startNode(env: Env, config: ServerConfig, { insecure }: StartOptions, http: HttpGateway): Promise<void> {
+async function startNode(env: Env, config: ServerConfig, { insecure }: StartOptions): Promise<Running> {
   const node = await Node.start(env, config, {
     hostname: hostname(),
     insecure,
@@ -88,19 +103,14 @@ async function startNode(env: Env, config: ServerConfig, { insecure }: StartOpti
       process.exit(1)
     },
   })
-  runUntilStopped(env, async () => {
-    await http.close()
-    await node.stop()
-    return true
-  })
-  announce([node], http.urls)
   adjustHeapGrowth(env.timers)
-  const ownProcess = new ProcessMetrics()
-  const access = () => nodeAccess(env, config, (name) => addressesOf([node], name), insecure, node.changedSetting)
-  http.serve(addressesOf([node]), access, {
-    samples: async () => [...ownProcess.samples(), ...(await node.metrics())],
+  return {
+    brokers: [node],
+    samples: () => node.metrics(),
     readiness: () => node.readiness(),
-  })
+    changedSettings: () => node.changedSettings(),
+    stop: () => node.stop().then(() => true),
+  }
 }
 
 async function startMachine(
@@ -109,41 +119,39 @@ async function startMachine(
   input: SettingsInput,
   { insecure, log }: StartOptions,
   count: number,
-  http: HttpGateway,
-): Promise<void> {
+): Promise<Running> {
   const tasks = brokersOfMachine(config, count).map((overrides) => ({
     properties: input.properties,
     overrides: { ...input.overrides, ...overrides },
     insecure,
     json: log === "json",
   }))
+  const { Machine } = await import("./server-machine.js")
   const machine = new Machine(tasks, env.log)
-  const brokers = await machine.start()
-  runUntilStopped(env, async () => {
-    await http.close()
-    return machine.stop()
-  })
-  announce(brokers, http.urls)
-  const ownProcess = new ProcessMetrics()
-  http.serve(addressesOf(brokers), () => nodeAccess(env, config, (name) => addressesOf(brokers, name), insecure), {
-    samples: async () => [...ownProcess.samples(), ...(await machine.observe("samples")).samples],
+  return {
+    brokers: await machine.start(),
+    samples: async () => (await machine.observe("samples")).samples,
     readiness: async () => (await machine.observe("checks")).checks,
+    changedSettings: () => new Map(),
+    stop: () => machine.stop(),
+  }
+}
+
+function serveHttp(env: Env, config: ServerConfig, http: HttpGateway, running: Running, facts: ServerFacts): void {
+  const { readiness, changedSettings } = running
+  http.serve(async () => {
+    const { ProcessMetrics } = await import("./process-metrics.js")
+    const { ServerHttp } = await import("./http-thread/server-http.js")
+    const ownProcess = new ProcessMetrics()
+    const samples = async () => [...ownProcess.samples(), ...(await running.samples()), ...http.samples()]
+    return ServerHttp.open(env, { config, facts, changedSettings, probes: { samples, readiness } })
   })
 }
 
 /** Prints the line that programs wait for. */
-function announce(brokers: readonly ReadyBroker[], urls: readonly string[]): void {
+function announce(brokers: readonly ReadyBroker[], addresses: readonly string[]): void {
   const ids = brokers.map(({ nodeId }) => nodeId).join(", ")
-  const at = [...addressesOf(brokers), ...urls].join(", ")
+  const at = addresses.join(", ")
   const data = brokers.flatMap(({ directories }) => directories).join(", ")
   process.stdout.write(`ottla is ready: node${brokers.length > 1 ? "s" : ""} ${ids} at ${at}, data in ${data}\n`)
 }
-
-const addressesOf = (brokers: readonly ReadyBroker[], listenerName?: string): string[] =>
-  brokers.flatMap(({ endpoints }) =>
-    endpoints
-      .filter(({ name }) => listenerName === undefined || name === listenerName)
-      .map(({ host, port }) => hostPort(host, port)),
-  )
-
-const hostPort = (host: string, port: number) => (host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`)

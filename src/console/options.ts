@@ -3,6 +3,7 @@ import type { RegistryTransport } from "../client/schema/transport.js"
 import type { Sender } from "../http/gate.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
 import type { UserClients } from "./handler.js"
+import type { HistoryState } from "./load/history.js"
 import type { LoginMethod } from "./shared/session.js"
 
 export interface ConsoleSettings {
@@ -15,6 +16,8 @@ export interface ConsoleSettings {
   readonly registry?: RegistryTransport | undefined
   /** The values of the charts are recorded before a page asks for them. */
   readonly recordsFromStart?: boolean | undefined
+  /** What another thread has recorded before. */
+  readonly history?: HistoryState | undefined
 }
 
 export interface AdmittedUser {

@@ -4,6 +4,7 @@ import { renewed, serdeMsMax } from "../client/schema/renewed.js"
 import type { UserClients } from "../console/handler.js"
 import type { ConsoleOptions, ConsoleSettings } from "../console/options.js"
 import { clientOf } from "../registry/in-process.js"
+import { ownAccess } from "./callers/access.js"
 import { Caller } from "./callers/caller.js"
 import type { Callers } from "./callers/callers.js"
 import type { GatewayOptions } from "./gateway.js"
@@ -25,7 +26,7 @@ export function consoleOptions(
     ...settings,
     version,
     bootstrap,
-    own: access === undefined ? { bootstrap, security: undefined } : access.own,
+    own: ownAccess(access, bootstrap),
     methods: [...new Set(methods)],
     async admit(sender) {
       if (callers instanceof Caller) return { clients: clientsOf(callers), name: undefined, release: callers.hold() }

@@ -16,10 +16,10 @@ import { Occupancy } from "../http/occupancy.js"
 import { bodyBytesMaxDefault } from "../http/request-body.js"
 import type { Route } from "../http/route.js"
 import type { SimpleRequest } from "../http/simple-requests.js"
-import { Samples, type Series } from "../observe/exposition.js"
+import type { Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
 import { LazyStore } from "../registry/mount.js"
-import type { GatewayAccess } from "./callers/access.js"
+import { type GatewayAccess, ownAccess } from "./callers/access.js"
 import { Caller, type CallerOptions } from "./callers/caller.js"
 import { Callers } from "./callers/callers.js"
 import { openGroupConsumer } from "./client-group-consumer.js"
@@ -28,6 +28,7 @@ import type { OpenGroupConsumer } from "./group-sessions.js"
 import { KeyedBodies } from "./keyed-lines.js"
 import { type QueueLimits, QueueRoom } from "./queue-room.js"
 import type { SharedServices } from "./services.js"
+import { type GatewayUsage, usageSeries } from "./usage.js"
 
 export interface GatewayOptions {
   readonly bootstrap: string | readonly string[]
@@ -57,6 +58,8 @@ export interface GatewayOptions {
 export interface ProbeSource {
   samples?(): readonly Series[] | Promise<readonly Series[]>
   readiness?(): readonly Check[] | Promise<readonly Check[]>
+  /** The numbers of a gateway in another thread that serves the same listeners. */
+  otherUsage?(): Promise<GatewayUsage | undefined>
 }
 
 /** Time limit for requests in progress when the gateway stops. */
@@ -77,7 +80,7 @@ export class Gateway {
   ) {
     const { bootstrap, version, isOnLoopback, access, bodyBytesMax = bodyBytesMaxDefault } = options
     const occupancy = new Occupancy(options.streamsMax)
-    const own = access === undefined ? { bootstrap } : access.own
+    const own = ownAccess(access, [bootstrap].flat())
     const topic = options.schemasTopic
     const isConsole = options.console?.isAlone === true
     this.#shared = {
@@ -88,7 +91,7 @@ export class Gateway {
       groupConsumers: { count: 0 },
       queueRoom: new QueueRoom(options.queueLimits),
       probes: {
-        samples: async () => [...((await options.probes?.samples?.()) ?? []), ...this.#samples()],
+        samples: () => this.#samples(),
         readiness: () => this.#readiness(),
       },
       bodyBytesMax,
@@ -145,18 +148,26 @@ export class Gateway {
     return checks.map((check) => ({ ...check, detail: check.isOk ? "ok" : "see the server's log" }))
   }
 
-  #samples(): readonly Series[] {
+  async #samples(): Promise<readonly Series[]> {
+    const { probes } = this.options
+    const [ofNode = [], other] = await Promise.all([probes?.samples?.(), probes?.otherUsage?.()])
+    return [...ofNode, ...usageSeries(this.usage(), other)]
+  }
+
+  usage(): GatewayUsage {
     const { occupancy, groupConsumers, queueRoom } = this.#shared
-    const samples = new Samples()
-    this.#api.collect(samples)
-    samples.add("ottla_http_requests_in_flight", occupancy.requests)
-    samples.add("ottla_http_body_bytes", occupancy.bodyBytes)
-    samples.add("ottla_http_streams", occupancy.streams)
-    samples.add("ottla_http_group_consumers", groupConsumers.count)
-    samples.add("ottla_http_queue_members", queueRoom.members)
-    samples.add("ottla_http_queue_records", queueRoom.records)
-    samples.add("ottla_http_callers", this.#callers?.all.length ?? 0)
-    return samples.finish()
+    return {
+      routes: this.#api.usage(),
+      gauges: new Map([
+        ["ottla_http_requests_in_flight", occupancy.requests],
+        ["ottla_http_body_bytes", occupancy.bodyBytes],
+        ["ottla_http_streams", occupancy.streams],
+        ["ottla_http_group_consumers", groupConsumers.count],
+        ["ottla_http_queue_members", queueRoom.members],
+        ["ottla_http_queue_records", queueRoom.records],
+        ["ottla_http_callers", this.#callers?.all.length ?? 0],
+      ]),
+    }
   }
 
   /** The consumers leave their groups and accepted records are stored. Then the connections close. */

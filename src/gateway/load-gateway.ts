@@ -6,13 +6,15 @@ import type { Env } from "../env/env.js"
 import { Gateway, type GatewayOptions } from "./gateway.js"
 import { httpListener } from "../http/sockets/listener.js"
 import type { HttpListenerFunction } from "../http/sockets/server.js"
+import type { GatewayUsage } from "./usage.js"
 
 export interface LoadedGateway {
   readonly listener: HttpListenerFunction
+  usage(): GatewayUsage
   close(): Promise<void>
 }
 
 export function loadGateway(env: Env, options: GatewayOptions): LoadedGateway {
   const gateway = new Gateway(env, options)
-  return { listener: httpListener(gateway), close: () => gateway.close() }
+  return { listener: httpListener(gateway), usage: () => gateway.usage(), close: () => gateway.close() }
 }

@@ -9,10 +9,9 @@ import { createHash } from "node:crypto"
 import { type Context, Hono } from "hono"
 import { nothingAllowed } from "../config/http-allowed.js"
 import type { Env } from "../env/env.js"
-import type { Samples } from "../observe/exposition.js"
 import { docsPage, docsPolicy, docsStyle } from "./docs-page.js"
 import { corsOf } from "./cors.js"
-import { RouteCounts } from "./counts.js"
+import { RouteCounts, type RouteUsage } from "./counts.js"
 import type { Admission, Gate, Sender } from "./gate.js"
 import { type Mount, type MountedAnswer, type MountedRequest, targetOf } from "./mount.js"
 import type { Occupancy } from "./occupancy.js"
@@ -263,8 +262,8 @@ export class HttpApi {
     })
   }
 
-  collect(samples: Samples): void {
-    for (const counts of this.#counts.values()) counts.collect(samples)
+  usage(): Map<string, RouteUsage> {
+    return new Map([...this.#counts.values()].map((counts) => [counts.route, counts.usage()]))
   }
 
   /** Refuses new requests from now on. */

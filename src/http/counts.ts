@@ -1,9 +1,12 @@
 /** Counts the HTTP requests of a route by status, and measures their durations, for the metrics. */
-import type { Samples } from "../observe/exposition.js"
-import { Latency } from "../observe/latency.js"
+import { Latency, type LatencyCounts } from "../observe/latency.js"
 
 /** `2xx` and so on, by the first digit. */
 const classes = 6
+
+export interface RouteUsage extends LatencyCounts {
+  readonly byClass: readonly number[]
+}
 
 export class RouteCounts {
   readonly #byClass = new Float64Array(classes)
@@ -16,11 +19,7 @@ export class RouteCounts {
     this.#latency.record(tookMs)
   }
 
-  collect(samples: Samples): void {
-    const { route } = this
-    this.#byClass.forEach((count, index) => {
-      if (count > 0) samples.add("ottla_http_requests_total", count, { route, status: `${index}xx` })
-    })
-    samples.add("ottla_http_request_duration_seconds", this.#latency.counts(), { route })
+  usage(): RouteUsage {
+    return { byClass: [...this.#byClass], ...this.#latency.counts() }
   }
 }

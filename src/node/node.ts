@@ -346,8 +346,10 @@ export class Node {
     return this.#endpoints
   }
 
-  /** Returns a setting of this node that was changed while it runs. */
-  readonly changedSetting = (name: string): string | undefined => this.security.certificates.changed(name)
+  /** The settings of this node that were changed while it runs. */
+  changedSettings(): ReadonlyMap<string, string> {
+    return new Map(this.security.changedSettings())
+  }
 
   get directories(): readonly string[] {
     return this.logs.directories.map(({ path }) => path)

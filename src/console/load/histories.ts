@@ -10,23 +10,30 @@ import { stopping } from "../../http/problem.js"
 import type { UserClients } from "../handler.js"
 import type { ConsoleOptions } from "../options.js"
 import { sampleTimeoutMs } from "./ask.js"
-import { History } from "./history.js"
+import { History, type HistoryState } from "./history.js"
 
 /** Each broker has a console that asks all brokers, so larger clusters are sampled only after a call. */
 export const unattendedBrokersMax = 5
 /** For a console without its own login. The history that was not used for the longest time ends first. */
 const userHistoriesMax = 10
 
-type Options = Pick<ConsoleOptions, "own" | "recordsFromStart" | "isAlone">
+export type HistoriesOptions = Pick<ConsoleOptions, "own" | "recordsFromStart" | "isAlone" | "history">
 
 export class Histories {
   readonly #running = new Map<UserClients | "own", History>()
+  #earlier: HistoryState | undefined
   #isClosed = false
 
   constructor(
     private readonly env: Env,
-    private readonly options: Options,
-  ) {}
+    private readonly options: HistoriesOptions,
+  ) {
+    this.#earlier = options.history
+  }
+
+  ownState(): HistoryState | undefined {
+    return this.#running.get("own")?.state()
+  }
 
   /** Starts the history with the console's own login, if it has one. */
   startOwn(): History | undefined {
@@ -35,7 +42,8 @@ export class Histories {
     if (!this.#running.has("own")) {
       const lookup = new Lookup(this.env, parseBootstrap(own.bootstrap), sampleTimeoutMs, own.security, "ottla-console")
       const brokersMax = !recordsFromStart ? 0 : isAlone ? Number.POSITIVE_INFINITY : unattendedBrokersMax
-      this.#start("own", lookup, brokersMax)
+      this.#start("own", lookup, brokersMax, this.#earlier)
+      this.#earlier = undefined
     }
     return this.#running.get("own")
   }
@@ -52,12 +60,17 @@ export class Histories {
     return history
   }
 
-  #start(key: UserClients | "own", lookup: Lookup, brokersMax: number): History {
+  #start(key: UserClients | "own", lookup: Lookup, brokersMax: number, earlier?: HistoryState): History {
     const onStopped = () => {
       this.#running.delete(key)
       if (key === "own") lookup.close()
     }
-    const history = new History(this.env, { cluster: lookup.cluster, unattendedBrokersMax: brokersMax, onStopped })
+    const history = new History(this.env, {
+      cluster: lookup.cluster,
+      unattendedBrokersMax: brokersMax,
+      onStopped,
+      earlier,
+    })
     this.#running.set(key, history)
     return history
   }

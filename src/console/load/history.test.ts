@@ -14,6 +14,7 @@ import { createAcls } from "../../protocol/messages/create-acls.js"
 import { apis } from "../../protocol/messages/index.js"
 import { produce } from "../../protocol/messages/produce.js"
 import { ConsoleCaller, consoleOn, inConsoleWorld, loadAllCode } from "../fixtures/console-world.js"
+import { ChartRecording } from "../recording.js"
 import type { Charts, Range, Subject } from "../shared/load.js"
 
 await loadAllCode()
@@ -319,3 +320,22 @@ for (const hasOwnLogin of [true, false])
       const refusals = await auditLines(t, "refusals").catch(() => [])
       assert.deepEqual(refusals, [])
     }))
+
+test("a history continues from a copy of the state of another one, without a gap", () =>
+  inBrokerWorld(async (t) => {
+    const options = { own: { bootstrap: [`${t.node.address}:9092`], security: undefined }, recordsFromStart: true }
+    await t.createTopic("t")
+    const first = new ChartRecording(t.clients.env, options)
+    await steadily(t, 35, () => t.produce(batch, { acks: -1 }))
+    const ratesOf = (each: ChartRecording) => each.histories().startOwn()!.tracks.hour.topics.read("t", 0)
+    const before = ratesOf(first)
+    const history = structuredClone(first.state())
+    first.close()
+    await t.createTopic("between")
+    const second = new ChartRecording(t.clients.env, { ...options, history })
+    await steadily(t, 10, () => t.produce(batch, { acks: -1 }))
+    assert.deepEqual(ratesOf(second).slice(0, -1), before)
+    assertNear(ratesOf(second).at(-1), 50)
+    assert.deepEqual(second.state()!.events.map(({ kind }) => kind), ["topic-created"])
+    second.close()
+  }))

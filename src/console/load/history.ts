@@ -8,7 +8,7 @@ import { Changes } from "./changes.js"
 import type { Values } from "./rates.js"
 import type { Sample } from "./sample.js"
 import { takeSample } from "./take-sample.js"
-import { Track } from "./track.js"
+import { Track, type TrackState } from "./track.js"
 
 const shortestIntervalMs = { live: 2000, hour: 10_000 } as const
 const intervalMsMax = 60_000
@@ -20,7 +20,14 @@ const liveMs = 15_000
 export const unusedMsMax = 3_600_000
 const eventsMax = 200
 
+/** Plain values, from which a history in another thread can continue. */
+export interface HistoryState extends Readonly<Record<Range, TrackState>> {
+  readonly events: ClusterEvent[]
+  readonly sample: Sample | undefined
+}
+
 export interface HistoryOptions {
+  readonly earlier?: HistoryState | undefined
   readonly cluster: Cluster
   /** With at most this number of brokers, the history continues without calls. */
   readonly unattendedBrokersMax: number
@@ -28,9 +35,9 @@ export interface HistoryOptions {
 }
 
 export class History {
-  readonly tracks: Readonly<Record<Range, Track>> = { live: new Track(rangeMs.live), hour: new Track(rangeMs.hour) }
+  readonly tracks: Readonly<Record<Range, Track>>
   /** The oldest is first. */
-  readonly events: ClusterEvent[] = []
+  readonly events: ClusterEvent[]
   /** The last sample that has succeeded. */
   sample: Sample | undefined
   /** Those of the last sample. */
@@ -49,7 +56,17 @@ export class History {
     private readonly env: Env,
     private readonly options: HistoryOptions,
   ) {
+    const { live, hour, events = [], sample } = options.earlier ?? {}
+    this.tracks = { live: new Track(rangeMs.live, live), hour: new Track(rangeMs.hour, hour) }
+    this.events = events
+    this.sample = sample
+    if (sample !== undefined) this.#changes.next(sample)
     this.#first = this.#run()
+  }
+
+  state(): HistoryState {
+    const { tracks, events, sample } = this
+    return { live: tracks.live.state(), hour: tracks.hour.state(), events, sample }
   }
 
   /** Call it for each call of a page. Resolves when the first sample has ended. */

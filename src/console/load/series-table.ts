@@ -25,17 +25,32 @@ const emptyFrame: Frame = { keys: [], values: new Float32Array() }
 /** Limit for the keys of a table, including idle ones and those that were deleted in the stored time. */
 export const keysMax = 20_000
 
+export interface TableState {
+  readonly series: Map<string, Series>
+  readonly frames: Frame[]
+  readonly first: number
+}
+
 export class SeriesTable {
-  readonly #series = new Map<string, Series>()
-  readonly #frames: Frame[] = []
+  readonly #series: Map<string, Series>
+  readonly #frames: Frame[]
   /** The number of `#frames[0]`. */
-  #first = 0
+  #first: number
 
   /** A frame keeps the `busyRowsMax` rows with the largest sums. The other rows that are not idle get a gap. */
   constructor(
     private readonly width: number,
     private readonly busyRowsMax: number,
-  ) {}
+    earlier?: TableState,
+  ) {
+    this.#series = earlier?.series ?? new Map()
+    this.#frames = earlier?.frames ?? []
+    this.#first = earlier?.first ?? 0
+  }
+
+  state(): TableState {
+    return { series: this.#series, frames: this.#frames, first: this.#first }
+  }
 
   add(rows: Rows): void {
     const number = this.#first + this.#frames.length

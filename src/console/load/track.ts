@@ -1,7 +1,7 @@
 /** Keeps the values of one range of the charts. */
 import { columns, valuesOf, type Values } from "./rates.js"
 import type { Sample } from "./sample.js"
-import { SeriesTable } from "./series-table.js"
+import { SeriesTable, type TableState } from "./series-table.js"
 
 /** Limits for the series that are not 0 at the same time. A lag is that of one group in one topic. */
 export const busyTopicsMax = 1000
@@ -10,16 +10,35 @@ export const brokersMax = 60
 
 const noValues: Values = { topics: new Map(), brokers: new Map(), lags: new Map() }
 
+export interface TrackState extends Readonly<Record<keyof Values, TableState>> {
+  readonly times: number[]
+  readonly before: Sample | undefined
+}
+
 export class Track {
   /** Monotonic times of the frames of all tables. */
-  readonly times: number[] = []
-  readonly topics = new SeriesTable(columns.meanMs + 1, busyTopicsMax)
+  readonly times: number[]
+  readonly topics: SeriesTable
   /** With the row of the cluster. */
-  readonly brokers = new SeriesTable(Object.keys(columns).length, brokersMax + 1)
-  readonly lags = new SeriesTable(1, busyLagsMax)
+  readonly brokers: SeriesTable
+  readonly lags: SeriesTable
   #before: Sample | undefined
 
-  constructor(private readonly keptMs: number) {}
+  constructor(
+    private readonly keptMs: number,
+    earlier?: TrackState,
+  ) {
+    this.times = earlier?.times ?? []
+    this.topics = new SeriesTable(columns.meanMs + 1, busyTopicsMax, earlier?.topics)
+    this.brokers = new SeriesTable(Object.keys(columns).length, brokersMax + 1, earlier?.brokers)
+    this.lags = new SeriesTable(1, busyLagsMax, earlier?.lags)
+    this.#before = earlier?.before
+  }
+
+  state(): TrackState {
+    const { times, topics, brokers, lags } = this
+    return { times, topics: topics.state(), brokers: brokers.state(), lags: lags.state(), before: this.#before }
+  }
 
   /** `sample` is undefined if it has failed. Returns the added values. */
   add(atMs: number, sample: Sample | undefined): Values {

@@ -30,4 +30,8 @@ export interface GatewayAccess {
   readonly endsRevokedSessions: boolean
 }
 
+/** See `GatewayAccess.own`. Without security, no login is needed. */
+export const ownAccess = (access: GatewayAccess | undefined, bootstrap: readonly string[]): GatewayAccess["own"] =>
+  access === undefined ? { bootstrap, security: undefined } : access.own
+
 export const mechanismOrder: readonly string[] = ["SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN", "OAUTHBEARER"]

@@ -1,5 +1,5 @@
 /**
- * Responses for requests that the gateway cannot receive: before it is loaded, and for malformed requests.
+ * Responses for requests that the gateway cannot receive: it does not run or is busy, or they are malformed.
  *
  * They have the same form as those of `http/problem.ts`, which is loaded later.
  */
@@ -9,26 +9,36 @@ export interface Refusal {
   readonly body: string
 }
 
-const refusal = (status: number, reason: string, slug: string, detail: string, remedy: string): Refusal => {
-  const isStarting = status === 503
-  const kafka = isStarting
-    ? { code: 8, name: "BROKER_NOT_AVAILABLE", retriable: true }
-    : { code: 42, name: "INVALID_REQUEST", retriable: false }
-  const title = isStarting ? "The server is starting" : "The request is invalid"
-  const field = isStarting ? {} : { field: "request" }
-  const type = `urn:ottla:problem:${slug}`
-  return { status, reason, body: JSON.stringify({ type, title, status, detail, ...field, remedy, kafka_error: kafka }) }
-}
+const refusalOf = (status: number, reason: string, slug: string, title: string, more: object): Refusal => ({
+  status,
+  reason,
+  body: JSON.stringify({ type: `urn:ottla:problem:${slug}`, title, status, ...more }),
+})
+
+const refusal = (status: number, reason: string, slug: string, detail: string, remedy: string): Refusal =>
+  refusalOf(status, reason, slug, "The request is invalid", {
+    detail,
+    field: "request",
+    remedy,
+    kafka_error: { code: 42, name: "INVALID_REQUEST", retriable: false },
+  })
+
+const unavailable = (slug: string, title: string, detail: string): Refusal =>
+  refusalOf(503, "Service Unavailable", slug, title, {
+    detail,
+    remedy: "try again later",
+    kafka_error: { code: 8, name: "BROKER_NOT_AVAILABLE", retriable: true },
+  })
 
 export const problemType = "application/problem+json"
 
-export const starting = refusal(
-  503,
-  "Service Unavailable",
-  "starting",
-  "requests cannot be served yet",
-  "try again later",
-)
+export const starting = unavailable("starting", "The server is starting", "requests cannot be served yet")
+export const stopping = unavailable("stopping", "The gateway is stopping", "new requests are refused")
+export const busy = refusalOf(429, "Too Many Requests", "too-many", "Too many requests", {
+  detail: "too many requests wait for the HTTP thread",
+  remedy: "try again later",
+  kafka_error: { code: 89, name: "THROTTLING_QUOTA_EXCEEDED", retriable: true },
+})
 export const malformed = refusal(
   400,
   "Bad Request",

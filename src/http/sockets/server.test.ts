@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { once } from "node:events"
 import { connect } from "node:net"
 import { test } from "node:test"
-import { HttpServer, notReady } from "./server.js"
+import { HttpServer, refuseForNow } from "./server.js"
 
 test("an incomplete body ends after a time limit, a stream of lines does not", async () => {
   const server = new HttpServer(50)
@@ -35,7 +35,7 @@ test("an incomplete body ends after a time limit, a stream of lines does not", a
 test("a page of an allowed origin can read that the server is starting", async () => {
   const origin = "https://app.example.com"
   const server = new HttpServer()
-  server.handle(notReady({ hosts: [], origins: [origin] }))
+  server.handle(refuseForNow({ hosts: [], origins: [origin] }))
   const { port } = await server.listen({ host: "127.0.0.1", port: 0 }, 1000)
   const ask = async (method: string) => {
     const sent = { origin, "access-control-request-method": "POST" }

@@ -55,13 +55,20 @@ const answer = (outgoing: ServerResponse, { status, body }: Refusal, headers = {
   outgoing.writeHead(status, { "content-type": problemType, "content-length": body.length, ...headers }).end(body)
 }
 
-/** Responds while the server starts. Pages of allowed origins can read the response. */
-export const notReady =
-  (allowed: HttpAllowed): HttpListenerFunction =>
+/** Tells the client to try again. Pages of allowed origins can read the response. */
+export const refuseForNow =
+  (allowed: HttpAllowed, refusal: Refusal = starting): HttpListenerFunction =>
   ({ method = "", headers }, outgoing) => {
     const cors = corsOf(allowed, method, (name) => headers[name]?.toString())
     if (cors.isPreflight) outgoing.writeHead(204, cors.headers).end()
-    else answer(outgoing, starting, { "retry-after": "1", ...cors.headers })
+    else answer(outgoing, refusal, { "retry-after": "1", ...cors.headers })
+  }
+
+/** Lets requests wait for their handler. */
+export const whenLoaded =
+  (loading: Promise<{ readonly listener: HttpListenerFunction }>): HttpListenerFunction =>
+  (incoming, outgoing) => {
+    loading.then(({ listener }) => listener(incoming, outgoing)).catch(() => outgoing.destroy())
   }
 
 /** Responds to malformed or slow requests and closes the connection. */
@@ -79,7 +86,7 @@ function refuse(error: NodeJS.ErrnoException, socket: Duplex): void {
 
 export class HttpServer {
   readonly #servers: Server[] = []
-  #listener = notReady(nothingAllowed)
+  #listener = refuseForNow(nothingAllowed)
 
   constructor(private readonly bodyTimeoutMs = bodyTimeoutMsDefault) {}
 

@@ -63,9 +63,7 @@ export class NodeSecurity {
     this.audit = new AuditLog(env, config.nodeId)
     this.authenticator = new Authenticator(env, this.#listeners, this.audit, this.#counts)
     this.#failedLogins = new FailedLogins(env.clock)
-    this.certificates = new ListenerCertificates(env, config.security, (name) =>
-      configOverrides(this.#metadata.head, resourceTypes.broker, String(config.nodeId)).get(name),
-    )
+    this.certificates = new ListenerCertificates(env, config.security, (name) => this.changedSettings().get(name))
     const key = config.string("delegation.token.secret.key")
     this.tokens = !key
       ? undefined
@@ -110,6 +108,10 @@ export class NodeSecurity {
   useMetadata(metadata: Metadata, bootstrapRecords: readonly MetadataRecord[] = []): void {
     this.#metadata = metadata
     this.#initial = replayBatch(emptyImage, [...bootstrapRecords, ...this.initialUsers], 0, 0)
+  }
+
+  changedSettings(): ReturnType<typeof configOverrides> {
+    return configOverrides(this.#metadata.head, resourceTypes.broker, String(this.config.nodeId))
   }
 
   collect(samples: Samples): void {

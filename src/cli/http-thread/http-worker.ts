@@ -1,0 +1,60 @@
+/** Runs the HTTP API, the schema registry and the console of a server in their thread. `thread.ts` starts it. */
+import { parentPort, workerData } from "node:worker_threads"
+import { loadServerConfig } from "../../config/server-config.js"
+import type { Env } from "../../env/env.js"
+import { createNodeEnv } from "../../env/node/index.js"
+import { gatewaySettings } from "../../gateway/gateway-settings.js"
+import { loadGateway } from "../../gateway/load-gateway.js"
+import { RelayReceiver } from "../../http/sockets/relay/receiver.js"
+import { addressesOf } from "../broker-addresses.js"
+import { nodeAccess } from "../http-access.js"
+import { version } from "../version.js"
+import type { FromHttpWorker, HttpTask, ToHttpWorker } from "./thread.js"
+
+/** Time limit for the last bytes of responses when the gateway has closed. */
+const lastWritesMsMax = 100
+
+const send = (message: FromHttpWorker): void => parentPort!.postMessage(message)
+
+/** It has the clock of the main thread, from which the times of the charts come. */
+function envOf({ log, clockOriginMs }: HttpTask): Env {
+  const { clock, ...env } = createNodeEnv(log)
+  const behindMs = Number(process.hrtime.bigint()) / 1e6 - clockOriginMs - clock.monotonicMs()
+  return { ...env, clock: { ...clock, monotonicMs: () => clock.monotonicMs() + behindMs } }
+}
+
+async function run(task: HttpTask): Promise<void> {
+  const { endpoints, insecure, history } = task
+  let { changed } = task
+  const env = envOf(task)
+  const config = loadServerConfig(task.settings).config!
+  const settings = gatewaySettings(config)
+  const gateway = loadGateway(env, {
+    ...settings,
+    version,
+    bootstrap: addressesOf(endpoints),
+    access: await nodeAccess(
+      env,
+      config,
+      (name) => addressesOf(endpoints, name),
+      insecure,
+      (name) => changed.get(name),
+    ),
+    console: settings.console && { ...settings.console, recordsFromStart: true, history },
+    probes: { readiness: () => [{ name: "path", isOk: false, detail: "only /readyz has the state of the broker" }] },
+  })
+  const requests = new RelayReceiver(gateway.listener, (messages) => send({ kind: "relay", messages }))
+  const stop = async (): Promise<void> => {
+    await gateway.close()
+    await requests.finish(lastWritesMsMax)
+    process.exit(0)
+  }
+  parentPort!.on("message", (message: ToHttpWorker) => {
+    if (message.kind === "relay") requests.receive(message.messages)
+    else if (message.kind === "settings") changed = message.changed
+    else if (message.kind === "usage") send({ kind: "usage", usage: gateway.usage() })
+    else void stop()
+  })
+}
+
+await run(workerData as HttpTask)

@@ -1,0 +1,123 @@
+/**
+ * Divides the HTTP requests of a server between two threads, and starts each part with its first request.
+ *
+ * The main thread answers probes and `/metrics`, so they depend on the broker and not on the HTTP thread. That thread
+ * answers all other requests. Until it runs, the main thread also records the charts of the console.
+ */
+import type { IncomingMessage, ServerResponse } from "node:http"
+import type { ServerConfig } from "../../config/server-config.js"
+import { ChartRecording } from "../../console/recording.js"
+import type { Env } from "../../env/env.js"
+import { ownAccess } from "../../gateway/callers/access.js"
+import { gatewaySettings } from "../../gateway/gateway-settings.js"
+import type { ProbeSource } from "../../gateway/gateway.js"
+import type { LoadedGateway } from "../../gateway/load-gateway.js"
+import { busy, type Refusal, starting, stopping } from "../../http/sockets/refusals.js"
+import { type HttpListenerFunction, refuseForNow, whenLoaded } from "../../http/sockets/server.js"
+import { addressesOf } from "../broker-addresses.js"
+import { nodeAccess, type OpenAccess } from "../http-access.js"
+import type { HttpService } from "../http-gateway.js"
+import { version } from "../version.js"
+import { type ChangedSettings, HttpThread, type ServerFacts } from "./thread.js"
+
+export interface ServerHttpOptions {
+  readonly config: ServerConfig
+  readonly facts: ServerFacts
+  readonly probes: ProbeSource
+  /** The settings of the node that were changed while it runs. */
+  changedSettings(): ChangedSettings
+}
+
+/** A proxy may send the origin before the path. */
+const probeTarget = /^(?:https?:\/\/[^/?#]+)?(?:\/v1)?\/(?:healthz|readyz|metrics)(?:[?#]|$)/
+
+export class ServerHttp implements HttpService {
+  readonly #recording: ChartRecording | undefined
+  #probes: Promise<LoadedGateway> | undefined
+  #thread: HttpThread | undefined
+  #isClosed = false
+
+  private constructor(
+    private readonly env: Env,
+    private readonly options: ServerHttpOptions,
+    private readonly access: OpenAccess | undefined,
+  ) {
+    const own = ownAccess(access, addressesOf(options.facts.endpoints))
+    if (options.config.bool("ottla.console.enable"))
+      this.#recording = new ChartRecording(env, { own, recordsFromStart: true })
+  }
+
+  /** Errors: SecuritySettingError. */
+  static async open(env: Env, options: ServerHttpOptions): Promise<ServerHttp> {
+    const { config, facts, changedSettings } = options
+    const access = await nodeAccess(
+      env,
+      config,
+      (name) => addressesOf(facts.endpoints, name),
+      facts.insecure,
+      (name) => changedSettings().get(name),
+    )
+    return new ServerHttp(env, options, access)
+  }
+
+  readonly listener: HttpListenerFunction = (incoming, outgoing) => {
+    const refusal = this.#pass(incoming, outgoing)
+    if (refusal !== undefined) refuseForNow(this.options.config.httpAllowed, refusal)(incoming, outgoing)
+  }
+
+  #pass(incoming: IncomingMessage, outgoing: ServerResponse): Refusal | undefined {
+    if (probeTarget.test(incoming.url ?? "")) {
+      if (this.#isClosed) return stopping
+      this.#probes ??= this.#loadProbes()
+      whenLoaded(this.#probes)(incoming, outgoing)
+      return undefined
+    }
+    if (!this.#isClosed) this.#thread ??= this.#startThread()
+    if (this.#thread === undefined) return this.#isClosed ? stopping : starting
+    if (!this.#thread.requests.hasRoom) return busy
+    this.#thread.requests.relay(incoming, outgoing)
+    return undefined
+  }
+
+  async #loadProbes(): Promise<LoadedGateway> {
+    const { config, facts, probes } = this.options
+    const { loadGateway } = await import("../../gateway/load-gateway.js")
+    return loadGateway(this.env, {
+      ...gatewaySettings(config),
+      version,
+      bootstrap: addressesOf(facts.endpoints),
+      access: this.access,
+      probes: { ...probes, otherUsage: async () => this.#thread?.usage() },
+    })
+  }
+
+  /** Undefined: the system has no resources for a thread. */
+  #startThread(): HttpThread | undefined {
+    const { env, options } = this
+    try {
+      const thread = new HttpThread(env, options.facts, options.changedSettings, this.#recording?.state())
+      this.#recording?.close()
+      void thread.ended.then((reason) => {
+        this.#thread = undefined
+        if (!this.#isClosed) env.log.log("error", "the HTTP thread has ended; the next request starts it", { reason })
+      })
+      return thread
+    } catch (reason) {
+      env.log.log("error", "the HTTP thread could not be started", { reason })
+      return undefined
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#recording?.close()
+    await Promise.all([
+      this.#thread?.stop(),
+      this.#probes?.then(
+        (gateway) => gateway.close(),
+        () => {},
+      ),
+    ])
+    this.access?.close?.()
+  }
+}
