@@ -29,10 +29,14 @@ interface Fault {
   readonly isUnknown: boolean
 }
 
+/** Parsing stops the broker's thread, and the cache of parsed schemas is small and is emptied by deletions. */
+const recordNames = new WeakMap<Version, string | undefined>()
+
 function subjectOf(state: RegistryState, topic: string, { part, strategy }: SchemaRule, version: Version) {
   if (strategy === "TopicNameStrategy") return `${topic}-${part}`
   try {
-    const { fullName } = parsedVersion(state, version).parsed
+    if (!recordNames.has(version)) recordNames.set(version, parsedVersion(state, version).parsed.fullName)
+    const fullName = recordNames.get(version)
     return fullName && (strategy === "RecordNameStrategy" ? fullName : `${topic}-${fullName}`)
   } catch (error) {
     if (error instanceof RegistryError) return undefined
