@@ -7,6 +7,7 @@ import { dirname, join, relative } from "node:path"
 import { fileURLToPath } from "node:url"
 import { gzipSync } from "node:zlib"
 import { buildConsole } from "./build-console.mjs"
+import { precompile } from "./precompile.mjs"
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const buildDir = join(root, "build")
@@ -51,7 +52,7 @@ function install() {
 }
 
 function stamp() {
-  const scripts = ["prepare.mjs", "build-console.mjs"].map((name) => join(root, "scripts", name))
+  const scripts = ["prepare.mjs", "precompile.mjs", "build-console.mjs"].map((name) => join(root, "scripts", name))
   const others = [
     ...sourceFiles(".cts"),
     ...sourceFiles(".wasm", ["src/protocol"]),
@@ -93,8 +94,9 @@ function build() {
   }
   mkdirSync(join(root, "dist"))
   const bundle = (options) => {
-    for (const { path, text } of buildSync({ ...bundled, ...options, write: false }).outputFiles)
-      writeFileSync(path, asAscii(text))
+    const { outputFiles } = buildSync({ ...bundled, ...options, write: false })
+    for (const { path, text } of outputFiles) writeFileSync(path, asAscii(text))
+    return outputFiles
   }
   bundle({
     entryPoints: {
@@ -109,11 +111,12 @@ function build() {
   })
   // A server has its own bundle. esbuild writes a file for each set of entry points that share code. Here all of them
   // import the code of the start, so that code is one file and not dozens.
-  bundle({
+  const serverFiles = bundle({
     entryPoints: ["server-main", "server-worker"].map((name) => join(root, `src/cli/${name}.ts`)),
     inject: [join(root, "src/cli/server-start.ts")],
     chunkNames: "server-[hash]",
   })
+  precompile(serverFiles.find(({ text }) => text.includes("/node/node.ts\n")).path)
   buildSync({
     ...common,
     format: "cjs",

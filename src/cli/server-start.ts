@@ -14,6 +14,7 @@ import { withObjects } from "../env/node/objects/index.js"
 import type { ProbeSource } from "../gateway/gateway.js"
 import { outliveReaders } from "./broken-pipe.js"
 import { addressesOf } from "./broker-addresses.js"
+import { setCollectorFlags } from "./collector-flags.js"
 import { UsageError } from "./errors.js"
 import { adjustHeapGrowth } from "./heap-growth.js"
 import { HttpGateway, HttpStartError, httpSettings } from "./http-gateway.js"
@@ -70,6 +71,7 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
   try {
     count = await brokersToRun(env, config, options.brokers, availableParallelism())
     const http = await HttpGateway.listen(env, httpSettings(config, options.insecure))
+    setCollectorFlags()
     const running = await (count === 1
       ? startNode(env, config, options)
       : startMachine(env, config, input, options, count))

@@ -18,7 +18,10 @@ test("probes start no thread, and schemas are compiled in one that the first oth
   assert.equal((await post(`${url}/topics/t/messages`, { valueJson: {}, schema: true })).status, 200)
   const { threads, scripts } = await order("report")
   assert.equal(threads, 1)
-  assert.deepEqual(scripts.filter((each) => each.includes("/ajv/")), [])
+  assert.deepEqual(
+    scripts.filter((each) => each.includes("/ajv/")),
+    [],
+  )
 })
 
 test("a blocked HTTP thread fails no probe, and the metrics have each series of both threads once", async (t) => {
@@ -38,7 +41,13 @@ test("a blocked HTTP thread fails no probe, and the metrics have each series of 
 })
 
 test("blocked brokers are not reported as ready", async (t) => {
-  const { url, order } = await watchedServer(t, "--brokers", "2", "--set", `listeners=PLAINTEXT://127.0.0.1:${await freePort()}`)
+  const { url, order } = await watchedServer(
+    t,
+    "--brokers",
+    "2",
+    "--set",
+    `listeners=PLAINTEXT://127.0.0.1:${await freePort()}`,
+  )
   assert.equal(await statusOf(`${url}/topics`), 200)
   await order("block brokers")
   assert.equal(await statusOf(`${url}/readyz`), 503)

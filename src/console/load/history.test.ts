@@ -336,6 +336,9 @@ test("a history continues from a copy of the state of another one, without a gap
     await steadily(t, 10, () => t.produce(batch, { acks: -1 }))
     assert.deepEqual(ratesOf(second).slice(0, -1), before)
     assertNear(ratesOf(second).at(-1), 50)
-    assert.deepEqual(second.state()!.events.map(({ kind }) => kind), ["topic-created"])
+    assert.deepEqual(
+      second.state()!.events.map(({ kind }) => kind),
+      ["topic-created"],
+    )
     second.close()
   }))

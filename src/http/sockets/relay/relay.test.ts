@@ -32,11 +32,15 @@ async function relayed(t: TestContext, fetch: HttpApi["fetch"], held?: ToReceive
   return { url: `http://127.0.0.1:${port}`, server, sender, receiver, send }
 }
 
-const posted = (bytes: number): string => `POST / HTTP/1.1\r\nhost: a\r\ncontent-length: ${bytes}\r\n\r\n${"x".repeat(bytes)}`
+const posted = (bytes: number): string =>
+  `POST / HTTP/1.1\r\nhost: a\r\ncontent-length: ${bytes}\r\n\r\n${"x".repeat(bytes)}`
 
 test("bodies of any size, headers and the address of the client arrive unchanged", async (t) => {
-  const { url } = await relayed(t, async ({ body, headers }, socket) =>
-    new Response(body, { headers: { seen: `${headers.get("name")} ${socket?.remoteAddress}` } }))
+  const { url } = await relayed(
+    t,
+    async ({ body, headers }, socket) =>
+      new Response(body, { headers: { seen: `${headers.get("name")} ${socket?.remoteAddress}` } }),
+  )
   for (const bytes of [0, 1, 4096, 4097, 3 << 20]) {
     const body = randomBytes(bytes)
     const response = await fetch(url, { method: "POST", body, headers: { name: "value" } })
@@ -51,7 +55,9 @@ test("a body is read only as fast as its handler takes it", async (t) => {
     await once(events, "read")
     return new Response(String((await request.arrayBuffer()).byteLength))
   })
-  const paused = new Promise<IncomingMessage>((resolve) => server.on("request", (incoming) => incoming.on("pause", () => resolve(incoming))))
+  const paused = new Promise<IncomingMessage>((resolve) =>
+    server.on("request", (incoming) => incoming.on("pause", () => resolve(incoming))),
+  )
   const response = fetch(url, { method: "POST", body: Buffer.alloc(8_000_000) })
   const { socket } = await paused
   for (let turn = 0; turn < 100; turn++) await setImmediate()
