@@ -1,5 +1,8 @@
 import assert from "node:assert/strict"
+import { once } from "node:events"
+import { request } from "node:http"
 import { test } from "node:test"
+import { setImmediate } from "node:timers/promises"
 import { freePort } from "../fixtures/free-port.js"
 import { watchedServer } from "../fixtures/watched-server.js"
 
@@ -64,4 +67,17 @@ test("when the HTTP thread dies, its streams end, the broker continues and the n
   assert.equal((await post(`${url}/topics/t/messages`, { value: "dg==" })).status, 200)
   assert.equal((await order("report")).threads, 2)
   assert.equal(await stop(), 0)
+})
+
+test("a stop answers the requests that the HTTP thread has accepted", async (t) => {
+  const { url, stop } = await watchedServer(t)
+  await post(`${url}/topics`, { topic: "t" })
+  const headers = { "content-type": "application/json", expect: "100-continue" }
+  const sending = request(`${url}/topics/t/messages`, { method: "POST", headers })
+  await once(sending, "continue")
+  const stopped = stop()
+  while ((await statusOf(`${url}/healthz`).catch(() => 0)) === 200) await setImmediate()
+  const [response] = await once(sending.end('{"value":"dg=="}'), "response")
+  assert.equal(response.resume().statusCode, 200)
+  assert.equal(await stopped, 0)
 })
