@@ -5,6 +5,15 @@ import { root } from "./prepare.mjs"
 
 /** Each cost with the id of its figure, its unit and its meaning. Another measurement needs only another id here. */
 const figures = {
+  // For records of 1 KB, microseconds per record are CPU seconds per GB before compression.
+  writeSingle: ["flood/none/100/1/cpu", "CPU-s/GB", "write records of 1 KB, one in each request"],
+  writeBatch: ["flood/none/10/16/cpu", "CPU-s/GB", "write records of 1 KB in batches of 16"],
+  ...Object.fromEntries(
+    ["lz4", "snappy", "zstd", "gzip"].map((codec) => [
+      codec,
+      [`flood/${codec}/10/50/cpu`, "CPU-s/GB", `write batches of 50 records with ${codec}, per GB before compression`],
+    ]),
+  ),
   write: ["produce-1k/cpu", "CPU-s/GB", "write records of 1 KB, one replica"],
   writeSmall: ["produce-100/cpu", "CPU-s/GB", "write records of 100 B, one replica"],
   writeReplicated: ["replicated/cpu", "CPU-s/GB", "write records of 1 KB, three replicas together"],
@@ -60,6 +69,7 @@ ${lines.join("\n")}
 export async function sizingFiles({ built, generated, table, code }) {
   const { withSection } = await built("../bench/page.js")
   const { defaultFlags, requirementsOf, sizeFlags } = await built("cli/cluster/size-flags.js")
+  const { diskModel } = await built("cli/cluster/disk-operations.js")
   const { rules, sizeCluster, testedSize } = await built("cli/cluster/sizing.js")
   const { bitRateText, bytesText, countText, percentText, rateText } = await built("cli/cluster/sizing-text.js")
   // The built costs can be older than the results, so they are not used here.
@@ -85,23 +95,24 @@ export async function sizingFiles({ built, generated, table, code }) {
 ottla cluster size --in 1GB/s --groups 5 --retention 7d --replicas 3 --disk 48TB
 \`\`\`
 
-The command needs no cluster. It prints each number with its arithmetic. \`--in\` is what all producers send, after compression. \`--disk\`, \`--disk-speed\`, \`--network\` and \`--cores\` describe one machine. A machine runs as many [brokers](#one-broker-per-core) as its load needs, and they share its disks and its network.
+The command needs no cluster. It prints each number with its arithmetic. \`--in\` is what all producers send, after compression. \`--disk\`, \`--disk-speed\`, \`--disk-operations\`, \`--network\` and \`--cores\` describe one machine. A machine runs as many [brokers](#one-broker-per-core) as its load needs, and they share its disks and its network.
 
-The table uses the defaults: ${option("--replicas", "replicas")}, ${option("--record-size", "recordSize")}, ${option("--cores", "cores")}, ${option("--network", "network")}, ${option("--disk-speed", "diskSpeed")}, no TLS. Network is the traffic of one machine, without room for peaks. Memory is the minimum of one machine.
+The table uses the defaults: ${option("--replicas", "replicas")}, ${option("--record-size", "recordSize")}, ${option("--batch-size", "batchSize")}, ${option("--compression", "compression")}, ${option("--cores", "cores")}, ${option("--network", "network")}, ${option("--disk-speed", "diskSpeed")}, ${option("--disk-operations", "diskOperations")}, no TLS. Network is the traffic of one machine, without room for peaks. Memory is the minimum of one machine.
 
 ${table([...loadOptions.map((name) => code(`--${name}`)), ...results], typicalLoads.map(loadRow))}
 
 The resource that needs the most machines decides:
 
 - **Disk space** holds all replicas for the retention time. ${option("--free-disk", "freeDisk")} of each disk stays free.
-- **Disk speed, network and CPU** are used up to ${percentText(rules.utilizationMax)}. The rest is for peaks and for replicas that catch up. Each replica is written once. Each follower and each group reads every record once, from memory.
+- **Disk speed, disk operations, network and CPU** are used up to ${percentText(rules.utilizationMax)}. The rest is for peaks and for replicas that catch up. A replica writes batches below ${diskModel.largeBatchBytes / 1024} KiB twice, to the journal and to the segment, and larger ones once. Each follower and each group reads every record once, from memory.
+- **Disk operations** are one for each ${diskModel.operationBytes / 1024} KiB that is written. With small batches, each broker adds up to ${countText(diskModel.roundsPerSecondMax)} per second for its journal, and ${diskModel.operationsPerActiveReplica} for each active replica at a checkpoint. It makes a checkpoint after ${diskModel.checkpointBytes / 2 ** 20} MiB or ${diskModel.checkpointSecondsMax} s. These numbers are a model and were not measured.
 - **Placement** needs a machine for each replica and each rack, and ${rules.controllers} machines for the controllers if there is more than one replica.
 
 One machine is added, so that the others can do the work of a lost one. Disks that can take one replica of every partition do not need it. With \`--racks 3 --reserve rack\`, the other racks can do the work of a lost rack; they get no disk space for its replicas.
 
-A partition gets at most ${rateText(rules.partitionRateMax)} and ${bytesText(rules.partitionBytesMax)}, and at most ${percentText(rules.partitionDiskShareMax)} of \`--disk\`. A group with more members than partitions needs more. Memory includes each broker with its full caches (\`ottla.hot.cache.bytes\`, \`ottla.frame.buffer.pool.bytes\`), and a page cache for ${rules.pageCacheSeconds} s of writes. From ${rules.largeClusterMachines} machines on, there are ${rules.largeClusterControllers} controllers.
+A partition gets at most ${rateText(rules.partitionRateMax)} and ${bytesText(rules.partitionBytesMax)}, and at most ${percentText(rules.partitionDiskShareMax)} of \`--disk\`. A group with more members than partitions needs more: \`--partitions\` sets a minimum. Memory includes each broker with its full caches (\`ottla.hot.cache.bytes\`, \`ottla.frame.buffer.pool.bytes\`), and a page cache for ${rules.pageCacheSeconds} s of writes. From ${rules.largeClusterMachines} machines on, there are ${rules.largeClusterControllers} controllers.
 
-These costs were [measured](performance.md) with large batches. Records that are sent one by one cost far more: 20,000 per second for five groups can need one core (row \`many-producers\`), so test with your own producers. A follower costs half of the difference between three replicas and one. These ran on one host, where sending costs less than on a network. The command warns above ${testedSize.brokers} brokers or ${countText(testedSize.partitions)} partitions, the largest cluster that was [simulated](verification.md#large-cluster).
+These costs were [measured](performance.md) on busy brokers, with large batches unless the table says otherwise. The compressed records are JSON that shrinks to a third with lz4 and snappy, and to a fifth with zstd and gzip. Producers with many partitions and little traffic send batches far below their \`batch.size\`, and consumers that wait for each record cost more too, so test with your own clients. A follower costs half of the difference between three replicas and one, and is assumed to have the extra cost of batches of 16 KB if batches are small. The replicas ran on one host, where sending costs less than on a network. The command warns above ${testedSize.brokers} brokers or ${countText(testedSize.partitions)} partitions, the largest cluster that was [simulated](verification.md#large-cluster).
 
 ${table(["work", "cost"], costRows)}`
   return {

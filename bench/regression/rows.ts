@@ -25,7 +25,7 @@ export interface Row {
 
 export const rows: readonly Row[] = [
   { name: "flood/lz4/100/50", work: "lz4, 100 partitions", replicas: 1, recordBytes: 1000, turnBytes: 80e6 },
-  { name: "flood/none/100/1", work: "single records, 100 partitions", replicas: 1, recordBytes: 1000, turnBytes: 8e6 },
+  { name: "flood/none/100/1", work: "single records, 100 partitions", replicas: 1, recordBytes: 1000, turnBytes: 6e6 },
   { name: "produce-1k", work: "produce 1 KB", replicas: 1, recordBytes: 1000, turnBytes: 200e6 },
   { name: "produce-100", work: "produce 100 B", replicas: 1, recordBytes: 100, turnBytes: 120e6 },
   {

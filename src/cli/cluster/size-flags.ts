@@ -28,6 +28,24 @@ export const sizeFlags = {
   retention: preset(within("--retention", parseDuration, "1s", "36500d"), "duration", "7d", "Time to keep records"),
   replicas: preset(wholeNumber("--replicas", 1, 1000), "count", "3", "Replicas of each partition"),
   recordSize: preset(within("--record-size", parseSize, "1B", "1GB"), "size", "1KB", "Average size of a record"),
+  batchSize: preset(
+    within("--batch-size", parseSize, "100B", "1GB"),
+    "size",
+    "16KB",
+    "Average size of a producer's batch, after compression",
+  ),
+  compression: {
+    kind: "enum",
+    values: ["none", "gzip", "snappy", "lz4", "zstd"],
+    brief: "The codec of the producers",
+    default: "lz4",
+  },
+  partitions: preset(
+    wholeNumber("--partitions", 1, 10_000_000),
+    "count",
+    "1",
+    "Smallest number of partitions of all topics",
+  ),
   cores: preset(wholeNumber("--cores", 1, 1024), "count", "8", "Cores of one machine that brokers may use"),
   network: preset(
     within("--network", parseByteRate, "1Mbit/s", "10Tbit/s"),
@@ -41,6 +59,12 @@ export const sizeFlags = {
     "500MB/s",
     "Speed of synced writes to all disks of one machine",
   ),
+  diskOperations: preset(
+    wholeNumber("--disk-operations", 100, 100_000_000),
+    "count",
+    "16000",
+    "Writes per second (IOPS) of all disks of one machine",
+  ),
   freeDisk: preset(within("--free-disk", parsePercent, "0%", "90%"), "percent", "25%", "Disk space that stays free"),
   racks: preset(wholeNumber("--racks", 1, 1000), "count", "1", "Racks or zones, each with the same number of machines"),
   reserve: {
@@ -52,8 +76,12 @@ export const sizeFlags = {
   tls: toggle("Clients and brokers connect with TLS"),
 } as const
 
-type NumberFlag = Exclude<keyof typeof sizeFlags, "reserve" | "tls">
-export type SizeFlags = Readonly<Record<NumberFlag, number>> & { readonly reserve?: Reserve; readonly tls: boolean }
+type NumberFlag = Exclude<keyof typeof sizeFlags, "reserve" | "tls" | "compression">
+export type SizeFlags = Readonly<Record<NumberFlag, number>> & {
+  readonly reserve?: Reserve
+  readonly tls: boolean
+  readonly compression: Requirements["compression"]
+}
 
 /** The values of the options that are not given, for callers without a command line. */
 export function defaultFlags(): Omit<SizeFlags, "in" | "disk"> {
@@ -75,10 +103,14 @@ export function requirementsOf(flags: SizeFlags): Requirements {
     retentionSeconds: flags.retention / 1000,
     replicas,
     recordBytes: flags.recordSize,
+    batchBytes: flags.batchSize,
+    compression: flags.compression,
+    partitionsMin: flags.partitions,
     hasTls: flags.tls,
     machine: {
       diskBytes: flags.disk,
       diskRate: flags.diskSpeed,
+      diskOperations: flags.diskOperations,
       networkRate: flags.network,
       cores: Math.min(flags.cores, brokerCoresMax),
     },

@@ -4,6 +4,7 @@
  * Units are decimal, as on the data sheets of disks and networks, so that a reader can repeat the arithmetic.
  */
 import { durationText, table } from "../text.js"
+import { usesJournal } from "./disk-operations.js"
 import { type Requirements, type Resource, rules, type Sizing, testedSize } from "./sizing.js"
 
 const prefixes = ["", "K", "M", "G", "T", "P", "E"] as const
@@ -38,6 +39,8 @@ export interface Reasons {
   readonly resources: readonly Reason[]
 }
 
+const perSecond = (count: number): string => `${countText(count)}/s`
+const twice = ({ batchBytes }: Requirements): string => (usesJournal(batchBytes) ? " x 2 (journal and segment)" : "")
 const afterLoss = ({ reserve }: Requirements): string => (reserve === "none" ? "" : ` after the loss of a ${reserve}`)
 
 function resourceReasons(requirements: Requirements, sizing: Sizing): Reason[] {
@@ -64,6 +67,8 @@ function resourceReasons(requirements: Requirements, sizing: Sizing): Reason[] {
       ? `out: ${rate} x (${followers} + ${counted(groups, "group")})`
       : `in: ${rate} x ${copies}`
   const cpuCosts = `${rounded(leader)} + ${followers} x ${rounded(follower)} + ${counted(groups, "group")} x ${rounded(group)}`
+  const { bytes, rounds, checkpoints } = sizing.diskOperations
+  const operations = `${counted(sizing.needs["disk operations"].machinesWithoutReserve, "machine")} x (${countText(bytes)} for bytes + ${countText(rounds)} for journals + ${countText(checkpoints)} for checkpoints)`
   const placed = [
     copies,
     ...(racks > 1 ? [counted(racks, "rack")] : []),
@@ -76,7 +81,13 @@ function resourceReasons(requirements: Requirements, sizing: Sizing): Reason[] {
       `${rate} x ${countText(retentionSeconds)} s (${durationText(retentionSeconds * 1000)}) x ${copies}`,
       `${bytesText(machine.diskBytes)} x ${percentText(1 - freeDiskShare)}`,
     ),
-    reason("disk speed", rateText, `${rate} x ${copies}`, `${rateText(machine.diskRate)} x ${busy}`),
+    reason(
+      "disk speed",
+      rateText,
+      `${rate} x ${copies}${twice(requirements)}`,
+      `${rateText(machine.diskRate)} x ${busy}`,
+    ),
+    reason("disk operations", perSecond, operations, `${perSecond(machine.diskOperations)} x ${busy}`),
     reason("network", bitRateText, networkTotal, `${bitRateText(machine.networkRate)} x ${busy}`),
     reason("CPU", coresText, `${rate} x (${cpuCosts}) CPU-s/GB`, `${counted(machine.cores, "core")} x ${busy}`),
     {
@@ -111,7 +122,7 @@ function clusterReasons(requirements: Requirements, sizing: Sizing): Reason[] {
       lines: [
         `${brokersPerMachine} on each machine (--brokers ${brokersPerMachine}); a broker uses up to ${percentText(rules.utilizationMax)} of one core`,
         `${coresText(needs.CPU.total)} / ${remaining} = ${coresText(perMachine.cores)} each`,
-        "this assumes large batches; 20,000 records/s that are sent one by one to 5 groups can need one core",
+        `for batches of ${bytesText(requirements.batchBytes)} with compression ${requirements.compression}; smaller batches need more (--batch-size)`,
       ],
     },
     { name: "controllers", value: countText(sizing.controllers), lines: [controllersReason(sizing)] },
@@ -119,7 +130,8 @@ function clusterReasons(requirements: Requirements, sizing: Sizing): Reason[] {
       name: "partitions",
       value: countText(sizing.partitions),
       lines: [
-        "of all topics: the larger of these, rounded up to a multiple of the brokers",
+        "of all topics: the largest of these, rounded up to a multiple of the brokers",
+        ...(requirements.partitionsMin > 1 ? [`--partitions ${requirements.partitionsMin}`] : []),
         `${rateText(inRate)} / ${rateText(rules.partitionRateMax)} for one consumer needs ${countText(partitionNeeds.byRate)}`,
         `${bytesText(inRate * retentionSeconds)} / ${bytesText(partitionNeeds.bytesMax)} in one replica (at most ${percentText(rules.partitionDiskShareMax)} of a disk) needs ${countText(partitionNeeds.bySize)}`,
       ],
@@ -129,7 +141,7 @@ function clusterReasons(requirements: Requirements, sizing: Sizing): Reason[] {
       value: `${countText(machines)} x ${bytesText(machine.diskBytes)}`,
       lines: [
         `stored: ${bytesText(needs["disk space"].total)} / ${counted(machines, "machine")} = ${bytesText(perMachine.storedBytes)} each (${percentText(perMachine.storedBytes / machine.diskBytes)} full)`,
-        `written: ${received(rateText)} = ${rateText(perMachine.diskRate)} each`,
+        `written: ${received(rateText)}${twice(requirements)} = ${rateText(perMachine.diskRate)} each`,
       ],
     },
     {

@@ -10,6 +10,12 @@ const costs: Costs = {
   write: { value: 1 },
   writeSmall: { value: 1.9 },
   writeReplicated: { value: 4 },
+  writeSingle: { value: 21 },
+  writeBatch: { value: 3 },
+  lz4: { value: 2 },
+  snappy: { value: 2 },
+  zstd: { value: 3 },
+  gzip: { value: 4 },
   writeTls: { value: 3 },
   read: { value: 0.5 },
   readTls: { value: 1 },
@@ -18,7 +24,7 @@ const costs: Costs = {
 }
 const hourMs = 3_600_000
 /** 1 GB/s for 7 days, with 3 replicas. */
-const large: SizeFlags = { ...defaultFlags(), in: 1e9, groups: 5, disk: 48e12 }
+const large: SizeFlags = { ...defaultFlags(), in: 1e9, groups: 5, disk: 48e12, batchSize: 1e6, compression: "none" }
 const sized = (flags: Partial<SizeFlags>, used: Costs = costs): Sizing =>
   sizeCluster(requirementsOf({ ...large, ...flags }), used)
 const decision = (flags: Partial<SizeFlags>): [string, number] => [sized(flags).decidedBy, sized(flags).machines]
@@ -103,6 +109,7 @@ test("after the loss that the reserve is for, no resource is above its limit", (
     retention: power(3, 12),
     network: power(6, 12),
     diskSpeed: power(6, 12),
+    batchSize: power(2, 7),
     groups: fc.nat(100),
     cores: fc.integer({ min: 1, max: 64 }),
     replicas: fc.integer({ min: 2, max: 7 }),
@@ -143,4 +150,26 @@ test("disks that can take one replica of every partition need no further machine
     [2e6, 3e6].map((rate) => machines({ in: rate, disk: 2e12 })),
     [3, 5],
   )
+})
+
+test("small batches and compressed ones cost the leader what was measured", () => {
+  const leader = (flags: Partial<SizeFlags>): string => sized(flags).cpuCosts.leader.toFixed(1)
+  assert.deepEqual(
+    [500, 1000, 16_000, 32_000].map((batchSize) => leader({ batchSize })),
+    ["41.0", "21.0", "3.0", "2.0"],
+  )
+  // A GB with lz4 has 3.1 GB of records.
+  assert.equal(leader({ batchSize: 16_000, compression: "lz4" }), "6.2")
+})
+
+test("the journal doubles the writes to the disk, but not the traffic", () => {
+  const { diskRate, networkInRate } = sized({ in: 10e6, batchSize: 16_000 }).perMachine
+  assert.deepEqual([diskRate, networkInRate], [20e6, 10e6])
+})
+
+test("many partitions on a disk with few operations need more machines", () => {
+  const cloud = { in: 30e6, batchSize: 16_000, diskOperations: 3000 }
+  assert.deepEqual(decision(cloud), ["placement", 3])
+  // Each of 7 machines: 98 + 804 + 821 of 1,800 operations. Each of 6: 114 + 938 + 1,118.
+  assert.deepEqual(decision({ ...cloud, partitions: 5000 }), ["disk operations", 7 + 1])
 })
