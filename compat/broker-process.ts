@@ -20,6 +20,8 @@ export interface BrokerOptions {
   /** A folder with `server.properties`. The broker runs in it, without other settings and without `--insecure`. */
   readonly folder?: string
   readonly readyTimeoutMs?: number
+  /** Kills the process, also during its start. */
+  readonly killed?: AbortSignal | undefined
 }
 
 /** Only this many characters of a broker's output are kept. The oldest are dropped. */
@@ -59,6 +61,7 @@ export class BrokerProcess {
     const given = options.folder === undefined ? [...insecure, ...args] : ["--config", "server.properties"]
     const line = [...(options.commandPrefix ?? []), process.execPath, program, "server", "start", ...given]
     const child = start(line[0]!, line.slice(1), { cwd: options.folder, stdio: ["ignore", "pipe", "pipe"] })
+    options.killed?.addEventListener("abort", () => child.kill("SIGKILL"))
     const broker = new BrokerProcess(child, options)
     await broker.#ready(options.readyTimeoutMs ?? 30_000)
     return broker

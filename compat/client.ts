@@ -38,6 +38,19 @@ export function parseAddress(text: string): Address {
   return { host: text.slice(0, colon), port: Number(text.slice(colon + 1)) }
 }
 
+interface ProduceOptions {
+  readonly acks?: 1 | -1
+  readonly timeoutMs?: number
+  readonly transactionalId?: string
+}
+
+interface PartitionMetadata {
+  readonly partitionIndex: number
+  readonly leader: Address | undefined
+  readonly replicaNodes: readonly number[]
+  readonly isrNodes: readonly number[]
+}
+
 interface Waiting {
   readonly correlationId: number
   readonly answered: (frame: Buffer) => void
@@ -248,14 +261,26 @@ export class WireClient {
 
   /** Returns the number of partitions of a topic, or `undefined` if the topic does not exist. */
   async partitionCount(topic: string): Promise<number | undefined> {
+    const { errorCode, partitions } = await this.describe(topic)
+    return errorCode === 0 ? partitions.length : undefined
+  }
+
+  /** The metadata of a topic. Each partition has the address of its leader, if there is one. */
+  async describe(topic: string): Promise<{ errorCode: number; partitions: readonly PartitionMetadata[] }> {
     const answer = await this.request(metadata, 8, {
       topics: [{ topicId: zeroUuid, name: topic }],
       allowAutoTopicCreation: false,
       includeClusterAuthorizedOperations: false,
       includeTopicAuthorizedOperations: false,
     })
-    const found = answer.topics[0]!
-    return found.errorCode === 0 ? found.partitions.length : undefined
+    const { errorCode, partitions } = answer.topics[0]!
+    const leaderOf = (id: number): Address | undefined => answer.brokers.find(({ nodeId }) => nodeId === id)
+    return { errorCode, partitions: partitions.map((each) => ({ ...each, leader: leaderOf(each.leaderId) })) }
+  }
+
+  /** Calls `ask` with a connection to the leader, and again if it throws a BrokerError that another broker leads. */
+  atLeader<T>(topic: string, partition: number, ask: (leader: WireClient) => Promise<T>): Promise<T> {
+    return this.#routes.atLeader(topic, partition, ask)
   }
 
   /** Sends one batch to one partition. `records` is an encoded record batch. */
@@ -263,9 +288,10 @@ export class WireClient {
     topic: string,
     partition: number,
     records: Buffer,
-    options: { readonly acks?: 1 | -1; readonly timeoutMs?: number } = {},
+    options: ProduceOptions = {},
   ): Promise<{ errorCode: number; baseOffset: number }> {
     const answer = await this.request(produce, 9, {
+      transactionalId: options.transactionalId ?? null,
       acks: options.acks ?? -1,
       timeoutMs: options.timeoutMs ?? 30_000,
       topicData: [{ name: topic, topicId: zeroUuid, partitionData: [{ index: partition, records }] }],
@@ -278,9 +304,14 @@ export class WireClient {
    * Like `produce`, but sends to the current leader of the partition. Throws on any error except those that mean that
    * another broker leads.
    */
-  produceToLeader(topic: string, partition: number, records: Buffer): Promise<{ baseOffset: number }> {
+  produceToLeader(
+    topic: string,
+    partition: number,
+    records: Buffer,
+    options: ProduceOptions = {},
+  ): Promise<{ baseOffset: number }> {
     return this.#routes.atLeader(topic, partition, async (client) => {
-      const { errorCode, baseOffset } = await client.produce(topic, partition, records)
+      const { errorCode, baseOffset } = await client.produce(topic, partition, records, options)
       if (errorCode !== 0) throw new BrokerError(`Produce to ${topic}-${partition}`, errorCode)
       return { baseOffset }
     })

@@ -4,9 +4,7 @@
  * Keeps the connections to the other brokers. Requests go to the first broker until it responds that it does not lead
  * the partition. So nothing changes for a cluster with one broker.
  */
-import { zeroUuid } from "../src/base/ids.js"
 import { Errors } from "../src/protocol/errors.js"
-import { metadata } from "../src/protocol/messages/metadata.js"
 import { type Address, ConnectionLost, type WireClient } from "./client.js"
 
 /** An error code that a broker returned. */
@@ -59,14 +57,8 @@ export class LeaderRoutes {
   }
 
   async #find(topic: string, partition: number): Promise<WireClient | undefined> {
-    const answer = await this.home.request(metadata, 8, {
-      topics: [{ topicId: zeroUuid, name: topic }],
-      allowAutoTopicCreation: false,
-      includeClusterAuthorizedOperations: false,
-      includeTopicAuthorizedOperations: false,
-    })
-    const led = answer.topics[0]!.partitions.find(({ partitionIndex }) => partitionIndex === partition)
-    const broker = answer.brokers.find(({ nodeId }) => nodeId === led?.leaderId)
+    const { partitions } = await this.home.describe(topic)
+    const broker = partitions.find(({ partitionIndex }) => partitionIndex === partition)?.leader
     if (broker === undefined) return undefined
     const key = `${broker.host}:${broker.port}`
     const known = this.#clients.get(key)

@@ -121,3 +121,9 @@ test("a batch that is sent again and acknowledged with its old offset does not h
   await made.ledger.verify(all(4), upTo, findings)
   assert.equal(findings.lost, 1)
 })
+
+test("the records of a deleted topic are foreign in a new topic that got the same batches", async () => {
+  const recreated = history()
+  recreated.records = history().records
+  assert.equal((await recreated.findings()).foreign, 8)
+})

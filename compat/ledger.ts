@@ -12,6 +12,7 @@ import { buildBatch } from "../src/protocol/record-batch.js"
 export interface SentBatch {
   readonly firstSequence: number
   readonly count: number
+  readonly valueBytes: number
   /** The acknowledged offset, or -1 if the batch has not been acknowledged. */
   baseOffset: number
 }
@@ -20,6 +21,8 @@ export interface Findings {
   records: number
   /** Number of acknowledged records that are not at their offset. */
   lost: number
+  /** Number of deleted topics, and of deleted or aborted records, that can be read. */
+  returned: number
   /** Number of records whose sequence number is not higher than the previous one, including duplicates. */
   reordered: number
   /** Number of records that were never sent, or whose bytes differ from those that were sent. */
@@ -30,28 +33,40 @@ export interface Findings {
   readonly examples: string[]
 }
 
-export const noFindings = (): Findings => ({ records: 0, lost: 0, reordered: 0, foreign: 0, gaps: 0, examples: [] })
+export const noFindings = (): Findings => ({
+  records: 0,
+  lost: 0,
+  returned: 0,
+  reordered: 0,
+  foreign: 0,
+  gaps: 0,
+  examples: [],
+})
 export const isClean = (findings: Findings): boolean =>
-  findings.lost + findings.reordered + findings.foreign + findings.gaps === 0
+  findings.lost + findings.returned + findings.reordered + findings.foreign + findings.gaps === 0
 
 const valueHeaderBytes = 14
 const examplesMax = 5
 
-/**
- * The value consists of a checksum, the partition, the sequence number and filler. The checksum covers all that follows
- * it.
- */
-function encodeValue(partition: number, sequence: number, bytes: number): Buffer {
-  const value = Buffer.alloc(Math.max(bytes, valueHeaderBytes), (sequence * 31 + partition) & 0xff)
-  value.writeInt32BE(partition, 4)
+type FindingKind = Exclude<keyof Findings, "records" | "examples">
+
+export function addFinding(findings: Findings, kind: FindingKind, count: number, text: string): void {
+  findings[kind] += count
+  if (findings.examples.length < examplesMax) findings.examples.push(text)
+}
+
+/** The value consists of a checksum of the rest, the id of the ledger, the sequence number and filler. */
+function encodeValue(ledgerId: number, sequence: number, bytes: number): Buffer {
+  const value = Buffer.alloc(Math.max(bytes, valueHeaderBytes), (sequence * 31 + ledgerId) & 0xff)
+  value.writeInt32BE(ledgerId, 4)
   value.writeUIntBE(sequence, 8, 6)
   value.writeUInt32BE(crc32c(value, 4, value.length), 0)
   return value
 }
 
-function sequenceOf(value: Buffer | null, partition: number): number | undefined {
+function sequenceOf(value: Buffer | null, ledgerId: number): number | undefined {
   if (value === null || value.length < valueHeaderBytes) return undefined
-  if (value.readUInt32BE(0) !== crc32c(value, 4, value.length) || value.readInt32BE(4) !== partition) return undefined
+  if (value.readUInt32BE(0) !== crc32c(value, 4, value.length) || value.readInt32BE(4) !== ledgerId) return undefined
   return value.readUIntBE(8, 6)
 }
 
@@ -62,12 +77,16 @@ export interface IdempotentProducer {
 
 /** The position that a verification has reached. A new object starts at the beginning of the log. */
 export class VerifiedUpTo {
-  offset = 0
   lastSequence = -1
   acknowledgedIndex = 0
+
+  constructor(public offset: number = 0) {}
 }
 
 export class PartitionLedger {
+  static #count = 0
+  /** With it, the records of a deleted topic are foreign in a new topic of the same name. */
+  readonly #id: number = PartitionLedger.#count++
   /** Ordered by sequence number and offset. */
   readonly acknowledged: SentBatch[] = []
   acknowledgedRecords = 0
@@ -80,8 +99,8 @@ export class PartitionLedger {
     readonly valueBytes: number,
   ) {}
 
-  nextBatch(count: number): SentBatch {
-    const batch = { firstSequence: this.#nextSequence, count, baseOffset: -1 }
+  nextBatch(count: number, valueBytes: number = this.valueBytes): SentBatch {
+    const batch = { firstSequence: this.#nextSequence, count, valueBytes, baseOffset: -1 }
     this.#nextSequence += count
     this.#unresolved.push(batch)
     return batch
@@ -98,10 +117,10 @@ export class PartitionLedger {
 
   encode(batch: SentBatch): Buffer {
     const records = Array.from({ length: batch.count }, (_, i) => ({
-      value: encodeValue(this.partition, batch.firstSequence + i, this.valueBytes),
+      value: encodeValue(this.#id, batch.firstSequence + i, batch.valueBytes),
     }))
     const producer = this.producer === undefined ? {} : { ...this.producer, baseSequence: batch.firstSequence }
-    return buildBatch({ records, timestamp: 1_700_000_000_000 + batch.firstSequence, ...producer })
+    return buildBatch({ records, timestamp: Date.now(), ...producer })
   }
 
   acknowledge(batch: SentBatch, baseOffset: number): void {
@@ -124,18 +143,21 @@ export class PartitionLedger {
   }
 
   /** Checks the records from position `at` on and advances it. `records` must end at the high watermark. */
-  async verify(records: AsyncIterable<RecordView>, at: VerifiedUpTo, findings: Findings): Promise<void> {
-    const note = (kind: "lost" | "reordered" | "foreign" | "gaps", count: number, text: string) => {
-      findings[kind] += count
-      if (findings.examples.length < examplesMax) findings.examples.push(`partition ${this.partition}: ${text}`)
-    }
+  async verify(
+    records: AsyncIterable<RecordView>,
+    at: VerifiedUpTo,
+    findings: Findings,
+    where: string = `partition ${this.partition}`,
+  ): Promise<void> {
+    const note = (kind: FindingKind, count: number, text: string): void =>
+      addFinding(findings, kind, count, `${where}: ${text}`)
     for await (const { offset, value } of records) {
       findings.records += 1
       if (offset !== at.offset) note("gaps", 1, `expected offset ${at.offset}, found ${offset}`)
       at.offset = offset + 1
-      const sequence = sequenceOf(value, this.partition)
+      const sequence = sequenceOf(value, this.#id)
       if (sequence === undefined || sequence >= this.#nextSequence) {
-        note("foreign", 1, `offset ${offset} has a value that was never sent`)
+        note("foreign", 1, `offset ${offset} has a value that was never sent to it`)
         continue
       }
       if (sequence <= at.lastSequence)
@@ -144,7 +166,8 @@ export class PartitionLedger {
           1,
           `offset ${offset} has sequence ${sequence}, but the record before it has ${at.lastSequence}`,
         )
-      if (this.producer !== undefined && sequence !== at.lastSequence + 1) {
+      const followsDeleted = at.lastSequence < 0 && offset > 0
+      if (this.producer !== undefined && !followsDeleted && sequence !== at.lastSequence + 1) {
         note(
           "lost",
           1,

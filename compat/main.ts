@@ -55,7 +55,7 @@ import { clusterTools } from "./cluster/tools.js"
 import { manualRecovery } from "./cluster/manual.js"
 import { unreachableBroker } from "./cluster/unreachable.js"
 import { MovingCluster } from "./cluster/moving-cluster.js"
-import { killLoop } from "./kill-loop.js"
+import { killLoop, powerCut } from "./crashes/loop.js"
 import { librdkafkaSuite } from "./librdkafka/suite.js"
 import { exactMirrorChecks } from "./mirror/exact.js"
 import { migration } from "./mirror/migration.js"
@@ -78,7 +78,6 @@ import { transactionChecks } from "./transactions/checks.js"
 import { copierKillLoop } from "./transactions/copier.js"
 import { streamsJavaChecks } from "./transactions/streams-java.js"
 import { javaStreamsKillLoop } from "./transactions/streams.js"
-import { powerCut } from "./power-cut/power-cut.js"
 import { otherClientChecks } from "./security/other-clients/checks.js"
 import { smallDisk } from "./power-cut/small-disk.js"
 import { endEverything, freePort, Skip, temporaryDirectory } from "./work.js"
@@ -172,12 +171,12 @@ const brokerSettings = {
 }
 
 const usage = `npm run compat [-- names...] [--cluster | --against kafka | --bootstrap HOST:PORT [--data-directory DIR]]
-npm run compat -- kill-loop [--rounds N] [--seed N] [--partitions N] [--load-ms MS] [--data-directory DIR]
+npm run compat -- kill-loop [--rounds N] [--seed N] [--nodes 1|3] [--partitions N] [--load-ms MS] [--settings NAME=VALUE,...] [--data-directory DIR]
 npm run compat -- copier-kill-loop [--kills N] [--seed N] [--against kafka]
 npm run compat -- java-streams-kill-loop [--kills N] [--seed N] [--against kafka]
 npm run compat -- streams-kill-loop [--rounds N] [--seed N] [--protocol streams|classic] [--against kafka]
 npm run compat -- tiered-kill-loop [--store minio|seaweedfs|versitygw] [--rounds N] [--seed N]
-npm run compat -- power-cut [--cuts N] [--seed N] [--partitions N] [--load-ms MS]
+npm run compat -- power-cut [--cuts N] [--seed N] [--nodes 1|3] [--partitions N] [--load-ms MS] [--settings NAME=VALUE,...]
 npm run compat -- small-disk [--partitions N] [--overlay yes]
 npm run compat -- cluster-kill-loop [--rounds N] [--seconds S] [--seed N] [--partitions N] [--faults leader,controller,...] [--clients few|bank] [--network namespaces|proxies] [--journal FILE]
 npm run compat -- cluster-power-cut [--cuts N] [--seconds S] [--seed N] [--clients few|bank] [--faults power-one,power-pair,power-all,dead-disk,full-disk] [--journal FILE]
@@ -193,7 +192,7 @@ if (options.help !== undefined) {
   process.exit(0)
 }
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  process.once(signal, () => {
+  process.on(signal, () => {
     endEverything()
     process.exit(130)
   })

@@ -65,7 +65,7 @@ export class ClusterNode {
   }
 
   /** Resolves when the node is ready. The first node of a cluster becomes ready only when others are running. */
-  async start(): Promise<void> {
+  async start(killed?: AbortSignal): Promise<void> {
     const { network, settings, settingsOf } = this.options
     expect(!this.isAlive, `node ${this.id} is already running`)
     this.#past = `${this.output}--- started again ---\n`.slice(-pastCharactersMax)
@@ -76,6 +76,7 @@ export class ClusterNode {
     })
     this.#process = await BrokerProcess.start({
       ...broker.advertised,
+      killed,
       dataDirectory: this.directory,
       commandPrefix: network.commandPrefix(this.id),
       settings: {

@@ -4,6 +4,7 @@
  * Uses network namespaces if this machine allows them, otherwise plain processes with a proxy in front of every node. A
  * cut link is silent: neither side gets an error.
  */
+import { freePort } from "../work.js"
 import { namespacesArePossible, NamespaceNetwork } from "./namespaces.js"
 import { ProxyNetwork } from "./proxies.js"
 
@@ -50,4 +51,26 @@ export async function openNetwork(choice: NetworkChoice, nodes: number, basePort
   if (why === undefined) return NamespaceNetwork.open(nodes)
   if (choice === "namespaces") throw new Error(`network namespaces are not available: ${why}`)
   return ProxyNetwork.open(nodes, basePort)
+}
+
+/** Three nodes on 127.0.0.1, without faults. */
+export async function plainNetwork(): Promise<ClusterNetwork> {
+  const ports: number[] = []
+  while (ports.length < 6) ports.push(await freePort())
+  const listener = (index: number) => {
+    const address = { host: "127.0.0.1", port: ports[index]! }
+    return { bind: address, advertised: address }
+  }
+  const noFaults = () => Promise.reject(new Error("this network has no faults"))
+  return {
+    kind: "plain processes",
+    canDelay: false,
+    brokerListener: (node) => listener(node - 1),
+    controllerListener: (node) => listener(node + 2),
+    commandPrefix: () => [],
+    cut: noFaults,
+    delay: noFaults,
+    heal: async () => {},
+    close: async () => {},
+  }
 }

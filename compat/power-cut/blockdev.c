@@ -26,6 +26,7 @@ static int image;
 static size_t disk_bytes;
 static size_t block_count;
 static char **volatile_blocks; /* NULL: the image has the block */
+static size_t *unsynced, unsynced_count; /* the numbers of the volatile blocks */
 static uint64_t random_state;
 
 static const char disk_path[] = "/disk";
@@ -118,6 +119,7 @@ static int disk_write(const char *path, const char *buffer, size_t size, off_t o
       int error = read_block(block, bytes);
       if (error != 0) return free(bytes), error;
       volatile_blocks[block] = bytes;
+      unsynced[unsynced_count++] = block;
     }
     memcpy(volatile_blocks[block] + within, buffer + done, count);
     done += count;
@@ -125,12 +127,12 @@ static int disk_write(const char *path, const char *buffer, size_t size, off_t o
   return (int)size;
 }
 
-/* What the loop device calls when the file system above flushes the disk's cache. */
+/* What the loop device calls when the file system above flushes the disk's cache: for fsync, syncfs and O_DSYNC, but not for O_DIRECT alone. */
 static int disk_fsync(const char *path, int data_only, struct fuse_file_info *file) {
   (void)path, (void)data_only, (void)file;
-  for (size_t block = 0; block < block_count; block++) {
+  while (unsynced_count > 0) {
+    size_t block = unsynced[--unsynced_count];
     char *bytes = volatile_blocks[block];
-    if (bytes == NULL) continue;
     persist(block);
     volatile_blocks[block] = NULL;
     free(bytes);
@@ -155,7 +157,8 @@ int main(int count, char **arguments) {
   block_count = disk_bytes / block_bytes;
   random_state = strtoull(arguments[4], NULL, 10);
   volatile_blocks = calloc(block_count, sizeof *volatile_blocks);
-  if (volatile_blocks == NULL || ftruncate(image, (off_t)disk_bytes) != 0) return perror("blockdev"), 1;
+  unsynced = calloc(block_count, sizeof *unsynced);
+  if (unsynced == NULL || volatile_blocks == NULL || ftruncate(image, (off_t)disk_bytes) != 0) return perror("blockdev"), 1;
   signal(SIGUSR1, cut_power);
   char foreground[] = "-f", single[] = "-s";
   char *fuse_arguments[] = {arguments[0], foreground, single, arguments[2], NULL};

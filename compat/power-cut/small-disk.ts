@@ -11,8 +11,9 @@ import { spawnSync } from "node:child_process"
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { BrokerProcess } from "../broker-process.js"
-import { isClean, VerifiedUpTo } from "../ledger.js"
-import { createLedgers, Load, verifyAll } from "../load.js"
+import { WireClient } from "../client.js"
+import { type Findings, isClean, noFindings, VerifiedUpTo } from "../ledger.js"
+import { createLedgers, Load } from "../load.js"
 import { positive } from "../options.js"
 import { atEnd, freePort, onPath, runOk, Skip, temporaryDirectory } from "../work.js"
 
@@ -85,9 +86,15 @@ export async function smallDisk(options: Readonly<Record<string, string>>): Prom
   const address = { host: "127.0.0.1", port: await freePort() }
   const start = { port: address.port, dataDirectory: join(disk.directory, "logs") }
   let broker = await BrokerProcess.start(start)
-  const ledgers = await createLedgers(address, topic, positive(options, "partitions", 4), 4000)
+  const ledgers = await createLedgers(
+    await WireClient.connect(address),
+    topic,
+    positive(options, "partitions", 4),
+    4000,
+  )
   const acknowledged = () => ledgers.reduce((sum, ledger) => sum + ledger.acknowledgedRecords, 0)
-  const load = () => Load.start(address, ledgers, { topic, batchesInFlight: 2, recordsPerBatchMax: 5 })
+  const load = async () =>
+    Load.start(await WireClient.connect(address), ledgers, { topic, batchesInFlight: 2, recordsPerBatchMax: 5 })
   const refused = await load()
   const untilMs = Date.now() + refusesWithinMs
   while (broker.isAlive && Date.now() < untilMs) await new Promise((resolve) => setTimeout(resolve, 100))
@@ -97,13 +104,13 @@ export async function smallDisk(options: Readonly<Record<string, string>>): Prom
   process.stdout.write(`small-disk: the broker stopped after ${acknowledged()} acknowledged records\n`)
   await disk.grow()
   broker = await BrokerProcess.start(start)
-  const verify = () =>
-    verifyAll(
-      address,
-      topic,
-      ledgers,
-      ledgers.map(() => new VerifiedUpTo()),
-    )
+  const verify = async (): Promise<Findings> => {
+    const [client, found] = [await WireClient.connect(address), noFindings()]
+    for (const ledger of ledgers)
+      await ledger.verify(client.readPartition(topic, ledger.partition, 0), new VerifiedUpTo(), found)
+    client.close()
+    return found
+  }
   // This check still reads from the page cache.
   if (!isClean(await verify())) throw new Error("records are missing even before the power cut")
   const after = await load()

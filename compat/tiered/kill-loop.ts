@@ -17,9 +17,9 @@ import {
 import { SeededRandom } from "../../src/sim/random.js"
 import { segmentStates } from "../../src/storage/tiered/remote-segment.js"
 import { Cluster, type ClusterNode } from "../cluster/cluster.js"
-import type { ClusterNetwork } from "../cluster/network.js"
+import { plainNetwork } from "../cluster/network.js"
 import { ClusterView } from "../cluster/view.js"
-import { expect, expectEqual, freePort, repository, runOk, tail, temporaryDirectory } from "../work.js"
+import { expect, expectEqual, repository, runOk, tail, temporaryDirectory } from "../work.js"
 import { History } from "./history.js"
 import { checkSearchByTime, readAll, readWithJava } from "./readers.js"
 import { type S3Product, S3Server } from "./s3-servers.js"
@@ -228,26 +228,4 @@ function logBytes({ directory }: ClusterNode, partition: number): number {
   const folder = join(directory, `${topic}-${partition}`)
   const files = readdirSync(folder).filter((name) => name.endsWith(".log"))
   return files.reduce((sum, name) => sum + statSync(join(folder, name)).size, 0)
-}
-
-/** The brokers must reach the store on 127.0.0.1, and the network has no faults. */
-async function plainNetwork(): Promise<ClusterNetwork> {
-  const ports: number[] = []
-  while (ports.length < 6) ports.push(await freePort())
-  const listener = (index: number) => {
-    const address = { host: "127.0.0.1", port: ports[index]! }
-    return { bind: address, advertised: address }
-  }
-  const noFaults = () => Promise.reject(new Error("this network has no faults"))
-  return {
-    kind: "plain processes",
-    canDelay: false,
-    brokerListener: (node) => listener(node - 1),
-    controllerListener: (node) => listener(node + 2),
-    commandPrefix: () => [],
-    cut: noFaults,
-    delay: noFaults,
-    heal: async () => {},
-    close: async () => {},
-  }
 }
