@@ -13,7 +13,6 @@ import type { ConsoleSettings } from "../console/options.js"
 import type { Env } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { bodyBytesMaxDefault } from "../http/request-body.js"
-import { prepareCompression } from "../protocol/compression/compression.js"
 import type { Settings } from "../security/settings.js"
 import { outliveReaders } from "./broken-pipe.js"
 import { exitCodes, UsageError } from "./errors.js"
@@ -86,7 +85,6 @@ export async function startGateway(options: GatewayStartOptions, service: Servic
       throw new UsageError(
         `--listen ${options.listen} can be reached from other machines, so the console needs a login; set OTTLA_CONSOLE_PASSWORD, or name a cluster with SASL in --command-config`,
       )
-    await prepareCompression()
     const http = await HttpGateway.listen(env, {
       listeners,
       areSet: true,

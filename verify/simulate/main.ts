@@ -8,7 +8,6 @@ import { writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
 import { loadMirrorLinks } from "../../src/node/mirror/links.js"
-import { prepareCompression } from "../../src/protocol/compression/compression.js"
 import { type LargeArguments, largeUsage, planOf, runLarge } from "../large-cluster/command.js"
 import { mutants } from "../mutants/mutants.js"
 import { inOrder, type JobAnswer, SeedProcess } from "./jobs.js"
@@ -111,7 +110,7 @@ async function runsHere(): Promise<(task: SeedTask) => Promise<JobAnswer>> {
   let running: SeedTask | undefined
   process.on("uncaughtException", (error) => uncaught(running!, error.stack ?? String(error)))
   // Load all codecs now: the simulated world cannot wait for real files.
-  await Promise.all([prepareCompression(), loadMirrorLinks()])
+  await loadMirrorLinks()
   return async (task) => {
     running = task
     return { report: await runTask(task) }

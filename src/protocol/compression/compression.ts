@@ -17,9 +17,6 @@ export { DecompressError, type ReadLimits, type ReadRules }
 
 const formats: Readonly<Record<Exclude<CompressionType, "none">, Format>> = { gzip, snappy, lz4, zstd }
 
-/** Does nothing, because each codec is loaded with its first batch. */
-export const prepareCompression = async (): Promise<void> => {}
-
 function copyOf(bytes: Buffer, headerBytes = 0): Buffer {
   const copy = Buffer.allocUnsafe(headerBytes + bytes.length)
   copy.set(bytes, headerBytes)
