@@ -109,7 +109,7 @@ async function proveMutants(words: string, workload: string | undefined, seconds
 async function runsHere(): Promise<(task: SeedTask) => Promise<JobAnswer>> {
   let running: SeedTask | undefined
   process.on("uncaughtException", (error) => uncaught(running!, error.stack ?? String(error)))
-  // Load all codecs now: the simulated world cannot wait for real files.
+  // Load the modules now: the simulated world cannot wait for real files.
   await loadMirrorLinks()
   return async (task) => {
     running = task
