@@ -2,8 +2,8 @@
  * Reads the logs on a simulated disk from outside, without asking the node: which batches exist, and which of them are
  * safely on the disk.
  *
- * Reads Kafka's folders and files, and reads again only those that changed. Data that a node has only in memory is not
- * visible.
+ * Reads Kafka's folders and files and the journal, and reads again only those that changed. Data that a node has only
+ * in memory is not visible.
  */
 import { firstEndingAfter } from "./checkers/cluster/committed-records.js"
 import {
@@ -24,6 +24,8 @@ import {
 import type { SimulatedDisk } from "../src/sim/disk.js"
 import { Inode } from "../src/sim/inode.js"
 import { Folder } from "../src/sim/names.js"
+import type { JournalEntry } from "../src/storage/journal/format.js"
+import { journalOf, placeOf } from "./disk-journal.js"
 
 export interface StoredBatch {
   readonly baseOffset: number
@@ -33,6 +35,8 @@ export interface StoredBatch {
   readonly file: Inode
   readonly from: number
   readonly to: number
+  /** For a batch in the journal: the same batch in its segment, once that has it. */
+  inSegment?: StoredBatch | undefined
 }
 
 interface ReadFile {
@@ -80,22 +84,67 @@ function batchesOf(file: Inode): readonly StoredBatch[] {
   let known = files.get(file)
   if (known === undefined || known.rewrites !== file.rewrites)
     files.set(file, (known = { rewrites: file.rewrites, readTo: 0, batches: [] }))
-  while (known.readTo + batchHeaderBytes <= file.size) {
-    const header = file.view(known.readTo, known.readTo + batchHeaderBytes)
-    const length = batchBytes(header)
-    if (length < batchHeaderBytes || known.readTo + length > file.size) break
-    known.batches.push({
+  known.readTo = readBatches(file, known.readTo, file.size, known.batches)
+  return known.batches
+}
+
+/** Adds the complete batches between two positions to `batches`. Returns where they end. */
+function readBatches(file: Inode, from: number, end: number, batches: StoredBatch[]): number {
+  while (from + batchHeaderBytes <= end) {
+    const header = file.view(from, from + batchHeaderBytes)
+    const to = from + batchBytes(header)
+    if (to < from + batchHeaderBytes || to > end) break
+    batches.push({
       baseOffset: batchBaseOffset(header),
       nextOffset: batchLastOffset(header) + 1,
       leaderEpoch: batchLeaderEpoch(header),
       checksum: batchChecksum(header),
       file,
-      from: known.readTo,
-      to: known.readTo + length,
+      from,
+      to,
+      inSegment: undefined,
     })
-    known.readTo += length
+    from = to
   }
-  return known.batches
+  return from
+}
+
+const entryBatches = new WeakMap<JournalEntry, StoredBatch[]>()
+
+function batchesIn(entry: JournalEntry): readonly StoredBatch[] {
+  let batches = entryBatches.get(entry)
+  if (batches === undefined) {
+    const { file, from } = placeOf(entry)
+    entryBatches.set(entry, (batches = []))
+    readBatches(file, from, from + entry.bytes.length, batches)
+  }
+  return batches
+}
+
+/** The batches that a segment has after a replay of these entries. */
+function replayed(stored: readonly StoredBatch[], entries: readonly JournalEntry[] = []): readonly StoredBatch[] {
+  if (entries.length === 0) return stored
+  const batches: StoredBatch[] = []
+  let next = 0
+  let position = 0
+  const takeStored = (end: number) => {
+    for (; next < stored.length && stored[next]!.from === position && position < end; next++) {
+      batches.push(stored[next]!)
+      position = stored[next]!.to
+    }
+  }
+  for (const entry of entries) {
+    takeStored(entry.position)
+    if (position !== entry.position) return batches
+    for (const batch of batchesIn(entry)) {
+      const twin = stored[next]?.from === position ? stored[next++] : undefined
+      batch.inSegment = twin?.checksum === batch.checksum ? twin : undefined
+      batches.push(batch)
+      position += batch.to - batch.from
+    }
+  }
+  takeStored(Number.POSITIVE_INFINITY)
+  return batches
 }
 
 const topicIds = new WeakMap<
@@ -112,7 +161,8 @@ function topicIdIn(file: Inode): string | undefined {
   return known.topicId
 }
 
-export const isDurable = (batch: StoredBatch): boolean => batch.file.isDurable(batch.from, batch.to)
+export const isDurable = (batch: StoredBatch): boolean =>
+  batch.file.isDurable(batch.from, batch.to) || (batch.inSegment !== undefined && isDurable(batch.inSegment))
 
 export class DiskLogs {
   readonly #folders = new Map<string, string>()
@@ -134,7 +184,7 @@ export class DiskLogs {
         const topicId = topicIdOf(match[1]!, folder)
         if (topicId === undefined) continue
         const key = `${topicId}/${match[2]}`
-        const log = logIn(folder)
+        const log = logIn(directory, name, folder)
         const others = found.get(key)
         if (others === undefined) found.set(key, [log])
         else others.push(log)
@@ -151,7 +201,7 @@ export class DiskLogs {
       const folder = directory instanceof Folder ? directory.cached.get(name) : undefined
       if (!(folder instanceof Folder)) continue
       const topicId = topicIdOf(topic, folder)
-      if (topicId !== undefined && key.startsWith(topicId)) found.push(logIn(folder))
+      if (topicId !== undefined && key.startsWith(topicId)) found.push(logIn(directory as Folder, name, folder))
     }
     return found
   }
@@ -219,36 +269,41 @@ function topicIdOf(topic: string, folder: Folder): string | undefined {
 interface ReadLog {
   /** The change counter of the folder, and the rewrites and size of each file, at the time of reading. */
   readonly changes: number
-  readonly segments: readonly Inode[]
+  readonly journalVersion: object | undefined
+  readonly segments: ReadonlyMap<number, Inode>
   readonly states: readonly number[]
   readonly log: StoredLog
 }
 
 const logs = new WeakMap<Folder, ReadLog>()
 
-function logIn(folder: Folder): StoredLog {
+function logIn(directory: Folder, name: string, folder: Folder): StoredLog {
+  const journal = journalOf(directory)
+  const journalVersion = journal.versions.get(name)
   const known = logs.get(folder)
-  if (known !== undefined && isAsRead(known, folder)) return known.log
+  if (known !== undefined && known.journalVersion === journalVersion && isAsRead(known, folder)) return known.log
   const segments = known?.changes === folder.changes ? known.segments : segmentsOf(folder)
-  const [first, ...others] = segments.map(batchesOf)
+  const entries = journal.entries.get(name)
+  const bases = [...new Set([...segments.keys(), ...(entries?.keys() ?? [])])].sort((a, b) => a - b)
+  const [first, ...others] = bases.map((base) =>
+    replayed(segments.has(base) ? batchesOf(segments.get(base)!) : [], entries?.get(base)),
+  )
   const log = new StoredLog(others.length === 0 ? (first ?? []) : first!.concat(...others))
-  const states = segments.flatMap(({ rewrites, size }) => [rewrites, size])
-  logs.set(folder, { changes: folder.changes, segments, states, log })
+  const states = [...segments.values()].flatMap(({ rewrites, size }) => [rewrites, size])
+  logs.set(folder, { changes: folder.changes, journalVersion, segments, states, log })
   return log
 }
 
 function isAsRead({ changes, segments, states }: ReadLog, folder: Folder): boolean {
   if (changes !== folder.changes) return false
-  for (let i = 0; i < segments.length; i++) {
-    const { rewrites, size } = segments[i]!
-    if (states[2 * i] !== rewrites || states[2 * i + 1] !== size) return false
-  }
+  let at = 0
+  for (const { rewrites, size } of segments.values())
+    if (states[at++] !== rewrites || states[at++] !== size) return false
   return true
 }
 
-/** Returns the files with records, oldest first. */
-function segmentsOf(folder: Folder): readonly Inode[] {
+/** Returns the files with records by their base offsets. */
+function segmentsOf(folder: Folder): ReadonlyMap<number, Inode> {
   const named = [...folder.cached].filter(([name, file]) => logFile.test(name) && file instanceof Inode)
-  named.sort(([a], [b]) => (a < b ? -1 : 1))
-  return named.map(([, file]) => file as Inode)
+  return new Map(named.map(([name, file]) => [Number.parseInt(name, 10), file as Inode]))
 }

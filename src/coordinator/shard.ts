@@ -10,7 +10,6 @@ import type { LeaderEpoch, Offset } from "../base/ids.js"
 import { RepeatedTexts, RepeatingReader } from "../base/repeated-texts.js"
 import { Writer } from "../base/writer.js"
 import type { Env, FileRegion } from "../env/env.js"
-import { isFileRegion } from "../env/env.js"
 import { BatchBuilder, recordBytesMax } from "../protocol/batch-builder.js"
 import { batchHeaderBytes, batchProducerId, isControlBatch, isTransactionalBatch } from "../protocol/batch-header.js"
 import { EncodeError } from "../protocol/codec.js"
@@ -19,6 +18,7 @@ import { batchesIn } from "../protocol/record-batch.js"
 import { RecordCursor } from "../protocol/record-cursor.js"
 import type { Partition } from "../replication/partition.js"
 import { markerBatch, type ProducerIdentity } from "../replication/partition-transactions.js"
+import { inMemory } from "../replication/replica-copy.js"
 import { type Refusal, StateMachine } from "../rsm/state-machine.js"
 import { markerIn, type TransactionMarker } from "../storage/producer-state.js"
 import { Deadlines } from "./deadlines.js"
@@ -334,11 +334,8 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
       }
       try {
         for (const payload of read.payloads) {
-          let bytes: Buffer
-          if (isFileRegion(payload)) {
-            bytes = Buffer.allocUnsafe(payload.length)
-            await payload.file.read(bytes, 0, payload.length, payload.position)
-          } else bytes = payload as Buffer
+          // The state may keep views of a record, and the memory of the log is used again.
+          const bytes = await inMemory([payload], payload.length)
           for (const { start } of batchesIn(bytes)) {
             const producerId = isTransactionalBatch(bytes, start) ? batchProducerId(bytes, start) : -1
             if (isControlBatch(bytes, start)) {

@@ -40,6 +40,14 @@ export function diskConformance(name: string, withDisk: WithDisk): void {
     await assert.rejects(disk.removeDirectory(`${root}/f`), code("ENOTDIR"))
   })
 
+  rule("a file for synced blocks stores them from memory at any address", async (disk, root) => {
+    const file = await disk.open(`${root}/f`, { exclusive: true, syncedBlocks: true })
+    await file.writeAndSync([Buffer.alloc(40 * 4096, "a")], 0)
+    await file.writeAndSync([Buffer.alloc(4001, "b").subarray(1), Buffer.alloc(96, "b")], 4096)
+    await file.close()
+    assert.ok((await disk.readFile(`${root}/f`, 1 << 20)).equals(Buffer.alloc(40 * 4096, "a").fill("b", 4096, 8192)))
+  })
+
   rule(
     "a write that includes its sync stores the buffers, also after a rename, and not after close",
     async (disk, root) => {

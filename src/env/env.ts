@@ -114,16 +114,26 @@ export const mediumBlockBytes = 4096
 /** Largest size of one `readMedium`. */
 export const mediumReadBytesMax = 64 * mediumBlockBytes
 
+export interface OpenOptions {
+  create?: boolean
+  exclusive?: boolean
+  readOnly?: boolean
+  /** The file is used only for `writeAndSync`, with positions and sizes that are multiples of `mediumBlockBytes`. */
+  syncedBlocks?: boolean
+}
+
 /**
  * Files by path. All errors are `DiskError`. After `write` the data is in the page cache, and after `sync` it is on the
  * disk. A name (create, rename, unlink) is on the disk after `syncDirectory` of its folder.
  */
 export interface Disk {
+  /** The disk of a test broker. A journal would only cost memory there, and delay the effect of a full disk. */
+  readonly isInMemory?: boolean
   /**
    * `create`: create a missing file. `exclusive`: fail with EEXIST if the file exists. Default: open an existing file
    * for reading and writing.
    */
-  open(path: string, options?: { create?: boolean; exclusive?: boolean; readOnly?: boolean }): Promise<File>
+  open(path: string, options?: OpenOptions): Promise<File>
   /** Reads a whole file into memory. A file larger than `maxBytes` fails with EFBIG. Only for small files. */
   readFile(path: string, maxBytes: number): Promise<Buffer>
   /** Names in a folder, sorted. */
@@ -172,8 +182,8 @@ export interface File {
    */
   write(buffers: readonly Uint8Array[], position: number): Promise<void>
   /**
-   * Like `write` and then `sync`, for a file whose earlier writes are all synced. It can be one call of the system,
-   * which saves waking two threads. The `operation` of an error says which of both has failed.
+   * Like `write` and then `sync`, for a file whose earlier writes are all synced. With `syncedBlocks` it can be one
+   * call of the system. The `operation` of an error says which of both has failed.
    */
   writeAndSync(buffers: readonly Uint8Array[], position: number): Promise<void>
   /**

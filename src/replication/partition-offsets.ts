@@ -57,7 +57,7 @@ export class PartitionOffsets {
     const { log } = this.replica
     const { flushPolicy } = log.config
     if (flushPolicy === "flush") return log.flushedOffset
-    return flushPolicy === "replicated" ? log.writtenOffset : log.logEndOffset
+    return flushPolicy === "replicated" ? Math.max(log.segmentOffset, log.flushedOffset) : log.logEndOffset
   }
 
   /** Consumers never see records above it. */

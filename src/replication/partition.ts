@@ -301,7 +301,6 @@ export class Partition implements LogListener {
       )
     }
     const { origin, nowMs, release, retainedBytes } = options
-    const isLastCopy = this.#state.replicas.length === 1
     // Written field by field: a spread takes as long as the append.
     const result = this.#log.append(batch, {
       origin,
@@ -309,7 +308,6 @@ export class Partition implements LogListener {
       nowMs,
       release,
       retainedBytes,
-      isLastCopy,
     })
     if (result.ok && !result.duplicate) {
       this.traffic.bytesIn += batch.length
@@ -335,7 +333,7 @@ export class Partition implements LogListener {
       return { ok: false, error: Errors.NOT_LEADER_OR_FOLLOWER, message: refused }
     }
     const isCold = !this.#wasRead && !this.offsets.readers.hasConsumers
-    return this.#log.append(batches, { origin: "replication", leaderEpoch: -1, isCold, isLastCopy: true, ...options })
+    return this.#log.append(batches, { origin: "replication", leaderEpoch: -1, isCold, ...options })
   }
 
   /** Appends verified batches of a mirror's source as the leader. They keep their offsets and epochs. */
@@ -344,9 +342,8 @@ export class Partition implements LogListener {
       options.release?.()
       return { ok: false, error: Errors.NOT_LEADER_OR_FOLLOWER, message: `${this.name} is moving or being truncated` }
     }
-    const isLastCopy = this.#state.replicas.length === 1
-    const isCold = isLastCopy && !this.#wasRead && !this.offsets.readers.hasConsumers
-    const result = this.#log.append(batches, { origin: "replication", leaderEpoch: -1, isCold, isLastCopy, ...options })
+    const isCold = this.#state.replicas.length === 1 && !this.#wasRead && !this.offsets.readers.hasConsumers
+    const result = this.#log.append(batches, { origin: "replication", leaderEpoch: -1, isCold, ...options })
     if (result.ok) {
       this.traffic.bytesIn += batches.length
       this.traffic.recordsIn += result.lastOffset - result.baseOffset + 1

@@ -50,6 +50,8 @@ export interface DiskOptions {
    * data on the disk. False: neither.
    */
   keepsUnwritten: boolean
+  /** See `Disk.isInMemory`. */
+  isInMemory: boolean
 }
 
 export const defaultDiskOptions: DiskOptions = {
@@ -66,6 +68,7 @@ export const defaultDiskOptions: DiskOptions = {
   openFilesMax: 4096,
   syncFileSystem: true,
   keepsUnwritten: true,
+  isInMemory: false,
 }
 
 export type DiskOperationKind =
@@ -407,6 +410,10 @@ export class IncarnationDisk implements Disk {
     readonly disk: SimulatedDisk,
     readonly owner: Owner,
   ) {}
+
+  get isInMemory(): boolean {
+    return this.disk.options.isInMemory
+  }
 
   #attempt<T>(kind: DiskOperationKind, path: string, run: () => T, more: Partial<Attempt<T>> = {}): Promise<T> {
     return this.disk.attempt(this.owner, {

@@ -134,7 +134,7 @@ export const encodeMetaProperties = ({ clusterId, nodeId, directoryId }: MetaPro
 
 /**
  * Reads the properties that Kafka or Ottla wrote. Undefined: a field is missing, or the version is unknown. Version 0
- * (`broker.id`) is not supported.
+ * (`broker.id`) is not supported. Version 2 is Ottla's own: version 1 with a journal.
  */
 export function decodeMetaProperties(bytes: Buffer): MetaProperties | undefined {
   const values = new Map<string, string>()
@@ -145,7 +145,8 @@ export function decodeMetaProperties(bytes: Buffer): MetaProperties | undefined 
   const clusterId = values.get("cluster.id")
   const nodeId = values.get("node.id")
   const directoryId = values.get("directory.id")
-  if (values.get("version") !== "1" || !clusterId || !directoryId || !/^\d+$/.test(nodeId ?? "")) return undefined
+  if (!/^[12]$/.test(values.get("version") ?? "") || !clusterId || !directoryId || !/^\d+$/.test(nodeId ?? ""))
+    return undefined
   return { clusterId, nodeId: Number(nodeId), directoryId }
 }
 

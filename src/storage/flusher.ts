@@ -1,5 +1,5 @@
 /**
- * Syncs the logs of one log directory.
+ * Syncs the segments of one log directory.
  *
  * A sync of a log includes all bytes that were written since its previous sync began (group commit). A few logs are
  * synced at the same time, and none waits for another one. If many logs wait, one call syncs them all. A failed sync is
@@ -15,8 +15,6 @@ import { whenHandlesAllow } from "./resource-errors.js"
 export const syncFileSystemFilesMin = 16
 /** Files that are synced at the same time, by kind of log. Each occupies a thread that reads and writes need too. */
 export const concurrentSyncsMax = { usual: 8, bulk: 2 } as const
-/** Writes that include their sync, at the same time. If more logs are busy, it is faster to sync many at once. */
-export const syncedWritesMax = 4
 /** The median time of a sync is based on at most this number of recent syncs, within this time. */
 const paceSyncsMax = 16
 const paceSyncsMin = 3
@@ -59,7 +57,6 @@ export class Flusher {
     usual: { count: 0, bytes: 0 },
     bulk: { count: 0, bytes: 0 },
   }
-  #syncedWrites = 0
   #isComing = false
   #stopped = false
   /** Duration of the syncs. */
@@ -88,24 +85,8 @@ export class Flusher {
     })
   }
 
-  /** Runs a small write that includes its sync. Undefined: too many logs are busy, and it was not started. */
-  syncWithWrite(write: () => Promise<void>): Promise<void> | undefined {
-    if (this.#stopped || this.#syncedWrites + this.#inProgress.usual.count >= syncedWritesMax) return undefined
-    const sinceMs = this.env.clock.monotonicMs()
-    this.#syncedWrites++
-    return write().then(
-      () => {
-        this.#syncedWrites--
-        this.#took(sinceMs)
-      },
-      (error: unknown) => {
-        this.#syncedWrites--
-        throw error
-      },
-    )
-  }
-
-  #took(sinceMs: number): void {
+  /** A sync or a round of the journal has ended. */
+  took(sinceMs: number): void {
     const endedMs = this.env.clock.monotonicMs()
     this.latency.record(endedMs - sinceMs)
     if (this.#recent.push({ tookMs: endedMs - sinceMs, endedMs }) > paceSyncsMax) this.#recent.shift()
@@ -180,7 +161,7 @@ export class Flusher {
     const isOver = this.#sync(jobs, count).then(
       () => {
         ended()
-        this.#took(sinceMs)
+        this.took(sinceMs)
         for (const job of jobs) job.log.completeFlush(job)
         this.#begin()
       },

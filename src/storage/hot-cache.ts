@@ -5,6 +5,7 @@
  * exceeded, because their records exist nowhere else. Callers limit this by limiting the appends in flight.
  */
 import { invariant } from "../base/assert.js"
+import { FramePool } from "../net/frame-pool.js"
 
 /**
  * Memory that a buffer needs in addition to its bytes: its objects and list entries. Without it, a cache of small
@@ -28,8 +29,8 @@ export class HotBuffer {
   cached = false
   older: HotBuffer | undefined = undefined
   newer: HotBuffer | undefined = undefined
-  /** Used by `LogMemory` only: where some of its batches begin, in order. */
-  marks: { readonly offset: number; readonly at: number }[] | undefined = undefined
+  /** Used by `LogMemory` only: base offset and position of some of its batches, in order. */
+  marks: number[] | undefined = undefined
 
   constructor(
     readonly owner: HotBufferOwner,
@@ -57,7 +58,11 @@ export class HotBuffer {
   }
 }
 
+/** Memory of removed blocks that is kept for new ones. */
+const freeBlockBytesMax = 4 * 1024 * 1024
+
 export class HotCache {
+  readonly blocks = new FramePool(freeBlockBytesMax)
   /**
    * Written buffers, the oldest first, in a linked list. A Set would be slow here: to find its first entry it passes
    * over the places of all deleted ones, which took longer than the rest of an append if the cache had many small

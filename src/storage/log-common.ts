@@ -3,6 +3,7 @@ import { invariant } from "../base/assert.js"
 import { topicPartitionName, type Uuid } from "../base/ids.js"
 import type { LogConfig } from "../config/log-config.js"
 import { DiskError, type File } from "../env/env.js"
+import type { Journal } from "./journal/journal.js"
 import type { LeaderEpochCache } from "./leader-epoch-cache.js"
 import { type LogHome, type LogListener, type LogState, silentListener, type SyncedLog } from "./log-contract.js"
 import { LogOffsets } from "./log-offsets.js"
@@ -19,7 +20,10 @@ export class LogCommon extends LogOffsets {
   readonly producers: ProducerState
   listener: LogListener = silentListener
 
-  path: string
+  readonly journal: Journal | undefined
+  path!: string
+  /** The last part of `path`. */
+  folder!: string
   #config!: LogConfig
   /** Ordered by base offset and never empty. The last one is active. */
   segments: Segment[]
@@ -46,7 +50,8 @@ export class LogCommon extends LogOffsets {
     this.topicId = state.topicId
     this.epochs = state.epochs
     this.producers = state.producers
-    this.path = state.path
+    this.journal = state.journal
+    this.setPath(state.path)
     this.config = state.config
     this.segments = state.segments
     invariant(state.segments.length > 0, "a log always has an active segment")
@@ -54,6 +59,11 @@ export class LogCommon extends LogOffsets {
 
   get name(): string {
     return topicPartitionName(this.topic, this.partition)
+  }
+
+  setPath(path: string): void {
+    this.path = path
+    this.folder = folderOf(path)
   }
 
   get active(): Segment {
@@ -76,7 +86,7 @@ export class LogCommon extends LogOffsets {
   /** Where the scan after a crash may start. Records and indexes below it are on the disk. */
   get recoveryPoint(): number {
     const unfinished = this.segments.find((segment) => segment.sealed && !segment.indexesDurable)
-    return unfinished ? Math.min(this.flushedOffset, unfinished.baseOffset) : this.flushedOffset
+    return unfinished ? Math.min(this.syncedOffset, unfinished.baseOffset) : this.syncedOffset
   }
 
   advanced(): void {
@@ -106,7 +116,8 @@ export class LogCommon extends LogOffsets {
   }
 
   async withFile<T>(segment: Segment, use: (file: File) => Promise<T>): Promise<T> {
-    const pooled = await this.home.files.acquire(segment, () => this.open(segment, segment === this.active))
+    const mayBeMissing = segment === this.active || segment.writtenBytes < segment.size
+    const pooled = await this.home.files.acquire(segment, () => this.open(segment, mayBeMissing))
     try {
       return await use(pooled.file)
     } finally {
@@ -138,6 +149,8 @@ export class LogCommon extends LogOffsets {
     else this.home.fail(error)
   }
 }
+
+export const folderOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1)
 
 export const nothing = () => {}
 

@@ -10,6 +10,7 @@ import type { DiskError, Env, Payload } from "../env/env.js"
 import type { FilePool, PooledFile } from "./file-pool.js"
 import type { HotCache } from "./hot-cache.js"
 import type { IndexCache } from "./index-cache.js"
+import type { Journal } from "./journal/journal.js"
 import type { LeaderEpochCache } from "./leader-epoch-cache.js"
 import type { ProducerState } from "./producer-state.js"
 import type { Segment } from "./segment.js"
@@ -24,8 +25,6 @@ export interface LogHome {
   readonly full: boolean
   /** The log has bytes that are not synced. */
   wantsSync(log: SyncedLog): void
-  /** See `Flusher.syncWithWrite`. */
-  syncWithWrite(write: () => Promise<void>): Promise<void> | undefined
   /** Resolves when no sync of the log is in progress. None will follow. */
   syncsNoMore(log: SyncedLog): Promise<void>
   /** An operation failed because the disk was full. */
@@ -76,8 +75,6 @@ export interface AppendOptions {
   readonly retainedBytes?: number | undefined
   /** No reader needs it soon: its memory is released as soon as it is written. */
   readonly isCold?: boolean
-  /** No follower waits for the write, so it may end only together with its sync. */
-  readonly isLastCopy?: boolean
 }
 
 export type AppendResult =
@@ -122,6 +119,8 @@ export interface LogState {
   readonly topicId: Uuid
   readonly path: string
   readonly config: LogConfig
+  /** Undefined: all appends go directly to the segments. */
+  readonly journal?: Journal | undefined
   readonly segments: Segment[]
   readonly logStartOffset: number
   readonly logEndOffset: number

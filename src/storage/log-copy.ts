@@ -6,9 +6,14 @@
  * again, but none are missing. Without indexes, leader epochs and recovery points, the broker that gets the copy checks
  * every batch, creates these files again, and removes an incomplete batch at the end. If retention deletes files during
  * the copy, they are left out, or the log is copied again. Rejects with DiskError.
+ *
+ * The copy has no journal. The journal is read before the logs, and what the copied segments lack is added from it.
  */
 import { DiskError, type Disk } from "../env/env.js"
 import { cleanerOffsetFile, logStartOffsetFile, readSmallFile, replaceFile } from "./checkpoint-files.js"
+import type { JournalEntry, LiveEntries } from "./journal/format.js"
+import { hasJournal } from "./journal/presence.js"
+import { readJournal, runsOf, withSegmentOf } from "./journal/replay.js"
 import { parseFolderName } from "./log-directory.js"
 
 const chunkBytes = 4 * 1024 * 1024
@@ -35,18 +40,68 @@ export async function copyLogs(disk: Disk, from: string, to: string, without: st
     const offsets = await readSmallFile(disk, `${from}/${name}`)
     if (offsets !== undefined) await replaceFile(disk, to, name, offsets)
   }
-  let logs = 0
-  let bytes = 0
-  for (const name of await disk.list(from)) {
+  const copied = new Map<string, number>()
+  let entries = await entriesIn(disk, from)
+  let waiting = (await disk.list(from)).filter((name) => {
     const folder = parseFolderName(name)
-    if (folder === undefined || folder.kind !== "log" || folder.topic === without) continue
-    const copied = await copyLog(disk, `${from}/${name}`, `${to}/${name}`)
-    if (copied === undefined) continue
-    logs += 1
-    bytes += copied
+    return folder?.kind === "log" && folder.topic !== without
+  })
+  // Each pass has fewer entries than the one before it.
+  while (waiting.length > 0) {
+    const completed: string[] = []
+    for (const name of waiting) {
+      if (copied.delete(name)) await disk.removeDirectory(`${to}/${name}`)
+      const bytes = await copyLog(disk, `${from}/${name}`, `${to}/${name}`)
+      if (bytes === undefined) continue
+      const added = await addEntries(disk, to, name, entries)
+      copied.set(name, bytes + (added ?? 0))
+      if (added !== undefined) completed.push(name)
+    }
+    // An entry that is gone is in its segment by now, or its records were removed. Then the log is copied again.
+    const before = entries
+    if (completed.length > 0) entries = stillPresent(before, await entriesIn(disk, from))
+    waiting = completed.filter((name) => countOf(entries, name) < countOf(before, name))
   }
   await disk.syncDirectory(to)
-  return { logs, bytes }
+  return { logs: copied.size, bytes: [...copied.values()].reduce((sum, bytes) => sum + bytes, 0) }
+}
+
+const entriesIn = async (disk: Disk, path: string): Promise<LiveEntries> =>
+  (await hasJournal(disk, path)) ? (await readJournal(disk, path)).entries : new Map()
+
+const countOf = (entries: LiveEntries, name: string): number => [...(entries.get(name)?.values() ?? [])].flat().length
+
+/** The entries of `before` that `now` has too. */
+function stillPresent(before: LiveEntries, now: LiveEntries): LiveEntries {
+  const keyOf = ({ round }: JournalEntry): string => `${round.fileName} ${round.number}`
+  const present: LiveEntries = new Map()
+  for (const [name, segments] of before) {
+    present.set(name, new Map())
+    for (const [baseOffset, entries] of segments) {
+      const keys = new Set(now.get(name)?.get(baseOffset)?.map(keyOf))
+      const kept = entries.filter((entry) => keys.has(keyOf(entry)))
+      if (kept.length > 0) present.get(name)!.set(baseOffset, kept)
+    }
+  }
+  return present
+}
+
+/** Writes the entries that the copy of a log lacks. Resolves with the bytes by which it grew. Undefined: it had all. */
+async function addEntries(disk: Disk, to: string, name: string, live: LiveEntries): Promise<number | undefined> {
+  let added: number | undefined
+  for (const entries of live.get(name)?.values() ?? [])
+    await withSegmentOf(disk, to, entries, async (file) => {
+      for (const { buffers, position, end } of runsOf(entries)) {
+        const found = Buffer.alloc(end - position)
+        const count = await file.read(found, 0, found.length, position)
+        if (count === found.length && found.equals(Buffer.concat(buffers))) continue
+        await file.write(buffers, position)
+        added = (added ?? 0) + found.length - count
+      }
+      if (added !== undefined) await file.sync()
+    })
+  if (added !== undefined) await disk.syncDirectory(`${to}/${name}`)
+  return added
 }
 
 /** Copied bytes. Undefined: the log was deleted meanwhile. */

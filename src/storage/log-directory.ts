@@ -1,7 +1,7 @@
 /**
  * One log directory: a folder on one disk, locked by this process, with its logs.
  *
- * It has what the logs of one disk share: syncs, checkpoint files, free space, and the state of the disk. If an
+ * It has what the logs of one disk share: the journal, syncs, checkpoint files, free space, and the state of the disk. If an
  * operation fails in a way that leaves the content of the disk unknown, all logs go offline at once, and nothing is
  * tried again.
  */
@@ -30,10 +30,13 @@ import { FileSystemSync } from "./file-system-sync.js"
 import { Flusher } from "./flusher.js"
 import type { HotCache } from "./hot-cache.js"
 import type { IndexCache } from "./index-cache.js"
+import { type JournalHome, journalLimits, smallJournalLimits } from "./journal/contract.js"
+import { Journal } from "./journal/journal.js"
+import { folderOf } from "./log-common.js"
 import type { Log, LogHome, SyncedLog } from "./log.js"
 import { decodeLifeRecord, emptyLifeRecord, encodeLifeRecord, type LifeRecord, lifeRecordFile } from "./life-record.js"
 import { LogFolders } from "./log-folders.js"
-import { isFailedSync, isShortage } from "./resource-errors.js"
+import { isFailedSync, isShortage, whenHandlesAllow } from "./resource-errors.js"
 
 /** Interval of the checks whether a full directory has room again. */
 export const roomProbeIntervalMs = 1000
@@ -49,10 +52,12 @@ export interface SharedByDirectories {
   readonly indexCache: IndexCache
 }
 
-export class LogDirectory implements LogHome {
+export class LogDirectory implements LogHome, JournalHome {
   readonly files: FilePool
   readonly hotCache: HotCache
   readonly indexCache: IndexCache
+  /** It has no files before its first append. */
+  readonly journal: Journal | undefined
   readonly logs = new Set<Log>()
   onFailed: (directory: LogDirectory, reason: string) => void = () => {}
 
@@ -93,6 +98,8 @@ export class LogDirectory implements LogHome {
     this.hotCache = shared.hotCache
     this.indexCache = shared.indexCache
     this.#flusher = new Flusher(env, fileSystem, (error) => this.fail(error))
+    const limits = env.buggify?.("small journal", 0.8) ? smallJournalLimits : journalLimits
+    this.journal = env.disk.isInMemory ? undefined : new Journal(this, limits)
     this.#folders = new LogFolders(env, path, fileSystem, (error) => this.fail(error))
   }
 
@@ -161,7 +168,7 @@ export class LogDirectory implements LogHome {
   /** How long the current write or sync has been running. */
   get stalledMs(): number {
     const nowMs = this.env.clock.monotonicMs()
-    let stalledMs = this.#flusher.stalledMs(nowMs)
+    let stalledMs = Math.max(this.#flusher.stalledMs(nowMs), this.journal?.stalledMs(nowMs) ?? 0)
     for (const log of this.logs) stalledMs = Math.max(stalledMs, log.writeStalledMs(nowMs))
     return this.#failureReason === undefined ? stalledMs : 0
   }
@@ -177,8 +184,17 @@ export class LogDirectory implements LogHome {
   }
 
   /** See `LogFolders.make`. */
-  makeLogFolder(path: string, topicId: Uuid, neverInSync: boolean): Promise<readonly string[] | undefined> {
+  async makeLogFolder(path: string, topicId: Uuid, neverInSync: boolean): Promise<readonly string[] | undefined> {
+    await this.journal?.cancel(folderOf(path))
     return this.#folders.make(path, topicId, neverInSync)
+  }
+
+  /** Renames the folder of a log that writes nothing. Resolves when the new name is on the disk. */
+  async renameFolder(path: string, name: string): Promise<void> {
+    await this.journal?.cancel(name)
+    await this.env.disk.rename(path, `${this.path}/${name}`)
+    await this.watched(() => whenHandlesAllow(this.env, () => this.env.disk.syncDirectory(this.path)))
+    this.journal?.forget(folderOf(path))
   }
 
   /** See `LogFolders.settle`. */
@@ -190,8 +206,8 @@ export class LogDirectory implements LogHome {
     this.#flusher.wantsSync(log)
   }
 
-  syncWithWrite(write: () => Promise<void>): Promise<void> | undefined {
-    return this.#flusher.syncWithWrite(write)
+  synced(sinceMs: number): void {
+    this.#flusher.took(sinceMs)
   }
 
   syncsNoMore(log: SyncedLog): Promise<void> {
@@ -209,6 +225,7 @@ export class LogDirectory implements LogHome {
         error: error.message,
       },
     )
+    this.journal?.diskIsFull()
     this.#probeRoom(wantedBytes)
   }
 
@@ -250,6 +267,7 @@ export class LogDirectory implements LogHome {
     this.#failureReason = `log directory ${this.path} failed: ${error instanceof Error ? error.message : String(error)}`
     this.env.log.log("error", this.#failureReason)
     this.#flusher.stop()
+    this.journal?.stop()
     for (const log of this.logs) log.goOffline(this.#failureReason)
     this.onFailed(this, this.#failureReason)
     // Any other error is a bug of this program.
@@ -383,7 +401,7 @@ export class LogDirectory implements LogHome {
     await this.checkpoint()
   }
 
-  /** False: closing at least one log failed. */
+  /** False: closing at least one log failed, or the journal is not empty. */
   async #closeLogs(): Promise<boolean> {
     let allClosed = true
     const logs = [...this.logs]
@@ -395,7 +413,12 @@ export class LogDirectory implements LogHome {
       }
     }
     await Promise.all(Array.from({ length: logsClosedAtOnceMax }, lane))
-    return allClosed
+    try {
+      if ((await this.journal?.close()) !== false) return allClosed
+    } catch (error) {
+      this.reportFailure(error)
+    }
+    return false
   }
 
   /** Unlocks the folder without changes: the checkpoints of logs that were never opened stay. */

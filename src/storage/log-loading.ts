@@ -10,6 +10,7 @@ import type { LogConfig } from "../config/log-config.js"
 import { DiskError, type Env } from "../env/env.js"
 import { decodePartitionMetadata, neverInSyncFile, partitionMetadataFile, readSmallFile } from "./checkpoint-files.js"
 import { syncFileSystemFilesMin } from "./flusher.js"
+import { replayJournal } from "./journal/replay.js"
 import type { Log } from "./log.js"
 import { withLost } from "./life-record.js"
 import { type LogDirectory, nameBeforeRetirement, namesAfterRetirement, parseFolderName } from "./log-directory.js"
@@ -62,7 +63,7 @@ export class LogLoading {
 
   /**
    * Rejects with `DiskError` if there are too few file handles or the disk is too full to open a log. Any other error
-   * fails the directory.
+   * of the disk fails the directory. Rejects with `DirectoryError` if the journal is damaged.
    */
   async load(directory: LogDirectory): Promise<void> {
     const { env, foreignTopics, removeFolder, recoveriesPerDirectory } = this.options
@@ -78,6 +79,7 @@ export class LogLoading {
       else if (folder.kind !== "stray") waiting.push({ name, partition: folder, kind: folder.kind })
     }
     await this.#rememberLost(directory, names)
+    await this.#replayJournal(directory, deleted)
     // If there are many logs, one sync includes everything that an earlier process left in the page cache. Otherwise
     // each log syncs its own files.
     const isOnMedium = waiting.length >= syncFileSystemFilesMin && (await directory.fileSystem.syncAtStart())
@@ -107,6 +109,19 @@ export class LogLoading {
     }
     // Not earlier: a folder that is missing while a checkpoint names its log counts as lost.
     if (!directory.hasOldCheckpoints) for (const name of deleted) removeFolder(directory, name)
+  }
+
+  /** `deleted`: folders whose files can make room on a full disk. */
+  async #replayJournal(directory: LogDirectory, deleted: readonly string[]): Promise<void> {
+    const rememberLoss = () => directory.changeLifeRecord((record) => ({ ...record, lostMore: true }))
+    try {
+      await replayJournal(this.options.env, directory.path, rememberLoss)
+    } catch (error) {
+      if (error instanceof DiskError && !isShortage(error)) return directory.fail(error)
+      if (!isShortage(error) || deleted.length === 0) throw error
+      for (const name of deleted) await this.#emptyFolder(`${directory.path}/${name}`)
+      await this.#replayJournal(directory, [])
+    }
   }
 
   /**
@@ -160,6 +175,7 @@ export class LogLoading {
       topicId,
       path,
       config: configOf(tp.topic),
+      journal: directory.journal,
       logStartOffset: isFuture ? 0 : (directory.logStartOffsets.get(key)?.offset ?? 0),
       recoveryPoint: isFuture ? 0 : (directory.recoveryPoints.get(key)?.offset ?? 0),
       highWatermark: directory.highWatermarks.get(key)?.offset ?? 0,

@@ -75,7 +75,7 @@ test("a failed log directory does not affect the others", () =>
     })
     t.disk.failRange(`${t.path}/00000000000000000000.log`, "write")
     t.append()
-    await t.log.written()
+    await t.log.flush()
     assert.deepEqual(failures, ["/data"])
     assert.ok(t.log.offlineReason !== undefined)
     assert.ok(other.append(records(1), { origin: "client", leaderEpoch: 0, nowMs: startMs }).ok)

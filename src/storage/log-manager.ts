@@ -267,6 +267,8 @@ export class LogManager {
   }
 
   async #setAside(log: Log, directory: LogDirectory, reason: string): Promise<void> {
+    // The folder must have the records that only the journal has.
+    await log.flush()
     await log.abandon(reason)
     const name = folderName(log.topic, log.partition, "stray", this.env.random.bytes(16))
     this.env.log.log(
@@ -274,8 +276,7 @@ export class LogManager {
       "a log is no longer used, and its folder is renamed: delete it when you do not need its records",
       { path: log.path, name },
     )
-    await this.env.disk.rename(log.path, `${directory.path}/${name}`)
-    await directory.watched(() => this.env.disk.syncDirectory(directory.path))
+    await directory.renameFolder(log.path, name)
   }
 
   /**
@@ -329,6 +330,7 @@ export class LogManager {
       topicId: options.topicId,
       path,
       config: options.config,
+      journal: directory.journal,
       logStartOffset: 0,
       recoveryPoint: 0,
       highWatermark: 0,
@@ -384,8 +386,7 @@ export class LogManager {
     if (directory.failureReason !== undefined) return
     const name = folderName(log.topic, log.partition, "delete", this.env.random.bytes(16))
     await directory.watched(async () => {
-      await this.env.disk.rename(log.path, `${directory.path}/${name}`)
-      await this.env.disk.syncDirectory(directory.path)
+      await directory.renameFolder(log.path, name)
       // A new log with this name must not get the old log's offsets.
       await directory.checkpoint()
       await directory.checkpointHighWatermarks()
@@ -420,10 +421,8 @@ export class LogManager {
     // The new log gets the name before the old one loses it. So a crash in between leaves two complete copies, not
     // none.
     await future.paused(async () => {
-      const path = `${directory.path}/${key}`
-      await this.env.disk.rename(future.path, path)
-      await this.env.disk.syncDirectory(directory.path)
-      future.moved(path)
+      await directory.renameFolder(future.path, key)
+      future.moved(`${directory.path}/${key}`)
     })
     if (current !== undefined) this.#table.leaveName(current)
     this.#table.become(future, "log")

@@ -20,6 +20,10 @@ export const largeAppendBytesMin = 512 * 1024
 /** A block has twice the size of the one before it, so a log with few records uses little memory. */
 const blockBytesMin = 512
 const blockBytesMax = 32 * 1024
+/** Blocks of a backlog take larger appends. */
+const backlogBlockBytesMax = 128 * 1024
+/** The memory of such blocks is used again. New memory costs page faults and collections of the whole heap. */
+const pooledBlockBytesMin = 8 * 1024
 /** Distance of the marks in a block. A read searches its first batch from the mark before it. */
 const markEveryBytes = 2048
 
@@ -28,8 +32,27 @@ const isSmall = ({ isCold, bytes }: HotBuffer): boolean => !isCold && bytes.leng
 interface Block {
   readonly buffer: HotBuffer
   readonly memory: Buffer
-  /** Used bytes of `memory`. During `written`, the view in `buffer` can be shorter. */
+  /** Used bytes of `memory`. Until `showBlock`, the view in `buffer` can be shorter. */
   used: number
+}
+
+const noBytes = Buffer.alloc(0)
+
+function copyInto(block: Block, { bytes, baseOffset, nextOffset }: HotBuffer): void {
+  const { buffer, memory, used: at } = block
+  const { marks } = buffer
+  if (at - (marks === undefined ? 0 : marks[marks.length - 1]!) >= markEveryBytes)
+    (buffer.marks ??= []).push(baseOffset, at)
+  memory.set(bytes, at)
+  block.used += bytes.length
+  buffer.nextOffset = nextOffset
+}
+
+/** The position of a batch that begins at or before `offset`. */
+function markBefore({ marks }: HotBuffer, offset: number): number {
+  if (marks !== undefined)
+    for (let at = marks.length - 2; at >= 0; at -= 2) if (marks[at]! <= offset) return marks[at + 1]!
+  return 0
 }
 
 export class LogMemory implements HotBufferOwner {
@@ -39,6 +62,8 @@ export class LogMemory implements HotBufferOwner {
   #head = 0
   /** The newest block. */
   #block: Block | undefined
+  /** Used bytes of the newest block of a backlog. The next backlog will probably be as large. */
+  #backlogBlockBytes = 0
 
   constructor(cache: HotCache) {
     this.#cache = cache
@@ -49,9 +74,33 @@ export class LogMemory implements HotBufferOwner {
     this.#buffers.push(buffer)
   }
 
+  /**
+   * Adds a copy of an append at the log's end, and returns its block: `open` if it has room. The block stays at least
+   * until `keep`.
+   */
+  addCopy(append: HotBuffer, open: HotBuffer | undefined): HotBuffer {
+    const { length } = append.bytes
+    let block = open === undefined ? undefined : this.#block
+    if (block === undefined || block.used + length > block.memory.length) {
+      const expected = block === undefined ? this.#backlogBlockBytes : 2 * block.memory.length
+      const bytes = Math.max(blockBytesMin, length, Math.min(backlogBlockBytesMax, expected))
+      const isPooled = bytes >= pooledBlockBytesMin
+      block = this.#newBlock(append, isPooled ? 2 ** Math.ceil(Math.log2(bytes)) : bytes, isPooled)
+      this.#buffers.push(block.buffer)
+    }
+    copyInto(block, append)
+    this.#backlogBlockBytes = block.used
+    return block.buffer
+  }
+
   /** Undoes the newest append. The caller releases the buffer. */
   takeBack(buffer: HotBuffer): void {
     invariant(this.#buffers.pop() === buffer, "appends must be added to memory in order")
+  }
+
+  /** The first offset in memory. */
+  get startOffset(): number | undefined {
+    return this.#buffers[this.#head]?.baseOffset
   }
 
   /** Index of the last buffer that begins at or before `offset`. Less than `#head`: there is none. */
@@ -70,13 +119,14 @@ export class LogMemory implements HotBufferOwner {
   read(offset: number, limit: number, maxBytes: number, minOne: boolean): ReadResult | undefined {
     let slot = this.#slotOf(offset)
     if (slot < this.#head) return undefined
+    this.showBlock()
     const payloads: Buffer[] = []
     const held: HotBuffer[] = []
     let bytes = 0
     let nextOffset = offset
     for (; slot < this.#buffers.length; slot++) {
       const buffer = this.#buffers[slot]!
-      let at = buffer.marks?.findLast((mark) => mark.offset <= nextOffset)?.at ?? 0
+      let at = markBefore(buffer, nextOffset)
       if (nextOffset > buffer.baseOffset)
         while (at < buffer.bytes.length && batchLastOffset(buffer.bytes, at) < nextOffset)
           at += batchBytes(buffer.bytes, at)
@@ -123,34 +173,34 @@ export class LogMemory implements HotBufferOwner {
       if (holder !== previous) kept.push(holder)
       previous = holder
     }
-    this.#showBlock()
     for (const buffer of this.#buffers.splice(first, count, ...kept)) if (isSmall(buffer)) buffer.letGo()
-    for (const buffer of kept) this.#keep(buffer)
+    for (const buffer of kept) this.keep(buffer)
   }
 
   /** Returns the block that has the bytes now: `previous` if it is one with enough space, otherwise a new one. */
-  #copyToBlock({ bytes, baseOffset, nextOffset }: HotBuffer, previous: HotBuffer | undefined): HotBuffer {
+  #copyToBlock(append: HotBuffer, previous: HotBuffer | undefined): HotBuffer {
+    const { length } = append.bytes
     let block = this.#block?.buffer === previous ? this.#block : undefined
-    if (block === undefined || block.used + bytes.length > block.memory.length) {
-      this.#showBlock()
+    if (block === undefined || block.used + length > block.memory.length) {
       const doubled = Math.min(blockBytesMax, 2 * (block?.memory.length ?? 0))
-      const memory = Buffer.allocUnsafeSlow(Math.max(blockBytesMin, doubled, bytes.length))
-      const retainedBytes = memory.length + bufferOverheadBytes
-      const buffer = new HotBuffer(this, memory.subarray(0, 0), baseOffset, baseOffset, retainedBytes, undefined)
-      this.#block = block = { buffer, memory, used: 0 }
+      block = this.#newBlock(append, Math.max(blockBytesMin, doubled, length))
     }
-    const { buffer, memory, used: at } = block
-    if (at - (buffer.marks?.at(-1)?.at ?? 0) >= markEveryBytes) {
-      buffer.marks ??= []
-      buffer.marks.push({ offset: baseOffset, at })
-    }
-    memory.set(bytes, at)
-    block.used += bytes.length
-    buffer.nextOffset = nextOffset
-    return buffer
+    copyInto(block, append)
+    return block.buffer
   }
 
-  #showBlock(): void {
+  #newBlock({ baseOffset, isCold }: HotBuffer, bytes: number, isPooled = false): Block {
+    this.showBlock()
+    const { blocks } = this.#cache
+    const memory = isPooled ? blocks.take(bytes) : Buffer.allocUnsafeSlow(bytes)
+    const release = isPooled ? () => blocks.give(memory) : undefined
+    const retainedBytes = memory.length + bufferOverheadBytes
+    const buffer = new HotBuffer(this, noBytes, baseOffset, baseOffset, retainedBytes, release, isCold)
+    return (this.#block = { buffer, memory, used: 0 })
+  }
+
+  /** Extends the `bytes` of the newest block to all its batches. */
+  showBlock(): void {
     const block = this.#block
     if (block !== undefined && block.buffer.bytes.length < block.used)
       block.buffer.bytes = block.memory.subarray(0, block.used)
@@ -160,7 +210,7 @@ export class LogMemory implements HotBufferOwner {
    * The cache decides how long a written buffer stays, unless it is cold or large. Then older buffers are removed too,
    * so that the rest remains one run.
    */
-  #keep(buffer: HotBuffer): void {
+  keep(buffer: HotBuffer): void {
     if (!buffer.isCold && buffer.bytes.length < largeAppendBytesMin) {
       this.#cache.admit(buffer)
       return
@@ -203,6 +253,7 @@ export class LogMemory implements HotBufferOwner {
     while (this.#buffers.length > this.#head && this.#buffers.at(-1)!.nextOffset > offset) {
       const buffer = this.#buffers.pop()!
       this.#cache.remove(buffer)
+      this.showBlock()
       this.#block = undefined
       buffer.letGo()
       if (buffer.baseOffset < offset) offset = -1

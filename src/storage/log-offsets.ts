@@ -1,8 +1,8 @@
 /**
  * The offsets of one log, and all operations that change them.
  *
- * Invariants, except during a truncation: `flushedOffset <= writtenOffset <= logEndOffset`, and `logStartOffset <=
- * highWatermark <= logEndOffset`.
+ * Invariants, except during a truncation: `syncedOffset <= flushedOffset, segmentOffset <= writtenOffset <=
+ * logEndOffset`, and `logStartOffset <= highWatermark <= logEndOffset`.
  */
 export interface InitialOffsets {
   readonly logStartOffset: number
@@ -21,6 +21,8 @@ export class LogOffsets {
   #logEndOffset: number
   #writtenOffset: number
   #flushedOffset: number
+  #segmentOffset: number
+  #syncedOffset: number
   #highWatermark: number
   #firstDirtyOffset: number
   /** Number of truncations since the log was opened. */
@@ -37,6 +39,8 @@ export class LogOffsets {
     this.#logEndOffset = logEndOffset
     this.#writtenOffset = logEndOffset
     this.#flushedOffset = flushedOffset
+    this.#segmentOffset = logEndOffset
+    this.#syncedOffset = flushedOffset
     this.#highWatermark = Math.max(this.localStartOffset, Math.min(highWatermark, logEndOffset))
   }
 
@@ -60,7 +64,7 @@ export class LogOffsets {
     return this.#logEndOffset
   }
 
-  /** Records below it are in the file. */
+  /** Records below it are in their segments or accepted by the journal. They cannot be undone. */
   get writtenOffset(): number {
     return this.#writtenOffset
   }
@@ -68,6 +72,16 @@ export class LogOffsets {
   /** Records below it are on the disk, with everything that is needed to find them. */
   get flushedOffset(): number {
     return this.#flushedOffset
+  }
+
+  /** Records below it are in the files of their segments. All later ones are in memory. */
+  get segmentOffset(): number {
+    return this.#segmentOffset
+  }
+
+  /** Records below it are on the disk without the journal. */
+  get syncedOffset(): number {
+    return this.#syncedOffset
   }
 
   get highWatermark(): number {
@@ -99,11 +113,21 @@ export class LogOffsets {
     this.#writtenOffset = offset
   }
 
+  wroteSegmentTo(offset: number): void {
+    this.#segmentOffset = offset
+    this.#writtenOffset = Math.max(this.#writtenOffset, offset)
+  }
+
+  syncedTo(offset: number): void {
+    this.#syncedOffset = Math.max(this.#syncedOffset, Math.min(offset, this.#segmentOffset))
+    this.flushedTo(this.#syncedOffset)
+  }
+
   flushedTo(offset: number): void {
     this.#flushedOffset = Math.max(this.#flushedOffset, Math.min(offset, this.#writtenOffset))
   }
 
-  /** Undoes appends that are not in the file. */
+  /** Undoes appends that neither a segment nor the journal has. */
   undoUnwritten(): void {
     this.#logEndOffset = this.#writtenOffset
     this.lowerHighWatermark(this.#logEndOffset)
@@ -129,14 +153,17 @@ export class LogOffsets {
   /** The files change from this offset on, so a recovery must check them. */
   distrustFrom(offset: number): void {
     this.#flushedOffset = Math.min(this.#flushedOffset, offset)
+    this.#syncedOffset = Math.min(this.#syncedOffset, offset)
     this.#firstDirtyOffset = Math.min(this.#firstDirtyOffset, offset)
     this.truncations++
   }
 
+  #endAt(offset: number): void {
+    this.#logEndOffset = this.#writtenOffset = this.#flushedOffset = this.#segmentOffset = this.#syncedOffset = offset
+  }
+
   truncatedTo(endOffset: number): void {
-    this.#logEndOffset = endOffset
-    this.#writtenOffset = endOffset
-    this.#flushedOffset = endOffset
+    this.#endAt(endOffset)
     this.lowerHighWatermark(endOffset)
     this.#logStartOffset = Math.min(this.#logStartOffset, endOffset)
   }
@@ -145,9 +172,7 @@ export class LogOffsets {
   restartedAt(offset: number, logStartOffset = offset): void {
     this.#logStartOffset = logStartOffset
     this.#durableStartOffset = logStartOffset
-    this.#logEndOffset = offset
-    this.#writtenOffset = offset
-    this.#flushedOffset = offset
+    this.#endAt(offset)
     this.#highWatermark = offset
   }
 }

@@ -1,14 +1,17 @@
 /**
- * Writes the appends of one log to its files.
+ * Writes the appends of one log: small ones to the journal and later to their segment, all others directly.
  *
- * There is one write at a time. Each append is remembered with the state before it until its bytes are in the file, so
- * that it can be undone if the disk is full. The writer also tells which files a sync must include. A small write that
- * no follower waits for includes its sync.
+ * There is one write to a segment at a time. Each append is remembered with the state before it until the journal or
+ * the file has its bytes, so that it can be undone if the disk is full. The writer also tells which files a sync must
+ * include.
  */
+import { DiskError } from "../env/env.js"
 import type { PooledFile } from "./file-pool.js"
 import { bulkBytesMin } from "./flusher.js"
-import type { HotBuffer } from "./hot-cache.js"
+import type { JournaledLog } from "./journal/contract.js"
+import { entryOverheadBytes } from "./journal/format.js"
 import type { EpochEntry } from "./leader-epoch-cache.js"
+import { LogBacklog, type Unwritten } from "./log-backlog.js"
 import type { LogCommon } from "./log-common.js"
 import type { FlushJob, UnsyncedSegment } from "./log-contract.js"
 import type { LogMemory } from "./log-memory.js"
@@ -22,28 +25,29 @@ export const writeBuffersMax = 1024
 /** Bytes of one gathered write, so that one busy log does not delay syncs for long. */
 export const writeBytesMax = 16 * 1024 * 1024
 
-/** An append whose bytes are not in the file yet, with the state that is needed to undo it. */
-export interface PendingAppend {
-  readonly buffer: HotBuffer
-  readonly segment: Segment
+/** An append that neither the journal nor its segment has, with the state that is needed to undo it. */
+export interface PendingAppend extends Unwritten {
   readonly mark: SegmentMark
   readonly epochsBefore: readonly EpochEntry[] | undefined
   readonly producersBefore: readonly (readonly [producerId: number, entry: ProducerEntry | undefined])[] | undefined
-  /** See `AppendOptions`. */
-  readonly isLastCopy: boolean
 }
 
-export class LogWriter {
+export class LogWriter implements JournaledLog {
   readonly #common: LogCommon
   readonly #memory: LogMemory
   readonly #seals: SegmentSeals
-  /** In order. While `#writing` is true, the first ones are being written. */
+  readonly #backlog: LogBacklog
+  /** In order, after the backlog. */
   #pending: PendingAppend[] = []
+  #pendingBytes = 0
+  /** The records below it go to their segments now. Pending ones do not use the journal. */
+  #dueOffset = 0
+  #journaledOffset = 0
+  #isOffered = false
   #writing = false
   #writingSinceMs = 0
-  #isSyncing = false
-  /** The next write begins when the sync has ended. It counts as `#writing`. */
-  #writesAfterSync = false
+  /** Why the last write to a segment was not possible. */
+  #shortage: DiskError | undefined
   #writeWaiters: (() => void)[] = []
   #unsyncedBytes = 0
   /** Segments with bytes that are only in the page cache. */
@@ -60,15 +64,20 @@ export class LogWriter {
     this.#common = common
     this.#unsynced = [...unsynced]
     this.#memory = memory
+    this.#backlog = new LogBacklog(memory)
     this.#seals = seals
     common.isSyncedBy(this)
   }
 
-  /** Adds an append, and starts a write unless one is in progress. */
   add(append: PendingAppend): void {
+    const { journal, config } = this.#common
     this.#pending.push(append)
+    this.#pendingBytes += append.buffer.bytes.length
     this.#memory.add(append.buffer)
-    this.#startWrite()
+    // With a weaker policy no request waits for the disk.
+    if (journal === undefined || config.flushPolicy !== "flush" || this.#pendingBytes >= bulkBytesMin)
+      this.#dueOffset = append.buffer.nextOffset
+    this.#proceed()
   }
 
   /** Bytes written since the last sync began. */
@@ -81,12 +90,94 @@ export class LogWriter {
     return this.#writing ? nowMs - this.#writingSinceMs : 0
   }
 
-  #startWrite(): void {
-    if (this.#writing || this.#pending.length === 0 || this.#common.offlineReason !== undefined) return
-    this.#writing = true
-    this.#writingSinceMs = this.#common.home.env.clock.monotonicMs()
-    // The appends of this turn of the event loop share the write. Otherwise all but the first would wait a turn.
-    this.#common.home.env.timers.soon(() => this.#write())
+  /** Starts what can start: a write to a segment, and an offer to the journal. */
+  #proceed(): void {
+    const common = this.#common
+    if (common.offlineReason !== undefined) return
+    const next = this.#backlog.blocks[0] ?? this.#pending[0]
+    if (!this.#writing && next !== undefined && next.buffer.baseOffset < this.#dueOffset) {
+      this.#writing = true
+      this.#writingSinceMs = common.home.env.clock.monotonicMs()
+      // The appends of this turn of the event loop share the write. Otherwise all but the first would wait a turn.
+      common.home.env.timers.soon(() => this.#write())
+    }
+    if (this.#isOffered || !this.#waitsForJournal) return
+    if (!this.#followsDurable) {
+      if (this.#unsynced.length > 0) common.wantsSync()
+      return
+    }
+    this.#isOffered = true
+    common.journal!.offer(this)
+  }
+
+  get #waitsForJournal(): boolean {
+    return this.#pending.length > 0 && this.#pending[0]!.buffer.baseOffset >= this.#dueOffset
+  }
+
+  /** Invariant J1. */
+  get #followsDurable(): boolean {
+    return Math.max(this.#common.flushedOffset, this.#journaledOffset) >= this.#common.writtenOffset
+  }
+
+  #writeUpTo(offset: number): void {
+    this.#dueOffset = Math.max(this.#dueOffset, offset)
+    this.#proceed()
+  }
+
+  get folder(): string {
+    return this.#common.folder
+  }
+
+  get journaledOffset(): number {
+    return this.#journaledOffset
+  }
+
+  get offeredBytes(): number {
+    if (this.#common.offlineReason !== undefined || !this.#waitsForJournal || !this.#followsDurable) return 0
+    return this.#pendingBytes + this.#pending.length * entryOverheadBytes(this.folder)
+  }
+
+  admitted(isAdmitted: boolean): void {
+    this.#isOffered = false
+    if (isAdmitted) this.#addToJournal()
+    else if (this.#pending.length > 0) this.#writeUpTo(this.#common.logEndOffset)
+  }
+
+  #addToJournal(): void {
+    const common = this.#common
+    const journal = common.journal!
+    const appends = this.#pending
+    this.#pending = []
+    this.#pendingBytes = 0
+    for (const { segment, mark, buffer } of appends) journal.add(this, segment, mark.size, buffer.bytes)
+    this.#journaledOffset = common.logEndOffset
+    common.wroteTo(common.logEndOffset)
+    const addedBytes = this.#backlog.add(appends)
+    if (addedBytes > 0) {
+      const { blocks, bytes } = this.#backlog
+      const last = blocks[blocks.length - 1]!.buffer
+      journal.backlogs.grew(this, addedBytes)
+      if (this.#seals.isWaiting) this.writeBacklog()
+      else if (bytes - last.retainedBytes >= journal.limits.backlogBytesPerLog)
+        this.#writeUpTo(blocks[blocks.length - 2]!.buffer.nextOffset)
+    }
+    this.#wakeWriteWaiters()
+    common.advanced()
+  }
+
+  journaledTo(offset: number): void {
+    if (this.#common.offlineReason !== undefined) return
+    this.#common.flushedTo(offset)
+    this.#common.advanced()
+  }
+
+  writeBacklog(): void {
+    this.#writeUpTo(this.#journaledOffset)
+  }
+
+  async syncJournaled(offset = this.#journaledOffset): Promise<boolean> {
+    const upTo = Math.min(offset, this.#journaledOffset)
+    return this.#common.syncedOffset >= upTo || this.syncUpTo(upTo)
   }
 
   #write(): void {
@@ -95,32 +186,30 @@ export class LogWriter {
       this.#dropMemory()
       return
     }
-    const segment = this.#pending[0]!.segment
-    segment.writtenMs = this.#writingSinceMs
+    const isBacklog = this.#backlog.blocks.length > 0
+    const queue = isBacklog ? this.#backlog.blocks : this.#pending
+    const { segment } = queue[0]!
+    const { gapless, flushedOffset, segmentOffset } = this.#common
+    // If a power cut took the end of the previous segment, a start would take this for a gap of compaction.
+    if (segment.writtenBytes === 0 && !gapless && flushedOffset < segmentOffset) {
+      this.#flushWaiters.push({ upTo: segmentOffset, settle: () => this.#write() })
+      this.#common.wantsSync()
+      return
+    }
+    if (!isBacklog) segment.writtenMs = this.#writingSinceMs
+    this.#memory.showBlock()
     const buffers: Buffer[] = []
     let bytes = 0
-    // With a weaker policy no request waits for the disk, so a write must not wait for it.
-    const isFlushed = this.#common.config.flushPolicy === "flush"
-    let includesSync = isFlushed && segment.nameDurable && this.#unsynced.length === 0
-    for (const append of this.#pending) {
-      if (append.segment !== segment || buffers.length === writeBuffersMax) break
-      if (bytes > 0 && bytes + append.buffer.bytes.length > writeBytesMax) break
-      buffers.push(append.buffer.bytes)
-      bytes += append.buffer.bytes.length
-      includesSync &&= append.isLastCopy && bytes < bulkBytesMin
+    for (const { buffer, segment: own } of queue) {
+      if (own !== segment || buffers.length === writeBuffersMax || buffer.baseOffset >= this.#dueOffset) break
+      if (bytes > 0 && bytes + buffer.bytes.length > writeBytesMax) break
+      buffers.push(buffer.bytes)
+      bytes += buffer.bytes.length
     }
-    // These records would wait for the end of this sync in any case.
-    this.#writesAfterSync = includesSync && this.#isSyncing
-    if (this.#writesAfterSync) return
-    includesSync &&= this.#common.flushedOffset === this.#common.writtenOffset
+    if (isBacklog) this.#backlog.writing(buffers.length)
     const write = (pooled: PooledFile): void => {
-      const { file } = pooled
-      const synced = includesSync
-        ? this.#common.home.syncWithWrite(() => file.writeAndSync(buffers, segment.writtenBytes))
-        : undefined
-      const writing = synced ?? file.write(buffers, segment.writtenBytes)
-      writing.then(
-        () => this.#written(segment, pooled, buffers.length, bytes, synced !== undefined),
+      pooled.file.write(buffers, segment.writtenBytes).then(
+        () => this.#written(segment, pooled, buffers.length, bytes, isBacklog),
         (error: unknown) => this.#writeFailed(error, segment, pooled, bytes),
       )
     }
@@ -132,27 +221,41 @@ export class LogWriter {
         .then(write, (error: unknown) => this.#writeFailed(error, segment, undefined, bytes))
   }
 
-  #written(segment: Segment, pooled: PooledFile, count: number, bytes: number, isSynced: boolean): void {
+  #written(segment: Segment, pooled: PooledFile, count: number, bytes: number, isBacklog: boolean): void {
     this.#writing = false
+    this.#shortage = undefined
     // This is done after the write: a sync that began during the write may not include it, so the file must be in
     // the next sync.
-    if (isSynced || this.#common.offlineReason !== undefined || this.#isUnsynced(segment)) pooled.release()
+    if (this.#common.offlineReason !== undefined || this.#isUnsynced(segment)) pooled.release()
     else this.#unsynced.push({ segment, pooled })
     if (this.#common.offlineReason !== undefined) {
       this.#dropMemory()
       return
     }
     segment.writtenBytes += bytes
-    if (!isSynced) this.#unsyncedBytes += bytes
-    const done = this.#pending.splice(0, count)
-    this.#common.wroteTo(done[count - 1]!.buffer.nextOffset)
-    if (isSynced) this.#common.flushedTo(this.#common.writtenOffset)
-    this.#memory.written(done[0]!.buffer.baseOffset, count)
+    this.#unsyncedBytes += bytes
+    if (isBacklog) this.#backlogWritten(count)
+    else {
+      const done = this.#pending.splice(0, count)
+      this.#pendingBytes -= bytes
+      this.#common.wroteSegmentTo(done[count - 1]!.buffer.nextOffset)
+      this.#memory.written(done[0]!.buffer.baseOffset, count)
+      this.#scheduleSync()
+    }
     this.#seals.startIfWritten()
-    if (!isSynced) this.#scheduleSync()
-    this.#startWrite()
+    this.#proceed()
     this.#wakeWriteWaiters()
-    this.#common.advanced()
+    if (!isBacklog) this.#common.advanced()
+  }
+
+  #backlogWritten(count: number): void {
+    const common = this.#common
+    const { backlogs, limits } = common.journal!
+    const { files } = common.home
+    common.wroteSegmentTo(this.#backlog.blocks[count - 1]!.buffer.nextOffset)
+    backlogs.shrank(this.#backlog.written(count))
+    // A file stays open until it is synced.
+    if (this.#unsyncedBytes >= limits.unsyncedBytesPerLog || files.openFiles > files.openFilesMax) common.wantsSync()
   }
 
   #isUnsynced(segment: Segment): boolean {
@@ -176,15 +279,20 @@ export class LogWriter {
 
   #writeFailed(error: unknown, segment: Segment, pooled: PooledFile | undefined, bytes: number): void {
     if (this.#common.offlineReason === undefined && isShortage(error)) {
-      this.#undoUnwritten()
+      this.#shortage = error
+      this.#dueOffset = 0
+      if (this.#backlog.blocks.length > 0) this.#common.journal!.backlogs.grew(this, 0)
+      if (this.#pending.length > 0) this.#undoUnwritten()
       this.#common.home.reportFull(error, bytes)
-      // The file may contain a part of the failed write. It must be removed before the next write.
-      const truncated = pooled === undefined ? Promise.resolve() : pooled.file.truncate(segment.writtenBytes)
+      // The file may contain a part of the failed write. It must be removed before the next write, and durably: a
+      // replay would leave it behind the journal's entries.
+      const truncated = pooled?.file.truncate(segment.writtenBytes).then(() => pooled.file.sync()) ?? Promise.resolve()
       truncated.then(
         () => {
           pooled?.release()
           this.#writing = false
-          this.#startWrite()
+          if (this.#common.offlineReason !== undefined) this.#dropMemory()
+          this.#proceed()
           this.#wakeWriteWaiters()
         },
         (failure: unknown) => this.#giveUp(failure, pooled),
@@ -204,11 +312,12 @@ export class LogWriter {
   /** The log is offline, and no write needs the buffers any more. */
   #dropMemory(): void {
     this.#pending = []
+    this.#common.journal?.backlogs.shrank(this.#backlog.clear())
     this.#memory.dropFrom(-1)
     this.#wakeWriteWaiters()
   }
 
-  /** Undoes all appends that are not in the file, newest first, and informs those who wait for them. */
+  /** Undoes all pending appends, newest first, and informs those who wait for them. */
   #undoUnwritten(): void {
     const first = this.#pending[0]!.segment
     for (const append of this.#pending.reverse()) {
@@ -220,6 +329,7 @@ export class LogWriter {
     }
     const undone = this.#pending
     this.#pending = []
+    this.#pendingBytes = 0
     this.#common.segments = this.#common.segments.slice(0, this.#common.segments.indexOf(first) + 1)
     this.#seals.dropReopened()
     this.#common.undoUnwritten()
@@ -229,25 +339,53 @@ export class LogWriter {
 
   #wakeWriteWaiters(): void {
     const waiters = this.#writeWaiters
+    if (waiters.length === 0) return
     this.#writeWaiters = []
     for (const wake of waiters) wake()
   }
 
-  /** Resolves when all earlier appends are in the file or were undone, or the log is offline. */
-  async written(): Promise<void> {
-    const upTo = this.#common.logEndOffset
-    while (this.#writing && this.#common.writtenOffset < upTo && this.#common.offlineReason === undefined)
-      await new Promise<void>((resolve) => this.#writeWaiters.push(resolve))
+  #nextChange(): Promise<void> {
+    return new Promise((resolve) => this.#writeWaiters.push(resolve))
   }
 
-  /** Resolves with true when all earlier appends are on the disk. False: they were undone, or the log went offline. */
+  /** Resolves when `writtenOffset` has passed all earlier appends, they were undone, or the log is offline. */
+  async written(): Promise<void> {
+    const common = this.#common
+    const upTo = common.logEndOffset
+    while (this.#pending.length > 0 && common.writtenOffset < upTo && common.offlineReason === undefined)
+      await this.#nextChange()
+  }
+
+  /** Resolves when no write is in progress. */
+  async idle(): Promise<void> {
+    while (this.#writing) await this.#nextChange()
+  }
+
+  /** Resolves when the records below `upTo` are in their segments, or this is not possible now. */
+  async #inSegments(upTo: number): Promise<void> {
+    const common = this.#common
+    this.#writeUpTo(upTo)
+    while (this.#writing && common.segmentOffset < upTo && common.offlineReason === undefined) await this.#nextChange()
+  }
+
+  /** Writes all earlier appends to their segments. Resolves with the error if a full disk leaves some in the backlog. */
+  async writeAll(): Promise<DiskError | undefined> {
+    await this.#inSegments(this.#common.logEndOffset)
+    return this.#backlog.blocks.length > 0 ? this.#shortage : undefined
+  }
+
+  /** See `Log.flush`. */
   async flush(): Promise<boolean> {
     while (this.#alone !== undefined) await this.#alone
-    const upTo = this.#common.logEndOffset
-    await this.written()
-    const target = Math.min(upTo, this.#common.writtenOffset)
+    return this.syncUpTo(this.#common.logEndOffset)
+  }
+
+  /** Like `flush`, for the records below `upTo`. Not during a task of `exclusively`. */
+  async syncUpTo(upTo: number): Promise<boolean> {
+    await this.#inSegments(upTo)
+    const target = Math.min(upTo, this.#common.segmentOffset)
     if (this.#common.offlineReason !== undefined) return false
-    if (this.#common.flushedOffset < target) {
+    if (this.#common.syncedOffset < target) {
       const flushed = await new Promise<boolean>((settle) => {
         this.#flushWaiters.push({ upTo: target, settle })
         this.#common.wantsSync()
@@ -263,40 +401,35 @@ export class LogWriter {
     const files = this.#unsynced.map(({ pooled }) => pooled)
     this.#unsynced = []
     this.#unsyncedBytes = 0
-    this.#isSyncing = true
     // The next write opens (shares) the file again. The sync has uses of its own.
     const directory = segments.some((segment) => !segment.nameDurable) ? this.#common.path : undefined
-    return { log: this, upTo: this.#common.writtenOffset, files, directory, segments }
+    return { log: this, upTo: this.#common.segmentOffset, files, directory, segments }
   }
 
   /** The sync has ended: everything in the job is on the disk. */
   completeFlush(job: FlushJob): void {
     for (const pooled of job.files) pooled.release()
     for (const segment of job.segments) segment.nameDurable = true
-    this.#isSyncing = false
-    this.#continueAfterSync()
     if (this.#common.offlineReason !== undefined || this.#alone !== undefined) return
-    this.#common.flushedTo(job.upTo)
+    this.#common.syncedTo(job.upTo)
     const waiting = this.#flushWaiters
     this.#flushWaiters = []
     for (const waiter of waiting)
-      if (waiter.upTo <= this.#common.flushedOffset) waiter.settle(true)
+      if (waiter.upTo <= this.#common.syncedOffset) waiter.settle(true)
       else this.#flushWaiters.push(waiter)
+    this.#proceed()
     this.#common.advanced()
   }
 
-  #continueAfterSync(): void {
-    if (!this.#writesAfterSync) return
-    this.#writesAfterSync = false
-    this.#writing = false
-    this.#startWrite()
-  }
-
-  /** Runs the task alone: all earlier appends are on the disk, and new ones are refused. */
+  /**
+   * Runs the task alone: all earlier appends are in synced segments, the journal has no entries of the log, and new
+   * appends are refused.
+   */
   async exclusively(task: () => Promise<void>): Promise<void> {
     this.#common.appendsHeld++
     try {
       await this.flush()
+      await this.#leaveJournal()
       await this.#common.serially(() => this.#runAlone(task))
     } catch (error) {
       this.#common.workFailed(error)
@@ -306,7 +439,19 @@ export class LogWriter {
     }
   }
 
+  /** Invariant J3. */
+  async #leaveJournal(): Promise<void> {
+    const { journal, syncedOffset, path } = this.#common
+    if (this.#journaledOffset === 0) return
+    if (syncedOffset < this.#journaledOffset) throw this.#shortage ?? new DiskError("EIO", "sync", path)
+    // The name of an offline log may belong to another one by now.
+    if (this.#common.offlineReason !== undefined) throw new DiskError("EIO", "change the offline log", path)
+    await journal!.cancel(this.folder)
+    this.#journaledOffset = 0
+  }
+
   async #runAlone(task: () => Promise<void>): Promise<void> {
+    this.#dueOffset = 0
     let isOver = () => {}
     this.#alone = new Promise((resolve) => (isOver = resolve))
     try {
@@ -317,22 +462,17 @@ export class LogWriter {
     }
   }
 
-  /** The log went offline: releases all who wait, and the memory as soon as no write needs it. */
+  /** The log is offline or closed: releases all who wait, and the memory as soon as no write needs it. */
   stop(): void {
     for (const waiter of this.#flushWaiters.splice(0)) waiter.settle(false)
-    this.#continueAfterSync()
     if (!this.#writing) this.#dropMemory()
     this.#wakeWriteWaiters()
-    this.releaseFiles()
+    for (const { pooled } of this.#unsynced.splice(0)) pooled.release()
   }
 
   /** The segment is being removed: it is not synced any more. */
   forget(segment: Segment): void {
     const at = this.#unsynced.findIndex((each) => each.segment === segment)
     if (at >= 0) this.#unsynced.splice(at, 1)[0]!.pooled.release()
-  }
-
-  releaseFiles(): void {
-    for (const { pooled } of this.#unsynced.splice(0)) pooled.release()
   }
 }

@@ -184,7 +184,7 @@ test("a write error of the disk takes the directory offline", () =>
   inLogWorld(async (t) => {
     t.disk.failRange(`${t.path}/00000000000000000000.log`, "write")
     t.append()
-    await t.log.written()
+    await t.log.flush()
     assert.equal(t.offline, 1)
   }))
 

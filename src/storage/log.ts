@@ -175,9 +175,14 @@ export class Log {
     return this.#common.logEndOffset
   }
 
-  /** Records below it are in the file, but may be only in the page cache. */
+  /** Records below it cannot be undone by a full disk. A crash can still lose them. */
   get writtenOffset(): number {
     return this.#common.writtenOffset
+  }
+
+  /** Records below it are in the files of their segments, but may be only in the page cache. */
+  get segmentOffset(): number {
+    return this.#common.segmentOffset
   }
 
   /** Records below it survive a power cut. */
@@ -351,7 +356,7 @@ export class Log {
       options.isCold,
     )
     this.#common.appendedTo(nextOffset)
-    this.#writer.add({ buffer, segment, mark, epochsBefore, producersBefore, isLastCopy: options.isLastCopy === true })
+    this.#writer.add({ buffer, segment, mark, epochsBefore, producersBefore })
     return {
       ok: true,
       baseOffset,
@@ -420,18 +425,19 @@ export class Log {
     return this.#common.home.env.clock.monotonicMs()
   }
 
-  /** Resolves when all earlier appends are in the file or were undone, or the log is offline. */
+  /** See `LogWriter.written`. */
   written(): Promise<void> {
     return this.#writer.written()
   }
 
-  /** Resolves with true when all earlier appends are on the disk. False: they were undone, or the log went offline. */
+  /** Resolves with true when all earlier appends are in synced segments. False: the disk is full, or the log offline. */
   flush(): Promise<boolean> {
     return this.#writer.flush()
   }
 
   /** See `SegmentSeals.prepareCheckpoint`. */
-  prepareCheckpoint(): Promise<void> {
+  async prepareCheckpoint(): Promise<void> {
+    await this.#writer.syncJournaled()
     return this.#seals.prepareCheckpoint()
   }
 
@@ -455,9 +461,13 @@ export class Log {
     const limit = Math.min(options.maxOffset ?? this.#common.logEndOffset, this.#common.logEndOffset)
     const minOne = options.minOneMessage ?? true
     if (offset >= limit || (options.maxBytes === 0 && !minOne)) return emptyRead(offset)
+    const { segmentOffset } = this.#common
+    // The offset may be in a gap between the files and the memory.
+    const from = offset < segmentOffset ? offset : Math.max(offset, this.#memory.startOffset ?? 0)
+    if (from >= limit) return emptyRead(offset)
     return (
-      this.#memory.read(offset, limit, options.maxBytes, minOne) ??
-      this.#reader.read(offset, limit, options.maxBytes, minOne)
+      this.#memory.read(from, limit, options.maxBytes, minOne) ??
+      this.#reader.read(offset, Math.min(limit, segmentOffset), options.maxBytes, minOne)
     )
   }
 
@@ -506,6 +516,7 @@ export class Log {
   /** Starts a new segment at the log's end, unless the active one is empty. */
   roll(nowMs: number): void {
     this.#seals.roll(nowMs)
+    this.#writer.writeBacklog()
   }
 
   /**
@@ -572,6 +583,7 @@ export class Log {
         return false
       }
     })
+    await this.#writer.idle()
     this.releaseMemoryAndFiles()
     return closed
   }
@@ -591,14 +603,14 @@ export class Log {
     await this.compaction.stop()
     await this.written()
     await this.#common.serially(async () => this.goOffline(reason))
+    await this.#writer.idle()
     // The folder is about to be renamed. A sync under the old name would fail, and the whole directory with it.
     await this.#common.syncsNoMore()
     this.releaseMemoryAndFiles()
   }
 
   releaseMemoryAndFiles(): void {
-    this.#memory.dropFrom(-1)
-    this.#writer.releaseFiles()
+    this.#writer.stop()
     for (const segment of this.#common.segments) {
       this.#common.home.indexCache.forget(segment)
       this.#common.home.files.retire(segment)
@@ -612,6 +624,6 @@ export class Log {
 
   /** The caller has renamed the folder, inside `paused`. */
   moved(path: string): void {
-    this.#common.path = path
+    this.#common.setPath(path)
   }
 }

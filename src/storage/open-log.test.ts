@@ -275,3 +275,29 @@ test("a log whose end the disk refuses again is not served", () =>
     await t.crash("kill").catch(() => {})
     assert.match(t.manager.directories[0]!.failureReason ?? "", /EIO/)
   }))
+
+test("a power cut leaves no gap between the unsynced segments of a compacted log", async () => {
+  for (let seed = 0; seed < 10; seed++)
+    await inLogWorld(
+      async (t) => {
+        for (let count = 0; count < 20; count++) t.append()
+        await t.log.written()
+        await t.crash("power", { keep: 1, keepNames: 1 })
+        assert.equal((await t.readAll()).length, t.log.logEndOffset * records(1).length)
+      },
+      { seed, config: { flushPolicy: "replicated", cleanupPolicy: { compact: true, delete: false } } },
+    )
+})
+
+test("a deleted segment that a power cut restores does not cut off the later ones", () =>
+  inLogWorld(async (t) => {
+    for (let count = 0; count < 30; count++) t.append()
+    await t.log.flush()
+    t.log.updateHighWatermark(30)
+    t.log.maybeIncrementLogStartOffset(t.log.baseOffsets[2]!)
+    await t.log.deleteOldSegments(startMs)
+    const first = `${t.path}/00000000000000000000.log`
+    await t.node.env.disk.rename(`${first}.deleted`, first)
+    await t.crash("kill")
+    assert.equal(t.log.logEndOffset, 30)
+  }))

@@ -24,6 +24,7 @@ import {
   replaceFile,
 } from "./checkpoint-files.js"
 import { finishReplacement } from "./compaction/interrupted-replacement.js"
+import type { Journal } from "./journal/journal.js"
 import { LeaderEpochCache } from "./leader-epoch-cache.js"
 import { Log, type LogHome, type UnsyncedSegment } from "./log.js"
 import { OffsetIndex } from "./offset-index.js"
@@ -42,6 +43,8 @@ export interface OpenLogOptions {
   readonly topicId: Uuid
   readonly path: string
   readonly config: LogConfig
+  /** See `LogState.journal`. */
+  readonly journal?: Journal | undefined
   /** From the directory's checkpoints. 0: they do not name the log. */
   readonly logStartOffset: number
   readonly recoveryPoint: number
@@ -153,7 +156,7 @@ class LogOpening {
           segment.aborted = "in file"
         this.#segments.push(segment)
       }
-      await this.#scan(epochsKnown)
+      await this.#scan(epochsKnown, logStartOffset)
     }
     if (this.#logEndOffset < this.options.recoveryPoint)
       throw new Unrecoverable(
@@ -345,13 +348,13 @@ class LogOpening {
     await this.#startEmptyAt(offset)
   }
 
-  async #scan(epochsKnown: boolean): Promise<void> {
+  async #scan(epochsKnown: boolean, logStartOffset: number): Promise<void> {
     const { recoveryPoint } = this.options
     const segments = this.#segments
     const gapless = this.#isGapless
     // Includes the segment that ends at the recovery point. It may have been active when the recovery point was stored,
-    // and then its indexes are incomplete.
-    const first = Math.max(0, floorSegment(segments, recoveryPoint - 1))
+    // and then its indexes are incomplete. Below the log start, a power cut may have restored only some deleted files.
+    const first = Math.max(0, floorSegment(segments, Math.max(recoveryPoint - 1, logStartOffset)))
     if (!epochsKnown) for (const segment of segments.slice(0, first)) await this.#epochsOf(segment)
     let expected = segments[first]!.baseOffset
     for (let slot = first; slot < segments.length; slot++) {

@@ -90,7 +90,7 @@ export class SegmentDeletion {
 
   /** False: the log has grown, or has records that are not written. */
   async #rollAtEnd(endOffset: number, nowMs: number): Promise<boolean> {
-    if (this.#common.writtenOffset !== endOffset || this.#common.logEndOffset !== endOffset) return false
+    if (this.#common.segmentOffset !== endOffset || this.#common.logEndOffset !== endOffset) return false
     this.#seals.rollTo(endOffset, nowMs)
     await this.#seals.sealWritten()
     return true
@@ -109,6 +109,7 @@ export class SegmentDeletion {
     if (unknownSizes) await this.#loadSizes()
     const known = new Map<Segment, number>()
     const monotonicMs = this.#common.home.env.clock.monotonicMs()
+    let hasSynced = false
     for (;;) {
       const segments = [...this.#common.segments]
       const plan = planRetention(
@@ -126,7 +127,7 @@ export class SegmentDeletion {
           deleteByPolicy,
           logStartOffset: this.#common.localStartOffset,
           logEndOffset: this.#common.logEndOffset,
-          highWatermark: this.#common.highWatermark,
+          highWatermark: Math.min(this.#common.highWatermark, hasSynced ? this.#common.syncedOffset : Infinity),
           nowMs,
           trustedMs,
         },
@@ -145,6 +146,13 @@ export class SegmentDeletion {
           known.set(next, stat?.modifiedMs ?? nowMs)
           continue
         }
+      }
+      // Only synced segments are removed (invariant J3). On a full disk, these are the older ones.
+      const endOffset = next?.baseOffset ?? this.#common.logEndOffset
+      if (!hasSynced && plan.count > 0 && this.#common.syncedOffset < endOffset) {
+        hasSynced = true
+        await this.#writer.syncUpTo(endOffset)
+        continue
       }
       return { ...plan, logEndOffset: this.#common.logEndOffset }
     }
@@ -181,6 +189,7 @@ export class SegmentDeletion {
     this.#common.segments = this.#common.segments.filter((segment) => !going.includes(segment))
     this.#positions.clear()
     this.#seals.forget(going)
+    await this.#common.journal?.cancel(this.#common.folder, going)
     const paths: string[] = []
     for (const segment of going) {
       this.#common.home.indexCache.forget(segment)

@@ -35,6 +35,11 @@ export class SegmentSeals {
     this.#common.segments.push(this.#common.newSegment(baseOffset, nowMs))
   }
 
+  /** A rolled segment is not sealed yet. */
+  get isWaiting(): boolean {
+    return this.#seals.length > 0
+  }
+
   /** Seals the oldest rolled segment if all of it is written. */
   startIfWritten(): void {
     const oldest = this.#seals[0]?.segment
@@ -66,7 +71,7 @@ export class SegmentSeals {
       this.#seals.shift()
       segment.indexesDurable = true
       this.#common.home.indexCache.touch(segment)
-      if (this.#common.config.flushPolicy === "replicated") this.#common.wantsSync()
+      if (this.#common.config.flushPolicy === "replicated" || segment.lastRound >= 0) this.#common.wantsSync()
     }
   }
 

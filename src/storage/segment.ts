@@ -66,6 +66,8 @@ export class Segment {
   rollTimestamp = -1
   /** Monotonic time of this process's last write to the segment. -1: there was none. */
   writtenMs = -1
+  /** The last round of the journal with an entry for this segment. -1: there was none. */
+  lastRound = -1
   /** Suffix of its file names while it waits to be deleted, or to replace others. */
   nameSuffix = ""
 

@@ -2,6 +2,7 @@
  * Finds offsets by timestamp over the segments of one log.
  *
  * It searches the files, so all earlier appends are written first. `timestamp-search.ts` searches within one segment.
+ * Rejects with DiskError, also if a full disk keeps records that it needs out of the files.
  */
 import type { LogCommon } from "./log-common.js"
 import type { LogWriter } from "./log-writer.js"
@@ -22,12 +23,14 @@ export class TimestampLookup {
 
   /** The first record with at least this timestamp, exact to the record. Undefined: there is none. */
   async offsetForTimestamp(timestamp: number): Promise<TimestampedOffset | undefined> {
-    await this.#writer.written()
+    const shortage = await this.#writer.writeAll()
     return this.#common.serially(async () => {
       for (const segment of [...this.#common.segments]) {
         if (!this.#common.segments.includes(segment)) continue
         const found = await this.#findInSegment(segment, timestamp)
         if (found !== undefined) return found
+        if (shortage !== undefined && segment.writtenBytes < segment.size && segment.maxTimestamp >= timestamp)
+          throw shortage
       }
       return undefined
     })
@@ -35,7 +38,8 @@ export class TimestampLookup {
 
   /** The first record with the largest timestamp in the log. Undefined: the log is empty. */
   async offsetForMaxTimestamp(): Promise<TimestampedOffset | undefined> {
-    await this.#writer.written()
+    const shortage = await this.#writer.writeAll()
+    if (shortage !== undefined) throw shortage
     return this.#common.serially(
       // The timestamp of a segment can belong to a record that compaction has removed. Then the batches are read.
       async () =>

@@ -184,7 +184,7 @@ function quietWorld(seed: string | number, wallMs: number): World {
     network: { latencyNs: { least: 0, spread: 0 }, chunkBytesMax: 1 << 20 },
     interleaveChance: 0,
     buggifyArmChance: 0,
-    nodes: { disk: { writeBackChance: 0 }, clock: { wallSkewMs: wallMs - wallStartMs } },
+    nodes: { disk: { writeBackChance: 0, isInMemory: true }, clock: { wallSkewMs: wallMs - wallStartMs } },
   })
 }
 

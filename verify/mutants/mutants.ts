@@ -7,6 +7,7 @@
  */
 import { clusterMutants } from "./cluster-mutants.js"
 import { groupMutants } from "./group-mutants.js"
+import { journalMutants } from "./journal-mutants.js"
 import { mirrorMutants } from "./mirror-mutants.js"
 import { operationsMutants } from "./operations-mutants.js"
 import { queueMutants } from "./queue-mutants.js"
@@ -31,6 +32,7 @@ export interface Mutant {
   readonly workload?:
     | "broker"
     | "log"
+    | "journal"
     | "groups"
     | "reading"
     | "cluster"
@@ -63,7 +65,7 @@ const logAndBrokerMutants: readonly Mutant[] = [
     edits: [
       {
         file: "replication/partition-offsets.js",
-        find: 'return flushPolicy === "replicated" ? log.writtenOffset : log.logEndOffset;',
+        find: 'return flushPolicy === "replicated" ? Math.max(log.segmentOffset, log.flushedOffset) : log.logEndOffset;',
         replace: "return log.logEndOffset;",
       },
       {
@@ -152,7 +154,7 @@ const logAndBrokerMutants: readonly Mutant[] = [
   one(
     "writes down a recovery point ahead of the sync",
     "storage/log-common.js",
-    "return unfinished ? Math.min(this.flushedOffset, unfinished.baseOffset) : this.flushedOffset;",
+    "return unfinished ? Math.min(this.syncedOffset, unfinished.baseOffset) : this.syncedOffset;",
     "return this.logEndOffset;",
   ),
   one(
@@ -285,6 +287,7 @@ const logAndBrokerMutants: readonly Mutant[] = [
 
 export const mutants: readonly Mutant[] = [
   ...logAndBrokerMutants,
+  ...journalMutants,
   ...groupMutants,
   ...readingMutants,
   ...queueMutants,

@@ -17,6 +17,7 @@ import { cpuMs, optionsOf, replay, runTask, type SeedReport, type SeedTask, work
 /** Shares of the time of `--seconds` if no workload is named. Faults of clusters take the longest to find. */
 const shares: Readonly<Record<string, number>> = {
   log: 1,
+  journal: 1,
   broker: 2,
   groups: 2,
   queue: 1,

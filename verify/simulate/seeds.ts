@@ -7,6 +7,7 @@
 import { brokerWorkload } from "../workloads/broker-workload.js"
 import { clusterWorkload } from "../workloads/cluster-workload.js"
 import { groupWorkload } from "../workloads/group-workload.js"
+import { journalWorkload } from "../workloads/journal-workload.js"
 import { logWorkload } from "../workloads/log-workload.js"
 import { operationsWorkload } from "../workloads/operations-workload.js"
 import { mirrorWorkload } from "../workloads/mirror-workload.js"
@@ -25,6 +26,7 @@ import { brokersOfMachine, brokersToRun } from "../../src/cli/machine-config.js"
 
 export const workloads: readonly Workload[] = [
   logWorkload,
+  journalWorkload,
   brokerWorkload,
   groupWorkload,
   readingWorkload,

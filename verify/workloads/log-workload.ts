@@ -348,7 +348,7 @@ class LogRun {
     const { log } = state
     const bytes = Buffer.from(batch.bytes)
     const nowMs = this.node.env.clock.wallMs()
-    const result = log.append(bytes, { origin: "client", leaderEpoch: 0, nowMs, isLastCopy: index % 2 === 1 })
+    const result = log.append(bytes, { origin: "client", leaderEpoch: 0, nowMs })
     if (!result.ok) {
       if (batch.triedBefore && result.error === Errors.OUT_OF_ORDER_SEQUENCE_NUMBER)
         throw new ViolationError(

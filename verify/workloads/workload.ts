@@ -33,7 +33,7 @@ export const eventsPerSeedMax = 3_000_000
 
 export async function runSeed(workload: Workload, seed: string, traceText = false): Promise<SeedResult> {
   const { options, world: worldOptions, run } = workload.prepare(seed)
-  const world = new World(seed, { ...worldOptions, traceText })
+  const world = new World(seed, { buggifyArmChance: 0.5, ...worldOptions, traceText })
   let error: unknown
   let counts: Readonly<Record<string, number>> = {}
   try {

@@ -14,7 +14,9 @@ import {
   type FileSystem,
   mediumBlockBytes,
   mediumReadBytesMax,
+  type OpenOptions,
 } from "../env.js"
+import { directWriteFlags } from "./direct-writes.js"
 import { call, diskError, NodeFile } from "./file.js"
 import { lockDirectory } from "./lock.js"
 import { type Native, reportsErrorsBySyncfs } from "./native.js"
@@ -41,12 +43,13 @@ export class NodeDisk implements Disk {
 
   constructor(readonly native: Native | undefined) {}
 
-  async open(path: string, options: { create?: boolean; exclusive?: boolean; readOnly?: boolean } = {}): Promise<File> {
+  async open(path: string, options: OpenOptions = {}): Promise<File> {
     const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL } = fs.constants
     let flags = options.readOnly ? O_RDONLY : O_RDWR
     if (options.create || options.exclusive) flags |= O_CREAT
     if (options.exclusive) flags |= O_EXCL
     const fd = await call<number>("open", path, (done) => fs.open(path, flags, 0o644, done))
+    if (options.syncedBlocks) return this.#forSyncedBlocks(new NodeFile(path, fd))
     if (options.readOnly) {
       // A folder can be opened for reading, but it is not a file.
       const stat = await call<fs.Stats>("open", path, (done) => fs.fstat(fd, done))
@@ -58,11 +61,24 @@ export class NodeDisk implements Disk {
     return new NodeFile(path, fd, this.native)
   }
 
+  /** Opens the file again for direct writes. Some options of a mount forbid them, and then the file stays as it is. */
+  async #forSyncedBlocks(file: NodeFile): Promise<File> {
+    const { path } = file
+    const flags = await directWriteFlags(dirname(path))
+    if (flags === 0) return file
+    const fd = await new Promise<number | undefined>((resolve) =>
+      fs.open(path, fs.constants.O_WRONLY | flags, (error, opened) => resolve(error ? undefined : opened)),
+    )
+    if (fd === undefined) return file
+    await file.close()
+    return new NodeFile(path, fd, undefined, "direct")
+  }
+
   async readFile(path: string, maxBytes: number): Promise<Buffer> {
     const fd = await call<number>("open", path, (done) => fs.open(path, fs.constants.O_RDONLY, done))
     // For a file that is only read, these calls do not wait for the disk. A thread would cost ten times as much, and a
     // start reads thousands of files.
-    const file = new NodeFile(path, fd, this.native, true)
+    const file = new NodeFile(path, fd, this.native, "read once")
     try {
       const stat = statOpen(fd, path)
       // A folder can be opened for reading, but it is not a file.

@@ -7,8 +7,8 @@
  */
 import * as fs from "node:fs"
 import { DiskError, type File } from "../env.js"
+import { DirectMemory } from "./direct-writes.js"
 import { cachedReadBytesMax, type Native } from "./native.js"
-import { isReopenable, SyncedDescriptor } from "./reopen.js"
 
 /** Largest number of buffers per system call (IOV_MAX of Linux). */
 const buffersPerWriteMax = 1024
@@ -72,16 +72,13 @@ export class NodeFile implements File {
   #users = 0
   #closing: ((error?: DiskError) => void) | undefined
   #closed = false
-  /** Undefined: not known yet. */
-  #isReopenable: boolean | undefined
-  #synced: SyncedDescriptor | undefined
 
   constructor(
     readonly path: string,
     readonly fd: number,
     private readonly native?: Native,
-    /** The file was only read, so closing it does not wait for the disk. */
-    private readonly closesAtOnce = false,
+    /** "read once": closing it does not wait for the disk. "direct": see `direct-writes.ts`. */
+    private readonly use?: "read once" | "direct",
   ) {}
 
   /** Keeps the descriptor open until `release`. Returns false if it is closed. */
@@ -124,23 +121,15 @@ export class NodeFile implements File {
     return this.#use("write", (done) => writeAll(this.fd, buffers, position, done))
   }
 
-  async writeAndSync(buffers: readonly Uint8Array[], position: number): Promise<void> {
-    this.#isReopenable ??= await isReopenable(this.fd)
-    if (this.#isReopenable) this.#synced ??= new SyncedDescriptor(this.fd)
-    const fd = this.#closed ? undefined : this.#synced?.take()
-    if (fd === undefined) {
-      await this.write(buffers, position)
-      return this.sync()
-    }
-    try {
-      await this.#use("write", (done) => writeAll(fd, buffers, position, done))
-    } catch (error) {
-      // If the bytes were written and the disk has refused them, each descriptor of the file reports this once.
-      await this.sync()
-      throw error
-    } finally {
-      this.#synced!.give(fd, !this.#closed)
-    }
+  writeAndSync(buffers: readonly Uint8Array[], position: number): Promise<void> {
+    if (this.use !== "direct") return this.write(buffers, position).then(() => this.sync())
+    return this.#use("write", (done) => {
+      const memory = DirectMemory.take()
+      writeAll(this.fd, [memory.copyOf(buffers)], position, (error) => {
+        memory.give()
+        done(error, undefined)
+      })
+    })
   }
 
   sync(): Promise<void> {
@@ -158,7 +147,6 @@ export class NodeFile implements File {
   close(): Promise<void> {
     if (this.#closed) return Promise.reject(new DiskError("EBADF", "close", this.path))
     this.#closed = true
-    this.#synced?.closeKept()
     return new Promise((resolve, reject) => {
       this.#closing = (error) => (error === undefined ? resolve() : reject(error))
       if (this.#users === 0) this.#close()
@@ -167,7 +155,7 @@ export class NodeFile implements File {
 
   #close(): void {
     const closing = this.#closing!
-    if (this.closesAtOnce) {
+    if (this.use === "read once") {
       try {
         fs.closeSync(this.fd)
         closing()

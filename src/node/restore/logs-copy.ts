@@ -19,6 +19,7 @@ import {
   replaceFile,
 } from "../../storage/checkpoint-files.js"
 import { backupFile, lockDirectory, promisedDirectoryId } from "../../storage/directory-identity.js"
+import { replayJournal } from "../../storage/journal/replay.js"
 import { decodeLifeRecord, emptyLifeRecord, encodeLifeRecord, lifeRecordFile } from "../../storage/life-record.js"
 import { type CopiedLogs, copyLogs } from "../../storage/log-copy.js"
 import { folderName, parseFolderName } from "../../storage/log-directory.js"
@@ -111,6 +112,8 @@ export async function restoreLogs(env: Env, config: ServerConfig, from: string):
   for (const path of logDirs) {
     const lock = await lockDirectory(env, path)
     try {
+      // After a crash, a log that looks empty may have records in the journal.
+      await replayJournal(env, path, () => forgetPromises(disk, path).then(() => true))
       for (const name of await logsIn(disk, path))
         if (!(await isReplaceable(disk, `${path}/${name}`))) present.set(name, path)
       const known = await readSmallFile(disk, `${path}/${metaPropertiesFile}`)

@@ -180,7 +180,7 @@ class CleaningRun {
     const beganMs = this.#env.clock.monotonicMs()
     this.check()
     await removeCleanedFiles(common)
-    if (common.flushedOffset < endOffset) await flush()
+    if (common.syncedOffset < endOffset) await flush()
     this.check()
     const keys = new KeyMap(
       firstDirtyOffset,

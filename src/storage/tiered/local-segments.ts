@@ -61,9 +61,9 @@ export class LocalSegments {
 
   /** Whether the segment with this offset is full, and all its records are committed and in no open transaction. */
   canCopy(offset: Offset): boolean {
-    const { segments, writtenOffset, localStartOffset } = this.#common
+    const { segments, segmentOffset, localStartOffset } = this.#common
     const next = offset < localStartOffset ? undefined : segments[floorSegment(segments, offset) + 1]
-    return next !== undefined && next.baseOffset <= Math.min(writtenOffset, this.parts.stableOffset())
+    return next !== undefined && next.baseOffset <= Math.min(segmentOffset, this.parts.stableOffset())
   }
 
   /** Undefined: the segment with this offset cannot be copied now. */
@@ -124,7 +124,7 @@ export class LocalSegments {
     const { disk } = common.home.env
     await this.#serially(async () => {
       // After a crash the log must not end below its local start.
-      const count = floorSegment(common.segments, Math.min(copiedEnd(), common.highWatermark, common.flushedOffset))
+      const count = floorSegment(common.segments, Math.min(copiedEnd(), common.highWatermark, common.syncedOffset))
       const offset = common.segments[count]?.baseOffset ?? 0
       if (count <= 0 || offset <= common.localStartOffset) return
       const going = common.segments.slice(0, count)

@@ -1,0 +1,202 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { mediumBlockBytes } from "../../env/env.js"
+import { inLogWorld, type LogWorld, records, startMs, topicId } from "../fixtures/log-world.js"
+import { copyLogs } from "../log-copy.js"
+import { LogManager } from "../log-manager.js"
+import { journalLimits } from "./contract.js"
+
+const largeSegments = { config: { segmentBytes: 1 << 30 } }
+const nothingKept = { keep: 0, tear: 0, keepNames: 0 }
+const append = { origin: "client", leaderEpoch: 0, nowMs: startMs } as const
+const segment = "/data/t-0/00000000000000000000.log"
+
+const journalFiles = (t: LogWorld) => t.disk.paths().filter((path) => path.endsWith(".journal"))
+const journalBytes = (t: LogWorld) => journalFiles(t).reduce((sum, path) => sum + t.disk.peek(path)!.length, 0)
+const version = (t: LogWorld) => /^version=(\d)$/m.exec(t.disk.peek("/data/meta.properties")!.toString())![1]
+
+/** Appends a batch and waits as a producer does. */
+async function acknowledged(t: LogWorld, count = 1, log = t.log) {
+  assert.ok(log.append(records(count), append).ok)
+  while (log.flushedOffset < log.logEndOffset && log.offlineReason === undefined) await t.world.sleep(1)
+}
+
+function countOperations(t: LogWorld) {
+  const seen: string[] = []
+  t.disk.intercept = ({ kind, path }) => {
+    if (kind === "write" || kind.startsWith("sync")) seen.push(`${kind} ${path.split(".").at(-1)}`)
+    return undefined
+  }
+  return seen
+}
+
+test("appends to a hundred logs need one synced write, and survive a power cut", () =>
+  inLogWorld(async (t) => {
+    const logs = await Promise.all(
+      Array.from({ length: 100 }, (_, index) => t.manager.create("u", index, { topicId, config: t.config })),
+    )
+    await acknowledged(t)
+    const seen = countOperations(t)
+    await Promise.all(logs.map((log) => acknowledged(t, 1, log)))
+    assert.deepEqual(seen, ["write journal", "sync journal"])
+    await t.crash("power", nothingKept)
+    for (const log of t.manager.logs()) assert.equal(log.logEndOffset, 1)
+  }))
+
+test("a segment gets many appends in one write, about a second later", () =>
+  inLogWorld(async (t) => {
+    for (let count = 0; count < 20; count++) await acknowledged(t)
+    const seen = countOperations(t)
+    await t.world.sleep(1100)
+    assert.deepEqual(seen, ["write log"])
+    assert.deepEqual(t.disk.peek(segment), await t.readAll())
+  }, largeSegments))
+
+test("large appends and weaker flush policies do not use the journal", () =>
+  inLogWorld(async (t) => {
+    await acknowledged(t, 2000)
+    t.log.config = { ...t.config, flushPolicy: "replicated" }
+    t.append()
+    await t.log.written()
+    assert.deepEqual([t.log.segmentOffset, t.log.flushedOffset, journalFiles(t), version(t)], [2001, 2000, [], "1"])
+  }, largeSegments))
+
+test("followers get a record before its round has ended", () =>
+  inLogWorld(async (t) => {
+    t.append()
+    await t.log.written()
+    assert.deepEqual([t.log.writtenOffset, t.log.flushedOffset], [1, 0])
+  }))
+
+for (const error of ["EIO", "ENOSPC"])
+  test(`a round whose sync fails is not acknowledged, and its directory fails: ${error}`, () =>
+    inLogWorld(async (t) => {
+      await acknowledged(t)
+      t.disk.intercept = ({ kind }) => (kind === "sync" ? { error } : undefined)
+      await acknowledged(t)
+      assert.equal(t.log.flushedOffset, 1)
+      assert.match(t.manager.directories[0]!.failureReason ?? "", new RegExp(error))
+      t.disk.intercept = undefined
+      await t.restart()
+      assert.ok(t.log.logEndOffset >= 1)
+    }))
+
+test("a round that a full disk refuses is written when there is room", () =>
+  inLogWorld(async (t) => {
+    await acknowledged(t)
+    t.disk.failRange(journalFiles(t)[0]!, "write", 0, undefined, "ENOSPC")
+    t.world.at(300, "room", () => t.disk.heal())
+    await acknowledged(t)
+    await t.crash("power", nothingKept)
+    assert.equal(t.log.logEndOffset, 2)
+  }))
+
+test("the directory has version 2 only while it has a journal", () =>
+  inLogWorld(async (t) => {
+    for (const end of [() => t.restart(), () => t.crash("power")]) {
+      await acknowledged(t)
+      assert.equal(version(t), "2")
+      await end()
+      assert.deepEqual([version(t), journalFiles(t)], ["1", []])
+    }
+  }))
+
+test("a clean stop keeps the journal if an offline log needs it", () =>
+  inLogWorld(async (t) => {
+    await acknowledged(t)
+    t.log.goOffline("damaged")
+    await t.world.sleep(3 * journalLimits.checkpointIntervalMs)
+    await t.restart()
+    assert.equal(t.log.logEndOffset, 1)
+  }))
+
+test("a log that is set aside has all its records in its folder", () =>
+  inLogWorld(async (t) => {
+    await acknowledged(t)
+    const bytes = await t.readAll()
+    await t.manager.setAside(t.log)
+    assert.deepEqual(t.disk.peek(t.disk.paths().find((path) => /-stray.*\.log$/.test(path))!), bytes)
+  }))
+
+test("a damaged journal stops the start, and a deleted one is reported as a loss", () =>
+  inLogWorld(async (t) => {
+    for (let count = 0; count < 3; count++) await acknowledged(t)
+    const [path] = journalFiles(t)
+    t.disk.flipBit(path!, mediumBlockBytes + 100)
+    await assert.rejects(t.crash("power"), /journal of \/data is damaged/)
+    await t.node.env.disk.unlink(path!)
+    await t.crash("kill")
+    assert.equal(t.manager.directories[0]!.writtenLifeRecord.lostMore, true)
+  }))
+
+test("the journal reuses its files under load, and a quiet one keeps a small file without records", () =>
+  inLogWorld(async (t) => {
+    for (let count = 0; count < 300; count++) await acknowledged(t, 1000)
+    assert.ok(journalBytes(t) < (await t.log.sizeBytes()) / 2)
+    await t.world.sleep(3 * journalLimits.checkpointIntervalMs)
+    assert.equal(journalFiles(t).length, 1)
+    assert.ok(t.disk.peek(journalFiles(t)[0]!)!.equals(Buffer.alloc(journalLimits.fileBytesMin)))
+    await acknowledged(t)
+    await t.crash("power", nothingKept)
+    assert.equal(t.log.logEndOffset, 300_001)
+  }, largeSegments))
+
+test("acknowledged records stay readable on a disk that fills at once, also after a crash", () =>
+  inLogWorld(
+    async (t) => {
+      await acknowledged(t, 3)
+      const bytes = await t.readAll()
+      t.disk.options.capacityBytes = t.disk.usedBytes
+      await t.world.sleep(5000)
+      assert.equal(t.append().ok, false)
+      assert.deepEqual(await t.readAll(), bytes)
+      await t.crash("kill")
+      assert.deepEqual(await t.readAll(), bytes)
+    },
+    { manager: { hotCacheBytes: 0 } },
+  ))
+
+test("a read in a gap between the files and the backlog finds the next record", () =>
+  inLogWorld(
+    async (t) => {
+      t.append()
+      await t.log.flush()
+      t.log.mayBeCompacted()
+      const later = records(1)
+      later.writeBigInt64BE(10n)
+      t.log.append(later, { ...append, origin: "replication" })
+      await t.log.written()
+      assert.deepEqual((await t.read(5)).offsets, [10])
+    },
+    { manager: { hotCacheBytes: 0 } },
+  ))
+
+async function endOfCopy(t: LogWorld, to: string) {
+  const copy = await LogManager.open(t.node.env, { directories: [to], nodeId: 0, configOf: () => t.config })
+  return copy.get("t", 0)!.logEndOffset
+}
+
+test("a backup has the records that only the journal has, while the broker runs and after a power cut", () =>
+  inLogWorld(async (t) => {
+    for (let count = 0; count < 10; count++) await acknowledged(t)
+    assert.ok(t.log.segmentOffset < 10)
+    await copyLogs(t.node.env.disk, "/data", "/running", "")
+    assert.equal(await endOfCopy(t, "/running"), 10)
+    t.node.crash("power", nothingKept)
+    t.node.restart()
+    await copyLogs(t.node.env.disk, "/data", "/stopped", "")
+    assert.equal(await endOfCopy(t, "/stopped"), 10)
+  }))
+
+test("a backup does not mix the journal with a log that is truncated meanwhile", () =>
+  inLogWorld(async (t) => {
+    for (let count = 0; count < 5; count++) await acknowledged(t)
+    const { disk } = t.node.env
+    const makeDirectory = disk.makeDirectory.bind(disk)
+    disk.makeDirectory = async (path) => {
+      if (path === "/copy/t-0") await t.log.truncateTo(2)
+      return makeDirectory(path)
+    }
+    await copyLogs(disk, "/data", "/copy", "")
+    assert.equal(await endOfCopy(t, "/copy"), 2)
+  }))
