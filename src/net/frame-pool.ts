@@ -1,8 +1,8 @@
 /**
- * Keeps the released buffers of large network frames, so that later frames can use them again.
+ * Keeps the released buffers of network frames, so that later frames can use them again.
  *
  * New memory costs one page fault per 4 KiB. At high produce rates this takes more time than copying the data.
- * `frame-reader.ts` decides which frames use the pool: only those above 64 KiB.
+ * `frame-reader.ts` decides which frames use the pool.
  */
 export class FramePool {
   readonly #free = new Map<number, Buffer[]>()
@@ -23,11 +23,22 @@ export class FramePool {
   /** Returns a buffer of `take` to the pool. It must not be in use any more. */
   give(buffer: Buffer): void {
     const size = buffer.length
-    if (this.#freeBytes + size > this.freeBytesMax) return
+    if (this.#freeBytes + size > this.freeBytesMax && !this.#makeRoomFor(size)) return
     let list = this.#free.get(size)
     if (list === undefined) this.#free.set(size, (list = []))
     list.push(buffer)
     this.#freeBytes += size
+  }
+
+  /** Drops buffers of other sizes. Those of an earlier load must not fill the pool for ever. */
+  #makeRoomFor(size: number): boolean {
+    if (size > this.freeBytesMax) return false
+    for (const [other, list] of this.#free)
+      while (other !== size && list.pop() !== undefined) {
+        this.#freeBytes -= other
+        if (this.#freeBytes + size <= this.freeBytesMax) return true
+      }
+    return false
   }
 
   get freeBytes(): number {
@@ -40,7 +51,7 @@ export class FramePool {
  * small.
  */
 export function sizeClass(bytes: number): number {
-  const power = 2 ** Math.floor(Math.log2(Math.max(bytes, 1)))
+  const power = (1 << (31 - Math.clz32(Math.max(bytes, 1)))) >>> 0
   const step = Math.max(1, power / 4)
   return Math.ceil(bytes / step) * step
 }

@@ -1,10 +1,10 @@
 /**
  * Assembles length-prefixed frames from reads of any size.
  *
- * Frames are copied from a receive buffer that all connections share. Only the rest of a frame above 64 KiB is read
- * directly into the frame's own memory, when `directAfterBytes` have arrived. Invariant: an announced length alone
- * reserves no memory. The own memory has at most 4 MiB at first, or twice the size of an earlier frame of the
- * connection, and later at most 8 times the received bytes.
+ * Frames are copied from a receive buffer that all connections share. The rest of a pooled frame is read directly into
+ * the frame's own memory. Frames above 64 KiB are pooled when `directAfterBytes` have arrived, and smaller ones if the
+ * consumer wants it. Invariant: an announced length alone reserves no memory. The own memory has at most 4 MiB at
+ * first, or twice the size of an earlier frame of the connection, and later at most 8 times the received bytes.
  */
 import type { FramePool } from "./frame-pool.js"
 
@@ -22,6 +22,8 @@ export interface FrameConsumer {
    * returned to the pool.
    */
   frame(memory: Buffer, frame: Buffer, pooled: boolean): void
+  /** Whether a small frame is pooled too. Its first `headerBytesMin` bytes are at `at`. */
+  wantsPooled?(bytes: Buffer, at: number): boolean
   /** The length field has an invalid value. No more frames are delivered. */
   invalid(length: number): void
 }
@@ -95,10 +97,11 @@ export class FrameReader {
         continue
       }
       // The bytes are copied because the next read of any connection overwrites the shared buffer.
-      const frame = Buffer.allocUnsafe(length)
-      frame.set(new Uint8Array(this.shared.memory, at + 4, length))
+      const pooled = length >= headerBytesMin && this.consumer.wantsPooled?.(bytes, at + 4) === true
+      const memory = pooled ? this.pool.take(length) : Buffer.allocUnsafe(length)
+      memory.set(new Uint8Array(this.shared.memory, at + 4, length))
       at = end
-      this.consumer.frame(frame, frame, false)
+      this.consumer.frame(memory, pooled ? memory.subarray(0, length) : memory, pooled)
     }
   }
 
@@ -127,7 +130,10 @@ export class FrameReader {
     }
     const count = Math.min(this.#need - this.#have, to - at)
     const wanted = this.#have + count
-    if (this.#need > receiveBufferBytes && wanted >= directAfterBytes)
+    const hasStart = this.#have === 4 && count >= headerBytesMin && wanted * growthFactor >= this.#need
+    if (
+      this.#need > receiveBufferBytes ? wanted >= directAfterBytes : hasStart && this.consumer.wantsPooled?.(bytes, at)
+    )
       this.#own(Math.min(this.#need, this.#firstBytesMax))
     else if (wanted > this.#partial.length) this.#grow(Math.min(this.#need, Math.max(wanted, this.#partial.length * 2)))
     bytes.copy(this.#partial, this.#have, at, at + count)

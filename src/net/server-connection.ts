@@ -9,6 +9,7 @@ import type { Connection, Env, NetworkError, Payload, Receiver, Timer } from "..
 import type { FramePool } from "./frame-pool.js"
 import { type FrameConsumer, FrameReader, headerBytesMin, type SharedReceiveBuffer } from "./frame-reader.js"
 import type { RequestMemory } from "./request-memory.js"
+import { produce } from "../protocol/messages/produce.js"
 import { anonymous, type Identity } from "../security/identity.js"
 
 /** The reply to a request: bytes, no reply (acks=0), or closing the connection, with `isLast` after the bytes. */
@@ -201,6 +202,11 @@ export class ServerConnection implements Receiver, FrameConsumer {
     this.frameSinceMs = 0
     this.#frames.push(new Request(this.#released, memory, frame, pooled))
     this.#advance()
+  }
+
+  /** Most received bytes are in Produce requests, and the log soon releases them. */
+  wantsPooled(bytes: Buffer, at: number): boolean {
+    return bytes.readInt16BE(at) === produce.key
   }
 
   invalid(length: number): void {

@@ -468,20 +468,23 @@ function leaderEndpoints(
   })
 }
 
-/** The memory of the request. It is released when the last batch was written and removed from the cache. */
+/** The memory of the request. It is released when the logs have copied or dropped all its batches. */
 class FrameLease {
   #holders = 1
+  /** The cache can keep the lease for a long time, so it must not refer to the rest of the request. */
+  readonly #frame: RequestContext["frame"]
 
-  constructor(private readonly context: RequestContext) {
+  constructor(context: RequestContext) {
+    this.#frame = context.frame
     context.keepFrame()
   }
 
   take(): () => void {
     this.#holders++
-    return () => this.release()
+    return this.release
   }
 
-  release(): void {
-    if (--this.#holders === 0) this.context.frame.release()
+  readonly release = (): void => {
+    if (--this.#holders === 0) this.#frame.release()
   }
 }
