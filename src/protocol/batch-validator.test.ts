@@ -273,11 +273,11 @@ for (const { rule, batch, rules: changed, error, says } of refusals.filter(
     assert.match(result.message, says)
   })
 
-test("a batch that librdkafka cannot decompress is refused, but is read if it is stored", () => {
+test("bytes after an lz4 frame are ignored, as in Kafka", () => {
   const batch = Buffer.concat([buildBatch({ ...plain, compression: "lz4" }), Buffer.of(1)])
   setInt32(batch, 8, batch.length - 12)
   sealBatch(batch, 0, batch.length)
-  assert.match(refused(batch).message, /data after the frame/)
+  assert.equal(validateBatches(batch, rules).ok, true)
   assert.equal([...recordsOf(batch)].length, plain.records.length)
 })
 

@@ -4,8 +4,8 @@ import type { WasmCodec } from "./wasm-codec.js"
 
 export interface ReadRules {
   /**
-   * Also refuses data that only one of Java's and librdkafka's consumers can read. The broker sets this for new
-   * batches. Readers of stored batches do not, because Apache Kafka may have accepted them.
+   * Also refuses data that Java cannot read. The broker sets this for new batches. Readers of stored batches do not,
+   * because an earlier version may have accepted them.
    */
   readonly isStrict?: boolean
   /** False: does not verify the header checksum of an lz4 frame. */

@@ -6,7 +6,7 @@
 import * as zlib from "node:zlib"
 import { packages } from "../../base/packages.js"
 import { corrupt, tooLarge } from "./decompress-error.js"
-import type { Format, ReadLimits, ReadRules } from "./format.js"
+import type { Format, ReadLimits } from "./format.js"
 import { Inflater, outputBytesMin as pieceBytes } from "./inflater.js"
 import { Pool } from "./pool.js"
 import { type WasmCodec, wasmCodecs } from "./wasm-codec.js"
@@ -39,20 +39,13 @@ function readHeader(bytes: Buffer, start: number): number {
 }
 
 /** Verifies the trailer at `at`. Returns the start of the next member, if there is one. */
-function readTrailer(
-  bytes: Buffer,
-  at: number,
-  checksum: number,
-  length: number,
-  rules: ReadRules,
-): number | undefined {
+function readTrailer(bytes: Buffer, at: number, checksum: number, length: number): number | undefined {
   if (bytes.length - at < trailerBytes) throw corrupt("gzip: truncated before the checksum")
   if (bytes.readUInt32LE(at) !== checksum) throw corrupt("gzip: checksum differs")
   if (bytes.readUInt32LE(at + 4) !== length >>> 0) throw corrupt("gzip: content size differs")
   const next = at + trailerBytes
   // Every reader ignores padding with zeros.
   if (next === bytes.length || bytes[next] === 0) return undefined
-  if (rules.isStrict) throw corrupt("gzip: data after the first member, which librdkafka does not read")
   return next
 }
 
@@ -70,12 +63,12 @@ function decompress(inflater: Inflater, bytes: Buffer, limits: ReadLimits): Buff
       if (length > maxBytes) throw tooLarge(maxBytes)
       inflater.grow(length * 4 > maxBytes ? maxBytes + 1 : length * 2)
     }
-    at = readTrailer(bytes, inflater.at, zlib.crc32(inflater.output.subarray(start, length)), length - start, limits)
+    at = readTrailer(bytes, inflater.at, zlib.crc32(inflater.output.subarray(start, length)), length - start)
   }
   return inflater.output.subarray(0, length)
 }
 
-function* pieces(inflater: Inflater, bytes: Buffer, rules: ReadRules): Generator<Buffer> {
+function* pieces(inflater: Inflater, bytes: Buffer): Generator<Buffer> {
   for (let at: number | undefined = 0; at !== undefined; ) {
     inflater.open(bytes, readHeader(bytes, at), Number.POSITIVE_INFINITY)
     let checksum = 0
@@ -87,7 +80,7 @@ function* pieces(inflater: Inflater, bytes: Buffer, rules: ReadRules): Generator
       checksum = zlib.crc32(piece, checksum)
       yield piece
     }
-    at = readTrailer(bytes, inflater.at, checksum, total, rules)
+    at = readTrailer(bytes, inflater.at, checksum, total)
   }
 }
 

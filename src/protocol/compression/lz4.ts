@@ -1,8 +1,8 @@
 /**
  * Reads and writes LZ4 frames as Kafka does, with liblz4 for their blocks.
  *
- * Java reads version 1 with independent blocks, and verifies header and block checksums. librdkafka also verifies
- * content size and content checksum, and refuses bytes after the frame. Writing creates independent blocks of 64 KiB
+ * Java reads version 1 with independent blocks, and verifies header and block checksums. It ignores the
+ * content size, the content checksum and bytes after the frame. Writing creates independent blocks of 64 KiB
  * without checksums, as Java does. Source: lz4_Frame_format.md; Kafka's Lz4BlockInputStream.
  */
 import { packages } from "../../base/packages.js"
@@ -42,7 +42,7 @@ const afterBlock = (bytes: Buffer, at: number, flags: number): number =>
   at + 4 + (bytes.readInt32LE(at) & ~storedBit) + ((flags & blockChecksum) !== 0 ? 4 : 0)
 
 /** Verifies the header and the lengths of all blocks, but no checksum. */
-function readFrame(bytes: Buffer, rules: ReadRules): Frame {
+function readFrame(bytes: Buffer): Frame {
   if (bytes.length < 7) throw corrupt("lz4: shorter than a frame header")
   if (bytes.readUInt32LE(0) !== magic) throw corrupt("lz4: not a frame")
   const flags = bytes[4]!
@@ -67,7 +67,6 @@ function readFrame(bytes: Buffer, rules: ReadRules): Frame {
   }
   const frameBytes = end + ((flags & contentChecksum) !== 0 ? 8 : 4)
   if (frameBytes > bytes.length) throw corrupt("lz4: truncated before the content checksum")
-  if (frameBytes < bytes.length && rules.isStrict) throw corrupt("lz4: data after the frame, which librdkafka refuses")
   return { flags, blockMaxBytes, start, end, contentBytesMax }
 }
 
@@ -75,7 +74,6 @@ function readFrame(bytes: Buffer, rules: ReadRules): Frame {
 class BlockReader {
   contentBytes = 0
   readonly #frame: Frame
-  readonly #isContentChecked: boolean
   #at: number
 
   /** `toMax`: the largest argument of `read`. */
@@ -85,14 +83,12 @@ class BlockReader {
     private readonly rules: ReadRules,
     toMax: number,
   ) {
-    const { flags, start, contentBytesMax, blockMaxBytes } = (this.#frame = readFrame(bytes, rules))
+    const { start, contentBytesMax, blockMaxBytes } = (this.#frame = readFrame(bytes))
     // What liblz4 accepts at the end of a block depends on its room, so each block gets as much as in a consumer.
     codec.load(bytes, Math.min(contentBytesMax, toMax) + blockMaxBytes)
     if (rules.isHeaderChecked !== false && bytes[start - 1] !== ((this.#checksum(4, start - 1) >>> 8) & 0xff))
       throw corrupt("lz4: header checksum differs")
     this.#at = start
-    this.#isContentChecked = rules.isStrict === true && (flags & contentChecksum) !== 0
-    if (this.#isContentChecked) codec.exports.openChecksum()
   }
 
   get hasBlock(): boolean {
@@ -113,23 +109,11 @@ class BlockReader {
         ? bytes.copy(codec.memory, codec.outputAt + to, start, end)
         : codec.decompress(start, end, to, blockMaxBytes)
     if (length < 0) throw corrupt("lz4: block cannot be decoded")
-    if (this.#isContentChecked) codec.exports.addToChecksum(codec.outputAt + to, length)
     this.#at = afterBlock(bytes, this.#at, flags)
     if (length === 0 && this.hasBlock && this.rules.isStrict)
       throw corrupt("lz4: data after an empty block, where Java stops reading")
     this.contentBytes += length
     return length
-  }
-
-  finish(): void {
-    const { codec, bytes } = this
-    const { flags, end } = this.#frame
-    if (this.#isContentChecked && bytes.readInt32LE(end + 4) !== codec.exports.addToChecksum(codec.outputAt, 0))
-      throw corrupt("lz4: content checksum differs")
-    if (!this.rules.isStrict || (flags & contentSize) === 0) return
-    // For liblz4, zero means that the size is unknown.
-    const declaredBytes = Number(bytes.readBigUInt64LE(6))
-    if (declaredBytes !== 0 && declaredBytes !== this.contentBytes) throw corrupt("lz4: content size differs")
   }
 
   #checksum(start: number, end: number): number {
@@ -143,14 +127,12 @@ function decompress(codec: WasmCodec, bytes: Buffer, limits: ReadLimits): Buffer
     blocks.read(blocks.contentBytes)
     if (blocks.contentBytes > limits.maxBytes) throw tooLarge(limits.maxBytes)
   }
-  blocks.finish()
   return codec.output(blocks.contentBytes)
 }
 
 function* pieces(codec: WasmCodec, bytes: Buffer, rules: ReadRules): Generator<Buffer> {
   const blocks = new BlockReader(codec, bytes, rules, 0)
   while (blocks.hasBlock) yield codec.output(blocks.read(0))
-  blocks.finish()
 }
 
 /** In Kafka, higher levels use a slower search for better compression. Here all levels use the fast one. */

@@ -7,7 +7,7 @@
  */
 import { packages } from "../../base/packages.js"
 import { corrupt, tooLarge } from "./decompress-error.js"
-import type { Format, ReadLimits, ReadRules } from "./format.js"
+import type { Format, ReadLimits } from "./format.js"
 import { largeBlockPieces } from "./large-snappy-block.js"
 import { type WasmCodec, wasmCodecs } from "./wasm-codec.js"
 
@@ -47,10 +47,9 @@ function hasXerialMagic(bytes: Buffer, at: number): boolean {
 }
 
 /** Returns the block at or after `at`, or undefined at the end. Java also reads concatenated streams. */
-function nextBlock(bytes: Buffer, at: number, rules: ReadRules): Block | undefined {
+function nextBlock(bytes: Buffer, at: number): Block | undefined {
   if (at === 0 && !hasXerialMagic(bytes, 0)) return readBlock(bytes, 0, bytes.length)
   for (; hasXerialMagic(bytes, at); at += xerialHeader.length) {
-    if (at > 0 && rules.isStrict) throw corrupt("snappy: a second stream, which librdkafka refuses")
     if (bytes.length - at < xerialHeader.length) throw corrupt("snappy: truncated inside the header")
     if (bytes.readInt32BE(at + 8) < 1) throw corrupt("snappy: framing version below 1")
   }
@@ -69,20 +68,20 @@ function decodeBlock(codec: WasmCodec, { start, end, contentBytes }: Block, to: 
 }
 
 function decompress(codec: WasmCodec, bytes: Buffer, limits: ReadLimits): Buffer {
-  const first = nextBlock(bytes, 0, limits)
+  const first = nextBlock(bytes, 0)
   let length = 0
-  for (let block = first; block !== undefined; block = nextBlock(bytes, block.end, limits)) length += block.contentBytes
+  for (let block = first; block !== undefined; block = nextBlock(bytes, block.end)) length += block.contentBytes
   if (length > limits.maxBytes) throw tooLarge(limits.maxBytes)
   if (length > bytes.length * expansionMax) throw corrupt(`snappy: ${bytes.length} bytes cannot contain ${length}`)
   codec.load(bytes, length)
-  for (let block = first, to = 0; block !== undefined; block = nextBlock(bytes, block.end, limits))
+  for (let block = first, to = 0; block !== undefined; block = nextBlock(bytes, block.end))
     to += decodeBlock(codec, block, to)
   return codec.output(length)
 }
 
-function* pieces(codec: WasmCodec, bytes: Buffer, rules: ReadRules): Generator<Buffer> {
+function* pieces(codec: WasmCodec, bytes: Buffer): Generator<Buffer> {
   codec.load(bytes, pieceBytesMax)
-  for (let block = nextBlock(bytes, 0, rules); block !== undefined; block = nextBlock(bytes, block.end, rules)) {
+  for (let block = nextBlock(bytes, 0); block !== undefined; block = nextBlock(bytes, block.end)) {
     if (block.contentBytes <= pieceBytesMax) yield codec.output(decodeBlock(codec, block, 0))
     else yield* largeBlockPieces(bytes, block.elementsAt, block.end, block.contentBytes)
   }

@@ -39,21 +39,21 @@ const zstdBeyondWindow = joined(
 
 type Case = readonly [CompressionType, string, Buffer]
 
-const readByAll: readonly Case[] = [
+const readByJava: readonly Case[] = [
   ["lz4", "a size and all checksums", lz4Frame("7c400300000000000000", abcBlock, abcChecksum, endMark, abcChecksum)],
   ["lz4", "blocks of 4 MiB", lz4Frame("6070", "0400000030616263", endMark)],
   ["lz4", "an empty last block", lz4Frame("6040", abcBlock, emptyBlock, endMark)],
   ["gzip", "all header fields", gzipWithAllFields(0)],
   ["gzip", "padding", joined(gzipSync(abc), "0000")],
   ["zstd", "a window of 128 MiB", joined("28b52ffd0088190000", abc)],
-]
-const readBySome: readonly Case[] = [
   ["lz4", "a wrong content checksum", lz4Frame("6440", abcBlock, endMark, "01020304")],
   ["lz4", "a wrong content size", lz4Frame("68400400000000000000", abcBlock, endMark)],
   ["lz4", "bytes after the frame", lz4Frame("6040", abcBlock, endMark, "00")],
+  ["gzip", "two members", joined(gzipSync("a"), gzipSync("bc"))],
+  ["snappy", "two streams", joined(compress("snappy", abc.subarray(0, 1)), compress("snappy", abc.subarray(1)))],
+]
+const readBySome: readonly Case[] = [
   ["lz4", "data after an empty block", lz4Frame("6040", emptyBlock, abcBlock, endMark)],
-  ["gzip", "two members", joined(gzipSync(abc), gzipSync(abc))],
-  ["snappy", "two streams", joined(compress("snappy", abc), compress("snappy", abc))],
   ["zstd", "a window of 256 MiB", joined("28b52ffd0090190000", abc)],
   ["zstd", "a reference beyond the window", zstdBeyondWindow],
 ]
@@ -67,7 +67,7 @@ const readByNone: readonly Case[] = [
   ["zstd", "a wrong checksum", joined("28b52ffd0400190000", abc, "01020304")],
 ]
 
-for (const [codec, name, bytes] of readByAll)
+for (const [codec, name, bytes] of readByJava)
   test(`${codec} with ${name} is accepted`, () => {
     assert.deepEqual(decompress(codec, bytes, strict), abc)
     assert.deepEqual(joined(...decompressPieces(codec, bytes, strict)), abc)

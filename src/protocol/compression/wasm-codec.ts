@@ -18,8 +18,6 @@ interface Exports {
   /** Not for gzip. */
   decompress(to: number, room: number, from: number, length: number): number
   /** Only for lz4. */
-  openChecksum(): void
-  addToChecksum(from: number, length: number): number
   checksum(from: number, length: number): number
   /** Only for zstd. `readStream` returns 0 at the end. */
   openStream(from: number, length: number): void
