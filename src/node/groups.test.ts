@@ -118,6 +118,10 @@ test("on a full disk commits fail and members stay; with space commits succeed a
     assert.equal(await a.commit(5), Errors.NONE)
     t.disk.intercept = ({ kind, path }) =>
       kind === "write" && path.includes("__consumer_offsets") ? { error: "ENOSPC" } : undefined
+    // The journal has room until a segment finds that the disk is full.
+    await a.commit(5)
+    await t.passTime(1500)
+    t.disk.options.capacityBytes = 0
     for (let i = 0; i < 3; i++) {
       assert.notEqual(await a.commit(6), Errors.NONE)
       await t.passTime(1000)
@@ -126,6 +130,7 @@ test("on a full disk commits fail and members stay; with space commits succeed a
       assert.equal((await committedOffset(t.client, "g")).offset, 5)
     }
     t.disk.intercept = undefined
+    t.disk.options.capacityBytes = 1 << 30
     for (let i = 0; i < 5; i++) {
       await t.passTime(5000)
       assert.equal(await a.heartbeat(), Errors.NONE)

@@ -138,7 +138,7 @@ test("a node is not ready after one of its directories has failed", () =>
       const partition = Number(/^\/more\/t-(\d)/.exec(onBoth[0]!)![1])
       assert.equal((await t.produce("a", { partition })).errorCode, 0)
       t.disk.failNextSync(`/more/t-${partition}/00000000000000000000.log`)
-      await t.produce("b", { partition })
+      await t.produce("b".repeat(200_000), { partition })
       assert.deepEqual(wrong(t), ["log directories"])
     },
     { settings: { "log.dirs": "/data,/more" } },

@@ -169,6 +169,7 @@ test("a replica that is found damaged when it is opened starts again from its le
     await t.converged()
     const leader = t.controller.partition("t").leader
     const follower = (leader + 1) % 3
+    await t.log(follower).flush()
     await t.lives[follower]!.logs.directoryOf(t.log(follower)).checkpoint()
     damage(t, follower)
     await t.restart(follower, "power")

@@ -65,6 +65,7 @@ test("a follower keeps records in memory only if it has consumers", async () => 
     await t.createTopic()
     t.replica(2).addAdvanceListener({ advanced() {}, noted() {} }, "consumer")
     await t.produceAll(3)
+    await t.pass(1500)
     const isInMemory = async (id: number) => {
       const read = await t.log(id).read(0, { maxBytes: 1000 })
       assert.ok(read.ok && read.bytes > 0)
@@ -646,6 +647,7 @@ test("a consumer is sent to a replica in its rack, which serves records up to it
       await t.createTopic()
       await t.produceAll(3)
       await t.converged()
+      await t.log(1).flush()
       const askedMs = t.world.nowMs
       const sent = await t.consume(0, 0, { rackId: "b", maxWaitMs: 3000 })
       assert.ok(t.world.nowMs - askedMs < 100, "it is sent there at once")

@@ -207,8 +207,8 @@ test("on a full disk appends are refused, reads continue, and writing resumes wh
     await t.produce("a")
     t.disk.intercept = ({ kind, path }) =>
       kind === "write" && path.includes("/t-0/") ? { error: "ENOSPC" } : undefined
-    // The journal has room until a segment finds that the disk is full.
-    await t.passTime(1500)
+    // The journal would have room for a small batch.
+    assert.equal((await t.produce("b".repeat(200_000))).errorCode, Errors.KAFKA_STORAGE_ERROR)
     assert.equal((await t.produce("b")).errorCode, Errors.KAFKA_STORAGE_ERROR)
     assert.deepEqual(await t.readAll(), ["a"])
     t.disk.intercept = undefined
@@ -259,7 +259,7 @@ test("a batch behind a temporarily refused one is refused in the same way, once,
     assert.equal(await error(0), NONE)
     t.disk.intercept = ({ kind, path }) =>
       kind === "write" && path.includes("/t-0/") ? { error: "ENOSPC" } : undefined
-    await t.passTime(1500)
+    await t.produce("finds that the disk is full".repeat(8000))
     assert.equal(await error(1), KAFKA_STORAGE_ERROR)
     t.disk.intercept = undefined
     await t.passTime(30_000)

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { mediumBlockBytes } from "../../env/env.js"
-import { inLogWorld, type LogWorld, records, startMs, topicId } from "../fixtures/log-world.js"
+import { inLogWorld, type LogWorld, type LogWorldOptions, records, startMs, topicId } from "../fixtures/log-world.js"
 import { copyLogs } from "../log-copy.js"
 import { LogManager } from "../log-manager.js"
 import { journalLimits } from "./contract.js"
@@ -21,6 +21,17 @@ async function acknowledged(t: LogWorld, count = 1, log = t.log) {
   while (log.flushedOffset < log.logEndOffset && log.offlineReason === undefined) await t.world.sleep(1)
 }
 
+/** The first small append goes to its segment, and creates the journal. */
+async function createJournal(t: LogWorld) {
+  const first = await t.manager.create("first", 0, { topicId, config: t.config })
+  await acknowledged(t, 1, first)
+  await t.manager.delete(first)
+  await t.world.sleep(10)
+}
+
+const withJournal = (scenario: (t: LogWorld) => Promise<void>, options?: LogWorldOptions) =>
+  inLogWorld((t) => createJournal(t).then(() => scenario(t)), options)
+
 function countOperations(t: LogWorld) {
   const seen: string[] = []
   t.disk.intercept = ({ kind, path }) => {
@@ -31,7 +42,7 @@ function countOperations(t: LogWorld) {
 }
 
 test("appends to a hundred logs need one synced write, and survive a power cut", () =>
-  inLogWorld(async (t) => {
+  withJournal(async (t) => {
     const logs = await Promise.all(
       Array.from({ length: 100 }, (_, index) => t.manager.create("u", index, { topicId, config: t.config })),
     )
@@ -44,7 +55,7 @@ test("appends to a hundred logs need one synced write, and survive a power cut",
   }))
 
 test("a segment gets many appends in one write, about a second later", () =>
-  inLogWorld(async (t) => {
+  withJournal(async (t) => {
     for (let count = 0; count < 20; count++) await acknowledged(t)
     const seen = countOperations(t)
     await t.world.sleep(1100)
@@ -62,7 +73,7 @@ test("large appends and weaker flush policies do not use the journal", () =>
   }, largeSegments))
 
 test("followers get a record before its round has ended", () =>
-  inLogWorld(async (t) => {
+  withJournal(async (t) => {
     t.append()
     await t.log.written()
     assert.deepEqual([t.log.writtenOffset, t.log.flushedOffset], [1, 0])
@@ -70,7 +81,7 @@ test("followers get a record before its round has ended", () =>
 
 for (const error of ["EIO", "ENOSPC"])
   test(`a round whose sync fails is not acknowledged, and its directory fails: ${error}`, () =>
-    inLogWorld(async (t) => {
+    withJournal(async (t) => {
       await acknowledged(t)
       t.disk.intercept = ({ kind }) => (kind === "sync" ? { error } : undefined)
       await acknowledged(t)
@@ -82,7 +93,7 @@ for (const error of ["EIO", "ENOSPC"])
     }))
 
 test("a round that a full disk refuses is written when there is room", () =>
-  inLogWorld(async (t) => {
+  withJournal(async (t) => {
     await acknowledged(t)
     t.disk.failRange(journalFiles(t)[0]!, "write", 0, undefined, "ENOSPC")
     t.world.at(300, "room", () => t.disk.heal())
@@ -92,9 +103,9 @@ test("a round that a full disk refuses is written when there is room", () =>
   }))
 
 test("the directory has version 2 only while it has a journal", () =>
-  inLogWorld(async (t) => {
+  withJournal(async (t) => {
     for (const end of [() => t.restart(), () => t.crash("power")]) {
-      await acknowledged(t)
+      await createJournal(t)
       assert.equal(version(t), "2")
       await end()
       assert.deepEqual([version(t), journalFiles(t)], ["1", []])
@@ -102,7 +113,7 @@ test("the directory has version 2 only while it has a journal", () =>
   }))
 
 test("a clean stop keeps the journal if an offline log needs it", () =>
-  inLogWorld(async (t) => {
+  withJournal(async (t) => {
     await acknowledged(t)
     t.log.goOffline("damaged")
     await t.world.sleep(3 * journalLimits.checkpointIntervalMs)
@@ -111,7 +122,7 @@ test("a clean stop keeps the journal if an offline log needs it", () =>
   }))
 
 test("a log that is set aside has all its records in its folder", () =>
-  inLogWorld(async (t) => {
+  withJournal(async (t) => {
     await acknowledged(t)
     const bytes = await t.readAll()
     await t.manager.setAside(t.log)
@@ -119,7 +130,7 @@ test("a log that is set aside has all its records in its folder", () =>
   }))
 
 test("a damaged journal stops the start, and a deleted one is reported as a loss", () =>
-  inLogWorld(async (t) => {
+  withJournal(async (t) => {
     for (let count = 0; count < 3; count++) await acknowledged(t)
     const [path] = journalFiles(t)
     t.disk.flipBit(path!, mediumBlockBytes + 100)
@@ -130,7 +141,7 @@ test("a damaged journal stops the start, and a deleted one is reported as a loss
   }))
 
 test("the journal reuses its files under load, and a quiet one keeps a small file without records", () =>
-  inLogWorld(async (t) => {
+  withJournal(async (t) => {
     for (let count = 0; count < 300; count++) await acknowledged(t, 1000)
     assert.ok(journalBytes(t) < (await t.log.sizeBytes()) / 2)
     await t.world.sleep(3 * journalLimits.checkpointIntervalMs)
@@ -142,7 +153,7 @@ test("the journal reuses its files under load, and a quiet one keeps a small fil
   }, largeSegments))
 
 test("acknowledged records stay readable on a disk that fills at once, also after a crash", () =>
-  inLogWorld(
+  withJournal(
     async (t) => {
       await acknowledged(t, 3)
       const bytes = await t.readAll()
@@ -157,7 +168,7 @@ test("acknowledged records stay readable on a disk that fills at once, also afte
   ))
 
 test("a read in a gap between the files and the backlog finds the next record", () =>
-  inLogWorld(
+  withJournal(
     async (t) => {
       t.append()
       await t.log.flush()
@@ -177,7 +188,7 @@ async function endOfCopy(t: LogWorld, to: string) {
 }
 
 test("a backup has the records that only the journal has, while the broker runs and after a power cut", () =>
-  inLogWorld(async (t) => {
+  withJournal(async (t) => {
     for (let count = 0; count < 10; count++) await acknowledged(t)
     assert.ok(t.log.segmentOffset < 10)
     await copyLogs(t.node.env.disk, "/data", "/running", "")
@@ -189,7 +200,7 @@ test("a backup has the records that only the journal has, while the broker runs 
   }))
 
 test("a backup does not mix the journal with a log that is truncated meanwhile", () =>
-  inLogWorld(async (t) => {
+  withJournal(async (t) => {
     for (let count = 0; count < 5; count++) await acknowledged(t)
     const { disk } = t.node.env
     const makeDirectory = disk.makeDirectory.bind(disk)

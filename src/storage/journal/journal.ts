@@ -146,7 +146,9 @@ export class Journal {
     if (builder.bytes + bytes <= Math.min(this.limits.roundBytesMax, this.#files.roomBytes)) return true
     if (!builder.isEmpty) return "later"
     // With a spare file, these appends alone are too large.
-    return !this.#files.hasSpare && this.#space.makeRoom() ? "later" : false
+    if (this.#files.hasSpare || !this.#space.makeRoom()) return false
+    // The first file needs four syncs, and a segment only one.
+    return this.#nextNumber > 0 && "later"
   }
 
   #beginRound(): void {
