@@ -26,6 +26,7 @@ import { tls } from "./groups/tls.js"
 import { transactions } from "./groups/transactions.js"
 import { stream } from "./groups/stream.js"
 import { kafkaCluster, ottlaCluster } from "./clusters.js"
+import { codecSection } from "./clients/codecs.js"
 import { dataDirectory } from "./data-directory.js"
 import { freeDiskBytes, machineLine } from "./machine.js"
 import { parseOptions, usage, UsageError } from "./options.js"
@@ -63,21 +64,25 @@ const groups: Readonly<Record<GroupName, (context: OrdinaryContext, rows: readon
 /** The full catch-up stores three replicas of 10 GB, and its limit two copies. */
 const diskBytesMax = { usual: 20e9, catchUp: 35e9 }
 
+/** Selects the comparison of the clients for Node with each codec. It has its own table. */
+const clientsName = "client-codecs"
+
 const say = (line: string) => process.stderr.write(`bench: ${line}\n`)
 
 async function main(): Promise<void> {
   if (process.argv.includes("--help")) {
     const names = rows.map(({ row }) => row).join(", ")
     process.stdout.write(
-      `${usage}\n\ngroups: ${mainName}, ${groupNames.join(", ")}\nrows: ${names}\nany ordinary load: ${shapeSyntax}\n`,
+      `${usage}\n\ngroups: ${mainName}, ${clientsName}, ${groupNames.join(", ")}\nrows: ${names}\nany ordinary load: ${shapeSyntax}\n`,
     )
     return
   }
   const options = parseOptions(process.argv.slice(2), process.env)
   const selected = selectRows(options.names)
-  if (selected.unknown.length > 0) {
-    const known = new Set([mainName, ...groupNames, ...rows.map(({ row }) => row), shapeSyntax])
-    throw new UsageError(`there is no ${selected.unknown.join(", ")}; there are ${[...known].join(", ")}`)
+  const unknown = selected.unknown.filter((name) => name !== clientsName)
+  if (unknown.length > 0) {
+    const known = new Set([mainName, clientsName, ...groupNames, ...rows.map(({ row }) => row), shapeSyntax])
+    throw new UsageError(`there is no ${unknown.join(", ")}; there are ${[...known].join(", ")}`)
   }
   const root = process.cwd()
   const resultsFile = join(root, "bench", "results.json")
@@ -166,6 +171,11 @@ async function main(): Promise<void> {
     else process.stdout.write(`\n${await profiler.record(run)}`)
     keep()
     say(`${group} took ${Math.round((performance.now() - startedMs) / 1000)} s`)
+  }
+  if (options.names.length === 0 || options.names.includes(clientsName)) {
+    const section = await codecSection({ processes, work, runs: options.runs, say }, own)
+    process.stdout.write(`\n${section}\n`)
+    if (options.writes) writeSection(root, "Clients with compression", section)
   }
   if (options.profiles)
     say("--profile runs Ottla alone and slows it down, so these figures do not show whether a target is met")

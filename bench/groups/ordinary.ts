@@ -25,10 +25,10 @@ export interface OrdinaryContext extends Context {
 /** On a cloud volume, five runs together include several checkpoints of Ottla's journal. */
 const runSeconds = {
   local: { flood: 1.5, steady: 4, group: 2, replicated: 4 },
-  cloud: { flood: 3, steady: 10, group: 10, replicated: 12 },
+  cloud: { flood: 3, steady: 10, group: 10, replicated: 8 },
 } as const
-/** The first load of its kind on a broker has the long warm-up. */
-const warmSeconds = { flood: 16, steady: 12, group: 3, replicated: 15, again: 2, quick: 1 } as const
+/** The first load of its kind on a broker has the long warm-up. On two cores, the JVM compiles for this long. */
+const warmSeconds = { flood: 40, steady: 25, group: 3, replicated: 30, again: 2, quick: 1 } as const
 /** The page cache that a second of a load can fill. */
 const warmBytesPerSecond = { flood: 300e6, other: 15e6 } as const
 const warmBytesMax = 2e9
