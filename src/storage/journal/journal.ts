@@ -16,6 +16,9 @@ import { JournalSpace } from "./space.js"
 /** A full disk can refuse a round if its file system never overwrites blocks, as Btrfs and ZFS. */
 const writeAgainMs = 100
 
+/** With so many bytes an idle journal does not wait for the end of the turn, so disk and processor work together. */
+const earlyRoundBytes = 128 * 1024
+
 const noBytes = new Uint8Array(0)
 
 class OpenRound {
@@ -31,6 +34,7 @@ export class Journal {
   readonly #files: JournalFiles
   readonly #space: JournalSpace
   #offers: JournaledLog[] = []
+  #offeredBytes = 0
   #next = new OpenRound()
   /** The round that is being written, or was written last. */
   #previous = new OpenRound()
@@ -56,6 +60,10 @@ export class Journal {
   offer(log: JournaledLog): void {
     this.#offers.push(log)
     this.#wake()
+    this.#offeredBytes += log.offeredBytes
+    if (this.#offeredBytes < earlyRoundBytes || this.#writing !== undefined) return
+    this.#offeredBytes = 0
+    void Promise.resolve().then(() => this.#advance())
   }
 
   /** Copies the bytes into the next round. Only during `admitted`. */
@@ -123,6 +131,7 @@ export class Journal {
   #admit(): void {
     const offers = this.#offers
     this.#offers = []
+    this.#offeredBytes = 0
     this.#admittedMs = this.home.env.clock.monotonicMs()
     this.#space.measure()
     for (let index = 0; index < offers.length; index++) {
