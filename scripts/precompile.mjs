@@ -19,7 +19,7 @@ export function precompile(path) {
   const body = text
     .replace(importStatement, "")
     .replace(exportStatement, "")
-    .replaceAll("(import.meta.url)", "($url)")
+    .replaceAll("import.meta.url", "$url")
     .replace(/\bimport\(/g, "$import(")
   const code = `(function ($url, $import, ${imported}) {"use strict";\n${body}return ${exported};\n})\n`
   const stem = path.replace(/\.mjs$/, "")

@@ -102,6 +102,7 @@ function build() {
     entryPoints: {
       main: join(root, "src/cli/main.ts"),
       "http-worker": join(root, "src/cli/http-thread/http-worker.ts"),
+      "record-worker": join(root, "src/cli/record-threads/record-worker.ts"),
       client: join(root, "src/client/index.ts"),
       kafkajs: join(root, "src/kafkajs/index.ts"),
       streams: join(root, "src/streams/index.ts"),

@@ -11,10 +11,12 @@ import { MalformedError, Reader } from "../base/reader.js"
 import type { Clock } from "../env/env.js"
 import type { HandledRequest, InboundFrame, Reply } from "../net/server-connection.js"
 import { apiVersions } from "../protocol/messages/api-versions.js"
+import { produce } from "../protocol/messages/produce.js"
 import { Errors } from "../protocol/errors.js"
 import type { Api } from "../protocol/message.js"
 import { decodeRequestHeader, encodeResponse, type RequestHeader } from "../protocol/request-header.js"
 import type { Identity } from "../security/identity.js"
+import { earlierAppends } from "./connection-order.js"
 import { isExempt } from "./quotas/exemptions.js"
 import { RequestMeter } from "./quotas/request-meter.js"
 import { type ApiCounts, payloadBytes, RequestCounts } from "./request-counts.js"
@@ -74,6 +76,8 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
       return refuse(error, "a request header")
     }
     const { apiKey, apiVersion, correlationId } = header
+    const earlier = apiKey === produce.key || innerId !== undefined ? undefined : earlierAppends(connection)
+    if (earlier !== undefined) return { reply: earlier.then(() => handle(frame, connection).reply) }
     const entry = handlers.get(apiKey)
     if (entry === undefined && forwarded.get(apiKey)?.supports(apiVersion)) {
       const request = { header, bytes: frame.bytes, bodyOffset: reader.position }

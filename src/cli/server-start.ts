@@ -20,6 +20,7 @@ import { adjustHeapGrowth } from "./heap-growth.js"
 import { HttpGateway, HttpStartError, httpSettings } from "./http-gateway.js"
 import type { ChangedSettings, ServerFacts } from "./http-thread/thread.js"
 import { brokersOfMachine, brokersToRun } from "./machine-config.js"
+import { NodeRecordThreads } from "./record-threads/record-threads.js"
 import { runUntilStopped } from "./run-until-stopped.js"
 import type { ReadyBroker } from "./server-machine.js"
 import { keepFilesPrivate, readSettings, type SettingsFlags, type SettingsInput } from "./server-settings.js"
@@ -97,7 +98,8 @@ function reasonText({ message }: Error): string {
 }
 
 async function startNode(env: Env, config: ServerConfig, { insecure }: StartOptions): Promise<Running> {
-  const node = await Node.start(env, config, {
+  const recordThreads = new NodeRecordThreads(env.log, availableParallelism() - 1)
+  const node = await Node.start({ ...env, recordThreads }, config, {
     hostname: hostname(),
     insecure,
     onFatal: (reason) => {

@@ -37,6 +37,8 @@ export interface Env {
    * or `finally` of the function has run. A call starts a thread, so do much work in each. Undefined in the simulator.
    */
   readonly runWithin?: (limitMs: number, run: () => void) => boolean
+  /** Only in a server with free cores. */
+  readonly recordThreads?: RecordThreads | undefined
   /** Only in the simulator: a point at which other work may run. Undefined in production. */
   readonly interleave?: (site: string) => Promise<void>
   /**
@@ -49,6 +51,20 @@ export interface Env {
    * Undefined in production, where it takes its real time.
    */
   readonly work?: (site: string, records: number) => void
+}
+
+export interface RecordRules {
+  readonly needsKeys: boolean
+  readonly timestampMin: number
+  readonly timestampMax: number
+}
+
+/** Threads that decompress batches and check their records. They decide nothing. */
+export interface RecordThreads {
+  /** Whether `check` may be called now. If not, the caller's thread does the work. */
+  takes(batchBytes: number): boolean
+  /** Resolves with the largest timestamp if all records are valid. Undefined: the caller checks them itself. */
+  check(batch: Buffer, rules: RecordRules): Promise<number | undefined>
 }
 
 export interface Clock {

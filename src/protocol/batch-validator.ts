@@ -6,6 +6,7 @@
  * ProduceRequest.validateRecords, UnifiedLog.analyzeAndValidateRecords, LogValidator, DefaultRecord.
  */
 import { crc32c } from "../base/crc32c.js"
+import type { RecordRules } from "../env/env.js"
 import {
   attributeBits,
   batchBaseOffset,
@@ -53,6 +54,8 @@ export interface BatchRules {
   readonly nowMs: number
   /** Records of a compressed batch above this size are checked in pieces. */
   readonly wholePayloadBytesMax?: number
+  /** The result of `maxTimestampIfValid` for this batch and these rules. Then its records are not checked again. */
+  readonly checkedMaxTimestamp?: number | undefined
 }
 
 /**
@@ -195,6 +198,8 @@ function checkHeader(batch: Buffer): RefusedBatch | undefined {
 function checkRecords(batch: Buffer, rules: BatchRules): ValidBatch | RefusedBatch | LargeBatch {
   const source = compressionTypes[batchCompression(batch)]!
   const target = rules.compressionType === "producer" ? source : rules.compressionType
+  if (target === source && rules.checkedMaxTimestamp !== undefined)
+    return stamped(batch, batch, rules.checkedMaxTimestamp, rules)
   const maxBytes =
     target === source
       ? (rules.wholePayloadBytesMax ?? wholePayloadBytesMax)
@@ -217,7 +222,7 @@ function checkPayload(
   rules: BatchRules,
 ): ValidBatch | RefusedBatch {
   const walk = new RecordWalk(payload, batchBaseTimestamp(batch))
-  if (!walk.run(...walkRules(batch, rules))) return refuse(Errors.INVALID_RECORD, walk.fault)
+  if (!walk.run(...walkRules(batch, recordRulesOf(rules)))) return refuse(Errors.INVALID_RECORD, walk.fault)
   const isKept = target === compressionTypes[batchCompression(batch)] || walk.faultyRecords > 0
   const bytes = isKept ? batch : recompress(batch, payload, target, rules.compressionLevel)
   return finished(batch, bytes, walk, rules)
@@ -227,25 +232,44 @@ function* checkLarge(batch: Buffer, rules: BatchRules): Generator<undefined, Val
   // The attempt to decompress the records at once also took the time of a step.
   yield
   const walk = new LargeRecordWalk(payloadPieces(batch, 0, batch.length, { isStrict: true }), batchBaseTimestamp(batch))
-  const isIntact = yield* walk.run(...walkRules(batch, rules))
+  const isIntact = yield* walk.run(...walkRules(batch, recordRulesOf(rules)))
   return isIntact ? finished(batch, batch, walk, rules) : refuse(Errors.INVALID_RECORD, walk.fault)
 }
 
-function walkRules(batch: Buffer, rules: BatchRules): Parameters<RecordWalk["run"]> {
+export function recordRulesOf(rules: BatchRules): RecordRules {
   const isCreateTime = rules.timestampType === "CreateTime"
-  return [
-    batchRecordCount(batch),
-    rules.isCompacted,
-    isCreateTime ? rules.nowMs - rules.beforeMaxMs : Number.NEGATIVE_INFINITY,
-    isCreateTime ? rules.nowMs + rules.afterMaxMs : Number.POSITIVE_INFINITY,
-  ]
+  return {
+    needsKeys: rules.isCompacted,
+    timestampMin: isCreateTime ? rules.nowMs - rules.beforeMaxMs : Number.NEGATIVE_INFINITY,
+    timestampMax: isCreateTime ? rules.nowMs + rules.afterMaxMs : Number.POSITIVE_INFINITY,
+  }
+}
+
+function walkRules(batch: Buffer, rules: RecordRules): Parameters<RecordWalk["run"]> {
+  return [batchRecordCount(batch), rules.needsKeys, rules.timestampMin, rules.timestampMax]
+}
+
+/**
+ * Checks only the records of a batch that has at least the size of a header. Undefined: `validateBatches` must check
+ * them, because they are invalid or large.
+ */
+export function maxTimestampIfValid(batch: Buffer, rules: RecordRules): number | undefined {
+  const limits = { maxBytes: wholePayloadBytesMax, isStrict: true }
+  const result = withRecordsPayload(batch, 0, batch.length, limits, (payload) => {
+    const walk = new RecordWalk(payload, batchBaseTimestamp(batch))
+    return walk.run(...walkRules(batch, rules)) && walk.faultyRecords === 0 ? walk.maxTimestamp : undefined
+  })
+  return result instanceof DecompressError ? undefined : result
 }
 
 /** `bytes`: the original batch, or the recompressed one. */
 function finished(batch: Buffer, bytes: Buffer, walk: RecordFindings, rules: BatchRules): ValidBatch | RefusedBatch {
-  if (walk.faultyRecords > 0) return refuseRecords(walk, rules)
+  return walk.faultyRecords > 0 ? refuseRecords(walk, rules) : stamped(batch, bytes, walk.maxTimestamp, rules)
+}
+
+function stamped(batch: Buffer, bytes: Buffer, latest: number, rules: BatchRules): ValidBatch | RefusedBatch {
   const createTime = rules.timestampType === "CreateTime"
-  const maxTimestamp = createTime ? walk.maxTimestamp : rules.nowMs
+  const maxTimestamp = createTime ? latest : rules.nowMs
   const timestampChanged = !createTime || maxTimestamp !== batchMaxTimestamp(batch)
   if (timestampChanged) {
     if (!createTime) bytes[22] = bytes[22]! | attributeBits.logAppendTime

@@ -15,11 +15,19 @@ import { topicById } from "../../metadata/image.js"
 import type { ProducerIdentity } from "../../coordinator/transaction/transaction.js"
 import {
   batchBaseSequence,
+  batchCompression,
+  batchHeaderBytes,
   batchProducerEpoch,
   batchProducerId,
   isTransactionalBatch,
 } from "../../protocol/batch-header.js"
-import { type BatchRules, type RefusedBatch, type ValidBatch, validateBatches } from "../../protocol/batch-validator.js"
+import {
+  type BatchRules,
+  recordRulesOf,
+  type RefusedBatch,
+  type ValidBatch,
+  validateBatches,
+} from "../../protocol/batch-validator.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { produce } from "../../protocol/messages/produce.js"
@@ -29,6 +37,7 @@ import type { Confirmation } from "../../replication/partition-transactions.js"
 import type { ParkedHandle } from "../../replication/waiters.js"
 import { RefusedBatches } from "../../storage/refused-batches.js"
 import { accessOf } from "../access/access.js"
+import { earlierAppends, inOrder } from "../connection-order.js"
 import { isInternalTopic } from "../internal-topics.js"
 import {
   endpointFor,
@@ -54,11 +63,55 @@ interface Later {
   readonly checked: Promise<Checked>
 }
 
+/** The records of a partition in a request. `checked`: another thread has found them valid under this `config`. */
+type PartitionData = Request["topicData"][number]["partitionData"][number] & {
+  checked?: { readonly config: Partition["log"]["config"]; readonly maxTimestamp: number | undefined }
+}
+
 export const produceHandler = handler(produce, (services, request, context) => {
+  const checks = checkOnThreads(services, request, context)
+  if (checks.length === 0 && earlierAppends(context.connection) === undefined) return begin(services, request, context)
+  const handled = inOrder<Awaited<Handled<typeof produce>>>(context.connection, checks, () =>
+    begin(services, request, context),
+  )
+  return { accepted: true, reply: handled.then(replyOf) }
+})
+
+function begin(services: Services, request: Request, context: RequestContext): Handled<typeof produce> {
   if (services.replicas.appendsHeld !== undefined) return whenAppendsResume(services, request, context)
   if (request.transactionalId === null) return new ProduceRound(services, request, context).run()
   return produceInTransaction(services, request, context)
-})
+}
+
+const replyOf = (
+  handled: Awaited<Handled<typeof produce>>,
+): ResponseOrEnd<typeof produce> | Promise<ResponseOrEnd<typeof produce>> =>
+  typeof handled === "object" && "accepted" in handled ? handled.reply : handled
+
+function topicOf(services: Services, { name, topicId }: Entry["topicData"], version: number): TopicImage | undefined {
+  const image = services.image()
+  return version >= 13 ? topicById(image, topicId) : image.topics.get(name)
+}
+
+/** Gives compressed batches to other threads, as far as these take them. Quotas count only this thread's time. */
+function checkOnThreads(services: Services, request: Request, context: RequestContext): readonly Promise<void>[] {
+  const threads = services.env.recordThreads
+  if (threads === undefined || !services.quotas.isEmpty) return nothing
+  let checks: Promise<void>[] | undefined
+  for (const topicData of request.topicData)
+    for (const data of topicData.partitionData as readonly PartitionData[]) {
+      const { index, records } = data
+      if (records === null || records.length < batchHeaderBytes || batchCompression(records) === 0) continue
+      const topic = threads.takes(records.length) ? topicOf(services, topicData, context.version) : undefined
+      const partition = topic && services.replicas.partition(topic.name, index)
+      if (partition === undefined || !accessOf(services, context).allows("write", "topic", partition.topic)) continue
+      const { config } = partition.log
+      const check = threads.check(records, recordRulesOf(rulesOf(partition, context)))
+      checks ??= []
+      checks.push(check.then((maxTimestamp) => void (data.checked = { config, maxTimestamp })))
+    }
+  return checks ?? nothing
+}
 
 /** While a partition moves to another directory, requests wait instead of being refused, so that their order stays. */
 async function whenAppendsResume(
@@ -68,7 +121,7 @@ async function whenAppendsResume(
 ): Promise<ResponseOrEnd<typeof produce>> {
   while (services.replicas.appendsHeld !== undefined) await services.replicas.appendsHeld
   const handled = await produceInTransaction(services, request, context)
-  return typeof handled === "object" && "accepted" in handled ? handled.reply : handled
+  return replyOf(handled)
 }
 
 /** The first records of a transaction in a partition wait until the transaction's coordinator has confirmed them. */
@@ -78,10 +131,10 @@ function produceInTransaction(services: Services, request: Request, context: Req
   let producer: ProducerIdentity | undefined
   const access = accessOf(services, context)
   if (transactionalId !== null)
-    for (const { name, topicId, partitionData } of topicData) {
-      const topic = context.version >= 13 ? topicById(services.image(), topicId) : services.image().topics.get(name)
+    for (const data of topicData) {
+      const topic = topicOf(services, data, context.version)
       if (topic === undefined || !access.allows("write", "topic", topic.name)) continue
-      for (const { index, records } of partitionData) {
+      for (const { index, records } of data.partitionData) {
         const partition = services.replicas.partition(topic.name, index)
         if (partition?.isLeader !== true || !hasSequence(records)) continue
         if (!isTransactionalBatch(records) || !partition.transactions.needsConfirmation(producerOf(records))) continue
@@ -111,7 +164,7 @@ async function confirmThenProduce(
   while (services.replicas.appendsHeld !== undefined) await services.replicas.appendsHeld
   const handled = await new ProduceRound(services, request, context, waiting).run()
   for (const [partition, confirmation] of waiting) partition.transactions.endConfirmation(confirmation)
-  return typeof handled === "object" && "accepted" in handled ? handled.reply : handled
+  return replyOf(handled)
 }
 
 const producerOf = (batch: Buffer): ProducerIdentity => ({
@@ -200,7 +253,7 @@ class ProduceRound {
     this.#responses = this.request.topicData.map((topicData) => {
       const { name, topicId, partitionData } = topicData
       const answers = new Array<PartitionAnswer>(partitionData.length)
-      const topic = this.#find(topicData)
+      const topic = topicOf(this.services, topicData, this.context.version)
       const knownName = this.#byId ? topic?.name : name
       const isDenied = knownName !== undefined && !access.may("write", "topic", knownName)
       for (let slot = 0; slot < partitionData.length; slot++) {
@@ -225,11 +278,6 @@ class ProduceRound {
 
   get #byId(): boolean {
     return this.context.version >= 13
-  }
-
-  #find({ name, topicId }: Entry["topicData"]): TopicImage | undefined {
-    const image = this.services.image()
-    return this.#byId ? topicById(image, topicId) : image.topics.get(name)
   }
 
   /** Stores the answer of the entry, unless the check of its batch takes time. */
@@ -259,7 +307,7 @@ class ProduceRound {
     try {
       const checked = await later.checked
       while (replicas.appendsHeld !== undefined) await replicas.appendsHeld
-      this.#decide(entry, this.#find(entry.topicData), checked)
+      this.#decide(entry, topicOf(this.services, entry.topicData, this.context.version), checked)
     } finally {
       release()
     }
@@ -290,8 +338,9 @@ class ProduceRound {
     return this.#append(entry, partition, valid)
   }
 
-  #check({ records }: Entry, partition: Partition): Checked | Promise<Checked> {
-    const valid = validateBatches(records, rulesOf(partition, this.context))
+  #check({ records, topicData, slot }: Entry, partition: Partition): Checked | Promise<Checked> {
+    const { checked }: PartitionData = topicData.partitionData[slot]!
+    const valid = validateBatches(records, rulesOf(partition, this.context, checked))
     if (valid.ok !== "later") return this.#checkSchemas(valid, partition)
     return this.services.largeBatches.check(valid).then((checked) => this.#checkSchemas(checked, partition))
   }
@@ -412,7 +461,12 @@ const failed = (index: number, failure: { errorCode: ErrorCode; errorMessage?: s
   ...failure,
 })
 
-const rulesOf = ({ log: { config } }: Partition, { version, nowMs }: RequestContext): BatchRules => ({
+const rulesOf = (
+  { log: { config } }: Partition,
+  { version, nowMs }: RequestContext,
+  checked?: PartitionData["checked"],
+): BatchRules => ({
+  checkedMaxTimestamp: checked?.config === config ? checked.maxTimestamp : undefined,
   produceVersion: version,
   maxMessageBytes: config.maxMessageBytes,
   segmentBytes: config.segmentBytes,
