@@ -9,6 +9,7 @@ import { RelayReceiver } from "../../http/sockets/relay/receiver.js"
 import { addressesOf } from "../broker-addresses.js"
 import { nodeAccess } from "../http-access.js"
 import { version } from "../version.js"
+import { withStartFiles } from "./start-files.js"
 import type { FromHttpWorker, HttpTask, ToHttpWorker } from "./thread.js"
 
 /** Time limit for the last bytes of responses when the gateway has closed. */
@@ -29,17 +30,19 @@ async function run(task: HttpTask): Promise<void> {
   const env = envOf(task)
   const config = loadServerConfig(task.settings).config!
   const settings = gatewaySettings(config)
-  const gateway = loadGateway(env, {
-    ...settings,
-    version,
-    bootstrap: addressesOf(endpoints),
-    access: await nodeAccess(
+  const openAccess = (env: Env) =>
+    nodeAccess(
       env,
       config,
       (name) => addressesOf(endpoints, name),
       insecure,
       (name) => changed.get(name),
-    ),
+    )
+  const gateway = loadGateway(env, {
+    ...settings,
+    version,
+    bootstrap: addressesOf(endpoints),
+    access: await openAccess(env).catch(() => withStartFiles(env, task.files, openAccess)),
     console: settings.console && { ...settings.console, recordsFromStart: true, history },
     probes: { readiness: () => [{ name: "path", isOk: false, detail: "only /readyz has the state of the broker" }] },
   })

@@ -19,6 +19,7 @@ import { nodeAccess, type OpenAccess } from "../http-access.js"
 import type { HttpService } from "../http-gateway.js"
 import { version } from "../version.js"
 import { type ChangedSettings, HttpThread, type ServerFacts } from "./thread.js"
+import { type StartFiles, withStartFiles } from "./start-files.js"
 
 export interface ServerHttpOptions {
   readonly config: ServerConfig
@@ -41,6 +42,7 @@ export class ServerHttp implements HttpService {
     private readonly env: Env,
     private readonly options: ServerHttpOptions,
     private readonly access: OpenAccess | undefined,
+    private readonly files: StartFiles,
   ) {
     const own = ownAccess(access, addressesOf(options.facts.endpoints))
     if (options.config.bool("ottla.console.enable"))
@@ -50,14 +52,17 @@ export class ServerHttp implements HttpService {
   /** Errors: SecuritySettingError. */
   static async open(env: Env, options: ServerHttpOptions): Promise<ServerHttp> {
     const { config, facts, changedSettings } = options
-    const access = await nodeAccess(
-      env,
-      config,
-      (name) => addressesOf(facts.endpoints, name),
-      facts.insecure,
-      (name) => changedSettings().get(name),
+    const files: StartFiles = new Map()
+    const access = await withStartFiles(env, files, (env) =>
+      nodeAccess(
+        env,
+        config,
+        (name) => addressesOf(facts.endpoints, name),
+        facts.insecure,
+        (name) => changedSettings().get(name),
+      ),
     )
-    return new ServerHttp(env, options, access)
+    return new ServerHttp(env, options, access, files)
   }
 
   readonly listener: HttpListenerFunction = (incoming, outgoing) => {
@@ -95,7 +100,7 @@ export class ServerHttp implements HttpService {
   #startThread(): HttpThread | undefined {
     const { env, options } = this
     try {
-      const thread = new HttpThread(env, options.facts, options.changedSettings, this.#recording?.state())
+      const thread = new HttpThread(env, options.facts, options.changedSettings, this.#recording?.state(), this.files)
       this.#recording?.close()
       void thread.ended.then((reason) => {
         this.#thread = undefined

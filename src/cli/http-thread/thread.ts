@@ -9,6 +9,7 @@ import type { ToReceiver, ToSender } from "../../http/sockets/relay/messages.js"
 import { RelaySender } from "../../http/sockets/relay/sender.js"
 import type { BrokerEndpoint } from "../broker-addresses.js"
 import type { SettingsInput } from "../server-settings.js"
+import type { StartFiles } from "./start-files.js"
 
 export type ChangedSettings = ReadonlyMap<string, string>
 
@@ -21,6 +22,7 @@ export interface ServerFacts {
 
 export interface HttpTask extends ServerFacts {
   readonly changed: ChangedSettings
+  readonly files: StartFiles
   readonly history: HistoryState | undefined
   /** The value of `process.hrtime` at which the monotonic clock of the main thread was 0. */
   readonly clockOriginMs: number
@@ -59,10 +61,11 @@ export class HttpThread {
     facts: ServerFacts,
     changedSettings: () => ChangedSettings,
     history: HistoryState | undefined,
+    files: StartFiles,
   ) {
     let changed = changedSettings()
     const clockOriginMs = Number(process.hrtime.bigint()) / 1e6 - env.clock.monotonicMs()
-    const workerData: HttpTask = { ...facts, changed, history, clockOriginMs }
+    const workerData: HttpTask = { ...facts, changed, files, history, clockOriginMs }
     this.#worker = new Worker(new URL(workerFile, import.meta.url), { workerData })
     this.#worker.on("message", (message: FromHttpWorker) => this.#receive(message))
     const watching = setInterval(() => {
