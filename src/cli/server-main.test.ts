@@ -8,7 +8,7 @@ import { watchedServer } from "./fixtures/watched-server.js"
 const startFilesMax = 8
 const features = [
   /^(console|registry|schema|streams|mirror|kafkajs|testing|sim)\//,
-  /^cli\/(main|server-machine|.*\/)/,
+  /^cli\/(main|server-machine|(?!record-threads).*\/)/,
   /^(gateway\/gateway|http\/api|client\/core|node\/mirror\/link|env\/node\/objects\/s3-store)\.ts/,
   /^security\/(tls\/|sasl\/oauth-server)/,
 ]

@@ -32,6 +32,7 @@ import type { HotCache } from "./hot-cache.js"
 import type { IndexCache } from "./index-cache.js"
 import { type JournalHome, journalLimits, smallJournalLimits } from "./journal/contract.js"
 import { Journal } from "./journal/journal.js"
+import { replayJournal } from "./journal/replay.js"
 import { folderOf } from "./log-common.js"
 import type { Log, LogHome, SyncedLog } from "./log.js"
 import { decodeLifeRecord, emptyLifeRecord, encodeLifeRecord, type LifeRecord, lifeRecordFile } from "./life-record.js"
@@ -436,6 +437,8 @@ export class LogDirectory implements LogHome, JournalHome {
     const allClosed = await this.#closeLogs()
     if (wasOnline && allClosed && this.#failureReason === undefined) {
       try {
+        // A start on a full disk may have left an empty journal.
+        await replayJournal(this.env, this.path, async () => false)
         await this.checkpoint()
         await this.checkpointHighWatermarks()
         await replaceFile(this.env.disk, this.path, cleanShutdownFile, encodeCleanShutdown(brokerEpoch))

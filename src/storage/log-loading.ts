@@ -40,6 +40,9 @@ export interface LogLoadingOptions {
 /** Logs whose files are kept open for one sync of all of them. */
 const tailsFlushedAtOnceMax = 256
 
+/** A replay frees each file of the journal before it needs space for the next one. */
+const replaySpace = "8 MiB and 4 KiB for each partition"
+
 export class LogLoading {
   /** Logs whose ends were written again and are not synced yet. */
   readonly #tails = new Map<LogDirectory, Log[]>()
@@ -118,7 +121,11 @@ export class LogLoading {
       await replayJournal(this.options.env, directory.path, rememberLoss)
     } catch (error) {
       if (error instanceof DiskError && !isShortage(error)) return directory.fail(error)
-      if (!isShortage(error) || deleted.length === 0) throw error
+      if (!isShortage(error)) throw error
+      if (deleted.length === 0) {
+        error.message += `. Acknowledged records of ${directory.path} are only in its files *.journal: keep these, and free ${replaySpace}`
+        throw error
+      }
       for (const name of deleted) await this.#emptyFolder(`${directory.path}/${name}`)
       await this.#replayJournal(directory, [])
     }

@@ -14,6 +14,8 @@ import { clusterOfDirectories, copiedDirectory } from "./directory-identity.js"
 import { FilePool } from "./file-pool.js"
 import { HotCache } from "./hot-cache.js"
 import { IndexCache } from "./index-cache.js"
+import { replayFolder } from "./journal/replay.js"
+import { folderOf } from "./log-common.js"
 import type { Log } from "./log.js"
 import { folderName, LogDirectory } from "./log-directory.js"
 import { LogLoading, takeOverStart } from "./log-loading.js"
@@ -267,8 +269,6 @@ export class LogManager {
   }
 
   async #setAside(log: Log, directory: LogDirectory, reason: string): Promise<void> {
-    // The folder must have the records that only the journal has.
-    await log.flush()
     await log.abandon(reason)
     const name = folderName(log.topic, log.partition, "stray", this.env.random.bytes(16))
     this.env.log.log(
@@ -347,6 +347,8 @@ export class LogManager {
   /** Stops serving a log without deleting its data: its folder is renamed so that no start serves it. */
   async setAside(log: Log): Promise<void> {
     const directory = this.directoryOf(log)
+    // The folder must have the records that only the journal has.
+    if (!(await log.flush())) await directory.watched(() => replayFolder(this.env, directory.path, folderOf(log.path)))
     this.#table.remove(log)
     await this.#setAside(log, directory, `${log.name} is set aside`)
     await directory.watched(() => directory.checkpoint())

@@ -44,6 +44,7 @@ export class LogWriter implements JournaledLog {
   #dueOffset = 0
   #journaledOffset = 0
   #isOffered = false
+  #isStopped = false
   #writing = false
   #writingSinceMs = 0
   /** Why the last write to a segment was not possible. */
@@ -384,7 +385,7 @@ export class LogWriter implements JournaledLog {
   async syncUpTo(upTo: number): Promise<boolean> {
     await this.#inSegments(upTo)
     const target = Math.min(upTo, this.#common.segmentOffset)
-    if (this.#common.offlineReason !== undefined) return false
+    if (this.#isStopped) return false
     if (this.#common.syncedOffset < target) {
       const flushed = await new Promise<boolean>((settle) => {
         this.#flushWaiters.push({ upTo: target, settle })
@@ -410,7 +411,8 @@ export class LogWriter implements JournaledLog {
   completeFlush(job: FlushJob): void {
     for (const pooled of job.files) pooled.release()
     for (const segment of job.segments) segment.nameDurable = true
-    if (this.#common.offlineReason !== undefined || this.#alone !== undefined) return
+    // `stop` has released files that no sync includes.
+    if (this.#isStopped || this.#alone !== undefined) return
     this.#common.syncedTo(job.upTo)
     const waiting = this.#flushWaiters
     this.#flushWaiters = []
@@ -464,6 +466,7 @@ export class LogWriter implements JournaledLog {
 
   /** The log is offline or closed: releases all who wait, and the memory as soon as no write needs it. */
   stop(): void {
+    this.#isStopped = true
     for (const waiter of this.#flushWaiters.splice(0)) waiter.settle(false)
     if (!this.#writing) this.#dropMemory()
     this.#wakeWriteWaiters()

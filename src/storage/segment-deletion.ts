@@ -186,10 +186,10 @@ export class SegmentDeletion {
   /** Removes segments from the log, renames their files, and deletes them later. Readers keep the open files. */
   async removeSegments(going: readonly Segment[]): Promise<void> {
     const { disk, timers } = this.#common.home.env
+    await this.#common.journal?.cancel(this.#common.folder, going)
     this.#common.segments = this.#common.segments.filter((segment) => !going.includes(segment))
     this.#positions.clear()
     this.#seals.forget(going)
-    await this.#common.journal?.cancel(this.#common.folder, going)
     const paths: string[] = []
     for (const segment of going) {
       this.#common.home.indexCache.forget(segment)

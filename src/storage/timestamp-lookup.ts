@@ -38,8 +38,7 @@ export class TimestampLookup {
 
   /** The first record with the largest timestamp in the log. Undefined: the log is empty. */
   async offsetForMaxTimestamp(): Promise<TimestampedOffset | undefined> {
-    const shortage = await this.#writer.writeAll()
-    if (shortage !== undefined) throw shortage
+    await this.#writer.writeAll()
     return this.#common.serially(
       // The timestamp of a segment can belong to a record that compaction has removed. Then the batches are read.
       async () =>
@@ -53,6 +52,9 @@ export class TimestampLookup {
       const timestamp = await this.#largestTimestamp(segment, readsBatches)
       if (timestamp >= 0 && (best === undefined || timestamp > best.timestamp)) best = { segment, timestamp }
     }
+    // Records may have arrived meanwhile.
+    const shortage = await this.#writer.writeAll()
+    if (shortage !== undefined) throw shortage
     return best && this.#findInSegment(best.segment, best.timestamp)
   }
 

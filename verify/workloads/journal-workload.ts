@@ -15,6 +15,7 @@ import { defaultCleanerSettings } from "../../src/storage/compaction/log-cleaner
 import { bulkBytesMin } from "../../src/storage/flusher.js"
 import type { Log } from "../../src/storage/log.js"
 import { LogManager } from "../../src/storage/log-manager.js"
+import { ViolationError } from "../history.js"
 import { LogModel } from "./journal/log-model.js"
 import type { Workload } from "./workload.js"
 
@@ -107,6 +108,8 @@ class JournalRun {
       onDirectoryFailed: () => this.#over("failed"),
     })
     this.#manager = manager
+    if (manager.directories.some(({ lifeRecord }) => lifeRecord.lostMore))
+      throw new ViolationError("a start reports lost records")
     for (const future of [...manager.futureLogs()]) await manager.delete(future)
     for (const model of this.#models) await model.recovered(manager.get(model.topic, 0))
   }

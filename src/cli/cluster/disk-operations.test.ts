@@ -8,8 +8,8 @@ test("small batches are written twice, and each checkpoint syncs every replica",
   assert.deepEqual(diskOperationsOf(load), { bytes: 512, rounds: 1000, checkpoints: 600, total: 2112 })
 })
 
-test("batches from 256 KiB on are written once", () => {
-  assert.equal(diskOperationsOf({ ...load, batchBytes: 256 << 10 }).total, 256)
+test("batches from 128 KiB on are written once", () => {
+  assert.equal(diskOperationsOf({ ...load, batchBytes: 128 << 10 }).rounds, 0)
 })
 
 test("each broker has its own journal", () => {
@@ -17,7 +17,7 @@ test("each broker has its own journal", () => {
   assert.deepEqual([rounds, checkpoints], [2000, 300])
 })
 
-test("a light load has a checkpoint every 30 s, in which idle replicas cost nothing", () => {
+test("a light load has a checkpoint every minute, in which idle replicas cost nothing", () => {
   const checkpoints = (batches: number): number => diskOperationsOf({ ...load, rate: batches * 16_384 }).checkpoints
-  assert.deepEqual([100, 1].map(checkpoints), [20, 2])
+  assert.deepEqual([50, 1].map(checkpoints), [10, 2])
 })

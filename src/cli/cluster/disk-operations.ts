@@ -4,14 +4,17 @@
  * Small batches are written twice: to the journal of their broker, and to their segments at a checkpoint. Large batches
  * are written once.
  */
+import { bulkBytesMin } from "../../storage/flusher.js"
+import { journalLimits } from "../../storage/journal/contract.js"
+
 export const diskModel = {
   /** A cloud volume counts a larger write as several operations. */
   operationBytes: 256 * 1024,
-  largeBatchBytes: 256 * 1024,
+  largeBatchBytes: bulkBytesMin,
   /** The writes of a journal follow each other. This assumes that one takes 1 ms. */
   roundsPerSecondMax: 1000,
-  checkpointBytes: 64 * 1024 * 1024,
-  checkpointSecondsMax: 30,
+  checkpointBytes: journalLimits.checkpointBytesMax,
+  checkpointSecondsMax: journalLimits.checkpointIntervalMs / 1000,
   operationsPerActiveReplica: 2,
 } as const
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { journalLimits } from "../../storage/journal/contract.js"
 import { type BrokerWorld, type BrokerWorldOptions, inBrokerWorld } from "../../node/fixtures/broker-world.js"
 import { buildBatch } from "../../protocol/record-batch.js"
 import { ClientCore } from "../core.js"
@@ -188,6 +189,7 @@ async function withDamage(t: BrokerWorld, client: ClientCore, at: number): Promi
   const producer = client.producer({ lingerMs: 5 })
   for (const index of [0, 2, 4, 6])
     await producer.sendAll([index, index + 1].map((each) => ({ topic: "t", partition: 0, value: `v${each}` })))
+  await t.passTime(2 * journalLimits.backlogMs)
   const path = t.disk.paths().find((each) => /\/t-0\/0+\.log$/.test(each))!
   const batchBytes = t.disk.peek(path)!.length / 4
   t.disk.flipBit(path, 2 * batchBytes + at, 3)

@@ -130,6 +130,8 @@ export async function replaceSegments(
   const sync = () => whenHandlesAllow(env, () => env.disk.syncDirectory(common.path))
   let isUsed = false
   try {
+    // A full disk can refuse this, which is harmless only now.
+    await common.journal?.cancel(common.folder, sources)
     await renameAll(common, segment, swapSuffix)
     await sync()
     isUsed = true

@@ -119,10 +119,9 @@ export class JournalFiles {
     await file.close()
   }
 
-  /** Deletes spare files, except for the `kept` newest ones and the one that the next round needs. */
-  async deleteSpares(kept: number): Promise<void> {
-    while (this.#spare.length > Math.max(kept, this.#active === undefined ? 1 : 0))
-      await this.#delete(this.#spare.shift()!)
+  /** Deletes all spare files but the newest one. */
+  async deleteSpares(): Promise<void> {
+    while (this.#spare.length > 1) await this.#delete(this.#spare.shift()!)
   }
 
   /** Gives up the oldest full file (invariant J2). When it resolves, no replay finds its rounds. */

@@ -116,18 +116,21 @@ test("a clean stop keeps the journal if an offline log needs it", () =>
   withJournal(async (t) => {
     await acknowledged(t)
     t.log.goOffline("damaged")
-    await t.world.sleep(3 * journalLimits.checkpointIntervalMs)
+    await t.world.sleep(30 * journalLimits.checkpointIntervalMs)
+    assert.equal(journalFiles(t).length, 2)
     await t.restart()
     assert.equal(t.log.logEndOffset, 1)
   }))
 
-test("a log that is set aside has all its records in its folder", () =>
-  withJournal(async (t) => {
-    await acknowledged(t)
-    const bytes = await t.readAll()
-    await t.manager.setAside(t.log)
-    assert.deepEqual(t.disk.peek(t.disk.paths().find((path) => /-stray.*\.log$/.test(path))!), bytes)
-  }))
+for (const isOffline of [false, true])
+  test(`a log that is set aside has all its records in its folder, offline: ${isOffline}`, () =>
+    withJournal(async (t) => {
+      await acknowledged(t)
+      const bytes = await t.readAll()
+      if (isOffline) t.log.goOffline("damaged")
+      await t.manager.setAside(t.log)
+      assert.deepEqual(t.disk.peek(t.disk.paths().find((path) => /-stray.*\.log$/.test(path))!), bytes)
+    }))
 
 test("a damaged journal stops the start, and a deleted one is reported as a loss", () =>
   withJournal(async (t) => {
@@ -211,3 +214,86 @@ test("a backup does not mix the journal with a log that is truncated meanwhile",
     await copyLogs(disk, "/data", "/copy", "")
     assert.equal(await endOfCopy(t, "/copy"), 2)
   }))
+
+/** The next write to a file with this ending finds the disk full. */
+function refuseOnce(t: LogWorld, ending: string) {
+  let count = 0
+  t.disk.intercept = ({ kind, path }) =>
+    kind === "write" && path.endsWith(ending) && count++ === 0 ? { error: "ENOSPC" } : undefined
+}
+
+test("a stop during which the disk is full for a moment loses nothing", async () => {
+  for (let beforeMs = 0; beforeMs < 50; beforeMs += 5)
+    await withJournal(async (t) => {
+      await acknowledged(t)
+      await t.world.sleep(1500)
+      await acknowledged(t, 5)
+      await t.world.sleep(journalLimits.backlogMs - beforeMs)
+      t.disk.options.syncLatencyNs = { least: 15e6, spread: 1 }
+      refuseOnce(t, segment)
+      await t.manager.directories[0]!.close(1)
+      await t.crash("power", nothingKept)
+      assert.equal(t.log.logEndOffset, 6)
+    }, largeSegments)
+})
+
+test("a start has room for the backlogs of many logs, although another program took all free space", () =>
+  withJournal(async (t) => {
+    const logs = await Promise.all(
+      Array.from({ length: 50 }, (_, index) => t.manager.create("u", index, { topicId, config: t.config })),
+    )
+    for (let count = 0; count < 12; count++) await Promise.all(logs.map((log) => acknowledged(t, 100, log)))
+    for (let count = 0; count < 300; count++) {
+      t.disk.options.capacityBytes = Math.min(t.disk.options.capacityBytes, t.disk.usedBytes)
+      await t.world.sleep(10)
+    }
+    await t.restart()
+    for (const { partition } of logs) assert.equal(t.manager.get("u", partition)!.logEndOffset, 1200)
+  }, largeSegments))
+
+test("a clean stop removes the empty journal that a start on a full disk has left", () =>
+  withJournal(async (t) => {
+    refuseOnce(t, "meta.properties.tmp")
+    await t.crash("kill")
+    assert.equal(version(t), "2")
+    await t.manager.close()
+    assert.equal(version(t), "1")
+  }))
+
+test("a cancellation that a full disk refuses only delays retention and compaction", async () => {
+  for (const compact of [false, true])
+    await withJournal(
+      async (t) => {
+        for (let count = 0; count < 20; count++) await acknowledged(t)
+        await t.manager.checkpoint()
+        t.log.updateHighWatermark(20)
+        if (!compact) t.log.maybeIncrementLogStartOffset(15)
+        refuseOnce(t, ".journal")
+        await (compact ? t.manager.cleaner.run() : t.log.deleteOldSegments(startMs))
+        await t.world.sleep(900_000)
+        assert.ok((await t.readAll()).length < 10 * records(1).length)
+        assert.equal(t.names().filter((name) => name.endsWith(".log")).length, t.log.segmentCount)
+      },
+      { config: { retentionMs: -1, cleanupPolicy: { compact, delete: true } } },
+    )
+})
+
+test("the search for the largest timestamp includes appends that arrive during it", () =>
+  withJournal(async (t) => {
+    for (let count = 0; count < 10; count++) {
+      t.append()
+      await t.log.written()
+      const search = t.log.maxTimestampOffset()
+      t.append()
+      assert.ok((await search)!.offset >= 2 * count)
+    }
+  }))
+
+test("a start reports a loss if the oldest file of the journal was deleted", () =>
+  withJournal(async (t) => {
+    const [oldest] = journalFiles(t)
+    for (let count = 0; count < 80; count++) await acknowledged(t)
+    await t.node.env.disk.unlink(oldest!)
+    await t.crash("kill")
+    assert.equal(t.manager.directories[0]!.writtenLifeRecord.lostMore, true)
+  }, largeSegments))

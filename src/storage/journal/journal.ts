@@ -90,6 +90,7 @@ export class Journal {
     for (const baseOffset of bases ?? [allSegments]) this.#next.builder.add(folder.name, baseOffset, 0, noBytes)
     this.#wake()
     await new Promise<void>((resolve, reject) => this.#next.cancellations.push({ resolve, reject }))
+    for (const segment of segments ?? []) segment.lastRound = -1
     if (segments === undefined && folders.get(name) === folder) folders.delete(name)
   }
 

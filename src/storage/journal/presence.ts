@@ -34,6 +34,11 @@ export async function renewFile(env: Env, path: string, name: string): Promise<B
   return id
 }
 
+export async function removeFile(disk: Disk, path: string, name: string): Promise<void> {
+  await disk.unlink(`${path}/${name}`)
+  await disk.syncDirectory(path)
+}
+
 export async function shortenFile(disk: Disk, path: string, bytes: number): Promise<void> {
   const file = await disk.open(path)
   try {
@@ -49,10 +54,7 @@ export async function shortenFile(disk: Disk, path: string, bytes: number): Prom
  */
 export async function removeJournal(env: Env, path: string, names: readonly string[]): Promise<void> {
   const { disk } = env
-  for (const name of names.slice(0, -1)) {
-    await disk.unlink(`${path}/${name}`)
-    await disk.syncDirectory(path)
-  }
+  for (const name of names.slice(0, -1)) await removeFile(disk, path, name)
   const last = `${path}/${journalFileName(await renewFile(env, path, names.at(-1)!))}`
   await shortenFile(disk, last, 0)
   try {

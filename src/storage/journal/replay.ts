@@ -10,10 +10,10 @@ import { isShortage } from "../resource-errors.js"
 import { segmentName, segmentSuffixes } from "../segment.js"
 import { copyToNewFile, durableUpTo, syncEarlierWrites } from "../tail.js"
 import { isJournalFile, type JournalEntry, type LiveEntries, type Round, roundsIn, takeInRound } from "./format.js"
-import { hasJournal, markJournal, removeJournal, shortenFile } from "./presence.js"
+import { hasJournal, markJournal, removeFile, removeJournal, shortenFile } from "./presence.js"
 
-/** Folders that are replayed at the same time. */
-const foldersAtOnceMax = 8
+/** Segments that are replayed at the same time. */
+const segmentsAtOnceMax = 8
 
 export interface StoredJournal {
   /** The oldest first. Those without rounds come before all others. */
@@ -44,7 +44,7 @@ export async function readJournal(disk: Disk, path: string): Promise<StoredJourn
 
 /**
  * Replays and removes the journal that a crash has left (invariant J5). The caller has locked the directory.
- * `rememberLoss` is called if the journal was deleted, and resolves with true when this fact is on the disk.
+ * `rememberLoss` is called if files were deleted, and resolves with true when this fact is on the disk.
  *
  * Errors: DiskError; DirectoryError if the journal is damaged.
  */
@@ -60,37 +60,58 @@ export async function replayJournal(env: Env, path: string, rememberLoss: () => 
     throw new DirectoryError(
       `the journal of ${path} is damaged in or before ${damagedAt}, so acknowledged records may be missing. To start without them, delete ${path}/*.journal: the broker then copies them from other replicas, if there are any`,
     )
+  const reportLoss = (): Promise<boolean> => {
+    env.log.log("error", "files of the journal or of its segments were deleted: partitions may lack records", { path })
+    return rememberLoss()
+  }
   if (files.length === 0) {
-    env.log.log("error", "the journal of this log directory was deleted: its partitions may lack records", { path })
-    if (await rememberLoss()) await markJournal(disk, path, false)
+    if (await reportLoss()) await markJournal(disk, path, false)
     return
   }
-  const folders = names.filter((name) => entries.has(name))
+  const segments = names.flatMap((name) => [...(entries.get(name)?.values() ?? [])])
+  const left = files.map(({ name }) => name)
   try {
-    await replayFolders(env, path, folders, entries)
+    await replaySegments(env, path, segments, reportLoss)
   } catch (error) {
     if (!isShortage(error)) throw error
+    // The journal gives its own space to the segments: first the unused part, then one file after the other.
     for (const { name, rounds } of files) await shortenFile(disk, `${path}/${name}`, rounds.at(-1)?.end ?? 0)
-    await replayFolders(env, path, folders, entries)
-  }
-  await removeJournal(
-    env,
-    path,
-    files.map(({ name }) => name),
-  )
-  if (folders.length > 0) env.log.log("info", "the journal was replayed", { path, logs: folders.length })
-}
-
-async function replayFolders(env: Env, path: string, folders: readonly string[], live: LiveEntries): Promise<void> {
-  const waiting = [...folders]
-  const lane = async (): Promise<void> => {
-    for (let name = waiting.pop(); name !== undefined; name = waiting.pop()) {
-      for (const entries of live.get(name)!.values())
-        await withSegmentOf(env.disk, path, entries, (file) => replaySegment(env, file, entries))
-      await env.disk.syncDirectory(`${path}/${name}`)
+    for (const { name } of files) {
+      const own = segments.map((all) => all.filter(({ round }) => round.fileName === name))
+      await replaySegments(env, path, own, reportLoss)
+      if (left.length > 1) await removeFile(disk, path, left.shift()!)
     }
   }
-  for (const result of await Promise.allSettled(Array.from({ length: foldersAtOnceMax }, lane)))
+  await removeJournal(env, path, left)
+  if (segments.length > 0) env.log.log("info", "the journal was replayed", { path, segments: segments.length })
+}
+
+/** Writes the entries of one folder whose log cannot do this itself. The journal stays. */
+export async function replayFolder(env: Env, path: string, name: string): Promise<void> {
+  const { entries } = await readJournal(env.disk, path)
+  await replaySegments(env, path, [...(entries.get(name)?.values() ?? [])], async () => true)
+}
+
+/** `onHole` is called once if a file ends before one of its entries, which invariant J1 excludes. */
+async function replaySegments(
+  env: Env,
+  path: string,
+  segments: readonly (readonly JournalEntry[])[],
+  onHole: () => Promise<boolean>,
+): Promise<void> {
+  const waiting = segments.filter((entries) => entries.length > 0)
+  let reported: Promise<boolean> | undefined
+  const lane = async (): Promise<void> => {
+    for (let entries = waiting.pop(); entries !== undefined; entries = waiting.pop()) {
+      const runs = runsOf(entries)
+      await withSegmentOf(env.disk, path, entries, async (file) => {
+        if ((await file.size()) < runs.at(-1)!.position) await (reported ??= onHole())
+        await replaySegment(env, file, runs)
+      })
+      await env.disk.syncDirectory(`${path}/${entries[0]!.folder}`)
+    }
+  }
+  for (const result of await Promise.allSettled(Array.from({ length: segmentsAtOnceMax }, lane)))
     if (result.status === "rejected") throw result.reason
 }
 
@@ -129,8 +150,7 @@ export function runsOf(entries: readonly JournalEntry[]): EntryRun[] {
 }
 
 /** The page cache may show bytes that the disk has refused, and writing them again may not help: see `tail.ts`. */
-async function replaySegment(env: Env, file: File, entries: readonly JournalEntry[]): Promise<void> {
-  const runs = runsOf(entries)
+async function replaySegment(env: Env, file: File, runs: readonly EntryRun[]): Promise<void> {
   const write = async (): Promise<void> => {
     for (const { buffers, position } of runs) await file.write(buffers, position)
   }

@@ -91,9 +91,9 @@ export class JournalSpace {
     return true
   }
 
-  /** The disk is full. The backlogs need its space more than spare files do. */
+  /** The disk is full. One spare file stays, because a replay may need its space. */
   trim(): void {
-    this.#run("trim", () => this.files.deleteSpares(0).then(() => true))
+    this.#run("trim", () => this.files.deleteSpares().then(() => true))
   }
 
   readonly #intervalEnded = (): void => {
@@ -107,10 +107,11 @@ export class JournalSpace {
 
   /** Replaces all files by a small one. This also removes the journal's copies of deleted records. */
   async #shrink(): Promise<boolean> {
-    await this.files.deleteSpares(0)
+    await this.files.deleteSpares()
+    if (!(await this.#checkpoint(false))) return false
     await this.files.create(this.limits.fileBytesMin)
     this.files.endActive()
-    await this.files.deleteSpares(1)
+    await this.files.deleteSpares()
     return this.#checkpoint(false)
   }
 
