@@ -17,7 +17,7 @@ import type { Partition } from "./partition.js"
 import type { FetcherOptions } from "./fetcher-options.js"
 
 /** First pause before a partition is fetched again whose leader does not lead it or know it yet. It doubles. */
-export const soonMs = 10
+export const soonMs = 4 // A test broker with a manual clock ends only pauses of up to 5 ms by itself.
 
 /** The parts of the fetcher that are needed to process its responses. */
 export interface AnsweredFetcher extends Fetcher {

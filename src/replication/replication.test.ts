@@ -647,7 +647,6 @@ test("a consumer is sent to a replica in its rack, which serves records up to it
       await t.createTopic()
       await t.produceAll(3)
       await t.converged()
-      await t.log(1).flush()
       const askedMs = t.world.nowMs
       const sent = await t.consume(0, 0, { rackId: "b", maxWaitMs: 3000 })
       assert.ok(t.world.nowMs - askedMs < 100, "it is sent there at once")

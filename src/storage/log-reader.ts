@@ -175,6 +175,21 @@ export function emptyRead(offset: number): ReadResult {
   return { ok: true, payloads: [], bytes: 0, nextOffset: offset, fromMemory: true, release: nothing }
 }
 
+export function joinReads(first: ReadResult & { ok: true }, second: ReadResult | undefined): ReadResult {
+  if (second?.ok !== true) return first
+  return {
+    ok: true,
+    payloads: [...first.payloads, ...second.payloads],
+    bytes: first.bytes + second.bytes,
+    nextOffset: second.nextOffset,
+    fromMemory: false,
+    release() {
+      first.release()
+      second.release()
+    },
+  }
+}
+
 export function once(run: () => void): () => void {
   let done = false
   return () => {

@@ -38,7 +38,7 @@ import type {
   ReadResult,
 } from "./log-contract.js"
 import { LogMemory } from "./log-memory.js"
-import { emptyRead, LogReader, movedToRemote, storageError } from "./log-reader.js"
+import { emptyRead, joinReads, LogReader, movedToRemote, storageError } from "./log-reader.js"
 import { LogTruncation } from "./log-truncation.js"
 import { LogWriter } from "./log-writer.js"
 import { isProducerReset, type ProducerEntry, type ProducerState } from "./producer-state.js"
@@ -461,13 +461,19 @@ export class Log {
     const limit = Math.min(options.maxOffset ?? this.#common.logEndOffset, this.#common.logEndOffset)
     const minOne = options.minOneMessage ?? true
     if (offset >= limit || (options.maxBytes === 0 && !minOne)) return emptyRead(offset)
-    const { segmentOffset } = this.#common
+    const { segmentOffset, truncations } = this.#common
     // The offset may be in a gap between the files and the memory.
     const from = offset < segmentOffset ? offset : Math.max(offset, this.#memory.startOffset ?? 0)
     if (from >= limit) return emptyRead(offset)
-    return (
-      this.#memory.read(from, limit, options.maxBytes, minOne) ??
-      this.#reader.read(offset, Math.min(limit, segmentOffset), options.maxBytes, minOne)
+    const inMemory = this.#memory.read(from, limit, options.maxBytes, minOne)
+    if (inMemory !== undefined) return inMemory
+    const inFile = this.#reader.read(offset, Math.min(limit, segmentOffset), options.maxBytes, minOne)
+    if (limit <= segmentOffset || !(inFile instanceof Promise)) return inFile
+    // The backlog follows in the same response, as if the file had it.
+    return inFile.then((first) =>
+      first.ok && first.nextOffset === segmentOffset && this.#common.truncations === truncations
+        ? joinReads(first, this.#memory.read(segmentOffset, limit, options.maxBytes - first.bytes, false))
+        : first,
     )
   }
 

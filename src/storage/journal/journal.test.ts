@@ -170,10 +170,14 @@ test("acknowledged records stay readable on a disk that fills at once, also afte
     { manager: { hotCacheBytes: 0 } },
   ))
 
-test("a read in a gap between the files and the backlog finds the next record", () =>
+test("a read continues from the file in the backlog, and finds it after a gap", () =>
   withJournal(
     async (t) => {
       t.append()
+      await t.log.flush()
+      await acknowledged(t)
+      assert.deepEqual((await t.read(0)).offsets, [0, 1])
+      assert.deepEqual((await t.read(0, { maxBytes: 200 })).offsets, [0])
       await t.log.flush()
       t.log.mayBeCompacted()
       const later = records(1)
