@@ -66,6 +66,17 @@ async function hasStoppedBroker(env: Env, path: string, id: number): Promise<boo
 const directoriesOf = (config: ServerConfig, id: number): string[] =>
   config.logDirs.map((directory) => `${directory.replace(/\/+$/, "")}-${id}`)
 
+/** The other brokers of this machine that have directories. */
+export async function furtherBrokers(env: Env, config: ServerConfig): Promise<{ nodeId: number; logDirs: string[] }[]> {
+  const found = []
+  for (let index = 1; index < brokersPerMachineMax; index++) {
+    const nodeId = config.nodeId + index * brokerIdStride
+    const logDirs = directoriesOf(config, nodeId)
+    if ((await nodeIdOf(env, logDirs[0]!)) === nodeId) found.push({ nodeId, logDirs })
+  }
+  return found
+}
+
 export type Overrides = Readonly<Record<string, string>>
 
 /** The settings that differ from those of the machine, for each broker. */

@@ -16,6 +16,7 @@ import { PeerConnection } from "../../net/peer-connection.js"
 import type { PeerAddress } from "../../net/peer.js"
 import { DirectoryError } from "../../storage/directory-identity.js"
 import { CommandError, UsageError } from "../errors.js"
+import { furtherBrokers } from "../machine-config.js"
 import { readServerConfig, type SettingsFlags } from "../server-settings.js"
 import { runToExitCode } from "../session.js"
 import { some } from "../../client/admin/health.js"
@@ -29,8 +30,17 @@ export async function backup({ admin, env }: Session, flags: BackupFlags, folder
   // A backup contains records or the keys of users.
   process.umask(0o077)
   if (flags.logs) {
-    const { logs, bytes } = await forUser(backUpLogs(env, readServerConfig(flags), folder))
-    return { data: { folder, logs, bytes }, text: [`${some(logs, "log")} of this node, ${bytes} bytes, in ${folder}`] }
+    const config = readServerConfig(flags)
+    const { logs, bytes } = await forUser(backUpLogs(env, config, folder))
+    const omitted = await forUser(furtherBrokers(env, config))
+    const warnings = omitted.map(
+      ({ nodeId, logDirs }) =>
+        `NOT included: broker ${nodeId} of this machine. Back it up into another folder with --set log.dirs=${logDirs.join(",")}`,
+    )
+    return {
+      data: { folder, logs, bytes, ...(omitted.length > 0 && { omitted }) },
+      text: [`${some(logs, "log")} of this node, ${bytes} bytes, in ${folder}`, ...warnings],
+    }
   }
   if (flags.config !== undefined || flags.set !== undefined)
     throw new UsageError("--config and --set can only be used with --logs")
