@@ -113,7 +113,7 @@ async function startNode(env: Env, config: ServerConfig, { insecure }: StartOpti
     samples: () => node.metrics(),
     readiness: () => node.readiness(),
     changedSettings: () => node.changedSettings(),
-    stop: () => node.stop().then(() => true),
+    stop: () => node.stop().then(() => !node.hasLeftJournal),
   }
 }
 

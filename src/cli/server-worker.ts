@@ -41,7 +41,10 @@ async function run(task: WorkerTask): Promise<void> {
         return
       }
       node.stop().then(
-        () => end({ kind: "stopped" }, 0),
+        () =>
+          node.hasLeftJournal
+            ? end({ kind: "failed", reason: "the stop has left a journal" }, 1)
+            : end({ kind: "stopped" }, 0),
         (error: unknown) => end({ kind: "failed", reason: `the stop was not clean: ${textOf(error)}` }, 1),
       )
     })

@@ -29,6 +29,7 @@ import { PacedEvents } from "../rsm/paced-events.js"
 import { StateMachine } from "../rsm/state-machine.js"
 import { TurnPace } from "../rsm/turn-pace.js"
 import type { LogManager } from "../storage/log-manager.js"
+import { isShortage } from "../storage/resource-errors.js"
 import { type BrokerRoleOptions, BrokerRole } from "./broker-role.js"
 import { ConfigView } from "../broker/config-view.js"
 import { ControllerMembership } from "./controller-membership.js"
@@ -286,6 +287,8 @@ export class Node {
         },
       })
       const home = logs.metadataDirectory
+      // On a full disk the metadata log needs the journal's space. If that is not enough, `loadLogs` tries again.
+      await home.replayJournal().catch((error: unknown) => (isShortage(error) ? undefined : Promise.reject(error)))
       await security.openAuditLog(home.path)
       const { voters, bootstrapServers } = config.quorum
       const metadataLog = await MetadataLog.open(env, home, {
@@ -330,6 +333,11 @@ export class Node {
 
   get nodeId(): BrokerId {
     return this.config.nodeId
+  }
+
+  /** After `stop`: some records are only in a journal. */
+  get hasLeftJournal(): boolean {
+    return this.logs.hasLeftJournal
   }
 
   get clusterId(): string {

@@ -59,6 +59,8 @@ export class LogDirectory implements LogHome, JournalHome {
   readonly indexCache: IndexCache
   /** It has no files before its first append. */
   readonly journal: Journal | undefined
+  /** The directory is closed, and the next start must replay its journal. */
+  hasLeftJournal = false
   readonly logs = new Set<Log>()
   onFailed: (directory: LogDirectory, reason: string) => void = () => {}
 
@@ -182,6 +184,11 @@ export class LogDirectory implements LogHome, JournalHome {
   /** Duration of the syncs. */
   get syncLatency(): Latency {
     return this.#flusher.latency
+  }
+
+  /** See `replayJournal`. Only while no log with a journal is open. */
+  replayJournal(): Promise<void> {
+    return replayJournal(this.env, this.path, () => this.changeLifeRecord((record) => ({ ...record, lostMore: true })))
   }
 
   /** See `LogFolders.make`. */
@@ -419,6 +426,9 @@ export class LogDirectory implements LogHome, JournalHome {
     } catch (error) {
       this.reportFailure(error)
     }
+    this.hasLeftJournal = true
+    const problem = "the stop is not clean: some records are only in the files *.journal, which the next start needs"
+    this.env.log.log("error", problem, { path: this.path })
     return false
   }
 
@@ -438,7 +448,7 @@ export class LogDirectory implements LogHome, JournalHome {
     if (wasOnline && allClosed && this.#failureReason === undefined) {
       try {
         // A start on a full disk may have left an empty journal.
-        await replayJournal(this.env, this.path, async () => false)
+        await this.replayJournal()
         await this.checkpoint()
         await this.checkpointHighWatermarks()
         await replaceFile(this.env.disk, this.path, cleanShutdownFile, encodeCleanShutdown(brokerEpoch))

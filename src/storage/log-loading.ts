@@ -10,7 +10,6 @@ import type { LogConfig } from "../config/log-config.js"
 import { DiskError, type Env } from "../env/env.js"
 import { decodePartitionMetadata, neverInSyncFile, partitionMetadataFile, readSmallFile } from "./checkpoint-files.js"
 import { syncFileSystemFilesMin } from "./flusher.js"
-import { replayJournal } from "./journal/replay.js"
 import type { Log } from "./log.js"
 import { withLost } from "./life-record.js"
 import { type LogDirectory, nameBeforeRetirement, namesAfterRetirement, parseFolderName } from "./log-directory.js"
@@ -116,9 +115,8 @@ export class LogLoading {
 
   /** `deleted`: folders whose files can make room on a full disk. */
   async #replayJournal(directory: LogDirectory, deleted: readonly string[]): Promise<void> {
-    const rememberLoss = () => directory.changeLifeRecord((record) => ({ ...record, lostMore: true }))
     try {
-      await replayJournal(this.options.env, directory.path, rememberLoss)
+      await directory.replayJournal()
     } catch (error) {
       if (error instanceof DiskError && !isShortage(error)) return directory.fail(error)
       if (!isShortage(error)) throw error

@@ -200,6 +200,11 @@ export class LogManager {
     return epochs.size === 1 ? [...epochs][0]! : -1
   }
 
+  /** After `close`: a directory has records that only its journal has. */
+  get hasLeftJournal(): boolean {
+    return this.directories.some(({ hasLeftJournal }) => hasLeftJournal)
+  }
+
   failedDirectoryIds(): Uuid[] {
     return this.directories
       .filter(({ failureReason }) => failureReason !== undefined)

@@ -59,7 +59,7 @@ export class LogTruncation {
       await this.#common.home.checkpoint()
       const slot = floorSegment(this.#common.segments, offset)
       const segment = this.#common.segments[slot]!
-      await this.#deletion.removeSegments(this.#common.segments.slice(slot + 1).reverse())
+      await this.#deletion.removeSegments(this.#common.segments.slice(slot + 1).reverse(), "in order")
       const endOffset = await this.#common.withFile(segment, async (file) => {
         const kept = new Segment(segment.baseOffset, segment.createdMs, segment.jitterMs).startEmpty()
         if (segment.size < 0) segment.size = segment.writtenBytes = await file.size()
@@ -134,7 +134,7 @@ export class LogTruncation {
     common.distrustFrom(Math.min(common.segments[0]!.baseOffset, common.logStartOffset, offset))
     await common.home.checkpoint()
     this.#memory.dropFrom(-1)
-    await this.#deletion.removeSegments(going.reverse())
+    await this.#deletion.removeSegments(going.reverse(), "in order")
     if (common.remoteBelow > 0) {
       await disk.unlink(`${common.path}/${localStartFile}`)
       await disk.syncDirectory(common.path)

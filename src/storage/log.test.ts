@@ -321,7 +321,7 @@ test("truncation inside batches that were replicated together leaves no gap in m
     await t.log.flush()
     await t.log.truncateTo(4)
     assert.ok(t.log.append(run(4), options).ok)
-    assert.deepEqual((await t.read(2)).offsets, [2])
+    assert.deepEqual((await t.read(2)).offsets, [2, 4])
     assert.deepEqual(await t.readAll(), run(0, 2, 4))
   }))
 

@@ -301,3 +301,26 @@ test("a deleted segment that a power cut restores does not cut off the later one
     await t.crash("kill")
     assert.equal(t.log.logEndOffset, 30)
   }))
+
+test("a power cut during a truncation of several segments leaves no sign of a lost segment", async () => {
+  for (let renames = 1; renames <= 20; renames++)
+    await inLogWorld(
+      async (t) => {
+        for (let count = 0; count < 35; count++) t.append()
+        await t.log.flush()
+        await t.restart()
+        let seen = 0
+        await new Promise<void>((resolve) => {
+          t.disk.intercept = ({ kind, path }) =>
+            void (kind === "rename" && path.includes("/t-0/") && ++seen === renames && resolve())
+          void t.log.truncateTo(2)
+        })
+        await t.crash("power", { keepNames: 0.5 })
+        await t.log.truncateTo(2)
+        for (let count = 0; count < 20; count++) t.append(3)
+        await t.restart()
+        assert.deepEqual([t.log.offlineReason, t.log.logEndOffset], [undefined, 62])
+      },
+      { seed: renames },
+    )
+})

@@ -298,8 +298,11 @@ class LogOpening {
     const { path } = this.options
     const names = await finishReplacement(disk, path, found, (problem) => new Unrecoverable(problem))
     const kept: string[] = []
+    const lastBase = Number.parseInt(names.findLast((name) => /^\d{20}\.log$/.test(name)) ?? "-1", 10)
     for (const name of names) {
-      if (name.endsWith(deletedSuffix) || name.endsWith(".tmp") || name.endsWith(cleanedSuffix))
+      // An interrupted truncation can leave it. Once the log has grown again, it would look like a lost segment.
+      const isStrayIndex = /^\d{20}\.(time)?index$/.test(name) && Number.parseInt(name, 10) > lastBase
+      if (isStrayIndex || name.endsWith(deletedSuffix) || name.endsWith(".tmp") || name.endsWith(cleanedSuffix))
         await disk.unlink(`${path}/${name}`)
       else kept.push(name)
     }

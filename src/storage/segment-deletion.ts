@@ -183,8 +183,11 @@ export class SegmentDeletion {
     this.#common.active.nameDurable = true
   }
 
-  /** Removes segments from the log, renames their files, and deletes them later. Readers keep the open files. */
-  async removeSegments(going: readonly Segment[]): Promise<void> {
+  /**
+   * Removes segments from the log, renames their files, and deletes them later. Readers keep the open files. "in order":
+   * a power cut restores no segment without those that follow it in `going`.
+   */
+  async removeSegments(going: readonly Segment[], order?: "in order"): Promise<void> {
     const { disk, timers } = this.#common.home.env
     await this.#common.journal?.cancel(this.#common.folder, going)
     this.#common.segments = this.#common.segments.filter((segment) => !going.includes(segment))
@@ -192,6 +195,7 @@ export class SegmentDeletion {
     this.#seals.forget(going)
     const paths: string[] = []
     for (const segment of going) {
+      if (order !== undefined && paths.length > 0) await disk.syncDirectory(this.#common.path)
       this.#common.home.indexCache.forget(segment)
       const suffixes = Object.values(segmentSuffixes)
       const names = suffixes.map((suffix) => segment.fileName(suffix))

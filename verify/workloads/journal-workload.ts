@@ -111,6 +111,7 @@ class JournalRun {
     if (manager.directories.some(({ lifeRecord }) => lifeRecord.lostMore))
       throw new ViolationError("a start reports lost records")
     for (const future of [...manager.futureLogs()]) await manager.delete(future)
+    for (const log of manager.logs()) if (log.topicId !== topicId) await manager.assignTopicId(log, topicId)
     for (const model of this.#models) await model.recovered(manager.get(model.topic, 0))
   }
 

@@ -93,7 +93,7 @@ export class ReturningReplicas {
           ]
     return [
       ...warn(this.#returned, "a log directory has returned to an earlier state (a restored copy?)"),
-      ...warn(this.#gone, "folders of partitions are missing in a log directory"),
+      ...warn(this.#gone, "the journal or folders of partitions are missing in a log directory"),
     ]
   }
 }

@@ -18,6 +18,10 @@ export class Backlogs {
     private readonly onRoom: () => void,
   ) {}
 
+  get bytes(): number {
+    return this.#bytes
+  }
+
   /** The segments do not keep up, so appends must wait. */
   get isFull(): boolean {
     return this.#bytes > 2 * this.limits.backlogBytes

@@ -13,6 +13,8 @@ import { markJournal, removeJournal, renewFile } from "./presence.js"
 /** Zeros of one write. Rounds wait for it on a disk that is at its limit. */
 const zeroBytesMax = 512 * 1024
 
+const diskShareMax = 0.03
+
 export interface JournalFile {
   readonly id: Buffer
   readonly file: File
@@ -30,6 +32,8 @@ export class JournalFiles {
   #active: JournalFile | undefined
   readonly #spare: JournalFile[] = []
   #isMarked = false
+  /** Size of the disk. */
+  diskBytes = 0
 
   constructor(
     private readonly env: Env,
@@ -72,7 +76,7 @@ export class JournalFiles {
     const { fileBytesMin, fileBytesMax, bytesMax } = this.limits
     const total = bytesOf(this.#all)
     const bytes = Math.min(fileBytesMax, Math.max(fileBytesMin, total))
-    return total + bytes <= bytesMax ? bytes : 0
+    return total + bytes <= Math.min(bytesMax, Math.max(2 * fileBytesMin, this.diskBytes * diskShareMax)) ? bytes : 0
   }
 
   /** The file for the next round. Cancellations cannot wait for a spare file, so they may extend the active one. */

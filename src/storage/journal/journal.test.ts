@@ -118,7 +118,9 @@ test("a clean stop keeps the journal if an offline log needs it", () =>
     t.log.goOffline("damaged")
     await t.world.sleep(30 * journalLimits.checkpointIntervalMs)
     assert.equal(journalFiles(t).length, 2)
-    await t.restart()
+    await t.manager.close()
+    assert.equal(t.manager.hasLeftJournal, true)
+    await t.open()
     assert.equal(t.log.logEndOffset, 1)
   }))
 
@@ -301,3 +303,17 @@ test("a start reports a loss if the oldest file of the journal was deleted", () 
     await t.crash("kill")
     assert.equal(t.manager.directories[0]!.writtenLifeRecord.lostMore, true)
   }, largeSegments))
+
+test("a small disk fills with records, and its segments have room for all that the journal accepts", () =>
+  withJournal(
+    async (t) => {
+      const logs = await Promise.all(
+        Array.from({ length: 50 }, (_, index) => t.manager.create("u", index, { topicId, config: t.config })),
+      )
+      while (!t.manager.directories[0]!.full) await Promise.all(logs.map((log) => acknowledged(t, 100, log)))
+      assert.ok(journalBytes(t) <= 0.03 * 20e6)
+      await t.manager.close()
+      assert.deepEqual([t.manager.hasLeftJournal, journalFiles(t)], [false, []])
+    },
+    { ...largeSegments, disk: { capacityBytes: 20e6 } },
+  ))

@@ -53,7 +53,11 @@ export class Journal {
     const wake = (): void => this.#wake()
     this.backlogs = new Backlogs(home.env, limits, wake)
     this.#files = new JournalFiles(home.env, home.path, limits)
-    this.#space = new JournalSpace(home, this.#files, limits, { wake, written: () => this.#writing })
+    this.#space = new JournalSpace(home, this.#files, limits, {
+      backlogs: this.backlogs,
+      wake,
+      written: () => this.#writing,
+    })
   }
 
   /** The log has small appends. `admitted` follows once: at the end of this turn, or when there is room. */
@@ -71,6 +75,7 @@ export class Journal {
     const { folders } = this.#space
     let folder = folders.get(log.folder)
     if (folder === undefined) folders.set(log.folder, (folder = { name: Buffer.from(log.folder), log, lastRound: 0 }))
+    this.#space.accepted(bytes.length)
     folder.log = log
     segment.writtenMs = this.#admittedMs
     folder.lastRound = segment.lastRound = this.#nextNumber
@@ -223,6 +228,6 @@ export class Journal {
     await Promise.all([this.#space.stop(), this.#writing])
     const isEmpty = !hasFailed && (await this.#space.syncLogs())
     await this.#files.close(isEmpty)
-    return isEmpty
+    return isEmpty || this.#nextNumber === 0
   }
 }

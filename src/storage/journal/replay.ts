@@ -13,7 +13,7 @@ import { isJournalFile, type JournalEntry, type LiveEntries, type Round, roundsI
 import { hasJournal, markJournal, removeFile, removeJournal, shortenFile } from "./presence.js"
 
 /** Segments that are replayed at the same time. */
-const segmentsAtOnceMax = 8
+const segmentsAtOnceMax = 16
 
 export interface StoredJournal {
   /** The oldest first. Those without rounds come before all others. */
@@ -69,6 +69,7 @@ export async function replayJournal(env: Env, path: string, rememberLoss: () => 
     return
   }
   const segments = names.flatMap((name) => [...(entries.get(name)?.values() ?? [])])
+  if (segments.length > 0) env.log.log("info", "replaying the journal", { path, segments: segments.length })
   const left = files.map(({ name }) => name)
   try {
     await replaySegments(env, path, segments, reportLoss)
@@ -83,7 +84,6 @@ export async function replayJournal(env: Env, path: string, rememberLoss: () => 
     }
   }
   await removeJournal(env, path, left)
-  if (segments.length > 0) env.log.log("info", "the journal was replayed", { path, segments: segments.length })
 }
 
 /** Writes the entries of one folder whose log cannot do this itself. The journal stays. */

@@ -33,7 +33,8 @@ export class JournalSpace {
   readonly folders = new Map<string, JournaledFolder>()
   /** No replay finds this round or an earlier one. */
   retiredRound = -1
-  isDiskAlmostFull = false
+  /** The free space that segments can still use, less what the journal has accepted for them. */
+  #freeBytes = Number.POSITIVE_INFINITY
   readonly #running = new Map<Job, Promise<void>>()
   /** Monotonic time. */
   readonly #notBeforeMs: Record<Job, number> = { grow: 0, checkpoint: 0, measure: 0, trim: 0 }
@@ -50,8 +51,17 @@ export class JournalSpace {
       wake(): void
       /** Resolves when the round that is being written has ended. */
       written(): Promise<void> | undefined
+      readonly backlogs: { readonly bytes: number }
     },
   ) {}
+
+  get isDiskAlmostFull(): boolean {
+    return this.#freeBytes < 0
+  }
+
+  accepted(bytes: number): void {
+    this.#freeBytes -= bytes
+  }
 
   /** Called when appends arrive. */
   measure(): void {
@@ -60,7 +70,8 @@ export class JournalSpace {
 
   readonly #measure = async (): Promise<boolean> => {
     const { free, total } = await this.home.env.disk.freeBytes(this.home.path)
-    this.isDiskAlmostFull = free < Math.min(freeBytesMin, total * freeShareMin)
+    this.#freeBytes = free - Math.min(freeBytesMin, total * freeShareMin) - this.rounds.backlogs.bytes
+    this.files.diskBytes = total
     return false
   }
 
@@ -86,7 +97,8 @@ export class JournalSpace {
 
   async #grow(bytes: number): Promise<boolean> {
     await this.#measure()
-    if (this.isDiskAlmostFull) return false
+    if (this.#freeBytes < bytes) return false
+    this.#freeBytes -= bytes
     await this.files.create(bytes)
     return true
   }
