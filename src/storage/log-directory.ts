@@ -1,7 +1,7 @@
 /**
  * One log directory: a folder on one disk, locked by this process, with its logs.
  *
- * It has what the logs of one disk share: the journal, syncs, checkpoint files, free space, and the state of the disk. If an
+ * It has what the logs of one disk share: journal, syncs, checkpoint files, free space, and its state. If an
  * operation fails in a way that leaves the content of the disk unknown, all logs go offline at once, and nothing is
  * tried again.
  */

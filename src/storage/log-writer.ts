@@ -369,7 +369,7 @@ export class LogWriter implements JournaledLog {
     while (this.#writing && common.segmentOffset < upTo && common.offlineReason === undefined) await this.#nextChange()
   }
 
-  /** Writes all earlier appends to their segments. Resolves with the error if a full disk leaves some in the backlog. */
+  /** Writes all earlier appends to their segments. Resolves with the error if a full disk leaves a backlog. */
   async writeAll(): Promise<DiskError | undefined> {
     await this.#inSegments(this.#common.logEndOffset)
     return this.#backlog.blocks.length > 0 ? this.#shortage : undefined

@@ -430,7 +430,7 @@ export class Log {
     return this.#writer.written()
   }
 
-  /** Resolves with true when all earlier appends are in synced segments. False: the disk is full, or the log offline. */
+  /** Resolves with true when all earlier appends are in synced segments. False: full disk, or offline log. */
   flush(): Promise<boolean> {
     return this.#writer.flush()
   }

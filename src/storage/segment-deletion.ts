@@ -184,8 +184,8 @@ export class SegmentDeletion {
   }
 
   /**
-   * Removes segments from the log, renames their files, and deletes them later. Readers keep the open files. "in order":
-   * a power cut restores no segment without those that follow it in `going`.
+   * Removes segments from the log, renames their files, and deletes them later. Readers keep the open files.
+   * "in order": a power cut restores no segment without those that follow it in `going`.
    */
   async removeSegments(going: readonly Segment[], order?: "in order"): Promise<void> {
     const { disk, timers } = this.#common.home.env

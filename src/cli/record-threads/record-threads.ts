@@ -19,7 +19,7 @@ const lookAgainMs = 250
 
 const workerFile = `./record-worker${import.meta.url.endsWith(".mjs") ? ".mjs" : ".js"}`
 
-declare const Atomics: typeof globalThis.Atomics & {
+const { waitAsync } = Atomics as unknown as {
   waitAsync(counts: Int32Array, index: number, value: number): { value: string | Promise<string> }
 }
 
@@ -61,7 +61,7 @@ export class RecordThread {
   async #collect(): Promise<void> {
     const ring = this.#ring
     while (this.#waiting.length > 0) {
-      await Atomics.waitAsync(ring.counts, finished, this.#collected).value
+      await waitAsync(ring.counts, finished, this.#collected).value
       for (const end = Atomics.load(ring.counts, finished); this.#collected !== end; ) {
         this.#waiting.shift()?.(ring.result(this.#collected))
         this.#collected = (this.#collected + 1) | 0

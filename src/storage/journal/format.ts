@@ -3,7 +3,7 @@
  *
  * Numbers are little-endian. A round begins at a multiple of `mediumBlockBytes`:
  *   round: id of the file (8 bytes), CRC-32C of the rest (u32), bytes with this header (u32), number (f64), entries
- *   entry: base offset of the segment (f64), position (u32), bytes (u32), length of the folder's name (u16), name, bytes
+ *   entry: base offset of the segment (f64), position (u32), bytes (u32), length of folder (u16), folder, bytes
  * An entry without bytes cancels the earlier entries of its segment.
  */
 import { crc32c } from "../../base/crc32c.js"

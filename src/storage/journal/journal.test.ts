@@ -5,6 +5,7 @@ import { inLogWorld, type LogWorld, type LogWorldOptions, records, startMs, topi
 import { copyLogs } from "../log-copy.js"
 import { LogManager } from "../log-manager.js"
 import { journalLimits } from "./contract.js"
+import { replayJournal } from "./replay.js"
 
 const largeSegments = { config: { segmentBytes: 1 << 30 } }
 const nothingKept = { keep: 0, tear: 0, keepNames: 0 }
@@ -317,3 +318,34 @@ test("a small disk fills with records, and its segments have room for all that t
     },
     { ...largeSegments, disk: { capacityBytes: 20e6 } },
   ))
+
+test("a replay writes records to a new file if the disk has refused their blocks before", () =>
+  withJournal(async (t) => {
+    await acknowledged(t, 200)
+    t.disk.failNextSync(segment)
+    assert.equal(await t.log.flush(), false)
+    t.node.crash("kill")
+    t.node.restart()
+    await replayJournal(t.node.env, "/data", assert.fail)
+    await t.crash("power", nothingKept)
+    assert.equal(t.log.logEndOffset, 200)
+  }, largeSegments))
+
+test("a power cut at any step of a replay loses no record and restores no truncated one", async () => {
+  for (let step = 1, isComplete = false; !isComplete; step++)
+    await withJournal(async (t) => {
+      // The entries and their cancellation are in different files.
+      for (let count = 0; count < 4; count++) await acknowledged(t, 1000)
+      await t.log.truncateTo(1000)
+      await acknowledged(t, 1, await t.manager.create("u", 0, { topicId, config: t.config }))
+      t.node.crash("power", nothingKept)
+      t.node.restart()
+      const last = t.disk.operationCount + step
+      isComplete = await new Promise<boolean>((resolve) => {
+        t.disk.intercept = ({ number }) => void (number === last && resolve(false))
+        void replayJournal(t.node.env, "/data", assert.fail).then(() => resolve(true))
+      })
+      await t.crash("power", nothingKept)
+      assert.deepEqual([t.log.logEndOffset, t.manager.get("u", 0)!.logEndOffset], [1000, 1])
+    }, largeSegments)
+})

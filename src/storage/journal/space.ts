@@ -143,8 +143,8 @@ export class JournalSpace {
   }
 
   /**
-   * Resolves with true when all entries so far are in synced segments. It syncs one log at a time, which leaves the disk
-   * to the rounds, unless the journal would grow by more than `checkpointBytesMax` at this pace.
+   * Resolves with true when all entries so far are in synced segments. It syncs one log at a time, which leaves the
+   * disk to the rounds, unless the journal would grow by more than `checkpointBytesMax` at this pace.
    */
   async syncLogs(): Promise<boolean> {
     const { files, limits } = this
