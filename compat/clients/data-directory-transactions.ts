@@ -19,6 +19,7 @@ import { BrokerProcess } from "../broker-process.js"
 import type { Check } from "../check.js"
 import { parseAddress, WireClient } from "../client.js"
 import { KafkaProcess, kafkaTool, kafkaVersion } from "../kafka.js"
+import { replayJournalOf } from "../killed-directory.js"
 import { expect, expectEqual, freePort, temporaryDirectory } from "../work.js"
 import { consume, endOffset, TransactionalClient } from "./transactional-client.js"
 
@@ -308,6 +309,7 @@ async function both(sides: readonly Side[], end: "stop" | "kill" = "stop"): Prom
     uncommitted = await consume(client, plain, "read_uncommitted")
     client.close()
     await broker[end]()
+    await replayJournalOf(directory)
     if (end === "stop") await checkFiles(directory, side.name)
     prepare(directory, third!)
   }

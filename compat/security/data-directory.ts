@@ -19,6 +19,7 @@ import { produce } from "../../src/protocol/messages/produce.js"
 import type { PasswordOptions } from "../../src/security/sasl/logins.js"
 import type { Check } from "../check.js"
 import { kafkaVersion } from "../kafka.js"
+import { replayJournalOf } from "../killed-directory.js"
 import { temporaryDirectory } from "../work.js"
 import { AclBroker, settled } from "./acl-broker.js"
 
@@ -113,6 +114,7 @@ export const securityDataDirectory: Check = {
         if (written.length < 2) written.push(await write(broker, `user-of-${product}`))
       } finally {
         await broker.kill()
+        await replayJournalOf(directory)
       }
     }
     return "Ottla to Kafka to Ottla"
