@@ -5,17 +5,17 @@
  */
 export const measuredCosts = {
   /** In CPU-s/GB: write records of 1 KB, one in each request. */
-  writeSingle: { figure: "flood/none/100/1/cpu", value: 122 },
+  writeSingle: { figure: "flood/none/100/1/cpu", value: 34 },
   /** In CPU-s/GB: write records of 1 KB in batches of 16. */
-  writeBatch: { figure: "flood/none/10/16/cpu", value: 15.8 },
+  writeBatch: { figure: "flood/none/10/16/cpu", value: 5.05 },
   /** In CPU-s/GB: write batches of 50 records with lz4, per GB before compression. */
-  lz4: { figure: "flood/lz4/10/50/cpu", value: 16.3 },
+  lz4: { figure: "flood/lz4/10/50/cpu", value: 2.61 },
   /** In CPU-s/GB: write batches of 50 records with snappy, per GB before compression. */
-  snappy: { figure: "flood/snappy/10/50/cpu", value: 17.2 },
+  snappy: { figure: "flood/snappy/10/50/cpu", value: 2.92 },
   /** In CPU-s/GB: write batches of 50 records with zstd, per GB before compression. */
-  zstd: { figure: "flood/zstd/10/50/cpu", value: 7.1 },
+  zstd: { figure: "flood/zstd/10/50/cpu", value: 3.77 },
   /** In CPU-s/GB: write batches of 50 records with gzip, per GB before compression. */
-  gzip: { figure: "flood/gzip/10/50/cpu", value: 9 },
+  gzip: { figure: "flood/gzip/10/50/cpu", value: 3.97 },
   /** In CPU-s/GB: write records of 1 KB, one replica. */
   write: { figure: "produce-1k/cpu", value: 0.48 },
   /** In CPU-s/GB: write records of 100 B, one replica. */
@@ -29,7 +29,7 @@ export const measuredCosts = {
   /** In CPU-s/GB: read records with TLS. */
   readTls: { figure: "tls-consume/cpu", value: 0.733 },
   /** In MB: memory of a broker without partitions. */
-  emptyBroker: { figure: "start/resident", value: 69.8 },
+  emptyBroker: { figure: "start/resident", value: 72 },
   /** In MB: memory of a broker with 10,000 replicas. */
   fullBroker: { figure: "many-replicas/resident", value: 180 },
 }
