@@ -62,7 +62,7 @@ export interface RecordRules {
 /** Threads that decompress batches and check their records. They decide nothing. */
 export interface RecordThreads {
   /** Whether `check` may be called now. If not, the caller's thread does the work. */
-  takes(batchBytes: number): boolean
+  takes(batch: Buffer): boolean
   /** Resolves with the largest timestamp if all records are valid. Undefined: the caller checks them itself. */
   check(batch: Buffer, rules: RecordRules): Promise<number | undefined>
 }

@@ -102,7 +102,7 @@ function checkOnThreads(services: Services, request: Request, context: RequestCo
     for (const data of topicData.partitionData as readonly PartitionData[]) {
       const { index, records } = data
       if (records === null || records.length < batchHeaderBytes || batchCompression(records) === 0) continue
-      const topic = threads.takes(records.length) ? topicOf(services, topicData, context.version) : undefined
+      const topic = threads.takes(records) ? topicOf(services, topicData, context.version) : undefined
       const partition = topic && services.replicas.partition(topic.name, index)
       if (partition === undefined || !accessOf(services, context).allows("write", "topic", partition.topic)) continue
       const { config } = partition.log

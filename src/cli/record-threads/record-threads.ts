@@ -7,12 +7,15 @@
 import { performance } from "node:perf_hooks"
 import { Worker } from "node:worker_threads"
 import type { Logger, RecordRules, RecordThreads } from "../../env/env.js"
+import { batchCompression } from "../../protocol/batch-header.js"
 import { finished, Ring, slotBytes, slotCount, submitted } from "./ring.js"
 
 /** With more, the rest of the broker's work is the limit. */
 const threadsMax = 2
 /** Smaller batches are checked faster than they are passed. */
 const batchBytesMin = 2048
+/** snappy and lz4. On two cores, a thread adds 10 to 25 % to their processor time and nothing to their rate. */
+const fastCodecs = [2, 3]
 /** The threads are used from the first share of busy time on, until it is below the second. */
 const busyShares = { begin: 0.8, end: 0.4 } as const
 const lookAgainMs = 250
@@ -81,8 +84,9 @@ export class NodeRecordThreads implements RecordThreads {
     private readonly freeCores: number,
   ) {}
 
-  takes(batchBytes: number): boolean {
-    if (batchBytes < batchBytesMin || batchBytes > slotBytes) return false
+  takes(batch: Buffer): boolean {
+    if (batch.length < batchBytesMin || batch.length > slotBytes) return false
+    if (this.freeCores < 2 && fastCodecs.includes(batchCompression(batch))) return false
     const nowMs = performance.now()
     if (nowMs - this.#lookedMs >= lookAgainMs) {
       const { utilization } = performance.eventLoopUtilization(this.#looked)

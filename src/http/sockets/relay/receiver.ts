@@ -6,7 +6,7 @@ import type { HttpListenerFunction } from "../server.js"
 import { Outbox, sizeOf, type ToReceiver, type ToSender, unpackBytes, unpackHead } from "./messages.js"
 import { RelayedRequest, RelayedResponse } from "./streams.js"
 
-/** Size of the messages after which the sender is told that they have arrived. */
+/** Size of the messages after which the receiver sends an acknowledgement. */
 const unconfirmedBytesMax = 1 << 20
 
 interface Exchange {
@@ -43,7 +43,7 @@ export class RelayReceiver {
     this.#exchanges.set(id, { request, response })
     response.on("close", () => {
       if (request.complete) this.#exchanges.delete(id)
-      // As in Node, a body that nobody reads is discarded, so that the next request can follow.
+      // As in Node, an unread body is discarded, so that the next request can follow.
       if (request.readableFlowing === null) request.resume()
     })
     this.listener(request as unknown as IncomingMessage, response as unknown as ServerResponse)
