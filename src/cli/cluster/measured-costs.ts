@@ -9,9 +9,9 @@ export const measuredCosts = {
   /** In CPU-s/GB: write records of 1 KB in batches of 16. */
   writeBatch: { figure: "flood/none/10/16/cpu", value: 5.05 },
   /** In CPU-s/GB: write batches of 50 records with lz4, per GB before compression. */
-  lz4: { figure: "flood/lz4/10/50/cpu", value: 2.61 },
+  lz4: { figure: "flood/lz4/10/50/cpu", value: 2.85 },
   /** In CPU-s/GB: write batches of 50 records with snappy, per GB before compression. */
-  snappy: { figure: "flood/snappy/10/50/cpu", value: 2.92 },
+  snappy: { figure: "flood/snappy/10/50/cpu", value: 2.82 },
   /** In CPU-s/GB: write batches of 50 records with zstd, per GB before compression. */
   zstd: { figure: "flood/zstd/10/50/cpu", value: 3.77 },
   /** In CPU-s/GB: write batches of 50 records with gzip, per GB before compression. */
