@@ -6,7 +6,7 @@
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { freePort } from "../src/cli/fixtures/free-port.js"
+import { freePort } from "../verify/harness/free-port.js"
 import { ProcessError, type Processes } from "./processes.js"
 import {
   deletesSoon,

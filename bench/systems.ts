@@ -8,7 +8,7 @@
 import type { ChildProcess } from "node:child_process"
 import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { freePort } from "../src/cli/fixtures/free-port.js"
+import { freePort } from "../verify/harness/free-port.js"
 import { metadata } from "../src/protocol/messages/metadata.js"
 import { Client, versions } from "./client.js"
 import { cpuSeconds, residentBytes } from "./machine.js"

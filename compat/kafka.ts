@@ -10,7 +10,7 @@ import { chmodSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "no
 import { join } from "node:path"
 import { WireClient } from "./client.js"
 import { freePort, onPath, repository, type RunResult, run, runOk, Skip, start, tail, workDirectory } from "./work.js"
-import { RunningTool } from "./running-tool.js"
+import { RunningTool } from "../verify/harness/running-tool.js"
 
 export const kafkaVersion = "4.3.1"
 
@@ -236,21 +236,21 @@ ${Object.entries({ "offsets.topic.replication.factor": "1", ...settings })
     return this.child.exitCode === null && this.child.signalCode === null
   }
 
-  get output(): string {
+  get lastLines(): string {
     return tail(this.#output, 15)
   }
 
   async #ready(): Promise<void> {
     const deadlineMs = Date.now() + 60_000
     for (;;) {
-      if (this.child.exitCode !== null) throw new Error(`Apache Kafka ended before it was ready:\n${this.output}`)
+      if (this.child.exitCode !== null) throw new Error(`Apache Kafka ended before it was ready:\n${this.lastLines}`)
       try {
         const client = await WireClient.connect({ host: "127.0.0.1", port: this.port })
         await client.partitionCount("is-anybody-there")
         client.close()
         return
       } catch {
-        if (Date.now() > deadlineMs) throw new Error(`Apache Kafka was not ready in time:\n${this.output}`)
+        if (Date.now() > deadlineMs) throw new Error(`Apache Kafka was not ready in time:\n${this.lastLines}`)
         await new Promise((resolve) => setTimeout(resolve, 200))
       }
     }

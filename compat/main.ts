@@ -12,7 +12,7 @@ import { join } from "node:path"
 import { inspect } from "node:util"
 import type { Check, CheckContext } from "./check.js"
 import { answers } from "./answers/check.js"
-import { BrokerProcess } from "./broker-process.js"
+import { BrokerProcess } from "../verify/harness/broker-process.js"
 import { parseAddress } from "./client.js"
 import { connectStandalone } from "./clients/connect.js"
 import { compactionChecks } from "./clients/compaction.js"
@@ -202,7 +202,7 @@ interface AnyBroker {
   readonly bootstrap: string
   readonly port: number
   readonly isAlive: boolean
-  readonly output: string
+  readonly lastLines: string
   stop(): Promise<void>
 }
 
@@ -269,7 +269,7 @@ async function runChecks(): Promise<boolean> {
     }
     if (broker !== undefined && !broker.isAlive) {
       verdict = "FAIL"
-      note = `the broker ended by itself:\n${broker.output}`
+      note = `the broker ended by itself:\n${broker.lastLines}`
       broker = await startBroker(kind, dataDirectory!, broker.port)
     }
     counts[verdict] += 1

@@ -3,7 +3,7 @@
  */
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
-import { BrokerProcess } from "./broker-process.js"
+import { BrokerProcess } from "../verify/harness/broker-process.js"
 import type { CheckContext } from "./check.js"
 import { KafkaProcess } from "./kafka.js"
 import { freePort, temporaryDirectory } from "./work.js"
@@ -56,6 +56,6 @@ export class RestartableBroker {
   }
 
   #expectAlive(): void {
-    if (!this.#broker.isAlive) throw new Error(`the broker ended by itself:\n${this.#broker.output}`)
+    if (!this.#broker.isAlive) throw new Error(`the broker ended by itself:\n${this.#broker.lastLines}`)
   }
 }

@@ -4,7 +4,7 @@
  *
  * One broker of each system serves all rows and all runs. It first gets every selected load without measurement.
  */
-import { freePort } from "../../src/cli/fixtures/free-port.js"
+import { freePort } from "../../verify/harness/free-port.js"
 import type { Client } from "../client.js"
 import { type Context, onFreshServer, warm } from "../context.js"
 import { drain, drainInC, type Load, type LoadResult } from "../generator.js"

@@ -11,7 +11,7 @@ import { machineLine } from "../machine.js"
 import { writeSection } from "../page.js"
 import { Processes } from "../processes.js"
 import { median } from "../statistics.js"
-import { freePort } from "../../src/cli/fixtures/free-port.js"
+import { freePort } from "../../verify/harness/free-port.js"
 import { host, watchStart, withCpu } from "../systems.js"
 
 const recordBytes = 100

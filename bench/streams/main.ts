@@ -8,7 +8,7 @@
 import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { kafkaVersion } from "../../compat/kafka.js"
-import { freePort } from "../../src/cli/fixtures/free-port.js"
+import { freePort } from "../../verify/harness/free-port.js"
 import { Client } from "../../src/client/index.js"
 import { machineLine } from "../machine.js"
 import { parseOptions, UsageError } from "../options.js"

@@ -5,7 +5,7 @@
  */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { BrokerProcess } from "../../compat/broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { eventually, succeeded } from "../../compat/tiered/waiting.js"
 import { expect, freePort } from "../../compat/work.js"
 import { Client as Ottla } from "../../src/client/index.js"

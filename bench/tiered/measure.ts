@@ -1,6 +1,6 @@
 /** Measures one broker with one store. Each run writes a plain topic and a tiered one, and reads the tiered one. */
 import { join } from "node:path"
-import { BrokerProcess } from "../../compat/broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { S3Server } from "../../compat/tiered/s3-servers.js"
 import { eventually, succeeded } from "../../compat/tiered/waiting.js"
 import { expect, freePort } from "../../compat/work.js"

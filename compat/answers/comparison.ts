@@ -5,7 +5,7 @@
  */
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Address } from "../client.js"
 import { KafkaProcess } from "../kafka.js"
 import { freePort, temporaryDirectory } from "../work.js"

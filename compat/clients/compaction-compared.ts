@@ -22,7 +22,7 @@ import {
 import { batchesIn, buildBatch, type RecordInput, recordsOf } from "../../src/protocol/record-batch.js"
 import { oldEntries } from "../../src/protocol/testdata/old-formats.js"
 import { cleanerOffsetFile, decodeOffsetCheckpoint } from "../../src/storage/checkpoint-files.js"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check } from "../check.js"
 import { parseAddress, WireClient } from "../client.js"
 import { KafkaProcess, kafkaVersion } from "../kafka.js"

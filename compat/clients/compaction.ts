@@ -7,7 +7,7 @@
  */
 import { mkdirSync, readdirSync } from "node:fs"
 import { join } from "node:path"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check } from "../check.js"
 import { parseAddress, WireClient } from "../client.js"
 import { KafkaProcess, kafkaTool, kafkaVersion } from "../kafka.js"

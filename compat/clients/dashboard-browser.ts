@@ -12,7 +12,7 @@ import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { serveDashboard } from "../../examples/live-dashboard.js"
 import { Client } from "../../src/client/index.js"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check } from "../check.js"
 import { expect, expectEqual, freePort, npmPackages, run, Skip, start, temporaryDirectory } from "../work.js"
 

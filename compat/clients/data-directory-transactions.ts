@@ -15,7 +15,7 @@ import { transactionLogKey, transactionLogValue } from "../../src/protocol/messa
 import { batchesIn, buildBatch, type RecordInput, recordsOf } from "../../src/protocol/record-batch.js"
 import { Reader } from "../../src/base/reader.js"
 import { cleanerOffsetFile, decodeOffsetCheckpoint } from "../../src/storage/checkpoint-files.js"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check } from "../check.js"
 import { parseAddress, WireClient } from "../client.js"
 import { KafkaProcess, kafkaTool, kafkaVersion } from "../kafka.js"

@@ -11,7 +11,7 @@ import { type Entry, Journal } from "../groups/journal.js"
 import { checkDelivery } from "../groups/check-delivery.js"
 import type { GroupProtocol } from "../groups/scenarios.js"
 import { type KafkaTool, kafkaTool, kafkaVersion, startKafkaTool, tryKafkaTool } from "../kafka.js"
-import type { RunningTool } from "../running-tool.js"
+import type { RunningTool } from "../../verify/harness/running-tool.js"
 import { expect, expectEqual } from "../work.js"
 
 const partitions = 3

@@ -7,7 +7,7 @@
  */
 import { dirname, join } from "node:path"
 import { pathToFileURL } from "node:url"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check } from "../check.js"
 import { SeededRandom } from "../random.js"
 import { expect, freePort, npmPackages, run, tail, temporaryDirectory } from "../work.js"

@@ -8,7 +8,7 @@
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { Client, type GroupConsumer, type GroupConsumerConfig } from "../../src/client/index.js"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check, CheckContext } from "../check.js"
 import { clients } from "../cluster/network.js"
 import { ProxyNetwork } from "../cluster/proxies.js"

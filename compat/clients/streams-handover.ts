@@ -23,7 +23,7 @@ import {
 import type { Check } from "../check.js"
 import { javaClassPath, javaOptions, kafkaVersion } from "../kafka.js"
 import { RestartableBroker } from "../restartable-broker.js"
-import { RunningTool } from "../running-tool.js"
+import { RunningTool } from "../../verify/harness/running-tool.js"
 import { expect, expectEqual, onPath, repository, Skip, start, tail, temporaryDirectory } from "../work.js"
 
 const applicationId = "handover"

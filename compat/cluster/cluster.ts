@@ -7,7 +7,7 @@
  */
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { expect } from "../work.js"
 import type { ClusterNetwork } from "./network.js"
 
@@ -61,7 +61,7 @@ export class ClusterNode {
 
   /** The last part of the output of all processes of this node. */
   get output(): string {
-    return this.#past + (this.#process?.wholeOutput ?? "")
+    return this.#past + (this.#process?.output ?? "")
   }
 
   /** Resolves when the node is ready. The first node of a cluster becomes ready only when others are running. */
@@ -130,6 +130,7 @@ export class Cluster {
 
   /** Throws if a node has ended without being killed. */
   expectAlive(): void {
-    for (const { id, isAlive, process } of this.nodes) expect(isAlive, `node ${id} ended by itself:\n${process.output}`)
+    for (const { id, isAlive, process } of this.nodes)
+      expect(isAlive, `node ${id} ended by itself:\n${process.lastLines}`)
   }
 }

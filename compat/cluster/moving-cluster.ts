@@ -70,7 +70,7 @@ export class MovingCluster {
     return this.cluster.node(1).isAlive
   }
 
-  get output(): string {
+  get lastLines(): string {
     return this.cluster.nodes.map(({ id, output }) => `node ${id}:\n${output.slice(-2000)}`).join("\n")
   }
 

@@ -1,7 +1,7 @@
 /** Starts one node or three, and crashes all of them at once: with kill -9, or with a power cut of their disks. */
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { parseAddress, WireClient } from "../client.js"
 import { Cluster, nodeCount } from "../cluster/cluster.js"
 import { plainNetwork } from "../cluster/network.js"
@@ -77,7 +77,7 @@ export class Nodes {
   }
 
   get output(): string {
-    return this.#running.map(({ output }, index) => `node ${index + 1}:\n${output}`).join("\n")
+    return this.#running.map(({ lastLines }, index) => `node ${index + 1}:\n${lastLines}`).join("\n")
   }
 
   async start(): Promise<void> {

@@ -9,7 +9,7 @@
 import { spawnSync } from "node:child_process"
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { MovingCluster } from "../cluster/moving-cluster.js"
 import { parseAddress, WireClient } from "../client.js"
 import { KafkaProcess, kafkaScripts, kafkaVersion } from "../kafka.js"
@@ -346,7 +346,7 @@ export async function librdkafkaSuite(options: Readonly<Record<string, string>>)
         `${group.name.padEnd(20)} ${test.padEnd(4)}  ${verdict.padEnd(14)} ${((Date.now() - startedMs) / 1000).toFixed(1).padStart(6)} s${listed}${note && `  ${note}`}\n`,
       )
       if (broker !== undefined && !broker.isAlive)
-        throw new Error(`the broker ended by itself in test ${test}:\n${broker.output}`)
+        throw new Error(`the broker ended by itself in test ${test}:\n${broker.lastLines}`)
     }
     await (secured ?? broker)?.stop()
   }

@@ -1,7 +1,7 @@
 /** Checks exact mirroring with Apache Kafka and Ottla as sources, and with a Java consumer group that moves. */
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check } from "../check.js"
 import { KafkaProcess, kafkaVersion } from "../kafka.js"
 import { expect, expectEqual, temporaryDirectory } from "../work.js"
@@ -92,7 +92,7 @@ const fromKafka: Check = {
       expect((await copy.mirror("describe", "east")).startsWith("Lost if the source fails now: no record"), "describe")
 
       expectEqual(await source.mirror("list"), "no mirrors\n", "the mirrors of Apache Kafka")
-      expect(!/InvalidRequestException|Unexpected api key/.test(kafka.output), "Apache Kafka got a request of Ottla")
+      expect(!/InvalidRequestException|Unexpected api key/.test(kafka.lastLines), "Apache Kafka got a request of Ottla")
 
       const early = await copy.mirror("fence", "east", "--yes").catch((error: Error) => error.message)
       expect(early.includes("has no ACL in the source"), `a fence that would refuse the mirror: ${early}`)

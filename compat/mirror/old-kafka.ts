@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { formatProperties } from "../../src/config/properties.js"
 import { jars, javaOptions } from "../kafka.js"
-import { RunningTool } from "../running-tool.js"
+import { RunningTool } from "../../verify/harness/running-tool.js"
 import { freePort, start, temporaryDirectory } from "../work.js"
 
 export const oldKafkaVersion = "2.1.1"

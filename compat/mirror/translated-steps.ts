@@ -1,7 +1,7 @@
 /** The steps that the checks of translated mirroring share. */
 import { join } from "node:path"
 import { KafkaProcess } from "../kafka.js"
-import { RunningTool } from "../running-tool.js"
+import { RunningTool } from "../../verify/harness/running-tool.js"
 import { repository, start, temporaryDirectory } from "../work.js"
 import { brokerSettings, Site, startOttla } from "./steps.js"
 

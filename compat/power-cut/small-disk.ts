@@ -10,7 +10,7 @@
 import { spawnSync } from "node:child_process"
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { WireClient } from "../client.js"
 import { type Findings, isClean, noFindings, VerifiedUpTo } from "../ledger.js"
 import { createLedgers, Load } from "../load.js"
@@ -99,7 +99,7 @@ export async function smallDisk(options: Readonly<Record<string, string>>): Prom
   const untilMs = Date.now() + refusesWithinMs
   while (broker.isAlive && Date.now() < untilMs) await new Promise((resolve) => setTimeout(resolve, 100))
   if (broker.isAlive)
-    throw new Error(`the broker still runs ${refusesWithinMs} ms after its disk became full:\n${broker.output}`)
+    throw new Error(`the broker still runs ${refusesWithinMs} ms after its disk became full:\n${broker.lastLines}`)
   await refused.finish()
   process.stdout.write(`small-disk: the broker stopped after ${acknowledged()} acknowledged records\n`)
   await disk.grow()

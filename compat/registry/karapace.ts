@@ -6,7 +6,7 @@
  */
 import { Client } from "../../src/client/index.js"
 import type { Check } from "../check.js"
-import { RunningTool } from "../running-tool.js"
+import { RunningTool } from "../../verify/harness/running-tool.js"
 import { expect, expectEqual, freePort, Skip, start, temporaryDirectory } from "../work.js"
 import { RegistryHttp } from "./http.js"
 import { brokerWithRegistry } from "./processes.js"

@@ -4,7 +4,7 @@
  */
 import type { Check } from "../check.js"
 import { RestartableBroker } from "../restartable-broker.js"
-import type { RunningTool } from "../running-tool.js"
+import type { RunningTool } from "../../verify/harness/running-tool.js"
 import { expect, expectEqual, freePort } from "../work.js"
 import { RegistryHttp } from "./http.js"
 import { startRegistry } from "./processes.js"

@@ -1,8 +1,8 @@
 /** Starts Ottla's schema registry as a child process: alone, or as a part of a broker. */
 import { join } from "node:path"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { CheckContext } from "../check.js"
-import { RunningTool } from "../running-tool.js"
+import { RunningTool } from "../../verify/harness/running-tool.js"
 import { freePort, repository, Skip, start, temporaryDirectory } from "../work.js"
 
 /** Resolves when `ottla registry` accepts requests. */

@@ -1,7 +1,7 @@
 /** Creates a cluster with `ottla security init`, and runs its nodes with their files unchanged. */
 import { join } from "node:path"
-import { freePort, isFree } from "../../src/cli/fixtures/free-port.js"
-import { BrokerProcess } from "../broker-process.js"
+import { freePortRange } from "../../verify/harness/free-port.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { repository, runOk, temporaryDirectory } from "../work.js"
 
 export interface Place {
@@ -17,14 +17,7 @@ export const ottla = (...args: string[]): Promise<string> =>
   runOk(process.execPath, [join(repository, "dist/ottla.js"), ...args])
 
 export async function loopbackPlace(): Promise<Place> {
-  const offsets = Object.values(portOffsets)
-  for (;;) {
-    const port = await freePort()
-    // `freePort` returns no port twice, so aligned ranges do not overlap.
-    if (port % offsets.length !== 0) continue
-    if ((await Promise.all(offsets.map((offset) => isFree(port + offset)))).every(Boolean))
-      return { host: "127.0.0.1", port }
-  }
+  return { host: "127.0.0.1", port: await freePortRange(Object.keys(portOffsets).length) }
 }
 
 export class CreatedCluster {

@@ -18,7 +18,7 @@ import { describeClientQuotas } from "../../src/protocol/messages/describe-clien
 import { fetch as fetchApi } from "../../src/protocol/messages/fetch.js"
 import { metadata } from "../../src/protocol/messages/metadata.js"
 import { produce } from "../../src/protocol/messages/produce.js"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check } from "../check.js"
 import { KafkaProcess, kafkaTool } from "../kafka.js"
 import { freePort, repository, start, temporaryDirectory } from "../work.js"

@@ -113,7 +113,7 @@ async function renew(cluster: CreatedCluster): Promise<void> {
   const before = serials()
   const existing = await Promise.all(cluster.places.map(({ host, port }) => open(host, port + portOffsets.broker)))
   writeFileSync(join(cluster.folder, "node-1/node.pem"), read(cluster, "node-1/node.pem").slice(0, 400))
-  await until("a warning about the half-written file", () => cluster.nodes[0]!.wholeOutput.includes("incomplete"))
+  await until("a warning about the half-written file", () => cluster.nodes[0]!.output.includes("incomplete"))
   await served(before)
   await ottla("security", "renew", "--dir", cluster.folder)
   expect(

@@ -6,7 +6,7 @@
  */
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check } from "../check.js"
 import type { WireClient } from "../client.js"
 import { KafkaProcess, kafkaVersion } from "../kafka.js"

@@ -7,7 +7,7 @@
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import { BrokerProcess } from "../broker-process.js"
+import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Address } from "../client.js"
 import { expect, freePort, temporaryDirectory } from "../work.js"
 import { accept, batchOf, coordinatorOf, createQueue, joinGroup, newMemberId, numbers } from "./setup.js"
@@ -88,7 +88,7 @@ class Nodes {
 
   async kill(id: number): Promise<void> {
     const process = this.#processes.get(id)!
-    expect(process.isAlive, `node ${id} ended by itself:\n${process.output}`)
+    expect(process.isAlive, `node ${id} ended by itself:\n${process.lastLines}`)
     await process.kill()
   }
 

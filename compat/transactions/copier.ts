@@ -11,7 +11,7 @@ import { startKafkaTool } from "../kafka.js"
 import { positive } from "../options.js"
 import { SeededRandom } from "../random.js"
 import { RestartableBroker } from "../restartable-broker.js"
-import type { RunningTool } from "../running-tool.js"
+import type { RunningTool } from "../../verify/harness/running-tool.js"
 import { expect, expectEqual } from "../work.js"
 import { committedRecords } from "./committed.js"
 

@@ -10,7 +10,7 @@ import { Client } from "../../src/client/index.js"
 import type { Check } from "../check.js"
 import { javaClassPath, javaOptions, kafkaTool, kafkaVersion } from "../kafka.js"
 import { RestartableBroker } from "../restartable-broker.js"
-import { RunningTool } from "../running-tool.js"
+import { RunningTool } from "../../verify/harness/running-tool.js"
 import { expect, onPath, repository, run, Skip, start, tail, temporaryDirectory, workDirectory } from "../work.js"
 
 const application = "SmokeTest"

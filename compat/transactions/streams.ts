@@ -13,7 +13,7 @@ import { startKafkaTool } from "../kafka.js"
 import { positive } from "../options.js"
 import { SeededRandom } from "../random.js"
 import { RestartableBroker } from "../restartable-broker.js"
-import type { RunningTool } from "../running-tool.js"
+import type { RunningTool } from "../../verify/harness/running-tool.js"
 import { expectEqual, temporaryDirectory } from "../work.js"
 import { committedOffset, committedRecords } from "./committed.js"
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { after, before, test } from "node:test"
-import { freePort } from "./fixtures/free-port.js"
+import { freePort } from "../../verify/harness/free-port.js"
 import { jsonKeys } from "./json-schema.js"
 import { RunningBroker } from "./fixtures/command.js"
 

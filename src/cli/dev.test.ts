@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
-import { freePort } from "./fixtures/free-port.js"
+import { freePort } from "../../verify/harness/free-port.js"
 
 test("ottla dev creates the requested topics and prints only how to use the broker", { timeout: 60_000 }, async () => {
   const [port, data] = [await freePort(), mkdtempSync(join(tmpdir(), "ottla-dev-"))]

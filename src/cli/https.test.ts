@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { after, type TestContext, test } from "node:test"
 import { createAuthority, issueCertificate } from "../security/tls/issue-certificates.js"
 import { runProgram } from "./fixtures/command.js"
-import { freePort } from "./fixtures/free-port.js"
+import { freePort } from "../../verify/harness/free-port.js"
 
 const directory = mkdtempSync(join(tmpdir(), "ottla-https-"))
 after(() => rmSync(directory, { recursive: true, force: true }))

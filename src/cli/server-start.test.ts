@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, test } from "node:test"
-import { freePort } from "./fixtures/free-port.js"
+import { freePort } from "../../verify/harness/free-port.js"
 
 /** The built command as a process of its own: signals, exit codes and what is printed are its behaviour. */
 const directory = mkdtempSync(join(tmpdir(), "ottla-start-"))

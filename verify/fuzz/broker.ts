@@ -11,7 +11,7 @@ import { join } from "node:path"
 import { Node } from "../../src/node/node.js"
 import { loadServerConfig } from "../../src/config/server-config.js"
 import { createNodeEnv } from "../../src/env/node/index.js"
-import { freePort } from "../../src/cli/fixtures/free-port.js"
+import { freePort } from "../harness/free-port.js"
 
 export interface BrokerReport {
   /** Longest time without a turn of the event loop since the last report. */

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { Client } from "../../../src/client/index.js"
 import { formatProperties } from "../../../src/config/properties.js"
 import { createAuthority, issueCertificate } from "../../../src/security/tls/issue-certificates.js"
-import { BrokerProcess } from "../../broker-process.js"
+import { BrokerProcess } from "../../../verify/harness/broker-process.js"
 import { kafkaTool, startKafkaTool } from "../../kafka.js"
 import { expect, freePort, onPath, runOk, Skip, temporaryDirectory } from "../../work.js"
 import { type IdentityProvider, startIdentityProvider } from "./identity-provider.js"
@@ -142,7 +142,7 @@ export async function startSecuredBroker(
         () => false,
       )
   for (const endMs = Date.now() + 120_000; !(await isReady()); await sleep(200))
-    expect(Date.now() < endMs, `the broker is not ready:\n${server.output}`)
+    expect(Date.now() < endMs, `the broker is not ready:\n${server.lastLines}`)
   return {
     provider,
     bootstrap,

@@ -6,7 +6,7 @@ import { join, relative } from "node:path"
 import { after, before, test } from "node:test"
 import { createAuthority, issueCertificate } from "../../security/tls/issue-certificates.js"
 import { RunningBroker, runProgram } from "../fixtures/command.js"
-import { freePort } from "../fixtures/free-port.js"
+import { freePort } from "../../../verify/harness/free-port.js"
 import { jsonKeys } from "../json-schema.js"
 
 // These tests have their own folder of profiles.

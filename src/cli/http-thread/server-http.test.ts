@@ -3,7 +3,7 @@ import { once } from "node:events"
 import { request } from "node:http"
 import { test } from "node:test"
 import { setImmediate } from "node:timers/promises"
-import { freePort } from "../fixtures/free-port.js"
+import { freePort } from "../../../verify/harness/free-port.js"
 import { watchedServer } from "../fixtures/watched-server.js"
 
 const post = (url: string, body: unknown): Promise<Response> =>

@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
 import { test } from "node:test"
 import { RunningBroker } from "../fixtures/command.js"
-import { freePort } from "../fixtures/free-port.js"
+import { freePort } from "../../../verify/harness/free-port.js"
 
 for (const users of [[], ["alice"]])
   test(`a majority of formatted static voters forms the cluster, with ${users.length} first users`, {

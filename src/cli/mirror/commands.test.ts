@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { after, before, test } from "node:test"
 import { RunningBroker } from "../fixtures/command.js"
-import { freePort } from "../fixtures/free-port.js"
+import { freePort } from "../../../verify/harness/free-port.js"
 
 const [source, copy, other] = [new RunningBroker(), new RunningBroker(), new RunningBroker()]
 before(() => Promise.all([source, copy, other].map((each) => each.start())))

@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { after, before, test } from "node:test"
 import { Client } from "../../client/index.js"
 import { RunningBroker } from "../fixtures/command.js"
-import { freePort } from "../fixtures/free-port.js"
+import { freePort } from "../../../verify/harness/free-port.js"
 
 const broker = new RunningBroker()
 const registry = `http://127.0.0.1:${await freePort()}`

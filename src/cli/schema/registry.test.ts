@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { after, before, test } from "node:test"
 import { createAuthority, issueCertificate } from "../../security/tls/issue-certificates.js"
 import { type Ran, RunningBroker, runProgram } from "../fixtures/command.js"
-import { freePort } from "../fixtures/free-port.js"
+import { freePort } from "../../../verify/harness/free-port.js"
 
 // These tests have their own folder of profiles.
 delete process.env.OTTLA_PROFILE

@@ -5,7 +5,7 @@ import { after, before, test } from "node:test"
 import { avroText, order } from "../../client/schema/fixtures/serde-world.js"
 import { SchemaRegistry } from "../../client/index.js"
 import { type Ran, RunningBroker, runProgram } from "../fixtures/command.js"
-import { freePort } from "../fixtures/free-port.js"
+import { freePort } from "../../../verify/harness/free-port.js"
 import { jsonKeys } from "../json-schema.js"
 
 const broker = new RunningBroker()

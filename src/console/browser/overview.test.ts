@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { RunningBroker } from "../../cli/fixtures/command.js"
-import { freePort } from "../../cli/fixtures/free-port.js"
+import { freePort } from "../../../verify/harness/free-port.js"
 import { consoleTests } from "./fixtures/console-test.js"
 import { startBroker } from "./fixtures/servers.js"
 

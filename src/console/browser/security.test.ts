@@ -1,5 +1,5 @@
 import assert from "node:assert/strict"
-import { freePort } from "../../cli/fixtures/free-port.js"
+import { freePort } from "../../../verify/harness/free-port.js"
 import { Client } from "../../client/index.js"
 import { type ConsoleWorld, consoleTests, unique } from "./fixtures/console-test.js"
 import { startBroker } from "./fixtures/servers.js"
