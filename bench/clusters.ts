@@ -4,19 +4,20 @@
  *
  * Both systems get the same settings. The ports are chosen when a cluster is prepared and stay the same after restarts.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { type Settings, settingsOf } from "../verify/harness/broker-process.js"
 import { freePort } from "../verify/harness/free-port.js"
-import { ProcessError, type Processes } from "./processes.js"
+import { type Voter, voterSettings } from "../verify/harness/kafka-process.js"
+import { ProcessError } from "./processes.js"
 import {
   deletesSoon,
-  host,
-  javaOptions,
-  kafkaOverrides,
-  kafkaVersion,
+  formatKafka,
+  kafka,
+  portIn,
   type Server,
+  startBuild,
   type System,
-  watchStart,
+  writeSettings,
 } from "./systems.js"
 
 export const nodeIds = [1, 2, 3] as const
@@ -28,75 +29,41 @@ export interface ClusterSystem {
   /** Prepares the folder of each node for its first start. */
   prepare(directory: string): Promise<void>
   /** Errors: see `System.start`. */
-  startNode(directory: string, nodeId: NodeId): Promise<Server>
+  startNode(folder: string): Promise<Server>
 }
 
-const propertiesOf = (directory: string, nodeId: NodeId) => join(directory, `node-${nodeId}`, "server.properties")
+const folderOf = (directory: string, nodeId: number): string => join(directory, `node-${nodeId}`)
 
-const portOf = (directory: string, nodeId: NodeId): number =>
-  Number(/^listeners=PLAINTEXT:\/\/[^:]+:(\d+)/m.exec(readFileSync(propertiesOf(directory, nodeId), "utf8"))![1])
+const replicated: Settings = {
+  "default.replication.factor": "3",
+  "min.insync.replicas": "2",
+  "offsets.topic.replication.factor": "3",
+  ...settingsOf([deletesSoon]),
+}
 
-async function writeProperties(directory: string): Promise<void> {
-  const nodes: { readonly nodeId: NodeId; readonly port: number; readonly controllerPort: number }[] = []
-  for (const nodeId of nodeIds) nodes.push({ nodeId, port: await freePort(), controllerPort: await freePort() })
-  const voters = nodes.map(({ nodeId, controllerPort }) => `${nodeId}@${host}:${controllerPort}`).join(",")
-  for (const { nodeId, port, controllerPort } of nodes) {
-    const folder = join(directory, `node-${nodeId}`)
-    mkdirSync(folder, { recursive: true })
-    writeFileSync(
-      propertiesOf(directory, nodeId),
-      [
-        "process.roles=broker,controller",
-        `node.id=${nodeId}`,
-        `controller.quorum.voters=${voters}`,
-        `listeners=PLAINTEXT://${host}:${port},CONTROLLER://${host}:${controllerPort}`,
-        `advertised.listeners=PLAINTEXT://${host}:${port}`,
-        "controller.listener.names=CONTROLLER",
-        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-        `log.dirs=${join(folder, "data")}`,
-        "default.replication.factor=3",
-        "min.insync.replicas=2",
-        "offsets.topic.replication.factor=3",
-        deletesSoon,
-        "",
-      ].join("\n"),
-    )
-  }
+async function prepareNodes(directory: string, write: (folder: string, settings: Settings) => unknown): Promise<void> {
+  const voters: Voter[] = []
+  for (const nodeId of nodeIds) voters.push({ nodeId, port: await freePort(), controllerPort: await freePort() })
+  for (const own of voters)
+    await write(folderOf(directory, own.nodeId), { ...voterSettings(own, voters), ...replicated })
 }
 
 /** `nodeOptions`: options of Node.js for each node. */
-export function ottlaCluster(processes: Processes, root: string, nodeOptions: readonly string[] = []): ClusterSystem {
+export function ottlaCluster(root: string, nodeOptions: readonly string[] = []): ClusterSystem {
   return {
     name: "ottla",
     title: "Ottla",
-    prepare: writeProperties,
-    startNode: (directory, nodeId) => {
-      const args = [join(root, "dist", "ottla.js"), "server", "start", "--config", propertiesOf(directory, nodeId)]
-      const folder = join(directory, `node-${nodeId}`)
-      return watchStart(processes, folder, portOf(directory, nodeId), process.execPath, [...nodeOptions, ...args])
-    },
+    prepare: (directory) => prepareNodes(directory, writeSettings),
+    startNode: (folder) => startBuild(root, folder, { folder, port: portIn(folder), nodeOptions }),
   }
 }
 
 /** `jars`: the folder with Kafka's jars. */
-export function kafkaCluster(processes: Processes, jars: string): ClusterSystem {
-  const classPath = ["-cp", join(jars, "*")]
-  return {
-    name: "kafka",
-    title: `Apache Kafka ${kafkaVersion}`,
-    prepare: async (directory) => {
-      await writeProperties(directory)
-      const clusterId = Buffer.from("ottla benchmarks").toString("base64url")
-      for (const nodeId of nodeIds) {
-        const format = ["kafka.tools.StorageTool", "format", "-t", clusterId, "-c", propertiesOf(directory, nodeId)]
-        await processes.run("java", [...classPath, ...format])
-      }
-    },
-    startNode: (directory, nodeId) => {
-      const args = [...javaOptions, ...classPath, "kafka.Kafka", propertiesOf(directory, nodeId), ...kafkaOverrides]
-      return watchStart(processes, join(directory, `node-${nodeId}`), portOf(directory, nodeId), "java", args)
-    },
-  }
+export function kafkaCluster(jars: string): ClusterSystem {
+  const { name, title, start } = kafka(jars)
+  const prepare = (directory: string): Promise<void> =>
+    prepareNodes(directory, (folder, settings) => formatKafka(jars, folder, settings))
+  return { name, title, prepare, startNode: start }
 }
 
 export class Cluster {
@@ -114,7 +81,7 @@ export class Cluster {
 
   /** The ports of all nodes, also of stopped ones. */
   get ports(): readonly number[] {
-    return nodeIds.map((nodeId) => portOf(this.directory, nodeId))
+    return nodeIds.map((nodeId) => portIn(folderOf(this.directory, nodeId)))
   }
 
   get logDirectories(): readonly string[] {
@@ -130,7 +97,8 @@ export class Cluster {
   /** Starts the given nodes if they do not run. Resolves when each has responded to a client. */
   async start(wanted: readonly NodeId[] = nodeIds): Promise<void> {
     const starts = wanted.map(async (nodeId) => {
-      if (!this.#nodes.has(nodeId)) this.#nodes.set(nodeId, await this.system.startNode(this.directory, nodeId))
+      if (!this.#nodes.has(nodeId))
+        this.#nodes.set(nodeId, await this.system.startNode(folderOf(this.directory, nodeId)))
     })
     // Waits for all starts, also if one fails. Otherwise the other nodes would start after the error and stay behind.
     const results = await Promise.allSettled(starts)
@@ -150,11 +118,5 @@ export class Cluster {
     const server = this.#nodes.get(nodeId)
     this.#nodes.delete(nodeId)
     if (server !== undefined) await end(server)
-  }
-
-  /** The output of a node, to examine an error. */
-  printed(nodeId: NodeId): string {
-    const path = join(this.directory, `node-${nodeId}`, "server.log")
-    return existsSync(path) ? readFileSync(path, "utf8") : ""
   }
 }

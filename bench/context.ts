@@ -9,11 +9,10 @@ import { once } from "node:events"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { Client } from "./client.js"
-import { ClusterClient } from "./cluster-client.js"
+import { WireClient } from "../verify/harness/wire-client.js"
 import { Cluster, type ClusterSystem } from "./clusters.js"
 import type { Generator } from "./generator.js"
-import { settleDisk, warmMemory } from "./machine.js"
+import { settleDisk, warmMemory } from "../verify/harness/machine.js"
 import type { PhaseListener } from "./measure.js"
 import type { openOtherHost } from "./other-host.js"
 import type { Processes } from "./processes.js"
@@ -82,14 +81,14 @@ const end = (context: Context, brokers: Pick<Server, "stop" | "kill">): Promise<
 export async function onFreshServer(
   context: Context,
   system: System,
-  work: (server: Server, client: Client, logDirectory: string) => Promise<void>,
+  work: (server: Server, client: WireClient, logDirectory: string) => Promise<void>,
 ): Promise<void> {
   const directory = join(context.directory, system.name)
   rmSync(directory, { recursive: true, force: true })
   await system.prepare(directory)
   const server = await system.start(directory)
   try {
-    const client = await Client.connect(host, server.port)
+    const client = await WireClient.connect({ host, port: server.port })
     try {
       await work(server, client, join(directory, "data"))
     } finally {
@@ -106,7 +105,7 @@ export async function onFreshServer(
 export async function onFreshCluster(
   context: Context,
   system: ClusterSystem,
-  work: (cluster: Cluster, client: ClusterClient) => Promise<void>,
+  work: (cluster: Cluster, client: WireClient) => Promise<void>,
 ): Promise<void> {
   const directory = join(context.directory, `${system.name}-cluster`)
   rmSync(directory, { recursive: true, force: true })
@@ -114,7 +113,7 @@ export async function onFreshCluster(
   const cluster = new Cluster(system, directory)
   try {
     await cluster.start()
-    const client = new ClusterClient(cluster.ports)
+    const client = await WireClient.connect({ host, port: cluster.ports[0]! })
     try {
       await work(cluster, client)
     } finally {

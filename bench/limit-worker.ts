@@ -9,7 +9,7 @@ import { closeSync, fdatasync, openSync, unlinkSync, write } from "node:fs"
 import { connect, createServer } from "node:net"
 import { join } from "node:path"
 import { promisify } from "node:util"
-import { quantile } from "./statistics.js"
+import { quantile } from "../verify/harness/statistics.js"
 import { host } from "./systems.js"
 
 const chunkBytes = 1 << 20

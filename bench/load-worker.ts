@@ -5,7 +5,7 @@
  * the rate as JSON. A failed request or a missing record ends the process with an error.
  */
 import { batchRecordCount } from "../src/protocol/batch-header.js"
-import { Client } from "./client.js"
+import { WireClient } from "../verify/harness/wire-client.js"
 import { visitBatches } from "./fetched-batches.js"
 import type { LoadResult, WorkerTask } from "./generator.js"
 import { makeBatch } from "./make-batch.js"
@@ -22,7 +22,7 @@ const hostOf = (task: WorkerTask): string => task.otherHost?.brokerAddress ?? lo
 async function produce(task: WorkerTask): Promise<LoadResult> {
   const perBatch = Math.max(1, Math.floor(requestBytes / task.recordBytes))
   const batch = makeBatch(perBatch, task.recordBytes)
-  const client = await Client.connect(hostOf(task), task.port, task)
+  const client = await WireClient.connect({ host: hostOf(task), port: task.port }, task)
   const started = performance.now()
   let left = task.records
   let turn = 0
@@ -31,12 +31,9 @@ async function produce(task: WorkerTask): Promise<LoadResult> {
       const count = Math.min(left, perBatch)
       left -= count
       const partition = task.partitions[turn++ % task.partitions.length]!
-      await client.produce(
-        task.topic,
-        partition,
-        count === perBatch ? batch : makeBatch(count, task.recordBytes),
-        task.acks ?? 1,
-      )
+      await client.append(task.topic, partition, count === perBatch ? batch : makeBatch(count, task.recordBytes), {
+        acks: task.acks ?? 1,
+      })
     }
   }
   await Promise.all(Array.from({ length: requestsInFlight }, lane))
@@ -46,7 +43,7 @@ async function produce(task: WorkerTask): Promise<LoadResult> {
 }
 
 async function drain(task: WorkerTask): Promise<LoadResult> {
-  const lookup = await Client.connect(hostOf(task), task.port, task)
+  const lookup = await WireClient.connect({ host: hostOf(task), port: task.port }, task)
   const ends = await lookup.endOffsets(task.topic, Math.max(...task.partitions) + 1)
   lookup.close()
   if (ends === undefined) throw new Error(`the partitions of ${task.topic} have no end offsets`)
@@ -60,7 +57,7 @@ async function drain(task: WorkerTask): Promise<LoadResult> {
   const started = performance.now()
   await Promise.all(
     groups.map(async (partitions) => {
-      const client = await Client.connect(hostOf(task), task.port, { ...task, reuseFrames: true })
+      const client = await WireClient.connect({ host: hostOf(task), port: task.port }, { ...task, reuseFrames: true })
       const tailRecords = task.tailBytes === undefined ? Infinity : Math.floor(task.tailBytes / task.recordBytes)
       const first = new Map(partitions.map((each) => [each, Math.max(0, ends[each]! - tailRecords)]))
       const next = new Map(first)
@@ -69,7 +66,7 @@ async function drain(task: WorkerTask): Promise<LoadResult> {
           .map((partition) => ({ partition, offset: next.get(partition)! }))
           .filter(({ partition, offset }) => offset < ends[partition]!)
         if (positions.length === 0) break
-        const answers = await client.fetch(task.topic, positions, { maxWaitMs: 500, minBytes: 1, partitionMaxBytes })
+        const answers = await client.fetchAll(task.topic, positions, { maxWaitMs: 500, minBytes: 1, partitionMaxBytes })
         for (const { partition, records } of answers) {
           const offset = visitBatches(records, count) ?? next.get(partition)!
           const again = task.tailBytes !== undefined && offset >= ends[partition]!

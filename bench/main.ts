@@ -28,12 +28,12 @@ import { stream } from "./groups/stream.js"
 import { kafkaCluster, ottlaCluster } from "./clusters.js"
 import { codecSection } from "./clients/codecs.js"
 import { dataDirectory } from "./data-directory.js"
-import { freeDiskBytes, machineLine } from "./machine.js"
+import { freeDiskBytes, machineLine } from "../verify/harness/machine.js"
 import { parseOptions, usage, UsageError } from "./options.js"
 import { JavaClients } from "./ordinary/java-clients.js"
 import { shapeSyntax } from "./ordinary/shape.js"
 import { openOtherHost } from "./other-host.js"
-import { writeSection } from "./page.js"
+import { writeSection } from "../verify/harness/page.js"
 import { Processes } from "./processes.js"
 import { Profiler } from "./profile/profiler.js"
 import { plainTable, encodeResults, type Results, resultsText, Samples } from "./report.js"
@@ -109,9 +109,9 @@ async function main(): Promise<void> {
     say(`load comes from bench/load-worker.ts, as there is no rdkafka_performance: ${program.missing}`)
   const profiler = options.profiles ? await Profiler.open(processes, join(work, "profile"), selected.rows) : undefined
   const nodeOptions = profiler?.recorder.nodeOptions
-  const own = ottla(processes, root, {}, nodeOptions)
+  const own = ottla(root, {}, nodeOptions)
   const jars = await kafkaJars(processes, work, options.peer, say)
-  const peer = "path" in jars ? kafka(processes, jars.path) : undefined
+  const peer = "path" in jars ? kafka(jars.path) : undefined
   if ("missing" in jars && !options.profiles) say(`Ottla runs alone, as there is no Apache Kafka: ${jars.missing}`)
   const drainProgram = await compiled(processes, work, join(root, "bench", "drain.c"))
   if ("missing" in drainProgram)
@@ -126,10 +126,7 @@ async function main(): Promise<void> {
     onFinished: (name) => report(known.filter(({ row }) => row === name)),
     processes,
     systems: peer === undefined ? [own] : [own, peer],
-    clusters: [
-      ottlaCluster(processes, root, nodeOptions),
-      ...("path" in jars ? [kafkaCluster(processes, jars.path)] : []),
-    ],
+    clusters: [ottlaCluster(root, nodeOptions), ...("path" in jars ? [kafkaCluster(jars.path)] : [])],
     generator,
     limits: await compiled(processes, work, join(root, "bench", "limits.c")),
     ...("path" in drainProgram && { drainProgram: drainProgram.path }),

@@ -5,7 +5,7 @@
  */
 import type { Context } from "./context.js"
 import type { LoadResult } from "./generator.js"
-import { endedChildrenCpuSeconds } from "./machine.js"
+import { endedChildrenCpuSeconds } from "../verify/harness/machine.js"
 import { type Server, type System, withCpuOf } from "./systems.js"
 
 export interface Phase {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { test } from "node:test"
+import { hangMs } from "../verify/harness/until.js"
 
 /** Starts a child process that keeps the output open, and prints its id. */
 const program = `
@@ -21,9 +22,9 @@ test("a benchmark that gets SIGTERM ends the processes that it has started", asy
   const child = Number(line.toString())
   bench.kill("SIGTERM")
   // The output is closed when the last process that has it open has ended.
-  const late = setTimeout(() => process.kill(child, "SIGKILL"), 5000)
+  const late = setTimeout(() => process.kill(child, "SIGKILL"), hangMs)
   const beganMs = performance.now()
   await closed
   clearTimeout(late)
-  assert.ok(performance.now() - beganMs < 5000, "the child process was still running")
+  assert.ok(performance.now() - beganMs < hangMs, "the child process was still running")
 })

@@ -13,16 +13,20 @@ export class ProcessError extends Error {
   override name = "ProcessError"
 }
 
+/** Lets a signal end the benchmark like an exit, which kills its child processes. `onSignal` runs before. */
+export function exitOnSignals(onSignal?: () => void): void {
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
+    process.on(signal, () => {
+      onSignal?.()
+      process.exit(1)
+    })
+}
+
 export class Processes {
   readonly #running = new Set<ChildProcess>()
 
-  /** `onSignal` runs before a signal ends the benchmark. */
-  constructor(onSignal: () => void = () => {}) {
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
-      process.on(signal, () => {
-        onSignal()
-        process.exit(1)
-      })
+  constructor(onSignal?: () => void) {
+    exitOnSignals(onSignal)
     process.on("exit", () => {
       for (const child of this.#running) child.kill("SIGKILL")
     })

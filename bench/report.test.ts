@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { withSection } from "./page.js"
+import { withSection } from "../verify/harness/page.js"
 import { type Occasion, resultsText, Samples, verdicts } from "./report.js"
 import { type Figure, figures, rows, selectRows } from "./rows.js"
 

@@ -4,12 +4,12 @@
  * Rows that were not measured in a run keep their figures and their date from the earlier results. `main.ts` reads and
  * writes the files.
  */
+import { kafkaVersion } from "../verify/harness/kafka-process.js"
 import { rdkafkaDescription } from "./generator.js"
 import { shapeSyntax } from "./ordinary/shape.js"
 import type { Limit } from "./row-limits.js"
 import { type Figure, groupNames, type Row, rows } from "./rows.js"
-import { median } from "./statistics.js"
-import { kafkaVersion } from "./systems.js"
+import { median } from "../verify/harness/statistics.js"
 
 export type Subject = "ottla" | "kafka" | "limit"
 

@@ -5,18 +5,24 @@
  * A broker counts as started when it returns its first Metadata response. It listens on loopback, unless `Extras` add
  * a listener. Its data is in a folder that the caller provides and deletes.
  */
-import type { ChildProcess } from "node:child_process"
-import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs"
+import type { SpawnOptions } from "node:child_process"
+import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { formatProperties } from "../src/config/properties.js"
+import { type Settings, type BrokerOptions, BrokerProcess, settingsOf } from "../verify/harness/broker-process.js"
 import { freePort } from "../verify/harness/free-port.js"
-import { metadata } from "../src/protocol/messages/metadata.js"
-import { Client, versions } from "./client.js"
-import { cpuSeconds, residentBytes } from "./machine.js"
-import { type Processes, stop } from "./processes.js"
+import {
+  KafkaProcess,
+  kafkaVersion,
+  singleNodeSettings,
+  untilResponds,
+  voterSettings,
+} from "../verify/harness/kafka-process.js"
+import { cpuSeconds, residentBytes } from "../verify/harness/machine.js"
+import { stop } from "./processes.js"
 
 export const host = "127.0.0.1"
 const pollEveryMs = 2
-const startTimeoutMs = 120_000
 
 export interface Server {
   readonly pid: number
@@ -29,6 +35,11 @@ export interface Server {
   stop(): Promise<void>
   /** Kills the broker like `kill -9`. */
   kill(): Promise<void>
+}
+
+export interface OttlaServer extends Server {
+  readonly httpPort: number
+  readonly url: string
 }
 
 /** Additions to the settings of a broker. */
@@ -44,56 +55,56 @@ export interface Extras {
 /** The setting with which both systems remove the files of a deleted topic at once, and not after a minute. */
 export const deletesSoon = "log.segment.delete.delay.ms=100"
 
-export interface System {
+export interface System<S extends Server = Server> {
   readonly name: "ottla" | "kafka"
   readonly title: string
   with(extras: Extras): System
   /** Prepares the folder, if the system needs that before its first start. */
   prepare(directory: string): Promise<void>
-  /** Errors: ProcessError with the output of the process, if it ends or does not respond in time. */
-  start(directory: string): Promise<Server>
+  /** Rejects with the output of the process, if it ends or does not respond in time. */
+  start(directory: string): Promise<S>
 }
 
-const listenersOf = (port: number, { listeners = [] }: Extras): string =>
-  [`PLAINTEXT://${host}:${port}`, ...listeners].join(",")
+/** The settings and the data of a node are in its folder. */
+export function writeSettings(folder: string, settings: Settings): void {
+  mkdirSync(folder, { recursive: true })
+  writeFileSync(join(folder, "server.properties"), formatProperties({ "log.dirs": join(folder, "data"), ...settings }))
+}
+
+export const portIn = (folder: string): number =>
+  Number(/^listeners=PLAINTEXT.*?:(\d+)/m.exec(readFileSync(join(folder, "server.properties"), "utf8"))![1])
+
+/** Starts the build in `root`. */
+export async function startBuild(
+  root: string,
+  directory: string,
+  options: BrokerOptions & { readonly port: number },
+): Promise<OttlaServer> {
+  const [program, httpPort] = [join(root, "dist", "ottla.js"), await freePort()]
+  const all = { ...options, program, host, httpPort, dataDirectory: join(directory, "data") }
+  const server = await watchStart(directory, (spawn) => new BrokerProcess({ ...all, spawn }))
+  return { ...server, httpPort, url: `http://${host}:${httpPort}` }
+}
 
 /** `nodeOptions`: options of Node.js for the broker. */
-export function ottla(
-  processes: Processes,
-  root: string,
-  extras: Extras = {},
-  nodeOptions: readonly string[] = [],
-): System {
+export function ottla(root: string, extras: Extras = {}, nodeOptions: readonly string[] = []): System<OttlaServer> {
   return {
     name: "ottla",
     title: "Ottla",
-    with: (other) => ottla(processes, root, other, nodeOptions),
-    prepare: async (directory) => {
-      mkdirSync(directory, { recursive: true })
-    },
+    with: (other) => ottla(root, other, nodeOptions),
+    prepare: async () => {},
     start: async (directory) => {
       const port = await freePort()
-      const settings = [
-        `listeners=${listenersOf(port, extras)}`,
-        `log.dirs=${join(directory, "data")}`,
-        ...(extras.settings ?? []),
-      ]
-      const args = [
-        ...nodeOptions,
-        join(root, "dist", "ottla.js"),
-        "server",
-        "start",
-        ...(extras.isInsecure ? ["--insecure"] : []),
-        ...settings.flatMap((setting) => ["--set", setting]),
-      ]
-      return watchStart(processes, directory, port, process.execPath, args)
+      const listeners = [`PLAINTEXT://${host}:${port}`, ...(extras.listeners ?? [])].join(",")
+      const settings = { listeners, ...settingsOf(extras.settings ?? []) }
+      const flags = extras.isInsecure ? ["--insecure"] : []
+      return startBuild(root, directory, { port, settings, nodeOptions, flags })
     },
   }
 }
 
-export const kafkaVersion = "4.3.1"
 /** The options of Kafka's own start script. */
-export const javaOptions = [
+const javaOptions = [
   "-Xms1g",
   "-Xmx1g",
   "-server",
@@ -109,86 +120,53 @@ export const javaOptions = [
  * Kafka deletes files from its start on, and not only after 30 s. While it is idle, it does not sync empty records,
  * which would disturb the system that is measured.
  */
-export const kafkaOverrides = ["log.initial.task.delay.ms=100", "metadata.max.idle.interval.ms=0"].flatMap(
-  (setting) => ["--override", setting],
-)
+const kafkaOverrides: Settings = { "log.initial.task.delay.ms": "100", "metadata.max.idle.interval.ms": "0" }
+
+export function formatKafka(jars: string, folder: string, settings: Settings): Promise<void> {
+  writeSettings(folder, { ...settings, ...kafkaOverrides })
+  const clusterId = Buffer.from("ottla benchmarks").toString("base64url")
+  return KafkaProcess.format({ jars, javaOptions: [], config: join(folder, "server.properties") }, clusterId)
+}
 
 /** `jars`: the folder with Kafka's jars. */
-export function kafka(processes: Processes, jars: string, extras: Extras = {}): System {
-  const classPath = ["-cp", join(jars, "*")]
+export function kafka(jars: string, extras: Extras = {}): System {
   return {
     name: "kafka",
     title: `Apache Kafka ${kafkaVersion}`,
-    with: (other) => kafka(processes, jars, other),
+    with: (other) => kafka(jars, other),
     prepare: async (directory) => {
-      mkdirSync(directory, { recursive: true })
-      const properties = join(directory, "server.properties")
-      const [port, controllerPort] = [await freePort(), await freePort()]
-      writeFileSync(
-        properties,
-        [
-          "process.roles=broker,controller",
-          "node.id=1",
-          `controller.quorum.voters=1@${host}:${controllerPort}`,
-          `listeners=${listenersOf(port, extras)},CONTROLLER://${host}:${controllerPort}`,
-          `advertised.listeners=${listenersOf(port, extras)}`,
-          "controller.listener.names=CONTROLLER",
-          "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL",
-          `log.dirs=${join(directory, "data")}`,
-          "offsets.topic.replication.factor=1",
-          "transaction.state.log.replication.factor=1",
-          "transaction.state.log.min.isr=1",
-          ...(extras.settings ?? []),
-          "",
-        ].join("\n"),
-      )
-      const clusterId = Buffer.from("ottla benchmarks").toString("base64url")
-      await processes.run("java", [
-        ...classPath,
-        "kafka.tools.StorageTool",
-        "format",
-        "-t",
-        clusterId,
-        "-c",
-        properties,
-      ])
+      const own = { nodeId: 1, port: await freePort(), controllerPort: await freePort() }
+      const settings = { ...voterSettings(own, [own], extras.listeners), ...singleNodeSettings }
+      await formatKafka(jars, directory, { ...settings, ...settingsOf(extras.settings ?? []) })
     },
     start: (directory) => {
-      const properties = join(directory, "server.properties")
-      const port = Number(/^listeners=PLAINTEXT:\/\/[^:]+:(\d+)/m.exec(readFileSync(properties, "utf8"))![1])
-      const args = [...javaOptions, ...classPath, "kafka.Kafka", properties, ...kafkaOverrides]
-      return watchStart(processes, directory, port, "java", args)
+      const options = { jars, javaOptions, config: join(directory, "server.properties") }
+      return watchStart(directory, (spawn) => new KafkaProcess(options, portIn(directory), spawn))
     },
   }
 }
 
-/** Starts the process of a broker and waits until it responds. Its output goes to a file in `directory`. */
-export async function watchStart(
-  processes: Processes,
+/** Measures the start of a broker. Its output goes to a file, so that it is no work for this process. */
+async function watchStart(
   directory: string,
-  port: number,
-  command: string,
-  args: readonly string[],
+  launch: (spawn: SpawnOptions) => BrokerProcess | KafkaProcess,
 ): Promise<Server> {
+  mkdirSync(directory, { recursive: true })
   const logPath = join(directory, "server.log")
   const log = openSync(logPath, "a")
-  const started = performance.now()
-  const child = processes.start(command, args, { stdio: ["ignore", log, log], cwd: directory })
-  const pid = child.pid ?? -1
-  try {
-    await firstMetadata(child, port, started)
-  } catch (error) {
-    await stop(child, "SIGKILL")
-    const printed = existsSync(logPath) ? readFileSync(logPath, "utf8").slice(-2000) : ""
-    throw new Error(`${(error as Error).message}\n${printed}`)
-  }
+  const startedMs = performance.now()
+  const broker = launch({ stdio: ["ignore", log, log], cwd: directory })
+  closeSync(log)
+  await untilResponds(broker, pollEveryMs).catch(({ message }: Error) => {
+    throw new Error(`${message}${readFileSync(logPath, "utf8").slice(-2000)}`)
+  })
   return {
-    pid,
-    port,
-    startMs: performance.now() - started,
-    startResidentBytes: residentBytes(pid),
-    stop: () => stop(child, "SIGTERM"),
-    kill: () => stop(child, "SIGKILL"),
+    pid: broker.pid,
+    port: broker.port,
+    startMs: performance.now() - startedMs,
+    startResidentBytes: residentBytes(broker.pid),
+    stop: () => stop(broker.child, "SIGTERM"),
+    kill: () => broker.kill(),
   }
 }
 
@@ -205,30 +183,6 @@ export async function withCpuOf<T>(
 }
 
 const plus = (a: number | undefined, b: number | undefined) => (a === undefined || b === undefined ? undefined : a + b)
-
-async function firstMetadata(child: ChildProcess, port: number, started: number): Promise<void> {
-  while (performance.now() - started < startTimeoutMs) {
-    if (child.exitCode !== null || child.signalCode !== null) throw new Error("the broker ended while starting")
-    try {
-      const client = await Client.connect(host, port)
-      try {
-        const { brokers } = await client.call(metadata, versions.metadata, {
-          topics: [],
-          allowAutoTopicCreation: false,
-          includeClusterAuthorizedOperations: false,
-          includeTopicAuthorizedOperations: false,
-        })
-        if (brokers.length > 0) return
-      } finally {
-        client.close()
-      }
-    } catch {
-      // The broker does not listen yet or has closed the connection: try again.
-    }
-    await new Promise((resolve) => setTimeout(resolve, pollEveryMs))
-  }
-  throw new Error("the broker did not answer in time")
-}
 
 /** Like `withCpuOf`, for one server. */
 export const withCpu = <T>(server: Server, work: () => Promise<T>) => withCpuOf([server], work)

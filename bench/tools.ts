@@ -7,11 +7,11 @@
  */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { basename, join, resolve } from "node:path"
+import { kafkaVersion } from "../verify/harness/kafka-process.js"
 import type { Processes } from "./processes.js"
 
 export type Tool = { readonly path: string } | { readonly missing: string }
 
-const kafkaVersion = "4.3.1"
 const librdkafkaPackage = "node-rdkafka@3.6.1"
 
 const reason = (error: unknown) => (error as Error).message.split("\n")[0]!.slice(0, 200)

@@ -5,17 +5,15 @@
  * filled, so that every run finds the same free memory and disk.
  */
 import { readdirSync } from "node:fs"
-import { setTimeout as pause } from "node:timers/promises"
 import { deleteTopics } from "../src/protocol/messages/delete-topics.js"
-import { BrokerError, type Client } from "./client.js"
+import { until } from "../verify/harness/until.js"
+import { BrokerError, type WireClient } from "../verify/harness/wire-client.js"
 import { byTurns, type Context, reportFailure } from "./context.js"
-import { errorName } from "./error-name.js"
-import { settleDisk } from "./machine.js"
+import { settleDisk } from "../verify/harness/machine.js"
 import type { System } from "./systems.js"
 
 const deleteTopicsVersion = 5
 const deleteTimeoutMs = 120_000
-const lookAgainMs = 50
 
 type Run = (index: number) => Promise<void>
 
@@ -64,12 +62,11 @@ export async function withAllOpen<S extends Pick<System, "title">, T>(
 }
 
 /** Deletes a topic. Resolves when its folders have left the log directories and the disk has no more work. */
-export async function deleteTopic(client: Client, topic: string, logDirectories: readonly string[]): Promise<void> {
+export async function deleteTopic(client: WireClient, topic: string, logDirectories: readonly string[]): Promise<void> {
   const request = { topics: [], topicNames: [topic], timeoutMs: deleteTimeoutMs }
-  const { errorCode } = (await client.call(deleteTopics, deleteTopicsVersion, request)).responses[0]!
-  if (errorCode !== 0) throw new BrokerError(`topic ${topic} is not deleted: ${errorName(errorCode)}`)
+  const { errorCode } = (await client.request(deleteTopics, deleteTopicsVersion, request)).responses[0]!
+  if (errorCode !== 0) throw new BrokerError(`topic ${topic} is not deleted`, errorCode)
   const isThere = () => logDirectories.some((path) => readdirSync(path).some((name) => name.startsWith(`${topic}-`)))
-  for (const deadlineMs = performance.now() + deleteTimeoutMs; isThere(); await pause(lookAgainMs))
-    if (performance.now() > deadlineMs) throw new BrokerError(`the files of topic ${topic} are not deleted`)
+  await until(`the files of topic ${topic} are deleted`, () => !isThere())
   settleDisk()
 }

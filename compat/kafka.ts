@@ -5,14 +5,22 @@
  * Within `withOwnTools`, Ottla's scripts of the same names replace Kafka's tools.
  */
 import { AsyncLocalStorage } from "node:async_hooks"
-import type { ChildProcess } from "node:child_process"
+import { randomBytes } from "node:crypto"
 import { chmodSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { WireClient } from "./client.js"
+import { formatProperties } from "../src/config/properties.js"
+import type { Settings } from "../verify/harness/broker-process.js"
+import {
+  KafkaProcess,
+  kafkaVersion,
+  singleNodeSettings,
+  untilResponds,
+  voterSettings,
+} from "../verify/harness/kafka-process.js"
 import { freePort, onPath, repository, type RunResult, run, runOk, Skip, start, tail, workDirectory } from "./work.js"
 import { RunningTool } from "../verify/harness/running-tool.js"
 
-export const kafkaVersion = "4.3.1"
+export { kafkaVersion }
 
 const artifacts = [
   `org.apache.kafka:kafka_2.13:${kafkaVersion}`,
@@ -136,7 +144,7 @@ export async function kafkaTool(
   args: readonly string[],
   options: { input?: string; timeoutMs?: number } = {},
 ): Promise<string> {
-  return runOk(...(await commandOf(tool, args)), { timeoutMs: 60_000, ...options })
+  return runOk(...(await commandOf(tool, args)), options)
 }
 
 /** Starts a tool that runs until it is stopped. */
@@ -172,103 +180,23 @@ export async function kafkaScripts(): Promise<string> {
   return home
 }
 
-/** Apache Kafka as broker and controller in one process. */
-export class KafkaProcess {
-  #output = ""
-
-  private constructor(
-    readonly child: ChildProcess,
-    readonly port: number,
-  ) {
-    for (const stream of [child.stdout!, child.stderr!]) {
-      stream.on("data", (chunk: Buffer) => {
-        this.#output = (this.#output + chunk.toString()).slice(-65536)
-      })
-    }
-  }
-
-  /**
-   * Starts Apache Kafka on a data directory. A new directory is formatted; one with `meta.properties` is used as it is.
-   * Resolves when the broker responds. `settings` are added to the settings of a single node.
-   */
-  static async start(
-    dataDirectory: string,
-    settings: Readonly<Record<string, string>> = {},
-    { port = undefined as number | undefined, nodeId = 1 } = {},
-  ): Promise<KafkaProcess> {
-    port ??= await freePort()
-    const controllerPort = await freePort()
-    const config = join(dataDirectory, "..", `kafka-${port}.properties`)
-    writeFileSync(
-      config,
-      `process.roles=broker,controller
-node.id=${nodeId}
-controller.quorum.voters=${nodeId}@127.0.0.1:${controllerPort}
-listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}
-advertised.listeners=PLAINTEXT://127.0.0.1:${port}
-controller.listener.names=CONTROLLER
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
-log.dirs=${dataDirectory}
-transaction.state.log.replication.factor=1
-transaction.state.log.min.isr=1
-share.coordinator.state.topic.replication.factor=1
-share.coordinator.state.topic.min.isr=1
-${Object.entries({ "offsets.topic.replication.factor": "1", ...settings })
-  .map(([name, value]) => `${name}=${value}\n`)
-  .join("")}`,
-    )
-    if (!existsSync(join(dataDirectory, "meta.properties"))) {
-      const clusterId = (await kafkaTool("kafka-storage", ["random-uuid"])).trim()
-      await kafkaTool("kafka-storage", ["format", "-t", clusterId, "-c", config])
-    }
-    const args = await javaArguments("kafka-server-start", [config])
-    const child = start("java", ["-Xms256m", ...args.slice(1)], { stdio: ["ignore", "pipe", "pipe"] })
-    const broker = new KafkaProcess(child, port)
-    await broker.#ready()
-    return broker
-  }
-
-  get bootstrap(): string {
-    return `127.0.0.1:${this.port}`
-  }
-
-  get isAlive(): boolean {
-    return this.child.exitCode === null && this.child.signalCode === null
-  }
-
-  get lastLines(): string {
-    return tail(this.#output, 15)
-  }
-
-  async #ready(): Promise<void> {
-    const deadlineMs = Date.now() + 60_000
-    for (;;) {
-      if (this.child.exitCode !== null) throw new Error(`Apache Kafka ended before it was ready:\n${this.lastLines}`)
-      try {
-        const client = await WireClient.connect({ host: "127.0.0.1", port: this.port })
-        await client.partitionCount("is-anybody-there")
-        client.close()
-        return
-      } catch {
-        if (Date.now() > deadlineMs) throw new Error(`Apache Kafka was not ready in time:\n${this.lastLines}`)
-        await new Promise((resolve) => setTimeout(resolve, 200))
-      }
-    }
-  }
-
-  /** Sends SIGKILL and waits until the process has ended. */
-  async kill(): Promise<void> {
-    await this.#end("SIGKILL")
-  }
-
-  async stop(): Promise<void> {
-    await this.#end("SIGTERM")
-  }
-
-  async #end(signal: NodeJS.Signals): Promise<void> {
-    if (!this.isAlive) return
-    const exited = new Promise<void>((resolve) => this.child.once("exit", () => resolve()))
-    this.child.kill(signal)
-    await exited
-  }
+/**
+ * Starts Apache Kafka on a data directory. A new directory is formatted; one with `meta.properties` is used as it is.
+ * Resolves when the broker responds. `settings` are added to the settings of a single node.
+ */
+export async function startKafka(
+  dataDirectory: string,
+  settings: Settings = {},
+  { port, nodeId = 1 }: { readonly port?: number | undefined; readonly nodeId?: number } = {},
+): Promise<KafkaProcess> {
+  const own = { nodeId, port: port ?? (await freePort()), controllerPort: await freePort() }
+  const config = join(dataDirectory, "..", `kafka-${own.port}.properties`)
+  const all = { ...voterSettings(own, [own]), ...singleNodeSettings, "log.dirs": dataDirectory, ...settings }
+  writeFileSync(config, formatProperties(all))
+  const options = { jars: await jars(), javaOptions: ["-Xms256m", ...javaOptions.slice(1)], config }
+  if (!existsSync(join(dataDirectory, "meta.properties")))
+    await KafkaProcess.format(options, Buffer.from(randomBytes(8).toString("hex")).toString("base64url"))
+  const broker = new KafkaProcess(options, own.port)
+  await untilResponds(broker)
+  return broker
 }

@@ -5,7 +5,7 @@
  * acknowledged. Also creates the topic with its ledgers.
  */
 import { setTimeout as pause } from "node:timers/promises"
-import { WireClient } from "./client.js"
+import { WireClient } from "../verify/harness/wire-client.js"
 import { PartitionLedger, type SentBatch } from "./ledger.js"
 import { expect } from "./work.js"
 

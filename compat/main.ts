@@ -13,7 +13,7 @@ import { inspect } from "node:util"
 import type { Check, CheckContext } from "./check.js"
 import { answers } from "./answers/check.js"
 import { BrokerProcess } from "../verify/harness/broker-process.js"
-import { parseAddress } from "./client.js"
+import { parseAddress } from "../verify/harness/wire-client.js"
 import { connectStandalone } from "./clients/connect.js"
 import { compactionChecks } from "./clients/compaction.js"
 import { compactionComparedChecks } from "./clients/compaction-compared.js"
@@ -47,7 +47,7 @@ import { tap } from "./clients/tap.js"
 import { unknownOutcomes } from "./clients/unknown-outcomes.js"
 import { wire } from "./clients/wire.js"
 import { groupChecks } from "./groups/checks.js"
-import { KafkaProcess } from "./kafka.js"
+import { startKafka } from "./kafka.js"
 import { busyCluster } from "./cluster/busy.js"
 import { clusterKillLoop } from "./cluster/kill-loop.js"
 import { clusterPowerCut } from "./cluster/power-cut.js"
@@ -210,7 +210,7 @@ type Kind = "ottla" | "kafka" | "cluster"
 
 async function startBroker(kind: Kind, dataDirectory: string, port?: number): Promise<AnyBroker> {
   if (kind === "cluster") return MovingCluster.start(dataDirectory, brokerSettings)
-  if (kind === "kafka") return KafkaProcess.start(dataDirectory, brokerSettings, { port })
+  if (kind === "kafka") return startKafka(dataDirectory, brokerSettings, { port })
   return BrokerProcess.start({ port: port ?? (await freePort()), dataDirectory, settings: brokerSettings })
 }
 

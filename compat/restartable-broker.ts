@@ -4,8 +4,9 @@
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { BrokerProcess } from "../verify/harness/broker-process.js"
+import { KafkaProcess } from "../verify/harness/kafka-process.js"
 import type { CheckContext } from "./check.js"
-import { KafkaProcess } from "./kafka.js"
+import { startKafka } from "./kafka.js"
 import { freePort, temporaryDirectory } from "./work.js"
 
 export class RestartableBroker {
@@ -27,7 +28,7 @@ export class RestartableBroker {
     const port = await freePort()
     const start = () =>
       against === "kafka"
-        ? KafkaProcess.start(dataDirectory, brokerSettings, { port })
+        ? startKafka(dataDirectory, brokerSettings, { port })
         : BrokerProcess.start({ port, dataDirectory, settings: brokerSettings })
     return new RestartableBroker(await start(), start)
   }
@@ -38,7 +39,7 @@ export class RestartableBroker {
 
   /** Resolves when the next process responds. Errors: throws if the broker has ended by itself. */
   async killAndStart(): Promise<void> {
-    this.#expectAlive()
+    this.#broker.expectAlive()
     await this.#broker.kill()
     this.#broker = await this.startAgain()
   }
@@ -48,14 +49,10 @@ export class RestartableBroker {
     try {
       return await body()
     } catch (error) {
-      this.#expectAlive()
+      this.#broker.expectAlive()
       throw error
     } finally {
       await this.#broker.kill()
     }
-  }
-
-  #expectAlive(): void {
-    if (!this.#broker.isAlive) throw new Error(`the broker ended by itself:\n${this.#broker.lastLines}`)
   }
 }

@@ -5,17 +5,16 @@
  * Input arrives all the time. The committed counts of every word must be 1, 2, 3 and so on, up to the number of times
  * that it was written.
  */
-import type { ChildProcess } from "node:child_process"
-import { once } from "node:events"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { Client } from "../src/client/index.js"
 import type { StreamsOptions } from "../src/streams/index.js"
+import { RunningTool } from "../verify/harness/running-tool.js"
 import { positive } from "./options.js"
 import { SeededRandom } from "./random.js"
 import { RestartableBroker } from "./restartable-broker.js"
-import { expect, expectEqual, start, tail, temporaryDirectory } from "./work.js"
+import { expect, expectEqual, start, temporaryDirectory } from "./work.js"
 
 const program = fileURLToPath(new URL("streams-kill-loop-app.js", import.meta.url))
 const partitions = 3
@@ -25,7 +24,6 @@ const linesPerSend = 5
 const sendEveryMs = 20
 const sessionTimeoutMs = 3_000
 const countedWithinMs = 120_000
-const outputCharactersMax = 20_000
 
 const brokerSettings = {
   "offsets.topic.replication.factor": "1",
@@ -43,34 +41,23 @@ const brokerSettings = {
 }
 
 class Application {
-  #child!: ChildProcess
-  #output = ""
+  process!: RunningTool
 
   constructor(private readonly options: StreamsOptions) {
     this.start()
   }
 
   start(): void {
-    this.#child = start(process.execPath, [program, JSON.stringify(this.options)])
-    for (const stream of [this.#child.stdout!, this.#child.stderr!])
-      stream.on("data", (text) => (this.#output = (this.#output + text).slice(-outputCharactersMax)))
+    this.process = new RunningTool("an application", start(process.execPath, [program, JSON.stringify(this.options)]))
   }
 
   get report(): string {
-    return `${this.options.clientId}:\n${tail(this.#output, 12)}`
-  }
-
-  expectAlive(): void {
-    expect(
-      this.#child.exitCode === null && this.#child.signalCode === null,
-      `a process ended by itself, ${this.report}`,
-    )
+    return `${this.options.clientId}:\n${this.process.lastLines}`
   }
 
   async end(signal: "SIGKILL" | "SIGTERM"): Promise<void> {
-    this.expectAlive()
-    this.#child.kill(signal)
-    const [code] = await once(this.#child, "close")
+    this.process.expectAlive()
+    const code = await this.process.end(signal)
     expect(!code, `a process ended with the code ${code}, ${this.report}`)
   }
 }
@@ -145,7 +132,7 @@ export async function streamsKillLoop(options: Readonly<Record<string, string>>)
     const catchUp = async () => {
       const { total } = words
       for (const endMs = Date.now() + countedWithinMs; words.counted < total; await pause(20)) {
-        for (const application of applications) application.expectAlive()
+        for (const application of applications) application.process.expectAlive()
         const reports = () => applications.map(({ report }) => report).join("\n")
         if (Date.now() > endMs) throw new Error(`only ${words.counted} of ${total} words are counted\n${reports()}`)
       }

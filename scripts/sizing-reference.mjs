@@ -67,7 +67,7 @@ ${lines.join("\n")}
 
 /** Returns the text of each file by its path. The arguments are the helpers of `reference.mjs`. */
 export async function sizingFiles({ built, generated, table, code }) {
-  const { withSection } = await built("../bench/page.js")
+  const { withSection } = await built("../verify/harness/page.js")
   const { defaultFlags, requirementsOf, sizeFlags } = await built("cli/cluster/size-flags.js")
   const { diskModel } = await built("cli/cluster/disk-operations.js")
   const { rules, sizeCluster, testedSize } = await built("cli/cluster/sizing.js")

@@ -1,12 +1,13 @@
 import assert from "node:assert/strict"
-import { execFile, type ChildProcess, spawn } from "node:child_process"
-import { once } from "node:events"
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { execFile } from "node:child_process"
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { after, before, test } from "node:test"
 import { promisify } from "node:util"
 import { transformSync } from "esbuild"
+import { start, temporaryDirectory } from "./harness/processes.js"
+import { RunningTool } from "./harness/running-tool.js"
+import { hangMs } from "./harness/until.js"
 
 /**
  * Tests the manual: runs its programs and commands against a broker that is started like `npm start`, on free ports.
@@ -25,11 +26,10 @@ const pagesWithPrograms = [
   "streams-monitoring",
   "streams-sql",
 ]
-const data = mkdtempSync(join(tmpdir(), "ottla-manual-"))
+const data = temporaryDirectory("manual")
 /** Inside the checkout, where the package can be imported by its own name. */
 const programs = join("build", "manual")
-let broker: ChildProcess
-let readyLine = ""
+let broker: RunningTool
 let ports: readonly [kafka: string, http: string]
 
 const blocksOf = (language: string, text: string): string[] =>
@@ -38,26 +38,21 @@ const withPorts = (text: string): string => text.replaceAll(":9092", `:${ports[0
 
 before(async () => {
   const settings = ["listeners=PLAINTEXT://127.0.0.1:0", "ottla.http.listeners=http://127.0.0.1:0", `log.dirs=${data}`]
-  broker = spawn(process.execPath, ["scripts/start.mjs", ...settings.flatMap((setting) => ["--set", setting])], {
-    stdio: ["ignore", "pipe", "ignore"],
-  })
-  while (!readyLine.includes("\n")) readyLine += String((await once(broker.stdout!, "data"))[0])
-  const [kafka, http] = [...readyLine.matchAll(/127\.0\.0\.1:(\d+)/g)].map((match) => match[1]!)
+  const flags = settings.flatMap((setting) => ["--set", setting])
+  broker = new RunningTool("npm start", start(process.execPath, ["scripts/start.mjs", ...flags]))
+  const [, kafka, http] = await broker.printed(/is ready.*?\.1:(\d+).*?\.1:(\d+)/)
   ports = [kafka!, http!]
   rmSync(programs, { recursive: true, force: true })
   mkdirSync(programs, { recursive: true })
 })
 after(async () => {
-  const closed = once(broker, "close")
-  broker.kill("SIGTERM")
-  await closed
-  rmSync(data, { recursive: true, force: true })
+  await broker.stop()
   rmSync(programs, { recursive: true, force: true })
 })
 
 test("the README shows the line that the broker prints when it is ready", () => {
   const promised = /^ottla is ready: .*$/m.exec(page("README"))![0]
-  assert.equal(readyLine.trim().replace(data, "data"), withPorts(promised))
+  assert.equal(broker.stdout.trim().replace(data, "data"), withPorts(promised))
 })
 
 test("the first commands of the README store a record and print it", async () => {
@@ -85,7 +80,7 @@ test("every program of the manual compiles, runs, and prints the lines in its co
   for (const [index, text] of texts.entries()) {
     const file = join(programs, `${index}.js`)
     writeFileSync(file, transformSync(withPorts(text), { loader: "ts", target: "node20.19" }).code)
-    const { stdout } = await run(process.execPath, [file], { timeout: 60_000 })
+    const { stdout } = await run(process.execPath, [file], { timeout: hangMs })
     const lines = stdout.split("\n")
     for (const [, promised] of text.matchAll(/\/\/ prints: (.*)$/gm))
       assert.ok(lines.includes(promised!), `this program does not print ${promised}, but\n${stdout}\n${text}`)

@@ -2,10 +2,10 @@
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import * as zlib from "node:zlib"
-import { Client } from "../client.js"
-import { machineLine } from "../machine.js"
+import { machineLine } from "../../verify/harness/machine.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import type { Processes } from "../processes.js"
-import { median } from "../statistics.js"
+import { median } from "../../verify/harness/statistics.js"
 import { host, type System } from "../systems.js"
 import { type Codec, codecPartitions, codecRecordBytes, codecRecords, codecs } from "./codec-load.js"
 import { kafkajsCodecPackages } from "./kafkajs-codecs.js"
@@ -45,7 +45,7 @@ export async function measureCodecs(context: CodecContext, system: System): Prom
   rmSync(directory, { recursive: true, force: true })
   await system.prepare(directory)
   const server = await system.with({ settings: ["group.initial.rebalance.delay.ms=0"] }).start(directory)
-  const admin = await Client.connect(host, server.port)
+  const admin = await WireClient.connect({ host, port: server.port })
   const samples: CodecSample[] = []
   try {
     // Run 0 warms the broker.

@@ -8,11 +8,11 @@
  */
 import { readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { Client } from "../client.js"
-import { machineLine, settleDisk } from "../machine.js"
-import { writeSection } from "../page.js"
+import { machineLine, settleDisk } from "../../verify/harness/machine.js"
+import { writeSection } from "../../verify/harness/page.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { Processes } from "../processes.js"
-import { median } from "../statistics.js"
+import { median } from "../../verify/harness/statistics.js"
 import { host, kafka, ottla, type System } from "../systems.js"
 import { kafkaJars } from "../tools.js"
 import { codecSection } from "./codecs.js"
@@ -54,7 +54,7 @@ async function measure(
   rmSync(directory, { recursive: true, force: true })
   await system.prepare(directory)
   const server = await system.start(directory)
-  const admin = await Client.connect(host, server.port)
+  const admin = await WireClient.connect({ host, port: server.port })
   try {
     for (const { recordBytes, records } of loads) {
       for (let run = 0; run <= runs; run++) {
@@ -148,7 +148,7 @@ async function main(): Promise<void> {
   const processes = new Processes()
   const modules = join(work, "clients")
   const jars = await kafkaJars(processes, work, only === "codecs" ? "none" : optionOf("--peer"), say)
-  const systems = [ottla(processes, root), ...("path" in jars ? [kafka(processes, jars.path)] : [])]
+  const systems = [ottla(root), ...("path" in jars ? [kafka(jars.path)] : [])]
   const write = (title: string, text: string): void => {
     if (!process.argv.includes("--no-write")) writeSection(root, title, text)
     process.stdout.write(`\n${text}`)

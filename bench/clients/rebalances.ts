@@ -8,8 +8,8 @@ import { rmSync } from "node:fs"
 import { loadavg } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { Client } from "../client.js"
-import { machineLine } from "../machine.js"
+import { machineLine } from "../../verify/harness/machine.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import type { Processes } from "../processes.js"
 import { host, type System } from "../systems.js"
 
@@ -37,7 +37,7 @@ async function measure({ processes, work, modules, say }: RebalanceParts, given:
   rmSync(directory, { recursive: true, force: true })
   await system.prepare(directory)
   const server = await system.start(directory)
-  const admin = await Client.connect(host, server.port)
+  const admin = await WireClient.connect({ host, port: server.port })
   const run = async (library: string, topic: string, phaseMs: number): Promise<Pauses> => {
     await admin.createTopic(topic, partitions)
     const args = [worker, library, `${server.port}`, topic, `${partitions}`, `${phaseMs}`, modules]

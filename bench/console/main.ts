@@ -7,11 +7,11 @@ import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 import { Client } from "../../src/client/index.js"
 import { launchChromium } from "../../src/console/browser/fixtures/chromium.js"
-import { cpuSeconds, machineLine } from "../machine.js"
-import { writeSection } from "../page.js"
+import { cpuSeconds, machineLine } from "../../verify/harness/machine.js"
+import { writeSection } from "../../verify/harness/page.js"
 import { Processes } from "../processes.js"
 import { addedStartMs, startBroker, starts } from "../registry/server.js"
-import { median } from "../statistics.js"
+import { median } from "../../verify/harness/statistics.js"
 import { firstPage, framesPerSecond, openPage, otherPageMs, searchMs } from "./browsing.js"
 import { runShop } from "./shop.js"
 
@@ -46,7 +46,7 @@ async function medianOf(measure: () => Promise<number>): Promise<number> {
 }
 
 async function measurePages(): Promise<void> {
-  const [broker, browser] = [await startBroker(processes, root, work, true), await launchChromium()]
+  const [broker, browser] = [await startBroker(root, work, true), await launchChromium()]
   const { url } = broker
   const bootstrap = `127.0.0.1:${broker.port}`
   const percentOfCore = async (ms: number, place?: string): Promise<number> => {

@@ -16,8 +16,7 @@ import {
 import { heartbeat } from "../../src/protocol/messages/heartbeat.js"
 import { joinGroup } from "../../src/protocol/messages/join-group.js"
 import { syncGroup } from "../../src/protocol/messages/sync-group.js"
-import { BrokerError, type Client } from "../client.js"
-import { errorName } from "../error-name.js"
+import { BrokerError, type WireClient } from "../../verify/harness/wire-client.js"
 import { connectMany, spread, whenReady } from "./coordinator.js"
 import type { HeartbeatTask } from "./tasks.js"
 
@@ -37,10 +36,10 @@ export class ClassicMember {
     readonly generationId: number,
   ) {}
 
-  async beat(client: Client): Promise<void> {
+  async beat(client: WireClient): Promise<void> {
     const { groupId, memberId, generationId } = this
-    const { errorCode } = await client.call(heartbeat, versions.heartbeat, { groupId, memberId, generationId })
-    if (errorCode !== Errors.NONE) throw new BrokerError(`heartbeat of ${memberId}: ${errorName(errorCode)}`)
+    const { errorCode } = await client.request(heartbeat, versions.heartbeat, { groupId, memberId, generationId })
+    if (errorCode !== Errors.NONE) throw new BrokerError(`heartbeat of ${memberId}`, errorCode)
   }
 }
 
@@ -63,11 +62,11 @@ export async function joinClassicGroups(task: HeartbeatTask): Promise<ClassicMem
   return members
 }
 
-async function join(client: Client, groupId: string, { topic, partitions }: HeartbeatTask): Promise<ClassicMember> {
+async function join(client: WireClient, groupId: string, { topic, partitions }: HeartbeatTask): Promise<ClassicMember> {
   const subscription = consumerProtocolSubscription.create({ topics: [topic] })
   const metadata = versioned((writer) => consumerProtocolSubscription.encode(writer, subscription, protocolVersion))
   const ask = (memberId: string) =>
-    client.call(joinGroup, versions.joinGroup, {
+    client.request(joinGroup, versions.joinGroup, {
       groupId,
       sessionTimeoutMs,
       rebalanceTimeoutMs,
@@ -89,7 +88,7 @@ async function join(client: Client, groupId: string, { topic, partitions }: Hear
     }
   })
   const request = { groupId, generationId, memberId, protocolType, protocolName, assignments }
-  await whenReady(`sync of ${groupId}`, () => client.call(syncGroup, versions.syncGroup, request))
+  await whenReady(`sync of ${groupId}`, () => client.request(syncGroup, versions.syncGroup, request))
   return new ClassicMember(groupId, memberId, generationId)
 }
 

@@ -10,8 +10,7 @@ import { Reader } from "../../src/base/reader.js"
 import { Errors } from "../../src/protocol/errors.js"
 import { offsetCommit } from "../../src/protocol/messages/offset-commit.js"
 import { decodeResponseHeader, encodeRequest } from "../../src/protocol/request-header.js"
-import { BrokerError } from "../client.js"
-import { errorName } from "../error-name.js"
+import { BrokerError } from "../../verify/harness/wire-client.js"
 import { host } from "../systems.js"
 import { ConsumerMember } from "./consumer-members.js"
 import { connectMany, pause, spread } from "./coordinator.js"
@@ -111,7 +110,7 @@ class CommitLane {
       }
       this.#expected = Buffer.from(frame)
     } else if (frame.compare(this.#expected, correlationIdBytes, undefined, correlationIdBytes) !== 0) {
-      this.fail(new BrokerError("a commit was answered differently from the ones before"))
+      this.fail(new Error("a commit was answered differently from the ones before"))
     }
     this.answered++
     this.#toSend++
@@ -132,7 +131,7 @@ export async function store(task: StoreTask): Promise<void> {
       const request = commitRequest(storedGroup(group), "", -1, task.topic, partitions, (partition) =>
         storedOffset(group, partition),
       )
-      checkCommitAnswer(await client.callEncoded([request]))
+      checkCommitAnswer(await client.requestEncoded([request]))
     }
   })
   for (const client of clients) client.close()
@@ -179,6 +178,5 @@ export function checkCommitAnswer(frame: Buffer): void {
   decodeResponseHeader(reader, offsetCommit, version)
   for (const topic of offsetCommit.response.decode(reader, version).topics)
     for (const { partitionIndex, errorCode } of topic.partitions)
-      if (errorCode !== Errors.NONE)
-        throw new BrokerError(`commit of ${topic.name}-${partitionIndex}: ${errorName(errorCode)}`)
+      if (errorCode !== Errors.NONE) throw new BrokerError(`commit of ${topic.name}-${partitionIndex}`, errorCode)
 }

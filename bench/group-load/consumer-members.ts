@@ -9,8 +9,7 @@ import { randomBytes } from "node:crypto"
 import { Errors } from "../../src/protocol/errors.js"
 import { consumerGroupDescribe } from "../../src/protocol/messages/consumer-group-describe.js"
 import { consumerGroupHeartbeat } from "../../src/protocol/messages/consumer-group-heartbeat.js"
-import { BrokerError, type Client } from "../client.js"
-import { errorName } from "../error-name.js"
+import { BrokerError, errorName, type WireClient } from "../../verify/harness/wire-client.js"
 import { isEarly } from "./coordinator.js"
 
 const versions = { heartbeat: 1, describe: 1 } as const
@@ -37,10 +36,10 @@ export class ConsumerMember {
   }
 
   /** Returns false if the coordinator is not ready yet. The heartbeat then had no effect. */
-  async beat(client: Client): Promise<boolean> {
+  async beat(client: WireClient): Promise<boolean> {
     const { groupId, memberId, epoch } = this
     const isJoining = epoch === 0
-    const response = await client.call(consumerGroupHeartbeat, versions.heartbeat, {
+    const response = await client.request(consumerGroupHeartbeat, versions.heartbeat, {
       groupId,
       memberId,
       memberEpoch: epoch,
@@ -50,18 +49,18 @@ export class ConsumerMember {
     })
     if (isEarly(response.errorCode)) return false
     if (response.errorCode !== Errors.NONE)
-      throw new BrokerError(`heartbeat of ${memberId}: ${errorName(response.errorCode)} ${response.errorMessage ?? ""}`)
+      throw new Error(`heartbeat of ${memberId}: ${errorName(response.errorCode)} ${response.errorMessage ?? ""}`)
     this.epoch = response.memberEpoch
     this.#hasToReport = response.assignment !== null
     if (response.assignment !== null) this.#assigned = response.assignment.topicPartitions
     return true
   }
 
-  async leave(client: Client): Promise<void> {
+  async leave(client: WireClient): Promise<void> {
     const { groupId, memberId } = this
     const request = { groupId, memberId, memberEpoch: leavingEpoch }
-    const { errorCode } = await client.call(consumerGroupHeartbeat, versions.heartbeat, request)
-    if (errorCode !== Errors.NONE) throw new BrokerError(`${memberId} cannot leave: ${errorName(errorCode)}`)
+    const { errorCode } = await client.request(consumerGroupHeartbeat, versions.heartbeat, request)
+    if (errorCode !== Errors.NONE) throw new BrokerError(`${memberId} cannot leave`, errorCode)
   }
 }
 
@@ -69,8 +68,8 @@ const owned = (assigned: TopicPartitions) =>
   assigned.map(({ topicId, partitions }) => ({ topicId, partitions: [...partitions] }))
 
 /** The states of the groups, as the broker returns them. */
-export async function groupStates(client: Client, groupIds: readonly string[]): Promise<string[]> {
+export async function groupStates(client: WireClient, groupIds: readonly string[]): Promise<string[]> {
   const request = { groupIds: [...groupIds], includeAuthorizedOperations: false }
-  const { groups } = await client.call(consumerGroupDescribe, versions.describe, request)
+  const { groups } = await client.request(consumerGroupDescribe, versions.describe, request)
   return groups.map(({ groupState, errorCode }) => (errorCode === Errors.NONE ? groupState : errorName(errorCode)))
 }

@@ -4,18 +4,14 @@
  * They wait until groups can be used, repeat requests while the coordinator is not available yet, open many
  * connections, and distribute work over them.
  */
-import { errorName } from "../error-name.js"
-import { BrokerError, Client } from "../client.js"
+import { BrokerError, WireClient } from "../../verify/harness/wire-client.js"
 import { host } from "../systems.js"
 import { Errors } from "../../src/protocol/errors.js"
-import { findCoordinator } from "../../src/protocol/messages/find-coordinator.js"
 
 export const offsetsTopic = "__consumer_offsets"
 export const offsetsPartitions = 50
 const retryEveryMs = 10
 const readyTimeoutMs = 60_000
-const groupKeyType = 0
-const findCoordinatorVersion = 3
 
 const early: readonly number[] = [
   Errors.COORDINATOR_LOAD_IN_PROGRESS,
@@ -28,14 +24,9 @@ export const isEarly = (errorCode: number): boolean => early.includes(errorCode)
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 
 /** Makes the broker create the offsets topic, and waits until its partitions have leaders. */
-export async function coordinatorReady(client: Client): Promise<void> {
-  for (const deadline = Date.now() + readyTimeoutMs; ; await pause(retryEveryMs)) {
-    const request = { key: "any", keyType: groupKeyType, coordinatorKeys: [] }
-    const { errorCode } = await client.call(findCoordinator, findCoordinatorVersion, request)
-    if (errorCode === Errors.NONE) break
-    if (Date.now() > deadline) throw new BrokerError(`no coordinator: ${errorName(errorCode)}`)
-  }
-  await client.waitForLeaders(offsetsTopic, offsetsPartitions)
+export async function coordinatorReady(client: WireClient): Promise<void> {
+  await client.coordinates("any")
+  await client.untilServed([{ name: offsetsTopic, partitions: offsetsPartitions }])
 }
 
 /**
@@ -49,33 +40,27 @@ export async function whenReady<T extends { readonly errorCode: number }>(
   for (const deadline = Date.now() + readyTimeoutMs; ; await pause(retryEveryMs)) {
     const answer = await ask()
     if (answer.errorCode === Errors.NONE || answer.errorCode === allowed) return answer
-    if (!isEarly(answer.errorCode) || Date.now() > deadline)
-      throw new BrokerError(`${what}: ${errorName(answer.errorCode)}`)
+    if (!isEarly(answer.errorCode) || Date.now() > deadline) throw new BrokerError(what, answer.errorCode)
   }
 }
-
-/** Responses are small and there are many connections, so each has a small buffer. */
-const receiveBytes = 16 << 10
 
 /** Kafka's queue of connections that are not accepted yet has 50 places. */
 const connectsAtOnce = 32
 
-export async function connectMany(port: number, count: number): Promise<Client[]> {
-  const clients: Client[] = []
+export async function connectMany(port: number, count: number): Promise<WireClient[]> {
+  const clients: WireClient[] = []
   while (clients.length < count) {
     const some = Math.min(connectsAtOnce, count - clients.length)
-    clients.push(
-      ...(await Promise.all(Array.from({ length: some }, () => Client.connect(host, port, { receiveBytes })))),
-    )
+    clients.push(...(await Promise.all(Array.from({ length: some }, () => WireClient.connect({ host, port })))))
   }
   return clients
 }
 
 /** Calls `work` for all items, with one call in progress for each client. */
 export async function spread<T>(
-  clients: readonly Client[],
+  clients: readonly WireClient[],
   items: readonly T[],
-  work: (client: Client, item: T) => Promise<void>,
+  work: (client: WireClient, item: T) => Promise<void>,
 ): Promise<void> {
   let next = 0
   await Promise.all(

@@ -4,7 +4,7 @@
  * Each member sends one heartbeat per interval, and the heartbeats are spread evenly over the interval. A rate clearly
  * below the intended one is an error, because the broker would have less work than the result claims.
  */
-import type { Client } from "../client.js"
+import type { WireClient } from "../../verify/harness/wire-client.js"
 import { joinClassicGroups } from "./classic-members.js"
 import { ConsumerMember, groupStates } from "./consumer-members.js"
 import { connectMany, pause, spread } from "./coordinator.js"
@@ -19,7 +19,7 @@ const describedAtOnce = 100
 const keptShare = 0.98
 
 interface Member {
-  beat(client: Client): Promise<unknown>
+  beat(client: WireClient): Promise<unknown>
 }
 
 export async function keepAlive(task: HeartbeatTask, report: (event: GroupEvent) => void): Promise<void> {
@@ -46,7 +46,7 @@ export async function keepAlive(task: HeartbeatTask, report: (event: GroupEvent)
 function startPace(
   { heartbeatIntervalMs }: HeartbeatTask,
   members: readonly Member[],
-  clients: readonly Client[],
+  clients: readonly WireClient[],
   onAnswered: () => void,
 ): { failed: Promise<never>; stop(): void } {
   const started = performance.now()
@@ -62,7 +62,7 @@ function startPace(
   return { failed, stop: () => clearInterval(timer) }
 }
 
-async function joinConsumerGroups(task: HeartbeatTask, clients: readonly Client[]): Promise<ConsumerMember[]> {
+async function joinConsumerGroups(task: HeartbeatTask, clients: readonly WireClient[]): Promise<ConsumerMember[]> {
   const groupIds = Array.from({ length: task.groups }, (_, index) => `group-${index}`)
   const members = groupIds.flatMap((groupId) =>
     Array.from({ length: task.membersPerGroup }, () => new ConsumerMember(groupId, task.topic)),
@@ -79,7 +79,7 @@ async function joinConsumerGroups(task: HeartbeatTask, clients: readonly Client[
   return members
 }
 
-async function areStable(client: Client, groupIds: readonly string[]): Promise<boolean> {
+async function areStable(client: WireClient, groupIds: readonly string[]): Promise<boolean> {
   for (let at = 0; at < groupIds.length; at += describedAtOnce) {
     const states = await groupStates(client, groupIds.slice(at, at + describedAtOnce))
     if (states.some((state) => state !== "Stable")) return false

@@ -3,7 +3,7 @@
  *
  * Like Kafka's consumer, it has one connection for fetches and one for the coordinator. It decodes only batch headers.
  */
-import { Client } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { visitBatches } from "../fetched-batches.js"
 import { host } from "../systems.js"
 import { checkCommitAnswer, commitRequest } from "./commits.js"
@@ -29,8 +29,8 @@ export class ReadingGroup {
   private constructor(
     private readonly task: ReadingTask,
     private readonly member: ConsumerMember,
-    private readonly coordinator: Client,
-    private readonly fetcher: Client,
+    private readonly coordinator: WireClient,
+    private readonly fetcher: WireClient,
   ) {
     this.#offsets = Array.from({ length: task.partitions }, () => 0)
   }
@@ -39,13 +39,18 @@ export class ReadingGroup {
   static joinAll(task: ReadingTask): Promise<ReadingGroup[]> {
     const join = async (_: unknown, index: number): Promise<ReadingGroup> => {
       const member = new ConsumerMember(`${task.topic}.${index}`, task.topic)
-      const coordinator = await Client.connect(host, task.port)
+      const coordinator = await WireClient.connect({ host, port: task.port })
       for (const deadlineMs = performance.now() + joinTimeoutMs; member.partitions < task.partitions; ) {
         if (performance.now() > deadlineMs) throw new Error(`${member.groupId} does not get its partitions`)
         await member.beat(coordinator)
         await pause(askAgainMs)
       }
-      return new ReadingGroup(task, member, coordinator, await Client.connect(host, task.port, { reuseFrames: true }))
+      return new ReadingGroup(
+        task,
+        member,
+        coordinator,
+        await WireClient.connect({ host, port: task.port }, { reuseFrames: true }),
+      )
     }
     return Promise.all(Array.from({ length: task.groups }, join))
   }
@@ -58,7 +63,7 @@ export class ReadingGroup {
     }, commitEveryMs)
     for (let count = 0, heardMs = performance.now(); count < records; ) {
       const positions = offsets.map((offset, partition) => ({ partition, offset }))
-      for (const { partition, records: bytes } of await this.fetcher.fetch(this.task.topic, positions, fetchLimits))
+      for (const { partition, records: bytes } of await this.fetcher.fetchAll(this.task.topic, positions, fetchLimits))
         offsets[partition] = visitBatches(bytes, visit) ?? offsets[partition]!
       const before = count
       count = offsets.reduce((sum, offset) => sum + offset)
@@ -81,6 +86,6 @@ export class ReadingGroup {
     const partitions = this.#offsets.map((_, partition) => partition)
     const offsetOf = (partition: number) => this.#offsets[partition]!
     const request = commitRequest(member.groupId, member.memberId, member.epoch, this.task.topic, partitions, offsetOf)
-    checkCommitAnswer(await coordinator.callEncoded([request]))
+    checkCommitAnswer(await coordinator.requestEncoded([request]))
   }
 }

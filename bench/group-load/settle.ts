@@ -6,7 +6,7 @@
  * partitions have an owner, and the broker reports the group as stable. The members send heartbeats in turn, with one
  * heartbeat in flight per connection.
  */
-import type { Client } from "../client.js"
+import type { WireClient } from "../../verify/harness/wire-client.js"
 import { ConsumerMember, groupStates } from "./consumer-members.js"
 import { connectMany, pause } from "./coordinator.js"
 import type { GroupEvent, SettleTask } from "./tasks.js"
@@ -43,7 +43,7 @@ class SettlingGroup {
 
   constructor(
     private readonly task: SettleTask,
-    private readonly asking: Client,
+    private readonly asking: WireClient,
     members: readonly ConsumerMember[],
   ) {
     this.#turns = [...members]
@@ -51,11 +51,11 @@ class SettlingGroup {
     this.#failed = new Promise((_, reject) => (this.#fail = reject))
   }
 
-  run(clients: readonly Client[]): void {
+  run(clients: readonly WireClient[]): void {
     for (const client of clients) this.#lane(client).catch(this.#fail)
   }
 
-  async #lane(client: Client): Promise<void> {
+  async #lane(client: WireClient): Promise<void> {
     for (;;) {
       const member = this.#turns.shift()
       if (member === undefined) {

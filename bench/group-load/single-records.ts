@@ -8,10 +8,9 @@ import { zeroUuid } from "../../src/base/ids.js"
 import { produce } from "../../src/protocol/messages/produce.js"
 import { sealBatch } from "../../src/protocol/record-batch.js"
 import { encodeRequest } from "../../src/protocol/request-header.js"
-import { BrokerError, versions } from "../client.js"
-import { errorName } from "../error-name.js"
+import { BrokerError, versions } from "../../verify/harness/wire-client.js"
 import { makeBatch } from "../make-batch.js"
-import { quantile } from "../statistics.js"
+import { quantile } from "../../verify/harness/statistics.js"
 import { host } from "../systems.js"
 import { pause } from "./coordinator.js"
 import { PipelinedConnection } from "./pipelined-connection.js"
@@ -120,7 +119,7 @@ async function openProducer({ port, topic, recordBytes }: SingleRecordsTask, par
   const connection = await PipelinedConnection.open(host, port, {
     onAnswer: (frame) => {
       const errorCode = frame.readInt16BE(errorCodeAfterBytes + topic.length)
-      if (errorCode !== 0) throw new BrokerError(`produce to ${topic}-${partition}: ${errorName(errorCode)}`)
+      if (errorCode !== 0) throw new BrokerError(`produce to ${topic}-${partition}`, errorCode)
     },
     onDrained: () => {},
     onGone: (error) => {

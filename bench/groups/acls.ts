@@ -8,10 +8,10 @@ import { join } from "node:path"
 import { aclOf } from "../../src/broker/access/fixtures/acl-text.js"
 import { standardAuthorizer } from "../../src/config/security.js"
 import { createAcls } from "../../src/protocol/messages/create-acls.js"
-import type { Client } from "../client.js"
+import type { WireClient } from "../../verify/harness/wire-client.js"
 import { alternate, type Context, onFreshServer, warm } from "../context.js"
 import { inPhase } from "../measure.js"
-import { median } from "../statistics.js"
+import { median } from "../../verify/harness/statistics.js"
 import { type Server, withCpu } from "../systems.js"
 import { partitions } from "./stream.js"
 
@@ -39,7 +39,7 @@ export async function acls(context: Context): Promise<void> {
 }
 
 /** Other users on the same topic, the same user on other topics, and prefixes. */
-async function addAcls(client: Client): Promise<void> {
+async function addAcls(client: WireClient): Promise<void> {
   const kinds = [
     (n: number) => aclOf(`user-${n}`, "allow read topic load"),
     (n: number) => aclOf("ANONYMOUS", `allow write topic topic-${n}`),
@@ -49,7 +49,7 @@ async function addAcls(client: Client): Promise<void> {
   const creations = Array.from({ length: aclCount }, (_, n) =>
     n === 0 ? aclOf("ANONYMOUS", "allow write topic lo*") : kinds[n % kinds.length]!(n),
   )
-  const { results } = await client.call(createAcls, 3, { creations })
+  const { results } = await client.request(createAcls, 3, { creations })
   const failed = results.find(({ errorCode }) => errorCode !== 0)
   if (failed !== undefined) throw new Error(`CreateAcls: ${failed.errorMessage}`)
 }

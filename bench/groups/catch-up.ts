@@ -3,15 +3,16 @@
  *
  * A light load runs at the same time. Its latency is reported with and without the follower that catches up.
  */
+import { until } from "../../verify/harness/until.js"
+import type { WireClient } from "../../verify/harness/wire-client.js"
 import { byTurns, type Context, keepWarm, onFreshCluster } from "../context.js"
 import type { Cluster, ClusterSystem } from "../clusters.js"
-import type { ClusterClient } from "../cluster-client.js"
-import { dropCaches, settleDisk } from "../machine.js"
+import { dropCaches, settleDisk } from "../../verify/harness/machine.js"
 import { makeBatch } from "../make-batch.js"
 import { inPhase } from "../measure.js"
 import { repeatDuring } from "../repeat-during.js"
 import { catchUpBytes } from "../rows.js"
-import { quantile } from "../statistics.js"
+import { quantile } from "../../verify/harness/statistics.js"
 import { copyLimit } from "./limits.js"
 import { replicatedPartitions } from "./replicated.js"
 
@@ -20,7 +21,8 @@ const away = 3
 const acksAll = -1
 /** Interval of the light load in ms. Each time it sends one record. */
 const lightEveryMs = 5
-const catchUpTimeoutMs = 600_000
+/** The questions are load too, so they are not frequent. */
+const caughtUp = { inSync: true, withinMs: 600_000, everyMs: 50 }
 
 export function catchUp(context: Context): Promise<void> {
   const turns = context.clusters.map((system) => ({ title: system.title, run: () => fillAndMeasure(context, system) }))
@@ -46,7 +48,7 @@ async function measure(
   context: Context,
   system: ClusterSystem,
   cluster: Cluster,
-  client: ClusterClient,
+  client: WireClient,
   bytes: number,
 ): Promise<void> {
   // Earlier writes that are still in flight to the disk would increase the measured latency.
@@ -63,11 +65,11 @@ async function measure(
     const started = cluster.start([away])
     // Measures only the catch-up, not the start of the broker. The catch-up begins when the controller unfences the
     // broker.
-    await untilNamed(client)
+    await until("the broker is back", async () => (await client.metadata([])).brokers.length === 3, { everyMs: 2 })
     release()
     const began = performance.now()
     const topics = [{ name: "load", partitions: replicatedPartitions }]
-    await inPhase(context, { row: "catch-up", bytes }, () => client.untilWhole(topics, catchUpTimeoutMs))
+    await inPhase(context, { row: "catch-up", bytes }, () => client.untilServed(topics, caughtUp))
     seconds = (performance.now() - began) / 1000
     await started
   })
@@ -78,14 +80,10 @@ async function measure(
   add("beside/p99", quantile(beside, 0.99))
 }
 
-async function untilNamed(client: ClusterClient): Promise<void> {
-  while ((await client.brokerCount()) < 3) await new Promise((resolve) => setTimeout(resolve, 2))
-}
-
 class LightLoad {
   readonly #batch = makeBatch(1, recordBytes)
 
-  constructor(private readonly client: ClusterClient) {}
+  constructor(private readonly client: WireClient) {}
 
   /** Runs `work` and meanwhile sends single records. Resolves with their latencies in ms. */
   async run(work: () => Promise<unknown>, everyMs: number = lightEveryMs): Promise<number[]> {
@@ -93,7 +91,7 @@ class LightLoad {
     const leader = await this.client.leader("light", 0)
     await repeatDuring(work(), async () => {
       const started = performance.now()
-      await leader.produce("light", 0, this.#batch, acksAll)
+      await leader.append("light", 0, this.#batch)
       const took = performance.now() - started
       samples.push(took)
       if (took < everyMs) await new Promise((resolve) => setTimeout(resolve, everyMs - took))

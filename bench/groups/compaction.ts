@@ -6,10 +6,10 @@
  */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { setTimeout as pause } from "node:timers/promises"
 import { Client } from "../../src/client/index.js"
+import { until } from "../../verify/harness/until.js"
 import { alternate, type Context, onFreshServer } from "../context.js"
-import { cpuSeconds, settleDisk } from "../machine.js"
+import { cpuSeconds, settleDisk } from "../../verify/harness/machine.js"
 import { inPhase } from "../measure.js"
 import { host } from "../systems.js"
 import { runTask } from "../transactions/tasks.js"
@@ -37,14 +37,12 @@ export async function compaction(context: Context): Promise<void> {
       const lastOffset = Math.max(...logs.map((name) => Number.parseInt(name, 10)))
       const bytes = logs.reduce((sum, name) => sum + statSync(join(folder, name)).size, 0)
       await compactFromNowOn(port)
-      const until = async (isReached: () => boolean) => {
-        for (const endMs = performance.now() + doneMsMax; !isReached(); await pause(lookAgainMs))
-          if (performance.now() > endMs) throw new Error("the partition is not compacted")
-      }
-      await until(() => readdirSync(folder).some((name) => name.endsWith(".cleaned")) || cleanedTo(logDirectory) > 0)
+      const reached = (isSo: () => boolean): Promise<boolean> =>
+        until("the partition is compacted", isSo, { withinMs: doneMsMax, everyMs: lookAgainMs })
+      await reached(() => readdirSync(folder).some((name) => name.endsWith(".cleaned")) || cleanedTo(logDirectory) > 0)
       const [startedMs, cpuBefore] = [performance.now(), cpuSeconds(pid)]
       const busy = runTask(processes, probe)
-      await inPhase(context, { row: "compact", bytes }, () => until(() => cleanedTo(logDirectory) >= lastOffset))
+      await inPhase(context, { row: "compact", bytes }, () => reached(() => cleanedTo(logDirectory) >= lastOffset))
       samples.add("compact/time", system.name, performance.now() - startedMs)
       const cpu = cpuBefore === undefined ? undefined : cpuSeconds(pid)! - cpuBefore
       samples.add("compact/cpu", system.name, cpu === undefined ? undefined : cpu / (bytes / 1e9))

@@ -10,14 +10,14 @@ import { join } from "node:path"
 import { coordinatorPartition } from "../../src/coordinator/coordinator-key.js"
 import { Errors } from "../../src/protocol/errors.js"
 import { offsetFetch } from "../../src/protocol/messages/offset-fetch.js"
-import { Client } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { alternate, type Context, onFreshServer } from "../context.js"
 import { coordinatorReady, isEarly, offsetsPartitions, pause } from "../group-load/coordinator.js"
 import { runGroupLoad, whileSteady } from "../group-load/start-worker.js"
 import { storedGroup, storedOffset } from "../group-load/tasks.js"
-import { cpuSeconds, residentBytes, settleDisk } from "../machine.js"
+import { cpuSeconds, residentBytes, settleDisk } from "../../verify/harness/machine.js"
 import { inPhase } from "../measure.js"
-import { median } from "../statistics.js"
+import { median } from "../../verify/harness/statistics.js"
 import { host, type Server, type System } from "../systems.js"
 
 const topic = "work"
@@ -47,7 +47,7 @@ const withGroups = (
   context: Context,
   system: System,
   partitions: number,
-  work: (server: Server, client: Client) => Promise<void>,
+  work: (server: Server, client: WireClient) => Promise<void>,
 ): Promise<void> =>
   onFreshServer(context, system, async (server, client) => {
     await client.createTopic(topic, partitions)
@@ -129,7 +129,7 @@ async function loadOffsets(context: Context): Promise<void> {
       const started = performance.now()
       const server = await system.start(directory)
       try {
-        const client = await Client.connect(host, server.port)
+        const client = await WireClient.connect({ host, port: server.port })
         await fetchOneOfEach(client, groups)
         context.samples.add("load-offsets/time", system.name, performance.now() - started)
         endPhase?.()
@@ -152,7 +152,7 @@ async function storeOffsets(context: Context, system: System, directory: string,
   await system.prepare(directory)
   const server = await system.start(directory)
   try {
-    const client = await Client.connect(host, server.port)
+    const client = await WireClient.connect({ host, port: server.port })
     await client.createTopic(topic, storedPartitions)
     await coordinatorReady(client)
     // When one group of each partition gets a response, all partitions of the offsets topic are loaded.
@@ -175,7 +175,7 @@ async function storeOffsets(context: Context, system: System, directory: string,
  * Fetches all offsets of one group in each partition of the offsets topic. The first `stored` groups must have their
  * stored offsets.
  */
-async function fetchOneOfEach(client: Client, stored: number): Promise<void> {
+async function fetchOneOfEach(client: WireClient, stored: number): Promise<void> {
   const waiting = new Map<string, number>()
   const seen = new Set<number>()
   for (let index = 0; seen.size < offsetsPartitions; index++) {
@@ -186,7 +186,7 @@ async function fetchOneOfEach(client: Client, stored: number): Promise<void> {
   }
   for (const deadline = Date.now() + loadTimeoutMs; waiting.size > 0; ) {
     const groups = [...waiting.keys()].map((groupId) => ({ groupId, topics: null }))
-    const response = await client.call(offsetFetch, offsetFetchVersion, { groupId: "", topics: [], groups })
+    const response = await client.request(offsetFetch, offsetFetchVersion, { groupId: "", topics: [], groups })
     for (const { groupId, topics, errorCode } of response.groups) {
       if (isEarly(errorCode)) continue
       const index = waiting.get(groupId)!

@@ -7,22 +7,21 @@
  */
 import { setTimeout as pause } from "node:timers/promises"
 import { batchLastOffset } from "../../src/protocol/batch-header.js"
-import { Client } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { type Context, onFreshServer } from "../context.js"
 import { coordinatorReady } from "../group-load/coordinator.js"
 import { whileSteady } from "../group-load/start-worker.js"
 import type { SingleRecordsTask } from "../group-load/tasks.js"
-import { settleDisk } from "../machine.js"
+import { settleDisk } from "../../verify/harness/machine.js"
 import { makeBatch } from "../make-batch.js"
 import { inPhase } from "../measure.js"
 import { readingGroups } from "../rows.js"
-import { quantile } from "../statistics.js"
+import { quantile } from "../../verify/harness/statistics.js"
 import { host, type Server, type System } from "../systems.js"
 import { onWarmBrokers } from "../warm-brokers.js"
 import { partitions } from "./stream.js"
 
 const recordBytes = 100
-const acksAll = -1
 /** The process of the load is new in each run, and its own code must be compiled during the lead-in. */
 export const manyLoad = { producers: 100, recordsPerSecond: 20_000, groups: readingGroups, leadInSeconds: 2 } as const
 const leadInRounds = 200
@@ -50,7 +49,7 @@ export function latency(context: Context): Promise<void> {
 
 async function manyTask(
   server: Server,
-  client: Client,
+  client: WireClient,
   name: string,
   steadySeconds: number,
 ): Promise<SingleRecordsTask> {
@@ -71,8 +70,8 @@ async function manyProducers(context: Context, system: System, server: Server, t
   add("cores", cpu === undefined ? undefined : cpu / seconds)
 }
 
-async function oneAtATime(context: Context, system: System, server: Server, producer: Client): Promise<void> {
-  const consumer = await Client.connect(host, server.port)
+async function oneAtATime(context: Context, system: System, server: Server, producer: WireClient): Promise<void> {
+  const consumer = await WireClient.connect({ host, port: server.port })
   const batch = makeBatch(1, recordBytes)
   let offset = (await consumer.endOffsets("one", 1))![0]!
   const send = async (rounds: number): Promise<number[]> => {
@@ -82,7 +81,7 @@ async function oneAtATime(context: Context, system: System, server: Server, prod
       // Gives the fetch request time to leave, so that the consumer is already waiting when the record is sent.
       await pause(1)
       const started = performance.now()
-      const acknowledged = producer.produce("one", 0, batch, acksAll)
+      const acknowledged = producer.append("one", 0, batch)
       const received = consumed.then((next) => {
         samples.push(performance.now() - started)
         return next
@@ -100,10 +99,10 @@ async function oneAtATime(context: Context, system: System, server: Server, prod
   context.samples.add("latency/p99", system.name, quantile(samples, 0.99))
 }
 
-async function consumeOne(consumer: Client, offset: number): Promise<number> {
+async function consumeOne(consumer: WireClient, offset: number): Promise<number> {
   for (;;) {
     const limits = { maxWaitMs: 500, minBytes: 1, partitionMaxBytes: 1 << 20 }
-    const [answer] = await consumer.fetch("one", [{ partition: 0, offset }], limits)
+    const [answer] = await consumer.fetchAll("one", [{ partition: 0, offset }], limits)
     if (answer !== undefined && answer.records.length > 0) return batchLastOffset(answer.records) + 1
   }
 }

@@ -5,19 +5,22 @@
  * steps share one cluster, except the throughput without these partitions. Only Ottla is measured, because the targets
  * are fixed numbers and not ratios to Apache Kafka.
  */
+import { type Topic, type WireClient, withClient } from "../../verify/harness/wire-client.js"
 import { type Context, byTurns, onFreshCluster, warm } from "../context.js"
 import type { Cluster } from "../clusters.js"
-import type { ClusterClient, Topic } from "../cluster-client.js"
-import { dropCaches, cpuSeconds, residentBytes } from "../machine.js"
+import { dropCaches, cpuSeconds, residentBytes } from "../../verify/harness/machine.js"
 import { inPhase } from "../measure.js"
 import { replicas } from "../rows.js"
+import { host } from "../systems.js"
 import { replicatedPartitions } from "./replicated.js"
-import { median } from "../statistics.js"
+import { median } from "../../verify/harness/statistics.js"
 
 const topics: readonly Topic[] = Array.from({ length: 10 }, (_, index) => ({ name: `many-${index}`, partitions: 1000 }))
 const recordBytes = 1000
 const loads = 3
 
+/** The questions are load too, so they are not frequent. */
+const whole = { inSync: true, everyMs: 100 }
 const phase = { row: "many-replicas" }
 
 export async function manyReplicas(context: Context): Promise<void> {
@@ -35,24 +38,23 @@ export async function manyReplicas(context: Context): Promise<void> {
       alone = await rateAfterWarming(context, cluster, client)
     })
     await onFreshCluster(context, system, async (cluster, client) => {
-      add("create", await timed(() => create(cluster, client)))
+      add("create", await timed(() => create(client)))
       await idle(context, cluster, add)
       const among = await rateAfterWarming(context, cluster, client)
       add("alone/rate", alone)
       add("among/rate", among)
       add("rate", among / alone)
       add("stop", await timed(() => cluster.stop()))
-      add("start", await timed(() => startAgain(context, cluster, client)))
+      add("start", await timed(() => startAgain(context, cluster)))
       await cluster.kill()
-      add("start-killed", await timed(() => startAgain(context, cluster, client)))
+      add("start-killed", await timed(() => startAgain(context, cluster)))
     })
   })
 }
 
-async function create(cluster: Cluster, client: ClusterClient): Promise<void> {
-  const asked = await client.on(cluster.ports[0]!)
-  for (const { name, partitions } of topics) await asked.requestTopic(name, partitions, replicas)
-  await client.untilWhole(topics)
+async function create(client: WireClient): Promise<void> {
+  for (const { name, partitions } of topics) await client.requestTopic(name, partitions, {}, replicas)
+  await client.untilServed(topics, whole)
 }
 
 /** Measures the broker with the highest use, after the work that follows the creation has ended. */
@@ -71,15 +73,14 @@ async function idle(
   add("resident", Math.max(...servers.map(({ pid }) => (residentBytes(pid) ?? NaN) / 1e6)))
 }
 
-async function startAgain(context: Context, cluster: Cluster, client: ClusterClient): Promise<void> {
-  client.close()
+async function startAgain(context: Context, cluster: Cluster): Promise<void> {
   const reason = dropCaches()
   if (reason !== undefined) context.samples.skipped.set("many-replicas, from a cold page cache", reason)
   await cluster.start()
-  await client.untilWhole(topics)
+  await withClient({ host, port: cluster.ports[0]! }, (client) => client.untilServed(topics, whole))
 }
 
-async function rateAfterWarming(context: Context, cluster: Cluster, client: ClusterClient): Promise<number> {
+async function rateAfterWarming(context: Context, cluster: Cluster, client: WireClient): Promise<number> {
   await client.createTopic("load", replicatedPartitions)
   const load = { port: cluster.ports[0]!, topic: "load", partitions: replicatedPartitions, recordBytes, acks: -1 }
   await context.generator.produce({ ...load, records: 300_000, acks: -1 })

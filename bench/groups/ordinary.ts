@@ -4,7 +4,7 @@
  * Rows share warm brokers. All runs of a row write to one topic, so work that a broker postpones falls into later runs.
  */
 import { byTurns, type Context, reportFailure } from "../context.js"
-import { diskWrites, settleDisk, warmMemory } from "../machine.js"
+import { diskWrites, settleDisk, warmMemory } from "../../verify/harness/machine.js"
 import { inPhase } from "../measure.js"
 import { type Brokers, onBrokersFor } from "../ordinary/brokers.js"
 import { prepareFlood } from "../ordinary/flood.js"
@@ -68,7 +68,7 @@ async function measureRow(
   const runs = new Map<Brokers, Run>()
   for (const brokers of all) {
     try {
-      await brokers.topics.createTopic(topic, shape.partitions)
+      await brokers.client.createTopic(topic, shape.partitions)
       const run = load(brokers)
       await run(warmUpSeconds, async (work) => void (await work()))
       settle(shape, brokers)

@@ -24,10 +24,10 @@ export const quotas = (context: Context): Promise<void> =>
     onFreshServer(context, system, async ({ port }, client) => {
       const entity = [{ entityType: "client-id", entityName: "limited" }]
       const ops = [{ key: "producer_byte_rate", value: bytesPerSecond, remove: false }]
-      await client.call(alterClientQuotas, 1, { entries: [{ entity, ops }], validateOnly: false })
+      await client.request(alterClientQuotas, 1, { entries: [{ entity, ops }], validateOnly: false })
       await client.createTopic("load", partitions)
       await client.createTopic("one", 1)
-      await client.produce("one", 0, makeBatch(1, 1000), -1)
+      await client.append("one", 0, makeBatch(1, 1000))
       const p99During = async (ms: number) => (await fetchDuring(port, () => sleep(ms), { tls: false })).p99
       const stored = async () => {
         const ends = await client.endOffsets("load", partitions)

@@ -7,9 +7,9 @@
  */
 import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { Client } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { type Context, alternate } from "../context.js"
-import { settleDisk } from "../machine.js"
+import { settleDisk } from "../../verify/harness/machine.js"
 import { makeBatch } from "../make-batch.js"
 import { host, type System } from "../systems.js"
 
@@ -39,12 +39,11 @@ export async function recovery(context: Context): Promise<void> {
       const started = performance.now()
       const server = await system.start(fixture)
       try {
-        const client = await Client.connect(host, server.port)
-        await client.waitForLeaders(topic, partitions)
-        let ends: number[] | undefined
-        while (ends === undefined) ends = await client.endOffsets(topic, partitions)
+        const client = await WireClient.connect({ host, port: server.port })
+        await client.untilServed([{ name: topic, partitions }], { everyMs: 5 })
         context.samples.add("recovery/time", system.name, performance.now() - started)
         endPhase?.()
+        const ends = (await client.endOffsets(topic, partitions))!
         client.close()
         const short = ends.findIndex((end) => end < segments)
         if (short >= 0) throw new Error(`${topic}-${short} ends at ${ends[short]} after the start, records are missing`)
@@ -65,7 +64,7 @@ async function build(context: Context, system: System, fixture: string): Promise
   await system.prepare(unfinished)
   const server = await system.start(unfinished)
   try {
-    const client = await Client.connect(host, server.port)
+    const client = await WireClient.connect({ host, port: server.port })
     await client.createTopic(topic, partitions, {
       "internal.segment.bytes": String(segmentBytes),
       "retention.ms": "-1",
@@ -80,10 +79,10 @@ async function build(context: Context, system: System, fixture: string): Promise
 }
 
 async function appendToAll(port: number, times: number): Promise<void> {
-  const client = await Client.connect(host, port)
+  const client = await WireClient.connect({ host, port })
   let next = 0
   const writer = async () => {
-    while (next < partitions * times) await client.produce(topic, next++ % partitions, batch, 1)
+    while (next < partitions * times) await client.append(topic, next++ % partitions, batch, { acks: 1 })
   }
   await Promise.all(Array.from({ length: writersAtOnce }, writer))
   client.close()

@@ -25,7 +25,7 @@ export function replicated(context: Context): Promise<void> {
       const withTopic = async (topic: string, work: (load: Load) => Promise<unknown>): Promise<void> => {
         await client.createTopic(topic, replicatedPartitions)
         await work({ port, topic, partitions: replicatedPartitions, records, recordBytes, acks: -1 })
-        await deleteTopic(await client.on(port), topic, cluster.logDirectories)
+        await deleteTopic(client, topic, cluster.logDirectories)
       }
       for (let index = 0; index < warmLoads; index++)
         await withTopic(`warm${index}`, (load) => context.generator.produce(load))

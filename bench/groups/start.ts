@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { type Context, alternate, onFreshServer, reportFailure } from "../context.js"
 import { inPhase } from "../measure.js"
 import { buildCommit, findCommit, releaseCommit } from "../regression/release.js"
-import { median } from "../statistics.js"
+import { median } from "../../verify/harness/statistics.js"
 import { ottla, type System } from "../systems.js"
 
 async function lastRelease(context: Context): Promise<System[]> {
@@ -15,7 +15,7 @@ async function lastRelease(context: Context): Promise<System[]> {
   try {
     const hash = await findCommit(processes, root, releaseCommit)
     const build = await buildCommit(processes, root, join(root, "bench", ".work"), hash)
-    return [{ ...ottla(processes, build), title: "the last release" }]
+    return [{ ...ottla(build), title: "the last release" }]
   } catch (error) {
     reportFailure(context, "start, the last release", error)
     return []

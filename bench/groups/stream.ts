@@ -5,12 +5,12 @@
  * One broker of each system serves all rows and all runs. It first gets every selected load without measurement.
  */
 import { freePort } from "../../verify/harness/free-port.js"
-import type { Client } from "../client.js"
+import type { WireClient } from "../../verify/harness/wire-client.js"
 import { type Context, onFreshServer, warm } from "../context.js"
 import { drain, drainInC, type Load, type LoadResult } from "../generator.js"
 import { coordinatorReady } from "../group-load/coordinator.js"
 import { runGroupLoad } from "../group-load/start-worker.js"
-import { dropCaches, settleDisk } from "../machine.js"
+import { dropCaches, settleDisk } from "../../verify/harness/machine.js"
 import { measureLoad } from "../measure.js"
 import type { OtherHost } from "../other-host.js"
 import { Samples } from "../report.js"
@@ -51,7 +51,7 @@ interface Run {
   readonly context: Context
   readonly system: System["name"]
   readonly server: Server
-  readonly client: Client
+  readonly client: WireClient
   readonly logDirectory: string
   /** The other host and the port for it. */
   readonly remote: { readonly otherHost: OtherHost; readonly port: number } | undefined

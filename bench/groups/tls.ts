@@ -12,13 +12,13 @@ import { freePort } from "../../verify/harness/free-port.js"
 import { alterUserScramCredentials } from "../../src/protocol/messages/alter-user-scram-credentials.js"
 import { iterationsMin, saltPassword, scramMechanisms } from "../../src/security/sasl/scram.js"
 import { createAuthority, issueCertificate } from "../../src/security/tls/issue-certificates.js"
-import { Client } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { alternate, type Context, onFreshServer, warm } from "../context.js"
 import type { Load } from "../generator.js"
-import { settleDisk } from "../machine.js"
+import { settleDisk } from "../../verify/harness/machine.js"
 import { makeBatch } from "../make-batch.js"
 import { inPhase } from "../measure.js"
-import { quantile } from "../statistics.js"
+import { quantile } from "../../verify/harness/statistics.js"
 import { host, type Server, type System, withCpu } from "../systems.js"
 
 const partitions = 4
@@ -32,7 +32,7 @@ interface Run {
   readonly name: System["name"]
   readonly server: Server
   /** Without TLS. */
-  readonly client: Client
+  readonly client: WireClient
   readonly tlsPort: number
   readonly saslPort: number
 }
@@ -81,7 +81,7 @@ async function stream({ context, name, server, client, tlsPort }: Run): Promise<
 async function logins({ context, name, server, client, tlsPort, saslPort }: Run): Promise<void> {
   const salt = Buffer.from("salt")
   const saltedPassword = saltPassword(user.mechanism, user.password, salt, iterationsMin)
-  await client.call(alterUserScramCredentials, 0, {
+  await client.request(alterUserScramCredentials, 0, {
     deletions: [],
     upsertions: [
       { name: user.username, mechanism: user.mechanism.code, iterations: iterationsMin, salt, saltedPassword },
@@ -89,7 +89,7 @@ async function logins({ context, name, server, client, tlsPort, saslPort }: Run)
   })
   // When the broker knows the topic, it also knows the user.
   await client.createTopic("one", 1)
-  await client.produce("one", 0, makeBatch(1, recordBytes), -1)
+  await client.append("one", 0, makeBatch(1, recordBytes))
   const program = join(context.directory, "logins")
   await context.processes.run("cc", ["-O2", "-pthread", "-o", program, loginsSource, "-lssl", "-lcrypto"])
   const args = [String(saslPort), user.username, saltedPassword.toString("hex")]
@@ -113,9 +113,9 @@ export async function fetchDuring<T>(
   work: () => Promise<T>,
   options = { tls: true },
 ): Promise<{ result: T; p99: number | undefined }> {
-  const client = await Client.connect(host, port, options)
+  const client = await WireClient.connect({ host, port }, options)
   const fetchOne = () =>
-    client.fetch("one", [{ partition: 0, offset: 0 }], { maxWaitMs: 0, minBytes: 1, partitionMaxBytes: 1 << 20 })
+    client.fetchAll("one", [{ partition: 0, offset: 0 }], { maxWaitMs: 0, minBytes: 1, partitionMaxBytes: 1 << 20 })
   await fetchOne()
   const times: number[] = []
   let isDone = false

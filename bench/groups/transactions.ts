@@ -9,9 +9,9 @@ import { setTimeout as pause } from "node:timers/promises"
 import { coordinatorPartition } from "../../src/coordinator/coordinator-key.js"
 import { Errors } from "../../src/protocol/errors.js"
 import { describeTransactions } from "../../src/protocol/messages/describe-transactions.js"
-import { Client } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { type Context, alternate, onFreshServer } from "../context.js"
-import { residentBytes, settleDisk } from "../machine.js"
+import { residentBytes, settleDisk } from "../../verify/harness/machine.js"
 import { inPhase } from "../measure.js"
 import { runTask, storedId, type TransactionResult, type TransactionTask } from "../transactions/tasks.js"
 import { host, type System, withCpu } from "../systems.js"
@@ -109,7 +109,7 @@ async function loadTransactions(context: Context, run: Run): Promise<void> {
       const startedMs = performance.now()
       const server = await system.start(directory)
       try {
-        const client = await Client.connect(host, server.port)
+        const client = await WireClient.connect({ host, port: server.port })
         await describeOneOfEach(client, ids)
         context.samples.add("load-transactions/time", system.name, performance.now() - startedMs)
         endPhase?.()
@@ -127,14 +127,14 @@ async function loadTransactions(context: Context, run: Run): Promise<void> {
 }
 
 /** Describes one transactional id of each partition of `__transaction_state`, until all of them are loaded. */
-async function describeOneOfEach(client: Client, ids: number): Promise<void> {
+async function describeOneOfEach(client: WireClient, ids: number): Promise<void> {
   const waiting = new Map<number, string>()
   for (let index = 0; index < ids && waiting.size < statePartitions; index++)
     waiting.set(coordinatorPartition(storedId(index), statePartitions), storedId(index))
   const left = new Set(waiting.values())
   for (const deadlineMs = performance.now() + loadTimeoutMs; left.size > 0; await pause(askAgainMs)) {
     const request = { transactionalIds: [...left] }
-    const { transactionStates } = await client.call(describeTransactions, describeTransactionsVersion, request)
+    const { transactionStates } = await client.request(describeTransactions, describeTransactionsVersion, request)
     for (const { errorCode, transactionalId } of transactionStates)
       if (errorCode === Errors.NONE) left.delete(transactionalId)
     if (performance.now() > deadlineMs)

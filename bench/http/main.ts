@@ -7,12 +7,11 @@
 import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { machineLine } from "../machine.js"
-import { writeSection } from "../page.js"
+import { machineLine } from "../../verify/harness/machine.js"
+import { writeSection } from "../../verify/harness/page.js"
 import { Processes } from "../processes.js"
-import { median } from "../statistics.js"
-import { freePort } from "../../verify/harness/free-port.js"
-import { host, watchStart, withCpu } from "../systems.js"
+import { median } from "../../verify/harness/statistics.js"
+import { host, ottla, withCpu } from "../systems.js"
 
 const recordBytes = 100
 const batchRecords = 1_000
@@ -82,17 +81,8 @@ const number = (value: number) => Math.round(value).toLocaleString("en")
 async function measure(processes: Processes, seconds: number, runs: number): Promise<Map<Load, Measured[]>> {
   const directory = join(work, "http-data")
   rmSync(directory, { recursive: true, force: true })
-  mkdirSync(directory, { recursive: true })
-  const [port, httpPort] = [await freePort(), await freePort()]
-  const settings = [
-    `listeners=PLAINTEXT://${host}:${port}`,
-    `ottla.http.listeners=http://${host}:${httpPort}`,
-    `log.dirs=${join(directory, "data")}`,
-  ]
-  const server = await watchStart(processes, directory, port, process.execPath, [
-    ...[...(process.env.BENCH_NODE_OPTIONS?.split(" ") ?? []), join(root, "dist", "ottla.js"), "server", "start"],
-    ...settings.flatMap((setting) => ["--set", setting]),
-  ])
+  const server = await ottla(root, {}, process.env.BENCH_NODE_OPTIONS?.split(" ")).start(directory)
+  const { httpPort } = server
   const found = new Map<Load, Measured[]>()
   try {
     const created = await fetch(`http://${host}:${httpPort}/topics`, {

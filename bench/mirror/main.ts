@@ -6,10 +6,10 @@ import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { Client } from "../../src/client/index.js"
 import { Cluster, ottlaCluster } from "../clusters.js"
-import { machineLine, warmMemory } from "../machine.js"
-import { writeSection } from "../page.js"
-import { Processes } from "../processes.js"
-import { median, quantile } from "../statistics.js"
+import { machineLine, warmMemory } from "../../verify/harness/machine.js"
+import { writeSection } from "../../verify/harness/page.js"
+import { exitOnSignals } from "../processes.js"
+import { median, quantile } from "../../verify/harness/statistics.js"
 import { deletesSoon, host, ottla } from "../systems.js"
 import { type Copying, catchUp, lag, loadPartitions, mirrorName, promotion, recordBytes, type Sites } from "./rows.js"
 
@@ -23,7 +23,7 @@ const work = join(root, "bench", ".work", "mirror")
 const clear = () => rmSync(work, { recursive: true, force: true })
 clear()
 mkdirSync(join(work, "destination"), { recursive: true })
-const processes = new Processes(clear)
+exitOnSignals(clear)
 const say = (line: string) => process.stderr.write(`${line}\n`)
 
 async function measure(sites: Sites): Promise<string> {
@@ -57,10 +57,10 @@ ${row("CPU of the copying broker, s/GB", "cpuSecondsPerGigabyte", 2, "")}
 `
 }
 
-const cluster = new Cluster(ottlaCluster(processes, root), join(work, "source"))
+const cluster = new Cluster(ottlaCluster(root), join(work, "source"))
 await cluster.system.prepare(cluster.directory)
 await cluster.start()
-const destination = await ottla(processes, root, { settings: [deletesSoon] }).start(join(work, "destination"))
+const destination = await ottla(root, { settings: [deletesSoon] }).start(join(work, "destination"))
 const [leader, follower] = [cluster.server(1), cluster.server(2)]
 const source = new Client({ bootstrap: `${host}:${leader.port}` })
 const destinationClient = new Client({ bootstrap: `${host}:${destination.port}` })

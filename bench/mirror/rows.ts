@@ -1,8 +1,9 @@
 /** The measurements of exact mirroring. The source is broker 1 of a cluster, the destination is a single broker. */
 import { setTimeout as sleep } from "node:timers/promises"
 import type { Admin, Client as OwnClient } from "../../src/client/index.js"
-import { Client } from "../client.js"
-import { settleDisk } from "../machine.js"
+import { settleDisk } from "../../verify/harness/machine.js"
+import { until } from "../../verify/harness/until.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { makeBatch } from "../make-batch.js"
 import { host, type Server, withCpuOf } from "../systems.js"
 
@@ -24,10 +25,8 @@ const pollMs = 20
 
 const indexes = (count: number): number[] => Array.from({ length: count }, (_, index) => index)
 
-async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
-  for (const endMs = performance.now() + stepMsMax; !(await isSo()); await sleep(pollMs))
-    if (performance.now() > endMs) throw new Error(`not in time: ${what}`)
-}
+const soon = (what: string, isSo: () => Promise<boolean>): Promise<boolean> =>
+  until(what, isSo, { withinMs: stepMsMax, everyMs: pollMs })
 
 async function ends(admin: Admin, topic: string, partitions: number): Promise<number[]> {
   const found = await admin.listOffsets(indexes(partitions).map((partition) => ({ topic, partition })))
@@ -38,11 +37,11 @@ async function ends(admin: Admin, topic: string, partitions: number): Promise<nu
 async function fill({ sourceAdmin, leader }: Sites, name: string, partitions: number, rounds: number, records: number) {
   const [created] = await sourceAdmin.createTopics([{ name, assignments: indexes(partitions).map(() => [1]) }])
   if (created!.error !== undefined) throw created!.error
-  await until("the topic has leaders", async () => !(await ends(sourceAdmin, name, partitions)).includes(-1))
-  const client = await Client.connect(host, leader.port)
+  await soon("the topic has leaders", async () => !(await ends(sourceAdmin, name, partitions)).includes(-1))
+  const client = await WireClient.connect({ host, port: leader.port })
   const batch = makeBatch(records, recordBytes)
   for (let round = 0; round < rounds; round++)
-    await Promise.all(indexes(partitions).map((partition) => client.produce(name, partition, batch, 1)))
+    await Promise.all(indexes(partitions).map((partition) => client.append(name, partition, batch, { acks: 1 })))
   client.close()
   settleDisk()
 }
@@ -79,7 +78,7 @@ export async function catchUp(
     measured(sites.follower, async () => {
       const moves = indexes(loadPartitions).map((partition) => ({ topic, partition, replicas: [1, 2] }))
       for (const { error } of await sourceAdmin.alterPartitionReassignments(moves)) if (error) throw error
-      await until("the replica is in sync", async () => {
+      await soon("the replica is in sync", async () => {
         const [found] = await sourceAdmin.describeTopics([topic])
         return found!.error === undefined && found!.partitions.every(({ isr }) => isr.length === 2)
       })
@@ -88,7 +87,7 @@ export async function catchUp(
     measured(sites.destination, async () => {
       await destinationAdmin.mirrors.start(mirrorName, { topics: [topic] })
       const isWhole = (end: number) => end === rounds * batchRecords
-      await until("the mirror is whole", async () =>
+      await soon("the mirror is whole", async () =>
         (await ends(destinationAdmin, topic, loadPartitions)).every(isWhole),
       )
     })
@@ -106,8 +105,8 @@ export async function lag(sites: Sites, bytesPerSecond: number, seconds: number)
   await fill(sites, topic, loadPartitions, 1, batchRecords)
   await sites.destinationAdmin.mirrors.start(mirrorName, { topics: [topic] })
   const [writer, reader] = [
-    await Client.connect(host, sites.leader.port),
-    await Client.connect(host, sites.destination.port),
+    await WireClient.connect({ host, port: sites.leader.port }),
+    await WireClient.connect({ host, port: sites.destination.port }),
   ]
   const waiting = indexes(loadPartitions).map((): { end: number; atMs: number }[] => [])
   const samples: number[] = []
@@ -118,12 +117,12 @@ export async function lag(sites: Sites, bytesPerSecond: number, seconds: number)
   const sending = Promise.all(
     indexes(count).map(async (index) => {
       await sleep(index * everyMs)
-      const base = await writer.produce(topic, index % loadPartitions, batch, -1)
+      const base = await writer.append(topic, index % loadPartitions, batch)
       waiting[index % loadPartitions]!.push({ end: base + batchRecords, atMs: performance.now() })
     }),
   ).then(() => performance.now() - beganMs)
-  await until("all batches are copied", async () => {
-    const found = (await reader.endOffsetsOf(topic, indexes(loadPartitions))) ?? []
+  await soon("all batches are copied", async () => {
+    const found = (await reader.endOffsets(topic, indexes(loadPartitions))) ?? []
     for (const [partition, end] of found.entries())
       while ((waiting[partition]![0]?.end ?? Number.POSITIVE_INFINITY) <= end)
         samples.push(performance.now() - waiting[partition]!.shift()!.atMs)
@@ -141,13 +140,11 @@ export async function promotion(sites: Sites, run: number, partitions: number): 
   const topic = `wide-${run}`
   await fill(sites, topic, partitions, 1, 10)
   await destinationAdmin.mirrors.start(mirrorName, { topics: [topic] })
-  await until("the mirror is whole", async () =>
+  await soon("the mirror is whole", async () =>
     (await ends(destinationAdmin, topic, partitions)).every((end) => end === 10),
   )
-  const client = await Client.connect(host, sites.leader.port)
-  await Promise.all(
-    indexes(partitions).map((partition) => client.produce(topic, partition, makeBatch(1, recordBytes), -1)),
-  )
+  const client = await WireClient.connect({ host, port: sites.leader.port })
+  await Promise.all(indexes(partitions).map((partition) => client.append(topic, partition, makeBatch(1, recordBytes))))
   client.close()
   await sourceAdmin.alterGroupOffsets(
     topic,

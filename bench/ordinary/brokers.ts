@@ -1,7 +1,7 @@
 /** Starts the brokers of each system for ordinary loads: one or three, on the local disk or on a cloud volume each. */
 import { mkdirSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
-import type { Client } from "../client.js"
+import type { WireClient } from "../../verify/harness/wire-client.js"
 import { type ClusterSystem, nodeIds } from "../clusters.js"
 import { type Context, onFreshCluster, onFreshServer } from "../context.js"
 import { deletesSoon, type Server, type System } from "../systems.js"
@@ -12,8 +12,7 @@ import type { Shape } from "./shape.js"
 export interface Brokers extends Pick<System, "name" | "title"> {
   readonly servers: readonly Server[]
   readonly logDirectories: readonly string[]
-  readonly client: Client
-  readonly topics: Pick<Client, "createTopic">
+  readonly client: WireClient
 }
 
 type Ready = (brokers: Brokers) => Promise<void>
@@ -23,7 +22,7 @@ function openOne(context: Context, system: System, volumes: readonly string[], r
   return onFreshServer(
     { ...context, directory: volumes[0] ?? context.directory },
     system.with({ settings: [deletesSoon, "group.initial.rebalance.delay.ms=0"] }),
-    (server, client, path) => ready({ name, title, servers: [server], logDirectories: [path], client, topics: client }),
+    (server, client, path) => ready({ name, title, servers: [server], logDirectories: [path], client }),
   )
 }
 
@@ -34,8 +33,8 @@ function openThree(context: Context, system: ClusterSystem, volumes: readonly st
     for (const [index, volume] of volumes.entries()) symlinkSync(volume, join(directory, `node-${nodeIds[index]}`))
     return system.prepare(directory)
   }
-  return onFreshCluster(context, { ...system, prepare }, async ({ servers, logDirectories, ports }, topics) =>
-    ready({ name, title, servers, logDirectories, client: await topics.on(ports[0]!), topics }),
+  return onFreshCluster(context, { ...system, prepare }, ({ servers, logDirectories }, client) =>
+    ready({ name, title, servers, logDirectories, client }),
   )
 }
 

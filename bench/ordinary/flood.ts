@@ -1,5 +1,5 @@
 /** Sends prepared batches to one broker as fast as it acknowledges them. Each request has one batch. */
-import { Client } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { host } from "../systems.js"
 import { orderBatches } from "./orders.js"
 import { preparedRequests } from "./requests.js"
@@ -14,11 +14,11 @@ export type Flood = (port: number, limits: Partial<Pick<Outcome, "seconds" | "re
 export function prepareFlood(shape: Shape, topic: string): Flood {
   const send = preparedRequests(topic, shape.partitions, orderBatches(shape, shape.amount))
   return async (port, { seconds = Infinity, records = Infinity }) => {
-    const clients = await Promise.all(Array.from({ length: connections }, () => Client.connect(host, port)))
+    const clients = await Promise.all(Array.from({ length: connections }, () => WireClient.connect({ host, port })))
     const startMs = performance.now()
     const elapsed = (): number => (performance.now() - startMs) / 1000
     let sent = 0
-    const keepSending = async (client: Client): Promise<void> => {
+    const keepSending = async (client: WireClient): Promise<void> => {
       while (sent * shape.amount < records && elapsed() < seconds) await send(client, sent++)
     }
     try {

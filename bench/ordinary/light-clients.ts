@@ -7,10 +7,9 @@
 import { setTimeout as pause } from "node:timers/promises"
 import { zeroUuid } from "../../src/base/ids.js"
 import { fetch } from "../../src/protocol/messages/fetch.js"
-import { BrokerError, Client, versions } from "../client.js"
-import { errorName } from "../error-name.js"
+import { BrokerError, versions, WireClient } from "../../verify/harness/wire-client.js"
 import { visitBatches } from "../fetched-batches.js"
-import { quantile } from "../statistics.js"
+import { quantile } from "../../verify/harness/statistics.js"
 import { host } from "../systems.js"
 import { orderBatches } from "./orders.js"
 import { preparedRequests } from "./requests.js"
@@ -27,7 +26,7 @@ interface Position {
 
 /** Calls `onBatch` with the partition of each new batch. Rejects when the client is closed. */
 async function follow(
-  client: Client,
+  client: WireClient,
   topic: string,
   from: readonly Position[],
   onBatch: (partition: number) => void,
@@ -40,10 +39,10 @@ async function follow(
     }))
     const topics = partitions.length === 0 ? [] : [{ topic, topicId: zeroUuid, partitions }]
     const request = { maxWaitMs: 500, minBytes: 1, sessionId, sessionEpoch, topics, forgottenTopicsData: [] }
-    const response = await client.call(fetch, versions.fetch, request)
+    const response = await client.request(fetch, versions.fetch, request)
     const answers = response.responses.flatMap((each) => each.partitions)
     for (const { errorCode } of [response, ...answers])
-      if (errorCode !== 0) throw new BrokerError(`fetch from ${topic}: ${errorName(errorCode)}`)
+      if (errorCode !== 0) throw new BrokerError(`fetch from ${topic}`, errorCode)
     sessionId = response.sessionId
     changed = answers.flatMap(({ partitionIndex: partition, records }) => {
       const fetchOffset = records === null ? undefined : visitBatches(records as Buffer, () => onBatch(partition))
@@ -52,12 +51,12 @@ async function follow(
   }
 }
 
-export function lightClients(shape: Shape, topic: string, admin: Client): Run {
+export function lightClients(shape: Shape, topic: string, admin: WireClient): Run {
   const send = preparedRequests(topic, shape.partitions, orderBatches(shape, 1))
   return async (seconds, measured) => {
-    const clients: Client[] = []
+    const clients: WireClient[] = []
     /** A partition has its own producer, so its records arrive in the order of `sentMs`. */
-    const routes: { readonly producer: Client; readonly sentMs: number[] }[] = []
+    const routes: { readonly producer: WireClient; readonly sentMs: number[] }[] = []
     const latenciesMs: number[] = []
     const onBatch = (partition: number): void => {
       latenciesMs.push(performance.now() - routes[partition]!.sentMs.shift()!)
@@ -71,14 +70,14 @@ export function lightClients(shape: Shape, topic: string, admin: Client): Run {
       for (const { nodeId, port } of brokers) {
         const led = topics[0]!.partitions.flatMap((each) => (each.leaderId === nodeId ? [each.partitionIndex] : []))
         if (led.length === 0) continue
-        const own = await Promise.all(Array.from({ length: 1 + led.length }, () => Client.connect(host, port)))
+        const own = await Promise.all(Array.from({ length: 1 + led.length }, () => WireClient.connect({ host, port })))
         clients.push(...own)
         const consumer = own.pop()!
-        const ends = await consumer.endOffsetsOf(
+        const ends = await consumer.endOffsets(
           topic,
           led.sort((a, b) => a - b),
         )
-        if (ends === undefined) throw new BrokerError(`broker ${nodeId} does not lead its partitions of ${topic}`)
+        if (ends === undefined) throw new Error(`broker ${nodeId} does not lead its partitions of ${topic}`)
         for (const [index, each] of led.entries()) routes[each] = { producer: own[index]!, sentMs: [] }
         const from = led.map((partition, index) => ({ partition, fetchOffset: ends[index]! }))
         follow(consumer, topic, from, onBatch).catch(fail)
@@ -90,7 +89,7 @@ export function lightClients(shape: Shape, topic: string, admin: Client): Run {
           elapsedMs = performance.now() - startMs
           if (failure !== undefined) throw failure
           if (elapsedMs > seconds * 1000 + deliveryMsMax)
-            throw new BrokerError(`only ${latenciesMs.length} of ${sent} records arrived`)
+            throw new Error(`only ${latenciesMs.length} of ${sent} records arrived`)
           const due = elapsedMs < seconds * 1000 ? (elapsedMs * shape.amount) / 1000 : 0
           for (; sent < Math.min(due, latenciesMs.length + backlogSecondsMax * shape.amount); sent++) {
             const { producer, sentMs } = routes[sent % shape.partitions]!

@@ -2,14 +2,13 @@
 import { zeroUuid } from "../../src/base/ids.js"
 import { produce } from "../../src/protocol/messages/produce.js"
 import { encodeRequest } from "../../src/protocol/request-header.js"
-import { BrokerError, type Client, versions } from "../client.js"
-import { errorName } from "../error-name.js"
+import { BrokerError, versions, type WireClient } from "../../verify/harness/wire-client.js"
 
 /** In a response: correlation id, tags, number of topics, length of the name, number of partitions, partition. */
 const errorCodeAfterBytes = 4 + 1 + 1 + 1 + 1 + 4
 
 /** Sends one batch to the partition `number % partitions`. Errors: BrokerError, and those of the connection. */
-export type Send = (client: Client, number: number) => Promise<void>
+export type Send = (client: WireClient, number: number) => Promise<void>
 
 export function preparedRequests(topic: string, partitions: number, batches: readonly Buffer[]): Send {
   const requests = Array.from({ length: partitions * Math.ceil(batches.length / partitions) }, (_, index) => {
@@ -18,8 +17,8 @@ export function preparedRequests(topic: string, partitions: number, batches: rea
     return [Buffer.concat(encodeRequest(produce, versions.produce, index, "bench", request) as Buffer[])]
   })
   return async (client, number) => {
-    const frame = await client.callEncoded(requests[number % requests.length]!)
+    const frame = await client.requestEncoded(requests[number % requests.length]!)
     const errorCode = frame.readInt16BE(errorCodeAfterBytes + topic.length)
-    if (errorCode !== 0) throw new BrokerError(`produce to ${topic}: ${errorName(errorCode)}`)
+    if (errorCode !== 0) throw new BrokerError(`produce to ${topic}`, errorCode)
   }
 }

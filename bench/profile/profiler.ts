@@ -6,7 +6,7 @@
  */
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join, relative } from "node:path"
-import { childCommands, type ThreadTimes, threadTimes } from "../machine.js"
+import { childCommands, type ThreadTimes, threadTimes } from "../../verify/harness/machine.js"
 import type { PhaseListener } from "../measure.js"
 import type { Processes } from "../processes.js"
 import { flameGraph } from "./flame-graph.js"

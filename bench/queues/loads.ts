@@ -1,13 +1,13 @@
 /** The loads of the benchmark of queues: workers that accept records, and workers that only hold them. */
 import { randomBytes } from "node:crypto"
 import { setTimeout as sleep } from "node:timers/promises"
-import type { Address, WireClient } from "../../compat/client.js"
+import { type Address, type WireClient, withClient } from "../../verify/harness/wire-client.js"
 import { accept, batchOf, createQueue, joinGroup, leaveGroup, newMemberId, numbers } from "../../compat/share/setup.js"
-import { lagOf, type Queue, withClient } from "../../compat/share/setup.js"
+import { lagOf, type Queue } from "../../compat/share/setup.js"
 import { type Acknowledgement, Worker } from "../../compat/share/worker.js"
 import { expect, expectEqual } from "../../compat/work.js"
 import { deleteTopics } from "../../src/protocol/messages/delete-topics.js"
-import { residentBytes, settleDisk } from "../machine.js"
+import { residentBytes, settleDisk } from "../../verify/harness/machine.js"
 import { host, type Server, withCpu } from "../systems.js"
 
 export const workerCount = 10

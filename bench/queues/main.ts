@@ -8,10 +8,10 @@ import { parseArgs } from "node:util"
 import { jars } from "../../compat/kafka.js"
 import { killUnderLoad } from "../../compat/share/kills.js"
 import { atEnd, endEverything, expect, repository } from "../../compat/work.js"
-import { machineLine } from "../machine.js"
-import { writeSection } from "../page.js"
-import { Processes } from "../processes.js"
-import { median } from "../statistics.js"
+import { machineLine } from "../../verify/harness/machine.js"
+import { writeSection } from "../../verify/harness/page.js"
+import { exitOnSignals } from "../processes.js"
+import { median } from "../../verify/harness/statistics.js"
 import { deletesSoon, kafka, ottla, type Server, type System } from "../systems.js"
 import { heldPerPartition, hold, type Mode, prepareHolding, recordsPerBatch, recordsPerPoll } from "./loads.js"
 import { type Throughput, throughput, workerCount } from "./loads.js"
@@ -37,7 +37,7 @@ const settings = [
   "share.coordinator.state.topic.replication.factor=1",
   "share.coordinator.state.topic.min.isr=1",
 ]
-const processes = new Processes(endEverything)
+exitOnSignals(endEverything)
 
 const text = (value: number): string => (value >= 100 ? Math.round(value).toLocaleString("en") : value.toPrecision(3))
 const verdict = (isMet: boolean): string => (isMet ? "met" : "missed")
@@ -48,7 +48,7 @@ async function started(system: System, directory: string): Promise<Server> {
 }
 
 async function throughputText(folder: string): Promise<string> {
-  const systems = [ottla(processes, repository, { settings }), kafka(processes, await jars(), { settings })]
+  const systems = [ottla(repository, { settings }), kafka(await jars(), { settings })]
   const servers = await Promise.all(systems.map((system) => started(system, join(folder, system.name))))
   const lines: string[] = []
   for (const { mode, records, title } of loads) {
@@ -76,7 +76,7 @@ ${lines.join("\n")}`
 }
 
 async function memoryText(folder: string): Promise<string> {
-  const [system, directory] = [ottla(processes, repository, { settings }), join(folder, "memory")]
+  const [system, directory] = [ottla(repository, { settings }), join(folder, "memory")]
   const first = await started(system, directory)
   const queue = await prepareHolding(first, heldPartitions)
   // The next process has no unused memory from producing, which would hide the growth.

@@ -7,7 +7,7 @@ import avsc from "avsc"
 import protobuf from "protobufjs"
 import { schema } from "../../src/client/index.js"
 import type { Processes } from "../processes.js"
-import { median } from "../statistics.js"
+import { median } from "../../verify/harness/statistics.js"
 import { runs } from "./server.js"
 
 const clients = { "@confluentinc/schemaregistry": "1.10.1", "@kafkajs/confluent-schema-registry": "4.1.0" }

@@ -4,8 +4,8 @@
  */
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
-import { machineLine } from "../machine.js"
-import { writeSection } from "../page.js"
+import { machineLine } from "../../verify/harness/machine.js"
+import { writeSection } from "../../verify/harness/page.js"
 import { Processes } from "../processes.js"
 import { codecTable } from "./codecs.js"
 import { runs, serverTable, startBroker } from "./server.js"
@@ -16,7 +16,7 @@ mkdirSync(work, { recursive: true })
 const processes = new Processes()
 
 const server = await serverTable(processes, root, work)
-const broker = await startBroker(processes, root, work, true)
+const broker = await startBroker(root, work, true)
 const codecs = await codecTable(processes, work, broker.url).finally(() => broker.kill())
 
 const text = `\`npm run bench:registry\` measures one broker with its registry. Clients run on the same machine. Figures are medians of ${runs} runs.

@@ -2,14 +2,13 @@
 import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
-import { mkdirSync, rmSync } from "node:fs"
+import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { freePort } from "../../verify/harness/free-port.js"
 import type { Processes } from "../processes.js"
 import { buildCommit } from "../regression/release.js"
-import { median } from "../statistics.js"
-import { host, type Server, watchStart } from "../systems.js"
+import { median } from "../../verify/harness/statistics.js"
+import { host, ottla, type OttlaServer } from "../systems.js"
 
 export const runs = 5
 const schemas = 10_000
@@ -41,15 +40,10 @@ const texts: Readonly<Record<string, (number: number) => string>> = {
       .join(" ")} }`,
 }
 
-export async function startBroker(processes: Processes, root: string, work: string, isNew: boolean) {
+export function startBroker(root: string, work: string, isNew: boolean): Promise<OttlaServer> {
   const directory = join(work, "broker")
   if (isNew) rmSync(directory, { recursive: true, force: true })
-  mkdirSync(directory, { recursive: true })
-  const [port, httpPort] = [await freePort(), await freePort()]
-  const settings = [`listeners=PLAINTEXT://${host}:${port}`, `ottla.http.listeners=http://${host}:${httpPort}`]
-  const args = [join(root, "dist", "ottla.js"), "server", "start", ...settings.flatMap((each) => ["--set", each])]
-  const server: Server = await watchStart(processes, directory, port, process.execPath, args)
-  return { ...server, httpPort, url: `http://${host}:${httpPort}` }
+  return ottla(root).start(directory)
 }
 
 async function ask(url: string, method = "GET", body?: object): Promise<Record<string, unknown>> {
@@ -100,7 +94,7 @@ export async function addedStartMs(processes: Processes, root: string, work: str
   const found = roots.map((): number[] => [])
   for (let run = 0; run < starts; run++)
     for (const index of run % 2 === 0 ? [0, 1] : [1, 0]) {
-      const broker = await startBroker(processes, roots[index]!, work, true)
+      const broker = await startBroker(roots[index]!, work, true)
       found[index]!.push(broker.startMs)
       await broker.kill()
     }
@@ -110,10 +104,10 @@ export async function addedStartMs(processes: Processes, root: string, work: str
 export async function serverTable(processes: Processes, root: string, work: string): Promise<string> {
   const figures = new Map<string, number[]>()
   const add = (name: string, value: number) => figures.set(name, [...(figures.get(name) ?? []), value])
-  const first = await startBroker(processes, root, work, true)
+  const first = await startBroker(root, work, true)
   await fill(first.url).finally(() => first.stop())
   for (let run = 0; run < runs; run++) {
-    const { url, httpPort, stop } = await startBroker(processes, root, work, false)
+    const { url, httpPort, stop } = await startBroker(root, work, false)
     try {
       await ask(`${url}/readyz`)
       add("load", await timed(() => ask(`${url}/schemas/ids/${schemas}`)))

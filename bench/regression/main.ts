@@ -12,11 +12,11 @@ import { ottlaCluster } from "../clusters.js"
 import type { Context } from "../context.js"
 import { dataDirectory } from "../data-directory.js"
 import { typescriptGenerator } from "../generator.js"
-import { cpuSeconds, freeDiskBytes } from "../machine.js"
+import { cpuSeconds, freeDiskBytes } from "../../verify/harness/machine.js"
 import { UsageError } from "../options.js"
 import { ProcessError, Processes } from "../processes.js"
 import { Samples } from "../report.js"
-import { median } from "../statistics.js"
+import { median } from "../../verify/harness/statistics.js"
 import { ottla } from "../systems.js"
 import { type Costs, measurePair } from "./pair.js"
 import { buildCommit, findCommit, releaseCommit } from "./release.js"
@@ -74,8 +74,8 @@ function contextOf(processes: Processes, build: string, directory: string): Cont
   mkdirSync(directory, { recursive: true })
   return {
     processes,
-    systems: [ottla(processes, build)],
-    clusters: [ottlaCluster(processes, build)],
+    systems: [ottla(build)],
+    clusters: [ottlaCluster(build)],
     generator: typescriptGenerator(processes),
     limits: { missing: "the regression check measures no limits" },
     directory,

@@ -8,7 +8,7 @@
 import { type Context, onFreshCluster, onFreshServer, warm } from "../context.js"
 import { drain, type Load } from "../generator.js"
 import { partitions } from "../groups/stream.js"
-import { residentBytes } from "../machine.js"
+import { residentBytes } from "../../verify/harness/machine.js"
 import { type Flood, prepareFlood } from "../ordinary/flood.js"
 import { shapeOf } from "../ordinary/shape.js"
 import { ProcessError } from "../processes.js"
@@ -76,7 +76,7 @@ async function onTarget<T>(row: Row, context: Context, work: (target: Target) =>
     await onFreshCluster(context, context.clusters[0]!, async ({ servers }, client) => {
       // The load generator sends to one broker. So the topic has one partition.
       await client.createTopic(topic, 1)
-      const port = (await client.leader(topic, 0)).socket.remotePort!
+      const port = (await client.leader(topic, 0)).address.port
       result = await work({ context, servers, load: { port, topic, partitions: 1, recordBytes, acks: -1 } })
     })
   return result!

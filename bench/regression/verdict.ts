@@ -4,7 +4,7 @@
  * Other programs disturb single measurements. So the median of the pairs decides, and a row can fail only after the
  * largest number of pairs.
  */
-import { median } from "../statistics.js"
+import { median } from "../../verify/harness/statistics.js"
 
 /** One cost of both builds, measured in the same period. */
 export interface Pair {

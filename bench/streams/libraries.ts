@@ -6,7 +6,7 @@ import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
 import { javaClassPath } from "../../compat/kafka.js"
 import { Skip } from "../../compat/work.js"
-import { cpuSeconds, peakResidentBytes } from "../machine.js"
+import { cpuSeconds, peakResidentBytes } from "../../verify/harness/machine.js"
 import { collect, ProcessError, type Processes } from "../processes.js"
 
 export type Guarantee = "exactly_once" | "at_least_once"

@@ -10,11 +10,11 @@ import { join } from "node:path"
 import { kafkaVersion } from "../../compat/kafka.js"
 import { freePort } from "../../verify/harness/free-port.js"
 import { Client } from "../../src/client/index.js"
-import { machineLine } from "../machine.js"
+import { machineLine } from "../../verify/harness/machine.js"
 import { parseOptions, UsageError } from "../options.js"
-import { writeSection } from "../page.js"
+import { writeSection } from "../../verify/harness/page.js"
 import { Processes } from "../processes.js"
-import { median } from "../statistics.js"
+import { median } from "../../verify/harness/statistics.js"
 import { deletesSoon, host, ottla } from "../systems.js"
 import { javaHeapMebibytes, javaLibrary, type Library, ottlaLibrary } from "./libraries.js"
 import { partitions } from "./records.js"
@@ -126,7 +126,7 @@ async function main(): Promise<void> {
     "group.streams.initial.rebalance.delay.ms=0",
     deletesSoon,
   ]
-  const server = await ottla(processes, root, { settings }).start(directory)
+  const server = await ottla(root, { settings }).start(directory)
   const bootstrap = `${host}:${server.port}`
   const client = new Client({ bootstrap })
   try {

@@ -1,7 +1,7 @@
 /** Declares the rows of `npm run bench:streams`: their inputs, their targets, and one run of each. */
 import { join } from "node:path"
 import type { Client } from "../../src/client/index.js"
-import { settleDisk } from "../machine.js"
+import { settleDisk } from "../../verify/harness/machine.js"
 import type { Processes } from "../processes.js"
 import { type Guarantee, type Launch, type Library, type Mark, runApplication } from "./libraries.js"
 import {

@@ -1,10 +1,10 @@
 /** The loads of `bench:tiered`: records of 1 KB for one partition, and reads from the broker and from the store. */
 import { setTimeout as sleep } from "node:timers/promises"
 import type { ListedObject, ObjectStore } from "../../src/env/objects.js"
-import type { Client } from "../client.js"
+import type { WireClient } from "../../verify/harness/wire-client.js"
 import { visitBatches } from "../fetched-batches.js"
 import { makeBatch } from "../make-batch.js"
-import { quantile } from "../statistics.js"
+import { quantile } from "../../verify/harness/statistics.js"
 
 const recordBytes = 1000
 const requestsInFlight = 8
@@ -20,14 +20,14 @@ export async function timedMs(work: () => Promise<unknown>): Promise<number> {
 const inParallel = (count: number, loop: () => Promise<void>) => Promise.all(Array.from({ length: count }, loop))
 
 /** Resolves with MB/s. */
-export async function produceFast(client: Client, topic: string, bytes: number): Promise<number> {
+export async function produceFast(client: WireClient, topic: string, bytes: number): Promise<number> {
   const batch = makeBatch(500, recordBytes)
   let sentBytes = 0
   const ms = await timedMs(() =>
     inParallel(requestsInFlight, async () => {
       while (sentBytes < bytes) {
         sentBytes += batch.length
-        await client.produce(topic, 0, batch, -1)
+        await client.append(topic, 0, batch)
       }
     }),
   )
@@ -35,23 +35,28 @@ export async function produceFast(client: Client, topic: string, bytes: number):
 }
 
 /** Sends a batch each millisecond. Resolves with the p99 in ms, from the time at which a batch was due. */
-export async function produceSteadily(client: Client, topic: string, mbPerSecond: number, ms: number): Promise<number> {
+export async function produceSteadily(
+  client: WireClient,
+  topic: string,
+  mbPerSecond: number,
+  ms: number,
+): Promise<number> {
   const batch = makeBatch(mbPerSecond, recordBytes)
   const latencies: Promise<number>[] = []
   for (const startMs = performance.now(); latencies.length < ms; await sleep(1))
     while (latencies.length < Math.min(ms, performance.now() - startMs)) {
       const dueMs = startMs + latencies.length
-      latencies.push(client.produce(topic, 0, batch, -1).then(() => performance.now() - dueMs))
+      latencies.push(client.append(topic, 0, batch).then(() => performance.now() - dueMs))
     }
   return quantile(await Promise.all(latencies), 0.99)!
 }
 
 /** One request at a time, with the sizes of a default consumer. Resolves with the bytes of the records before `end`. */
-export async function fetchRange(client: Client, topic: string, start: number, end: number): Promise<number> {
+export async function fetchRange(client: WireClient, topic: string, start: number, end: number): Promise<number> {
   const limits = { maxWaitMs: 500, minBytes: 1, partitionMaxBytes: 1 << 20 }
   let bytes = 0
   for (let offset = start; offset < end; ) {
-    const [answer] = await client.fetch(topic, [{ partition: 0, offset }], limits)
+    const [answer] = await client.fetchAll(topic, [{ partition: 0, offset }], limits)
     offset = visitBatches(answer!.records, (_, at, batchEnd) => (bytes += batchEnd - at)) ?? offset
   }
   return bytes

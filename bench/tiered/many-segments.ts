@@ -6,12 +6,13 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
-import { eventually, succeeded } from "../../compat/tiered/waiting.js"
+import { succeeded } from "../../compat/tiered/succeeded.js"
 import { expect, freePort } from "../../compat/work.js"
 import { Client as Ottla } from "../../src/client/index.js"
-import { Client } from "../client.js"
+import { eventually } from "../../verify/harness/until.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { makeBatch } from "../make-batch.js"
-import { median } from "../statistics.js"
+import { median } from "../../verify/harness/statistics.js"
 
 export const manySegments = 10_000
 const partitions = Array.from({ length: 20 }, (_, partition) => ({ topic: "t", partition }))
@@ -50,13 +51,13 @@ class Prepared {
 
   async fill(): Promise<void> {
     const broker = await this.#start(500)
-    const client = await Client.connect("127.0.0.1", broker.port, { reuseFrames: true })
+    const client = await WireClient.connect({ host: "127.0.0.1", port: broker.port }, { reuseFrames: true })
     const settings = { "remote.storage.enable": "true", "internal.segment.bytes": "1500", "local.retention.bytes": "0" }
     await client.createTopic("t", partitions.length, settings)
     await Promise.all(
       partitions.map(async ({ partition }) => {
         for (let left = this.segments / partitions.length; left > 0; left--)
-          await eventually("a write", () => client.produce("t", partition, makeBatch(1, 1000), -1))
+          await eventually("a write", () => client.append("t", partition, makeBatch(1, 1000)))
       }),
     )
     client.close()

@@ -2,13 +2,14 @@
 import { join } from "node:path"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { S3Server } from "../../compat/tiered/s3-servers.js"
-import { eventually, succeeded } from "../../compat/tiered/waiting.js"
-import { expect, freePort } from "../../compat/work.js"
+import { succeeded } from "../../compat/tiered/succeeded.js"
+import { expect } from "../../compat/work.js"
 import { Client as Ottla } from "../../src/client/index.js"
 import { listAll } from "../../src/env/objects.conformance.js"
 import type { ObjectStore } from "../../src/env/objects.js"
-import { Client } from "../client.js"
-import { cpuSeconds } from "../machine.js"
+import { cpuSeconds } from "../../verify/harness/machine.js"
+import { eventually } from "../../verify/harness/until.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { fetchRange, produceFast, produceSteadily, readObjects, timedMs } from "./loads.js"
 
 export const segmentBytes = 64 << 20
@@ -37,7 +38,6 @@ export interface Endpoint {
 export async function measure(server: S3Server, endpoint: Endpoint, folder: string, sizes: Sizes): Promise<Figures> {
   const { port } = endpoint
   const broker = await BrokerProcess.start({
-    port: await freePort(),
     dataDirectory: join(folder, String(port)),
     settings: {
       ...server.brokerSettings(port),
@@ -51,7 +51,7 @@ export async function measure(server: S3Server, endpoint: Endpoint, folder: stri
     },
   })
   await using ottla = new Ottla({ bootstrap: broker.bootstrap })
-  const client = await Client.connect("127.0.0.1", broker.port, { reuseFrames: true })
+  const client = await WireClient.connect({ host: "127.0.0.1", port: broker.port }, { reuseFrames: true })
   const store = server.open(server.settings(port))
   const warmUp = new Runs(endpoint, broker, ottla, client, store)
   await warmUp.run({ ...sizes, fastBytes: 1.5 * segmentBytes, steadyMs: 100 }, "warm-up", true)
@@ -82,7 +82,7 @@ class Runs {
     private readonly endpoint: Endpoint,
     private readonly broker: BrokerProcess,
     private readonly ottla: Ottla,
-    private readonly client: Client,
+    private readonly client: WireClient,
     private readonly store: ObjectStore,
   ) {}
 
@@ -135,11 +135,12 @@ class Runs {
   /** Waits until the broker has ended its work in the background: deleting files, or reading ahead. */
   #idle(): Promise<void> {
     let before = Number.NEGATIVE_INFINITY
-    return eventually("the broker is idle", async () => {
+    const expectIdle = async (): Promise<void> => {
       const [earlier, now] = [before, cpuSeconds(this.broker.pid) ?? 0]
       before = now
       expect(now - earlier < idleCpuSecondsMax, `it has used ${now - earlier} s of CPU since the last look`)
-    })
+    }
+    return eventually("the broker is idle", expectIdle, { everyMs: 100 })
   }
 
   async #describe(topic: string) {

@@ -1,7 +1,7 @@
 /** Runs one load for transactions or compaction: takes a task as JSON, and prints the result as JSON. */
 import { Client } from "../../src/client/index.js"
-import { quantile } from "../statistics.js"
-import { Client as Connection } from "../client.js"
+import { quantile } from "../../verify/harness/statistics.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { host } from "../systems.js"
 import { Errors, errorByCode } from "../../src/protocol/errors.js"
 import { initProducerId } from "../../src/protocol/messages/init-producer-id.js"
@@ -112,17 +112,17 @@ async function read({ topic, isolationLevel, records }: ReadTask): Promise<Trans
 async function storeIds({ port, ids }: StoreIdsTask): Promise<TransactionResult> {
   let next = 0
   const store = async () => {
-    const connection = await Connection.connect(host, port)
+    const connection = await WireClient.connect({ host, port })
     while (next < ids) {
       const request = { transactionalId: storedId(next++), transactionTimeoutMs: 60_000 }
       for (;;) {
-        const { errorCode } = await connection.call(initProducerId, initProducerIdVersion, request)
+        const { errorCode } = await connection.request(initProducerId, initProducerIdVersion, request)
         if (errorCode === Errors.NONE) break
         if (errorByCode(errorCode)?.retriable !== true) throw new Error(`InitProducerId: error ${errorCode}`)
         await new Promise((resolve) => setTimeout(resolve, retryMs))
       }
     }
-    connection.socket.destroy()
+    connection.close()
   }
   // The first search for a coordinator creates the topic of the transactional ids.
   const first = client.producer({ transactionalId: "first" })

@@ -5,8 +5,9 @@
  */
 import { findCoordinator } from "../../src/protocol/messages/find-coordinator.js"
 import { listGroups } from "../../src/protocol/messages/list-groups.js"
+import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
-import { type Address, WireClient } from "../client.js"
+import { type Address, WireClient } from "../../verify/harness/wire-client.js"
 import { kafkaVersion } from "../kafka.js"
 import { classicScenarios } from "./classic-scenarios.js"
 import { compareAnswers } from "./comparison.js"
@@ -46,21 +47,16 @@ const settings = {
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": "100",
 }
 
-const coordinatorMs = 60_000
-
 async function prepare(address: Address): Promise<void> {
   const client = await WireClient.connect(address)
   try {
     await client.createTopic(topic, 3)
     await client.createTopic(otherTopic, 2)
-    const deadlineMs = Date.now() + coordinatorMs
-    for (;;) {
+    await until("the group coordinator is available", async () => {
       const found = await client.request(findCoordinator, 4, { key: "", coordinatorKeys: ["g"] })
       const listed = await client.request(listGroups, 4, { statesFilter: [], typesFilter: [] })
-      if (found.coordinators[0]!.errorCode === 0 && listed.errorCode === 0) return
-      if (Date.now() > deadlineMs) throw new Error(`the group coordinator was not available after ${coordinatorMs} ms`)
-      await new Promise((resolve) => setTimeout(resolve, 100))
-    }
+      return found.coordinators[0]!.errorCode === 0 && listed.errorCode === 0
+    })
   } finally {
     client.close()
   }

@@ -6,9 +6,9 @@
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
-import type { Address } from "../client.js"
-import { KafkaProcess } from "../kafka.js"
-import { freePort, temporaryDirectory } from "../work.js"
+import type { Address } from "../../verify/harness/wire-client.js"
+import { startKafka } from "../kafka.js"
+import { temporaryDirectory } from "../work.js"
 import type { KnownDifference } from "./differences.js"
 import { type Scenario, Session, type Step } from "./session.js"
 
@@ -66,8 +66,8 @@ export async function compareAnswers(comparison: Comparison): Promise<string> {
   const [own, other] = [join(directory, "ottla"), join(directory, "kafka")]
   mkdirSync(own)
   mkdirSync(other)
-  const kafka = await KafkaProcess.start(other, settings)
-  const ottla = await BrokerProcess.start({ port: await freePort(), dataDirectory: own, settings })
+  const kafka = await startKafka(other, settings)
+  const ottla = await BrokerProcess.start({ dataDirectory: own, settings })
   const addresses = [ottla, kafka].map(({ port }) => ({ host: "127.0.0.1", port }))
   const unexplained: Difference[] = []
   const explained = new Set<string>()

@@ -12,9 +12,8 @@ import { fetch } from "../../src/protocol/messages/fetch.js"
 import { incrementalAlterConfigs } from "../../src/protocol/messages/incremental-alter-configs.js"
 import { produce } from "../../src/protocol/messages/produce.js"
 import { batchesIn, buildBatch, recordsOf } from "../../src/protocol/record-batch.js"
+import { until } from "../../verify/harness/until.js"
 import type { Scenario, Session } from "./session.js"
-
-const settledMs = 15_000
 
 const creation = (name: string, configs: Readonly<Record<string, string>> = {}) => ({
   topics: [
@@ -37,16 +36,11 @@ async function append(session: Session, name: string, values: readonly (string |
     timestamp: Date.now(),
   })
   const records = buildBatch({ records: values.map(record) })
-  const deadlineMs = Date.now() + settledMs
-  for (;;) {
+  await until(`a record is appended to ${name}`, async () => {
     const topicData = [{ name, topicId: zeroUuid, partitionData: [{ index: 0, records }] }]
     const answer = await session.send(produce, 9, { transactionalId: null, acks: -1, timeoutMs: 10_000, topicData })
-    const errorCode = answer?.responses[0]?.partitionResponses[0]?.errorCode
-    if (errorCode === Errors.NONE) return
-    if (Date.now() > deadlineMs)
-      throw new Error(`no record could be appended to ${name} within ${settledMs} ms: error ${errorCode}`)
-    await new Promise((resolve) => setTimeout(resolve, 50))
-  }
+    return answer?.responses[0]?.partitionResponses[0]?.errorCode === Errors.NONE
+  })
 }
 
 const fetching = (

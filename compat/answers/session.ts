@@ -8,7 +8,7 @@
 import type { Fields, InputOf, ValueOf } from "../../src/protocol/field.js"
 import { Errors } from "../../src/protocol/errors.js"
 import type { Api } from "../../src/protocol/message.js"
-import { type Address, ConnectionLost, WireClient } from "../client.js"
+import { type Address, ConnectionLost, WireClient } from "../../verify/harness/wire-client.js"
 
 export interface Step {
   readonly label: string

@@ -23,11 +23,12 @@ import { batchesIn, buildBatch, type RecordInput, recordsOf } from "../../src/pr
 import { oldEntries } from "../../src/protocol/testdata/old-formats.js"
 import { cleanerOffsetFile, decodeOffsetCheckpoint } from "../../src/storage/checkpoint-files.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
+import { eventually } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
-import { parseAddress, WireClient } from "../client.js"
-import { KafkaProcess, kafkaVersion } from "../kafka.js"
+import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
+import { kafkaVersion, startKafka } from "../kafka.js"
 import { SeededRandom } from "../../src/sim/random.js"
-import { expect, expectEqual, freePort, temporaryDirectory } from "../work.js"
+import { expect, expectEqual, temporaryDirectory } from "../work.js"
 import { endOffset, TransactionalClient } from "./transactional-client.js"
 
 const topic = "compacted"
@@ -35,13 +36,12 @@ const keys = 40
 const steps = 900
 const segmentBytes = 1024 * 1024
 const moreBatches = 30
-const compactedWithinMs = 120_000
 const deleteRetentionMs = 5000
 const empty = "no records"
 const shared = { "transaction.state.log.num.partitions": "1", "log.cleaner.backoff.ms": "200" }
 
 async function startOttla(dataDirectory: string, settings: Readonly<Record<string, string>>) {
-  return BrokerProcess.start({ port: await freePort(), dataDirectory, settings: { "node.id": "1", ...settings } })
+  return BrokerProcess.start({ dataDirectory, settings: { "node.id": "1", ...settings } })
 }
 
 function randomRecords(random: SeededRandom): RecordInput[] {
@@ -125,20 +125,11 @@ const logsOf = (directory: string, partition: number): string[] =>
 
 /** Resolves when everything below the active segment is compacted. */
 async function compacted(directory: string, partition: number, name: string): Promise<void> {
-  const untilMs = Date.now() + compactedWithinMs
-  for (;;) {
+  await eventually(`${name} has compacted partition ${partition}`, async () => {
     const active = Math.max(...logsOf(directory, partition).map(Number.parseFloat))
-    let cleaned: number | undefined
-    try {
-      const offsets = decodeOffsetCheckpoint(readFileSync(join(directory, cleanerOffsetFile)))
-      cleaned = offsets?.get(`${topic}-${partition}`)?.offset
-    } catch {
-      // There is no such file before the first compaction.
-    }
-    if (cleaned === active) return
-    expect(Date.now() < untilMs, `${name} has compacted partition ${partition} up to ${cleaned}, not ${active}`)
-    await new Promise((resolve) => setTimeout(resolve, 200))
-  }
+    const offsets = decodeOffsetCheckpoint(readFileSync(join(directory, cleanerOffsetFile)))
+    expectEqual(offsets?.get(`${topic}-${partition}`)?.offset, active, "the compacted offset")
+  })
 }
 
 /** A line for each batch. */
@@ -201,7 +192,7 @@ async function compareCompactions(
   afterStop(written)
   const sides = [
     { name: "ottla", start: (directory: string) => startOttla(directory, shared) },
-    { name: "kafka", start: (directory: string) => KafkaProcess.start(directory, shared) },
+    { name: "kafka", start: (directory: string) => startKafka(directory, shared) },
   ]
   const numbers = Array.from({ length: partitions }, (_, partition) => partition)
   const all = (directory: string) => numbers.flatMap((partition) => batchesOf(directory, partition))

@@ -9,11 +9,11 @@ import { mkdirSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check } from "../check.js"
-import { parseAddress, WireClient } from "../client.js"
-import { KafkaProcess, kafkaTool, kafkaVersion } from "../kafka.js"
+import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
+import { kafkaTool, kafkaVersion, startKafka } from "../kafka.js"
 import { compressionTypes } from "../../src/protocol/batch-header.js"
 import { buildBatch } from "../../src/protocol/record-batch.js"
-import { expect, expectEqual, freePort, temporaryDirectory } from "../work.js"
+import { expect, expectEqual, temporaryDirectory } from "../work.js"
 
 const topic = "compacted"
 const keys = 300
@@ -34,10 +34,9 @@ interface Side {
 
 const ottla: Side = {
   name: "ottla",
-  start: async (dataDirectory) =>
-    BrokerProcess.start({ port: await freePort(), dataDirectory, settings: { "node.id": "1", ...settings } }),
+  start: async (dataDirectory) => BrokerProcess.start({ dataDirectory, settings: { "node.id": "1", ...settings } }),
 }
-const kafka: Side = { name: "kafka", start: (directory) => KafkaProcess.start(directory, settings) }
+const kafka: Side = { name: "kafka", start: (directory) => startKafka(directory, settings) }
 
 /** The newest value of each key. Null: the key was deleted. */
 type Newest = Map<string, string | null>

@@ -5,7 +5,7 @@
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Check } from "../check.js"
-import { WireClient } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { kafkaVersion, startKafkaTool } from "../kafka.js"
 import { expect, expectEqual, freePort, temporaryDirectory } from "../work.js"
 

@@ -6,7 +6,7 @@
 import { join } from "node:path"
 import { withoutChromium } from "../../src/console/browser/fixtures/chromium.js"
 import type { Check } from "../check.js"
-import { KafkaProcess, kafkaVersion } from "../kafka.js"
+import { kafkaVersion, startKafka } from "../kafka.js"
 import { expect, repository, run, Skip, temporaryDirectory } from "../work.js"
 
 const testsMsMax = 900_000
@@ -17,7 +17,7 @@ export const consoleKafka: Check = {
   needsBroker: false,
   async run() {
     if (withoutChromium) throw new Skip(withoutChromium)
-    const kafka = await KafkaProcess.start(join(temporaryDirectory("console"), "data"), {
+    const kafka = await startKafka(join(temporaryDirectory("console"), "data"), {
       "group.initial.rebalance.delay.ms": "0",
       "offsets.topic.num.partitions": "3",
       "transaction.state.log.num.partitions": "3",

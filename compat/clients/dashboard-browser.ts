@@ -9,10 +9,10 @@ import { mkdirSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
-import { setTimeout as sleep } from "node:timers/promises"
 import { serveDashboard } from "../../examples/live-dashboard.js"
 import { Client } from "../../src/client/index.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
+import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
 import { expect, expectEqual, freePort, npmPackages, run, Skip, start, temporaryDirectory } from "../work.js"
 
@@ -31,8 +31,6 @@ interface Browser {
 
 const playwright = "playwright-core@1.64.1"
 const topic = "events"
-const waitMsMax = 15_000
-const pauseMs = 25
 const chromiumFlags = [
   ...["--disable-gpu", "--disable-quic", "--disable-background-networking", "--no-proxy-server"],
   "--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND",
@@ -126,11 +124,6 @@ async function pathOf(...names: string[]): Promise<string> {
     if (code === 0) return stdout.trim()
   }
   throw new Skip(`${names[0]} is missing`)
-}
-
-async function until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
-  for (const endMs = Date.now() + waitMsMax; !(await isDone()); await sleep(pauseMs))
-    expect(Date.now() < endMs, `not within ${waitMsMax} ms: ${what}`)
 }
 
 /** Returns a function that stops it. */

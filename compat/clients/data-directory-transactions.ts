@@ -16,11 +16,12 @@ import { batchesIn, buildBatch, type RecordInput, recordsOf } from "../../src/pr
 import { Reader } from "../../src/base/reader.js"
 import { cleanerOffsetFile, decodeOffsetCheckpoint } from "../../src/storage/checkpoint-files.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
+import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
-import { parseAddress, WireClient } from "../client.js"
-import { KafkaProcess, kafkaTool, kafkaVersion } from "../kafka.js"
+import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
+import { kafkaTool, kafkaVersion, startKafka } from "../kafka.js"
 import { replayJournalOf } from "../killed-directory.js"
-import { expect, expectEqual, freePort, temporaryDirectory } from "../work.js"
+import { expect, expectEqual, temporaryDirectory } from "../work.js"
 import { consume, endOffset, TransactionalClient } from "./transactional-client.js"
 
 const plain = "plain"
@@ -57,10 +58,9 @@ interface Side {
 
 const ottla: Side = {
   name: "ottla",
-  start: async (dataDirectory) =>
-    BrokerProcess.start({ port: await freePort(), dataDirectory, settings: { "node.id": "1", ...settings } }),
+  start: async (dataDirectory) => BrokerProcess.start({ dataDirectory, settings: { "node.id": "1", ...settings } }),
 }
-const kafka: Side = { name: "kafka", start: (directory) => KafkaProcess.start(directory, settings) }
+const kafka: Side = { name: "kafka", start: (directory) => startKafka(directory, settings) }
 
 /** What readers of committed records must find, and the producers that continue with the next broker. */
 class Expected {
@@ -145,14 +145,6 @@ class Phase {
     const topics = [{ name: plain, partitionIndexes: [0] }]
     const answer = await this.client.request(offsetFetch, 7, { groupId, topics, groups: [], requireStable: false })
     return answer.topics[0]!.partitions[0]!.committedOffset
-  }
-}
-
-async function until(isTrue: () => Promise<boolean> | boolean, withinMs: number, problem: () => string): Promise<void> {
-  const untilMs = Date.now() + withinMs
-  while (!(await isTrue())) {
-    expect(Date.now() < untilMs, problem())
-    await new Promise((resolve) => setTimeout(resolve, 200))
   }
 }
 
@@ -260,10 +252,10 @@ async function both(sides: readonly Side[], end: "stop" | "kill" = "stop"): Prom
       phase.committed([...pending.preparedSent, ...pending.sent, more])
       // The second one ends by its time limit.
       await until(
+        `${side.name}: a transaction ends after its time limit`,
         async () =>
           (await endOffset(client, plain, "read_committed")) === (await endOffset(client, plain, "read_uncommitted")),
-        endedWithinMs,
-        () => `${side.name}: a transaction is still open after its time limit`,
+        { withinMs: endedWithinMs },
       )
       await phase.checkCommitted("after all transactions have ended")
       for (const producer of [...expected.producers, ...open]) {
@@ -288,9 +280,9 @@ async function both(sides: readonly Side[], end: "stop" | "kill" = "stop"): Prom
     await phase.fill(expected.producers)
     for (const name of names)
       await until(
+        `${side.name} has compacted ${name} from ${ends.get(name)} on`,
         () => compactedTo(directory, name) > ends.get(name)!,
-        compactedWithinMs,
-        () => `${side.name} has not compacted ${name} from ${ends.get(name)} on`,
+        { withinMs: compactedWithinMs },
       )
     await phase.checkCommitted("after compactions")
     if (end === "kill") await phase.fill(expected.producers)

@@ -7,19 +7,19 @@
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
+import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
-import { parseAddress, WireClient } from "../client.js"
-import { KafkaProcess, kafkaVersion } from "../kafka.js"
+import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
+import { kafkaVersion, startKafka } from "../kafka.js"
 import { compressionTypes } from "../../src/protocol/batch-header.js"
 import { buildBatch } from "../../src/protocol/record-batch.js"
 import { oldEntries } from "../../src/protocol/testdata/old-formats.js"
-import { expect, expectEqual, freePort, repository, run, runOk, temporaryDirectory } from "../work.js"
+import { expectEqual, freePort, repository, run, runOk, temporaryDirectory } from "../work.js"
 
 const topic = "both-ways"
 const partitions = 3
 const batches = 40
 const recordsPerBatch = 25
-const recoveredWithinMs = 30_000
 
 interface AnyBroker {
   readonly bootstrap: string
@@ -151,9 +151,7 @@ async function restored(): Promise<string> {
   await runOk(process.execPath, [program, "cluster", "restore", "--config", config, "--from", directory])
   const second = await ottla.start(directory)
   const recover = [program, "cluster", "recover", "--bootstrap", second.bootstrap]
-  const untilMs = Date.now() + recoveredWithinMs
-  while ((await run(process.execPath, recover)).code !== 0)
-    expect(Date.now() < untilMs, "partitions still have no leader after `ottla cluster recover`")
+  await until("`ottla cluster recover` succeeds", async () => (await run(process.execPath, recover)).code === 0)
   expectEqual(await readAll(second), written, "records after the restore")
   await second.stop()
   for (const side of [kafka, ottla]) {
@@ -172,10 +170,9 @@ async function restored(): Promise<string> {
 
 const ottla = {
   name: "ottla",
-  start: async (dataDirectory: string) =>
-    BrokerProcess.start({ port: await freePort(), dataDirectory, settings: { "node.id": "1" } }),
+  start: async (dataDirectory: string) => BrokerProcess.start({ dataDirectory, settings: { "node.id": "1" } }),
 }
-const kafka = { name: "kafka", start: (directory: string) => KafkaProcess.start(directory) }
+const kafka = { name: "kafka", start: (directory: string) => startKafka(directory) }
 
 export const dataDirectoryChecks: readonly Check[] = [
   {

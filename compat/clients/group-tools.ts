@@ -6,7 +6,7 @@
  */
 import { buildBatch } from "../../src/protocol/record-batch.js"
 import type { Check, CheckContext } from "../check.js"
-import { WireClient } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { type Entry, Journal } from "../groups/journal.js"
 import { checkDelivery } from "../groups/check-delivery.js"
 import type { GroupProtocol } from "../groups/scenarios.js"

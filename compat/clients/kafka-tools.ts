@@ -5,7 +5,7 @@
 import { readdirSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Check, CheckContext } from "../check.js"
-import { WireClient } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { type KafkaTool, kafkaTool, kafkaVersion, tryKafkaTool } from "../kafka.js"
 import { expect, expectEqual, Skip, temporaryDirectory } from "../work.js"
 
@@ -155,11 +155,7 @@ const features = toolCheck("kafka-features", async (tool) => {
 })
 
 const metadataQuorum = toolCheck("kafka-metadata-quorum", async (tool) => {
-  const status = await tool(["describe", "--status"]).catch((error: Error) => {
-    if (/does not support DESCRIBE_QUORUM/.test(error.message))
-      throw new Skip("the broker does not support DescribeQuorum")
-    throw error
-  })
+  const status = await tool(["describe", "--status"])
   expect(/LeaderId:\s+\d+/.test(status) && /HighWatermark:\s+\d+/.test(status), status)
   const replication = await tool(["describe", "--replication"])
   expect(/Leader/.test(replication), replication)

@@ -6,7 +6,7 @@
 import { createRequire } from "node:module"
 import { join } from "node:path"
 import type { Check } from "../check.js"
-import { WireClient } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { expect, expectEqual, npmPackages } from "../work.js"
 
 interface PartitionOffset {

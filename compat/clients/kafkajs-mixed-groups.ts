@@ -3,10 +3,10 @@
  *
  * Each library is the leader once: in a rolling deployment, and with different subscriptions.
  */
-import { setTimeout as delay } from "node:timers/promises"
 import type * as Library from "../../src/kafkajs/index.js"
+import { until } from "../../verify/harness/until.js"
 import type { CheckContext } from "../check.js"
-import { expect, expectEqual } from "../work.js"
+import { expectEqual } from "../work.js"
 
 type Kind = "kafkajs" | "ottla"
 type Clients = Readonly<Record<Kind, Library.Kafka>>
@@ -18,13 +18,7 @@ interface Member {
   joined?: Library.ConsumerGroupJoinEvent["payload"]
 }
 
-const waitMsMax = 20_000
 const partitions = [0, 1, 2, 3]
-
-async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  for (const endMs = performance.now() + waitMsMax; !(await holds()); await delay(20))
-    expect(performance.now() < endMs, `not within ${waitMsMax} ms: ${what}`)
-}
 
 const countOf = ({ joined }: Member, topic: string): number => joined?.memberAssignment[topic]?.length ?? 0
 

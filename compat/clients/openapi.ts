@@ -87,7 +87,7 @@ async function brokerWithHttp(): Promise<{ broker: BrokerProcess; base: string }
   const base = `http://127.0.0.1:${httpPort}`
   const dataDirectory = temporaryDirectory("openapi")
   const settings = { "ottla.http.listeners": base }
-  return { broker: await BrokerProcess.start({ port: await freePort(), dataDirectory, settings }), base }
+  return { broker: await BrokerProcess.start({ dataDirectory, settings }), base }
 }
 
 const schemathesisRequirement = "schemathesis==4.32.5"

@@ -12,7 +12,7 @@ import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check, CheckContext } from "../check.js"
 import { clients } from "../cluster/network.js"
 import { ProxyNetwork } from "../cluster/proxies.js"
-import { KafkaProcess } from "../kafka.js"
+import { startKafka } from "../kafka.js"
 import { expect, expectEqual, temporaryDirectory } from "../work.js"
 
 const topic = "load"
@@ -22,9 +22,6 @@ const batchRecords = 25
 const everyMs = 10
 const quietMs = 1_500
 const settledTimeoutMs = 90_000
-/** Below the ports that the operating system assigns by itself. */
-const proxyPorts = { from: 20_000, to: 30_000 }
-const proxyTriesMax = 20
 const node = 1
 
 const groups: Readonly<Record<string, Partial<GroupConsumerConfig>>> = {
@@ -128,17 +125,6 @@ class Group {
   }
 }
 
-async function openProxy(): Promise<ProxyNetwork> {
-  for (let tries = 1; ; tries++) {
-    const { from, to } = proxyPorts
-    try {
-      return await ProxyNetwork.open(1, from + Math.floor(Math.random() * (to - from)))
-    } catch (error) {
-      if (tries === proxyTriesMax || (error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error
-    }
-  }
-}
-
 /** Uses a client with default timeouts, because a broker that has just started may be slow. */
 async function createTopic(bootstrap: string): Promise<void> {
   const client = new Client({ bootstrap })
@@ -150,13 +136,13 @@ async function createTopic(bootstrap: string): Promise<void> {
 async function run({ against, brokerSettings }: CheckContext): Promise<string> {
   const dataDirectory = join(temporaryDirectory("faults"), "data")
   mkdirSync(dataDirectory)
-  const network = await openProxy()
+  const network = await ProxyNetwork.open(1)
   const { bind, advertised } = network.brokerListener(node)
   const bootstrap = `${advertised.host}:${advertised.port}`
   const settings = { ...brokerSettings, "advertised.listeners": `PLAINTEXT://${bootstrap}` }
   const start = () =>
     against === "kafka"
-      ? KafkaProcess.start(dataDirectory, settings, { port: bind.port })
+      ? startKafka(dataDirectory, settings, { port: bind.port })
       : BrokerProcess.start({ port: bind.port, dataDirectory, settings })
   let broker = await start()
   const kill = async () => {

@@ -5,6 +5,7 @@
 import { createRequire } from "node:module"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
+import { eventually } from "../../verify/harness/until.js"
 import { exactPromises, type Check } from "../check.js"
 import { expect, expectEqual, npmPackages } from "../work.js"
 
@@ -52,20 +53,8 @@ interface TopicMetadata {
 
 const messageCount = 200
 const fetchAttemptsMax = 100
-const leaderAttemptsMax = 30
 const topicResource = 2
 const setOperation = 0
-
-async function eventually<Result>(act: () => Promise<Result>): Promise<Result> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await act()
-    } catch (error) {
-      if (attempt === leaderAttemptsMax) throw error
-    }
-    await new Promise((resolve) => setTimeout(resolve, 100))
-  }
-}
 
 export const platformaticKafka: Check = {
   name: "platformatic-kafka",
@@ -153,7 +142,7 @@ export const platformaticKafka: Check = {
         "offsets",
       )
       const offsets = async (timestamp: bigint, partitions = [0]) => {
-        const listed = await eventually(async () => {
+        const listed = await eventually("the leaders respond", async () => {
           // The client repeats a refused ListOffsets request with the leader epoch in its cache, so its metadata is
           // refreshed first.
           await consumer.metadata({ topics: [name], forceUpdate: true })
@@ -181,7 +170,7 @@ export const platformaticKafka: Check = {
       })
       expectEqual(described[0]!.configs.find((one) => one.name === "retention.ms")?.value, "654321", "retention.ms")
       // The client sends DeleteRecords only once, to the leader in its cached metadata.
-      await eventually(async () => {
+      await eventually("the leaders respond", async () => {
         await admin.metadata({ topics: [name], forceUpdate: true })
         await admin.deleteRecords({ topics: [{ name, partitions: [{ partition: 0, offset: 7n }] }] })
       })

@@ -3,18 +3,13 @@ import { join } from "node:path"
 import { Client } from "../../src/client/index.js"
 import { copy, wordCount } from "../../src/streams/runtime/fixtures/topologies.js"
 import { Streams } from "../../src/streams/index.js"
+import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
-import { KafkaProcess, kafkaVersion } from "../kafka.js"
-import { expect, expectEqual, temporaryDirectory } from "../work.js"
+import { kafkaVersion, startKafka } from "../kafka.js"
+import { expectEqual, temporaryDirectory } from "../work.js"
 
-const stepMsMax = 60_000
 const words = ["red", "green", "blue", "black"]
 const linesPerRound = 100
-
-async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-  for (const endMs = Date.now() + stepMsMax; !(await isSo()); await new Promise((resolve) => setTimeout(resolve, 50)))
-    expect(Date.now() < endMs, `not in time: ${what}`)
-}
 
 async function countWords(client: Client, bootstrap: string, groupProtocol: "classic" | "streams"): Promise<void> {
   const names = { lines: `lines-${groupProtocol}`, counts: `counts-${groupProtocol}` }
@@ -68,7 +63,7 @@ export const streamsKafka: Check = {
   about: `ottla/streams, Apache Kafka ${kafkaVersion}`,
   needsBroker: false,
   async run() {
-    const kafka = await KafkaProcess.start(join(temporaryDirectory("streams"), "data"), {
+    const kafka = await startKafka(join(temporaryDirectory("streams"), "data"), {
       "group.initial.rebalance.delay.ms": "0",
       "offsets.topic.num.partitions": "3",
       "transaction.state.log.num.partitions": "3",

@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { buildBatch } from "../../src/protocol/record-batch.js"
 import type { Check } from "../check.js"
-import { WireClient } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { kafkaVersion, startKafkaTool } from "../kafka.js"
 import { temporaryDirectory } from "../work.js"
 

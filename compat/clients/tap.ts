@@ -1,15 +1,11 @@
 /**
  * Runs the checks of several real clients through `ottla tap`. They must pass as if the tap were not there, and the tap
  * must be able to decode all requests and responses.
- *
- * Clients that cannot run on this machine are skipped and named in the result.
  */
-import { once } from "node:events"
-import { createWriteStream, readFileSync } from "node:fs"
-import { join } from "node:path"
+import { startOttla } from "../../verify/harness/broker-process.js"
 import type { Check, CheckContext } from "../check.js"
-import { parseAddress } from "../client.js"
-import { expect, Skip, start, temporaryDirectory } from "../work.js"
+import { parseAddress } from "../../verify/harness/wire-client.js"
+import { expect, Skip } from "../work.js"
 import { franzGo } from "./franz-go.js"
 import { kafkaPython } from "./kafka-python.js"
 import { kafkajs } from "./kafkajs.js"
@@ -32,43 +28,26 @@ export const tap: Check = {
   about: "ottla tap in front of the broker",
   needsAllBrokers: true,
   async run(context) {
-    const file = join(temporaryDirectory("tap"), "exchanges.jsonl")
-    const args = ["dist/ottla.js", "tap", "-b", context.bootstrap, "--listen", "127.0.0.1:0", "-o", "json", "--records"]
-    const child = start(process.execPath, args, { stdio: ["ignore", "pipe", "pipe"] })
-    child.stdout!.pipe(createWriteStream(file))
-    let output = ""
-    const bootstrap = await new Promise<string>((resolve, reject) => {
-      child.stderr!.on("data", (bytes: Buffer) => {
-        output += bytes
-        const address = /connect to (\S+)/.exec(output)?.[1]
-        if (address !== undefined) resolve(address)
-      })
-      child.once("exit", () => reject(new Error(`ottla tap ended by itself: ${output}`)))
-    })
-    const notes = await passThrough({ ...context, ...parseAddress(bootstrap), bootstrap })
-    child.kill("SIGINT")
-    await once(child, "close")
-    const exchanges = readFileSync(file, "utf8")
-      .trim()
-      .split("\n")
-      .map((line) => JSON.parse(line) as Exchange)
+    const proxy = startOttla(["tap", "-b", context.bootstrap, "--listen", "127.0.0.1:0", "-o", "json", "--records"])
+    const lines: string[] = []
+    proxy.onLine((line, stream) => stream === "stdout" && lines.push(line))
+    const bootstrap = (await proxy.printed(/connect to (\S+)/))[1]!
+    await passThrough({ ...context, ...parseAddress(bootstrap), bootstrap }).finally(() => proxy.end("SIGINT"))
+    const exchanges = lines.map((line) => JSON.parse(line) as Exchange)
     const unread = exchanges.filter((each) => each.unread !== null || each.outcome === "unasked")
     expect(unread.length === 0, `ottla tap could not decode: ${JSON.stringify(unread.slice(0, 3))}`)
-    return `${exchanges.length} exchanges; ${notes.join(", ")}`
+    return `${exchanges.length} exchanges of ${clients.length} clients`
   },
 }
 
-async function passThrough(context: CheckContext): Promise<string[]> {
-  const notes: string[] = []
+async function passThrough(context: CheckContext): Promise<void> {
   for (const client of clients) {
     const topic = (purpose: string) => context.topic(`tap-${purpose}`)
     try {
       await client.run({ ...context, topic })
-      notes.push(client.name)
     } catch (error) {
-      if (!(error instanceof Skip)) throw new Error(`${client.name}: ${error instanceof Error ? error.message : error}`)
-      notes.push(`without ${client.name} (${error.message})`)
+      if (error instanceof Skip) throw error
+      throw new Error(`${client.name}: ${error instanceof Error ? error.message : error}`)
     }
   }
-  return notes
 }

@@ -33,7 +33,7 @@ import {
   type RecordInput,
   recordsOf,
 } from "../../src/protocol/record-batch.js"
-import type { WireClient } from "../client.js"
+import type { WireClient } from "../../verify/harness/wire-client.js"
 
 const settledMs = 60_000
 const betweenAttemptsMs = 20

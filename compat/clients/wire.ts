@@ -3,7 +3,7 @@
  * pipelining. It runs first, because it shows whether a failure is caused by the broker or by a client.
  */
 import type { Check } from "../check.js"
-import { WireClient } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { compressionTypes } from "../../src/protocol/batch-header.js"
 import { buildBatch } from "../../src/protocol/record-batch.js"
 import { expectEqual } from "../work.js"

@@ -6,7 +6,7 @@
 import { crc32c } from "../../src/base/crc32c.js"
 import { batchBaseSequence, batchProducerEpoch, batchProducerId } from "../../src/protocol/batch-header.js"
 import { batchesIn, recordsOf } from "../../src/protocol/record-batch.js"
-import { WireClient } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import type { ClusterNetwork } from "./network.js"
 import type { Recorder } from "./recorder.js"
 import type { ClusterView } from "./view.js"

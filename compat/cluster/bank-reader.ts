@@ -1,10 +1,8 @@
 /** Follows the committed entries of a bank and writes them into its own book. */
 import type { Client } from "../../src/client/index.js"
+import { until } from "../../verify/harness/until.js"
 import type { Entry } from "./bank-entries.js"
 import { BankBook } from "./bank-book.js"
-
-const waitMsMax = 60_000
-const lookAgainMs = 50
 
 export class BankReader {
   readonly book = new BankBook()
@@ -30,11 +28,10 @@ export class BankReader {
   async readTo(ends: readonly number[]): Promise<void> {
     const isBehind = (end: number, partition: number) =>
       Number(this.#consumer.position(this.topic, partition) ?? -1) < end
-    for (const deadlineMs = Date.now() + waitMsMax; ends.some(isBehind); ) {
+    await until(`${this.topic} is read to its end`, () => {
       if (this.#failure !== undefined) throw this.#failure
-      if (Date.now() > deadlineMs) throw new Error(`${this.topic} could not be read to its end within ${waitMsMax} ms`)
-      await new Promise((resolve) => setTimeout(resolve, lookAgainMs))
-    }
+      return !ends.some(isBehind)
+    })
     await this.#consumer.close()
     await this.#ended
   }

@@ -5,13 +5,13 @@
  * The check passes if no broker is fenced, the active controller does not change, each topic is created once, and the
  * client receives a success response for each.
  */
-import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { Client } from "../../src/client/index.js"
+import { cpuSeconds } from "../../verify/harness/machine.js"
 import type { Check } from "../check.js"
-import { expect, expectEqual, freePort, start, temporaryDirectory } from "../work.js"
+import { expect, expectEqual, start, temporaryDirectory } from "../work.js"
 import { Cluster, nodeCount } from "./cluster.js"
-import type { ClusterNetwork, Listener } from "./network.js"
+import { plainNetwork } from "./open-network.js"
 
 const topicCount = 1000
 const partitionsPerTopic = 10
@@ -22,36 +22,6 @@ const busyMs = 60_000
 const createTimeoutMs = 120_000
 /** The cluster is observed for this time after the topics were created, because effects may appear later. */
 const watchedAfterMs = 5_000
-const host = "127.0.0.1"
-
-/** Plain processes that are connected directly. */
-async function directNetwork(): Promise<ClusterNetwork> {
-  const listeners: Listener[] = []
-  for (let index = 0; index < 2 * nodeCount; index++) {
-    const address = { host, port: await freePort() }
-    listeners.push({ bind: address, advertised: address })
-  }
-  const nothing = async () => {}
-  return {
-    kind: "plain processes behind proxies",
-    canDelay: false,
-    brokerListener: (node) => listeners[node - 1]!,
-    controllerListener: (node) => listeners[nodeCount + node - 1]!,
-    commandPrefix: () => [],
-    cut: nothing,
-    delay: nothing,
-    heal: nothing,
-    close: nothing,
-  }
-}
-
-/** Returns the CPU time of a process in user and kernel mode. Undefined if the operating system does not provide it. */
-function cpuSeconds(pid: number): number | undefined {
-  const file = `/proc/${pid}/stat`
-  if (!existsSync(file)) return undefined
-  const fields = readFileSync(file, "utf8").split(") ")[1]!.split(" ")
-  return (Number(fields[11]) + Number(fields[12])) / 100
-}
 
 export const busyCluster: Check = {
   name: "busy-cluster",
@@ -61,7 +31,7 @@ export const busyCluster: Check = {
   async run() {
     const home = temporaryDirectory("busy-cluster")
     const directories = Array.from({ length: nodeCount }, (_, index) => join(home, `node-${index + 1}`))
-    const cluster = new Cluster({ network: await directNetwork(), directories })
+    const cluster = new Cluster({ network: await plainNetwork(), directories })
     await cluster.start()
     const cpuBefore = cluster.nodes.map(({ process }) => cpuSeconds(process.pid))
     const outputBefore = cluster.nodes.map(({ output }) => output.length)

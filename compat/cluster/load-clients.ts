@@ -1,9 +1,4 @@
-/**
- * Returns the commands of the producers and readers that load a cluster. Does not start them.
- *
- * A client that is not available on this machine is left out, and the reason is printed. Ottla's own client is always
- * there.
- */
+/** Returns the commands of the producers and readers that load a cluster. Does not start them. */
 import { join } from "node:path"
 import { nodeRdkafkaAddon } from "../clients/node-rdkafka.js"
 import { npmPackages, onPath, repository, Skip } from "../work.js"
@@ -31,21 +26,7 @@ const kafkajsTickMs = 20
 
 const programs = join(repository, "build/compat/cluster/clients")
 
-/** Returns undefined if the client is not available on this machine, and prints the reason. */
-async function ifThere<T>(name: string, make: () => T | Promise<T>): Promise<T | undefined> {
-  try {
-    return await make()
-  } catch (error) {
-    if (!(error instanceof Skip)) throw error
-    process.stderr.write(`compat: without ${name}: ${error.message}\n`)
-    return undefined
-  }
-}
-
-/**
- * Returns the producers and readers. Gaps are measured with the first producer, which is librdkafka if it is available.
- * Ottla's own client is always included, so there is always at least one producer and one reader.
- */
+/** Gaps are measured with the first producer. Errors: `Skip` if a client is not available on this machine. */
 export async function loadClients(target: LoadTarget): Promise<ClientCommand[]> {
   const { bootstrap, topic, partitions } = target
   const node = (name: string, program: string, waitMs: number, cwd = repository): ClientCommand => ({
@@ -53,22 +34,22 @@ export async function loadClients(target: LoadTarget): Promise<ClientCommand[]> 
     args: [join(programs, program), name, bootstrap, topic, String(partitions), String(waitMs)],
   })
   const reader = (command: ClientCommand): ClientCommand => ({ ...command, isReader: true })
-  const librdkafka = await ifThere("librdkafka", nodeRdkafkaAddon)
-  const kafkajs = await ifThere("kafkajs", () => npmPackages("npm", ["kafkajs@2.2.4"]))
+  const librdkafka = await nodeRdkafkaAddon()
+  const producer = node("librdkafka", "rdkafka-producer.js", tickMs, librdkafka)
+  const firstReader = reader(node("librdkafka-reader", "rdkafka-reader.js", 0, librdkafka))
+  if (target.isLight) return [producer, firstReader]
   // The kcat of Linux distributions does not support leader epochs (KIP-320). If a node has missed a leader change,
   // kcat may still treat it as the leader. It then requests newer records from that node, and exits because they do not
   // exist there.
-  const kcat = target.hasStaleLeaders ? undefined : await ifThere("kcat", () => kcatReader(target))
-  const all = [
-    ...(librdkafka === undefined ? [] : [node("librdkafka", "rdkafka-producer.js", tickMs, librdkafka)]),
+  const kcat = target.hasStaleLeaders ? [] : [kcatReader(target)]
+  return [
+    producer,
     node("ottla", "ottla-producer.js", tickMs),
-    ...(kafkajs === undefined ? [] : [node("kafkajs", "kafkajs-producer.js", kafkajsTickMs, kafkajs)]),
-    ...(librdkafka === undefined ? [] : [reader(node("librdkafka-reader", "rdkafka-reader.js", 0, librdkafka))]),
+    node("kafkajs", "kafkajs-producer.js", kafkajsTickMs, await npmPackages("npm", ["kafkajs@2.2.4"])),
+    firstReader,
     reader(node("ottla-reader", "ottla-reader.js", 0)),
-    ...(kcat === undefined ? [] : [kcat]),
+    ...kcat,
   ]
-  if (!target.isLight) return all
-  return [all.find(({ isReader }) => !isReader)!, all.find(({ isReader }) => isReader)!]
 }
 
 interface KcatRecord {
@@ -80,7 +61,7 @@ interface KcatRecord {
 /** Reads all records from the beginning, and new ones as soon as they are committed. */
 function kcatReader({ bootstrap, topic, partitions }: LoadTarget): ClientCommand {
   const name = "kcat"
-  if (!onPath(name)) throw new Skip("it is not on PATH")
+  if (!onPath(name)) throw new Skip("kcat is not on PATH")
   const settings = {
     "socket.timeout.ms": silenceNoticed["socket.timeout.ms"],
     "topic.metadata.refresh.interval.ms": silenceNoticed["topic.metadata.refresh.interval.ms"],

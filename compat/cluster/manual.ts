@@ -7,8 +7,9 @@
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { Client } from "../../src/client/index.js"
+import { freePortRange } from "../../verify/harness/free-port.js"
 import type { Check } from "../check.js"
-import { atEnd, expect, expectEqual, freePort, repository, run, tail, temporaryDirectory } from "../work.js"
+import { atEnd, expect, expectEqual, repository, run, tail, temporaryDirectory } from "../work.js"
 
 const topic = "orders"
 const sectionTimeoutMs = 180_000
@@ -42,7 +43,7 @@ class Machines {
   static async prepare(): Promise<Machines> {
     const home = temporaryDirectory("manual")
     // The ports of the four nodes are calculated from this one.
-    const machines = new Machines(home, (await freePort()) - 10)
+    const machines = new Machines(home, (await freePortRange(8)) - 4)
     for (const folder of ["bin", "etc", "data", "backup"]) mkdirSync(join(home, folder))
     machines.#program("ottla", `exec '${process.execPath}' '${repository}/dist/ottla.js' "$@"`)
     machines.#program(
@@ -73,7 +74,7 @@ for unit in "$@"; do id=\${unit#ottla@}; case $verb in stop) stop $id;; start) s
   }
 
   port(node: number, role: 2 | 3): number {
-    return this.base + 10 * node + role
+    return this.base + 2 * node + role
   }
 
   get bootstrap(): string {
@@ -86,7 +87,7 @@ for unit in "$@"; do id=\${unit#ottla@}; case $verb in stop) stop $id;; start) s
       .replaceAll("/etc/ottla", join(this.home, "etc"))
       .replaceAll("/var/lib/ottla", join(this.home, "data"))
       .replaceAll("/backup/", `${join(this.home, "backup")}/`)
-      .replaceAll(/\$\{id\}909([23])/g, (_, role) => `$((${this.base} + 10 * id + ${role}))`)
+      .replaceAll(/\$\{id\}909([23])/g, (_, role) => `$((${this.base} + 2 * id + ${role}))`)
       .replaceAll(/\b([1-4])909([23])\b/g, (_, id, role) => String(this.port(Number(id), Number(role) as 2 | 3)))
 
   configure(node: number, lines: readonly string[]): void {

@@ -7,12 +7,12 @@
 import { join } from "node:path"
 import { alterPartitionReassignments } from "../../src/protocol/messages/alter-partition-reassignments.js"
 import { metadata } from "../../src/protocol/messages/metadata.js"
-import type { WireClient } from "../client.js"
+import { eventually } from "../../verify/harness/until.js"
+import type { WireClient } from "../../verify/harness/wire-client.js"
 import { Cluster, nodeCount } from "./cluster.js"
-import { openNetwork } from "./network.js"
+import { openNetwork } from "./open-network.js"
 import { ClusterView } from "./view.js"
 
-const firstPort = 32_400
 /**
  * Time between two moves. If a group's coordinator moves more often than sessions expire, failed members are never
  * removed: each new coordinator gives every member a full session, and an unfinished rebalance is lost with the old
@@ -20,7 +20,6 @@ const firstPort = 32_400
  */
 const calmMs = 400
 const groupCalmMs = 12_000
-const inSyncTimeoutMs = 60_000
 const lookAgainMs = 50
 
 interface Replicas {
@@ -43,7 +42,7 @@ export class MovingCluster {
 
   /** Starts the cluster, with each node in its own rack. No leader moves until `stir` is called. */
   static async start(directory: string, settings: Readonly<Record<string, string>>): Promise<MovingCluster> {
-    const network = await openNetwork("any", nodeCount, firstPort)
+    const network = await openNetwork("any", nodeCount)
     const directories = Array.from({ length: nodeCount }, (_, index) => join(directory, `node-${index + 1}`))
     const cluster = new Cluster({
       ...{ network, directories, settings: { ...settings, ...replicatedSettings } },
@@ -87,14 +86,10 @@ export class MovingCluster {
   async calm(): Promise<void> {
     this.#isMoving = false
     await this.#mover
-    const deadlineMs = Date.now() + inSyncTimeoutMs
-    for (;;) {
+    await eventually("all replicas are in sync", async () => {
       const behind = (await this.#view.ask(allReplicas)).filter(({ isInSync }) => !isInSync)
-      if (behind.length === 0) return
-      if (Date.now() > deadlineMs)
-        throw new Error(`replicas are not in sync after ${inSyncTimeoutMs} ms: ${JSON.stringify(behind.slice(0, 5))}`)
-      await pause(lookAgainMs)
-    }
+      if (behind.length > 0) throw new Error(JSON.stringify(behind.slice(0, 5)))
+    })
   }
 
   async #move(betweenMs: number, kills: boolean): Promise<void> {

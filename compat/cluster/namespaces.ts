@@ -29,7 +29,6 @@ export function namespacesArePossible(): string | undefined {
 
 export class NamespaceNetwork implements ClusterNetwork {
   readonly kind = "network namespaces"
-  readonly canDelay: boolean
   readonly #bridge = `ob${process.pid}`
   /** A subnet of 10.0.0.0/8 that depends on the process id, so that several test runs do not conflict. */
   readonly #net = `10.${64 + ((process.pid >> 8) & 0x7f)}.${process.pid & 0xff}`
@@ -37,8 +36,6 @@ export class NamespaceNetwork implements ClusterNetwork {
 
   private constructor(private readonly nodes: number) {
     this.#close = atEnd(() => this.#takeDown())
-    // Delays need netem, which not every kernel has.
-    this.canDelay = spawnSync("tc", ["-n", this.#name(1), "qdisc", "add", "dev", "lo", "root", "netem"]).status === 0
   }
 
   static async open(nodes: number): Promise<NamespaceNetwork> {

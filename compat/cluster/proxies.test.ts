@@ -1,7 +1,6 @@
 import assert from "node:assert/strict"
 import { connect, createServer, type Server, type Socket } from "node:net"
 import { test } from "node:test"
-import { freePort } from "../work.js"
 import { clients } from "./network.js"
 import { ProxyNetwork } from "./proxies.js"
 
@@ -16,7 +15,7 @@ function request(clientId: string): Buffer {
 
 /** Runs an echo server as node 1 behind its proxy. */
 async function withEcho(body: (network: ProxyNetwork, dial: (clientId: string) => Promise<Caller>) => Promise<void>) {
-  const network = await ProxyNetwork.open(1, await freePort())
+  const network = await ProxyNetwork.open(1)
   const { bind, advertised } = network.brokerListener(1)
   const server: Server = createServer((socket) => socket.on("error", () => {}).pipe(socket))
   await new Promise<void>((resolve) => server.listen(bind.port, bind.host, resolve))

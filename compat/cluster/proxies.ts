@@ -5,10 +5,13 @@
  * order. Data that a cut holds back arrives when the link is healed, like data that TCP sends again.
  */
 import { connect, createServer, type Server, type Socket } from "node:net"
+import { freePortRange } from "../../verify/harness/free-port.js"
 import { SeededRandom } from "../random.js"
 import { clients, type ClusterNetwork, type Listener } from "./network.js"
 
 const host = "127.0.0.1"
+/** Broker and controller, each with its proxy. */
+const portsPerNode = 4
 /** Size of a request header up to the client id: size, api key, version, correlation id, length of the client id. */
 const headerBytes = 14
 /** If more bytes than this are in flight in one delayed direction, the sender must wait. */
@@ -23,7 +26,6 @@ class Link {
 
 export class ProxyNetwork implements ClusterNetwork {
   readonly kind = "plain processes behind proxies"
-  readonly canDelay = true
   readonly #links = new Map<string, Link>()
   readonly #servers: Server[] = []
   readonly #pairs = new Set<Pair>()
@@ -31,8 +33,8 @@ export class ProxyNetwork implements ClusterNetwork {
 
   private constructor(private readonly basePort: number) {}
 
-  static async open(nodes: number, basePort: number): Promise<ProxyNetwork> {
-    const network = new ProxyNetwork(basePort)
+  static async open(nodes: number): Promise<ProxyNetwork> {
+    const network = new ProxyNetwork(await freePortRange(nodes * portsPerNode))
     for (let node = 1; node <= nodes; node++) {
       await network.#listen(node, network.brokerListener(node))
       await network.#listen(node, network.controllerListener(node))
@@ -41,10 +43,8 @@ export class ProxyNetwork implements ClusterNetwork {
   }
 
   #listener(first: number, node: number): Listener {
-    return {
-      bind: { host, port: this.basePort + first + node },
-      advertised: { host, port: this.basePort + first + 50 + node },
-    }
+    const port = this.basePort + (node - 1) * portsPerNode + first
+    return { bind: { host, port }, advertised: { host, port: port + 1 } }
   }
 
   brokerListener(node: number): Listener {
@@ -52,7 +52,7 @@ export class ProxyNetwork implements ClusterNetwork {
   }
 
   controllerListener(node: number): Listener {
-    return this.#listener(100, node)
+    return this.#listener(2, node)
   }
 
   commandPrefix(): readonly string[] {

@@ -14,7 +14,7 @@ import { Bank, type BankReport } from "./bank.js"
 import { Cluster, nodeCount } from "./cluster.js"
 import { drawFault, type Fault } from "./faults.js"
 import { summary } from "./gaps.js"
-import { openNetwork, parseNetworkChoice } from "./network.js"
+import { openNetwork, parseNetworkChoice } from "./open-network.js"
 import { compareReplicas } from "./replicas.js"
 import { type FaultReport, LoadedTopic, type RunReport } from "./run.js"
 
@@ -30,7 +30,6 @@ export interface RoundsPlan {
   readonly disks?: (seed: () => number) => Promise<readonly ForgetfulDisk[]>
 }
 
-const firstPort = 32_100
 /** Values of `--clients`. Without it, all clients run. */
 const clientChoices = ["few", "bank"]
 /** Default time limit. After it no new round starts, and the current one is completed and checked. */
@@ -57,11 +56,7 @@ export async function playRounds(plan: RoundsPlan, options: Options): Promise<Ro
   const endMs = Date.now() + 1000 * positive(options, "seconds", secondsMax)
   const goesOn = () => reports.length < rounds && Date.now() < endMs
   const random = new SeededRandom(seed)
-  const network = await openNetwork(
-    parseNetworkChoice(options.network),
-    nodeCount,
-    positive(options, "base-port", firstPort),
-  )
+  const network = await openNetwork(parseNetworkChoice(options.network), nodeCount)
   const disks = (await plan.disks?.(() => random.int(2 ** 31))) ?? []
   const home = options["data-directory"] ?? temporaryDirectory("cluster")
   const directories = Array.from(

@@ -7,10 +7,9 @@
 import { readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { type KafkaTool, kafkaTool, tryKafkaTool } from "../kafka.js"
-import { positive } from "../options.js"
 import { expect, expectEqual, temporaryDirectory } from "../work.js"
 import { Cluster, nodeCount } from "./cluster.js"
-import { openNetwork, parseNetworkChoice } from "./network.js"
+import { openNetwork, parseNetworkChoice } from "./open-network.js"
 import { ClusterView } from "./view.js"
 
 interface Stage {
@@ -278,11 +277,7 @@ async function produceTo(topic: string, tool: Stage["tool"], records: number): P
 }
 
 export async function clusterTools(options: Readonly<Record<string, string>>): Promise<boolean> {
-  const network = await openNetwork(
-    parseNetworkChoice(options.network),
-    nodeCount,
-    positive(options, "base-port", 32_600),
-  )
+  const network = await openNetwork(parseNetworkChoice(options.network), nodeCount)
   const home = temporaryDirectory("cluster-tools")
   const directories = Array.from({ length: nodeCount }, (_, index) => join(home, `node-${index + 1}`))
   const cluster = new Cluster({ network, directories })

@@ -4,11 +4,10 @@
  * `electPreferred` is the only function that changes the cluster. Each request goes to the first node that responds,
  * over a new connection, because a node may be killed at any time.
  */
-import { zeroUuid } from "../../src/base/ids.js"
 import { describeQuorum } from "../../src/protocol/messages/describe-quorum.js"
 import { electLeaders } from "../../src/protocol/messages/elect-leaders.js"
-import { metadata } from "../../src/protocol/messages/metadata.js"
-import { type Address, parseAddress, WireClient } from "../client.js"
+import { eventually } from "../../verify/harness/until.js"
+import { type Address, parseAddress, WireClient, withClient } from "../../verify/harness/wire-client.js"
 
 export interface PartitionView {
   readonly partition: number
@@ -32,14 +31,10 @@ export class ClusterView {
   async ask<T>(question: (client: WireClient) => Promise<T>): Promise<T> {
     let failure: unknown
     for (const address of this.#addresses) {
-      let client: WireClient | undefined
       try {
-        client = await WireClient.connect(address, askMs)
-        return await question(client)
+        return await withClient(address, question, { timeoutMs: askMs })
       } catch (error) {
         failure = error
-      } finally {
-        client?.close()
       }
     }
     throw failure
@@ -47,18 +42,7 @@ export class ClusterView {
 
   async partitions(topic: string): Promise<PartitionView[]> {
     return this.ask(async (client) => {
-      const answer = await client.request(
-        metadata,
-        12,
-        {
-          topics: [{ topicId: zeroUuid, name: topic }],
-          allowAutoTopicCreation: false,
-          includeClusterAuthorizedOperations: false,
-          includeTopicAuthorizedOperations: false,
-        },
-        askMs,
-      )
-      const found = answer.topics[0]!
+      const found = (await client.metadata([topic], askMs)).topics[0]!
       if (found.errorCode !== 0) throw new Error(`Metadata of ${topic}: error ${found.errorCode}`)
       return found.partitions
         .map(({ partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes }) => ({
@@ -93,22 +77,14 @@ export class ClusterView {
     topic: string,
     what: string,
     isMet: (partition: PartitionView) => boolean,
-    timeoutMs = 30_000,
+    timeoutMs?: number,
   ): Promise<PartitionView[]> {
-    const deadlineMs = Date.now() + timeoutMs
-    for (;;) {
-      let seen: unknown
-      try {
-        const partitions = await this.partitions(topic)
-        if (partitions.every(isMet)) return partitions
-        seen = partitions
-      } catch (error) {
-        seen = error instanceof Error ? error.message : error
-      }
-      if (Date.now() > deadlineMs)
-        throw new Error(`not reached within ${timeoutMs} ms: ${what}; last state: ${JSON.stringify(seen)}`)
-      await new Promise((resolve) => setTimeout(resolve, lookAgainMs))
+    const read = async (): Promise<PartitionView[]> => {
+      const partitions = await this.partitions(topic)
+      if (!partitions.every(isMet)) throw new Error(`last state: ${JSON.stringify(partitions)}`)
+      return partitions
     }
+    return eventually(what, read, { withinMs: timeoutMs, everyMs: lookAgainMs })
   }
 
   /** Resolves when all replicas are in sync and every partition has a leader. */

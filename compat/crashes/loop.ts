@@ -6,7 +6,7 @@
  * the faults and the deletions, but not what the processes are doing at that moment.
  */
 import { setTimeout as pause } from "node:timers/promises"
-import type { WireClient } from "../client.js"
+import type { WireClient } from "../../verify/harness/wire-client.js"
 import { isClean, noFindings } from "../ledger.js"
 import { positive } from "../options.js"
 import { SeededRandom } from "../random.js"

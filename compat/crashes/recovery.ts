@@ -1,8 +1,7 @@
 /** Waits for a cluster that recovers from a crash: repeats requests that it refuses meanwhile. */
 import { setTimeout as pause } from "node:timers/promises"
 import { Errors } from "../../src/protocol/errors.js"
-import type { WireClient } from "../client.js"
-import { BrokerError } from "../leader-routes.js"
+import { BrokerError, type WireClient } from "../../verify/harness/wire-client.js"
 
 const recoveryMsMax = 30_000
 const askAgainMs = 20

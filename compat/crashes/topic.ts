@@ -6,7 +6,7 @@
  */
 import { deleteRecords } from "../../src/protocol/messages/delete-records.js"
 import { deleteTopics } from "../../src/protocol/messages/delete-topics.js"
-import type { WireClient } from "../client.js"
+import type { WireClient } from "../../verify/harness/wire-client.js"
 import { addFinding, type Findings, type PartitionLedger, VerifiedUpTo } from "../ledger.js"
 import { createLedgers, Load, type LoadOptions } from "../load.js"
 import { expectNoError, patiently, untilInSync } from "./recovery.js"

@@ -5,8 +5,9 @@
  * Each step has a time limit. `check-delivery.ts` checks the results, and the programs in `members/` use the client
  * libraries.
  */
+import { until } from "../../verify/harness/until.js"
 import type { CheckContext } from "../check.js"
-import { type Address, parseAddress, WireClient } from "../client.js"
+import { type Address, parseAddress, WireClient } from "../../verify/harness/wire-client.js"
 import { Journal } from "./journal.js"
 import { checkDelivery, checkLog, type LoggedRecord, type Verdict } from "./check-delivery.js"
 import { type Launch, Member } from "./member.js"
@@ -246,13 +247,15 @@ class Scenario {
   }
 
   async #until(what: string, isMet: () => boolean): Promise<void> {
-    const deadlineMs = Date.now() + stepTimeoutMs
-    while (!isMet()) {
+    const read = (): boolean => {
       for (const member of this.#members) member.check()
-      if (Date.now() > deadlineMs)
-        throw new Error(`the group did not ${what} within ${stepTimeoutMs} ms: ${this.#state()}`)
-      await new Promise((resolve) => setTimeout(resolve, lookAgainMs))
+      return isMet()
     }
+    await until(`the group must ${what}`, read, {
+      withinMs: stepTimeoutMs,
+      everyMs: lookAgainMs,
+      state: () => this.#state(),
+    })
   }
 
   #state(): string {

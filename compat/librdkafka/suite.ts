@@ -10,22 +10,12 @@ import { spawnSync } from "node:child_process"
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
+import { KafkaProcess } from "../../verify/harness/kafka-process.js"
 import { MovingCluster } from "../cluster/moving-cluster.js"
-import { parseAddress, WireClient } from "../client.js"
-import { KafkaProcess, kafkaScripts, kafkaVersion } from "../kafka.js"
+import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
+import { kafkaScripts, kafkaVersion, startKafka } from "../kafka.js"
 import { positive } from "../options.js"
-import {
-  expect,
-  freePort,
-  onPath,
-  repository,
-  run,
-  runOk,
-  Skip,
-  tail,
-  temporaryDirectory,
-  workDirectory,
-} from "../work.js"
+import { expect, onPath, repository, run, runOk, Skip, tail, temporaryDirectory, workDirectory } from "../work.js"
 import type { Login } from "../security/other-clients/secured-broker.js"
 import { type SecuredSetup, startSecured } from "./secured.js"
 
@@ -293,8 +283,8 @@ async function startBroker(
   const broker = isOttla
     ? place === "cluster"
       ? await MovingCluster.start(dataDirectory, all)
-      : await BrokerProcess.start({ port: await freePort(), dataDirectory, settings: all })
-    : await KafkaProcess.start(dataDirectory, all)
+      : await BrokerProcess.start({ dataDirectory, settings: all })
+    : await startKafka(dataDirectory, all)
   const client = await WireClient.connect(parseAddress(broker.bootstrap))
   for (const group of groupsThatWakeIt) await client.coordinates(group)
   client.close()

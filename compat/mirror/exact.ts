@@ -2,12 +2,13 @@
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
+import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
-import { KafkaProcess, kafkaVersion } from "../kafka.js"
+import { kafkaVersion, startKafka } from "../kafka.js"
 import { expect, expectEqual, temporaryDirectory } from "../work.js"
 import { oldKafkaVersion, startOldKafka } from "./old-kafka.js"
 import { securedMirror } from "./secured.js"
-import { brokerSettings, expectEachOnce, expectSameLogs, numbered, Site, startOttla, until } from "./steps.js"
+import { brokerSettings, expectEachOnce, expectSameLogs, numbered, Site, startOttla } from "./steps.js"
 
 const withAcls = {
   "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -57,7 +58,7 @@ const fromKafka: Check = {
   about: `exact mirror, Apache Kafka ${kafkaVersion}`,
   needsBroker: false,
   async run() {
-    const kafka = await KafkaProcess.start(join(temporaryDirectory("mirror"), "data"), {
+    const kafka = await startKafka(join(temporaryDirectory("mirror"), "data"), {
       ...{ ...brokerSettings, ...withAcls, "transaction.state.log.num.partitions": "1" },
       ...{ "log.cleaner.backoff.ms": "200", "log.cleaner.dedupe.buffer.size": "4000000" },
     })
@@ -92,7 +93,7 @@ const fromKafka: Check = {
       expect((await copy.mirror("describe", "east")).startsWith("Lost if the source fails now: no record"), "describe")
 
       expectEqual(await source.mirror("list"), "no mirrors\n", "the mirrors of Apache Kafka")
-      expect(!/InvalidRequestException|Unexpected api key/.test(kafka.lastLines), "Apache Kafka got a request of Ottla")
+      expect(!/InvalidRequestException|Unexpected api key/.test(kafka.output), "Apache Kafka got a request of Ottla")
 
       const early = await copy.mirror("fence", "east", "--yes").catch((error: Error) => error.message)
       expect(early.includes("has no ACL in the source"), `a fence that would refuse the mirror: ${early}`)

@@ -1,6 +1,7 @@
 /** Checks that Apache Kafka loads the metadata and the logs of a cluster that has mirrored another one. */
+import { KafkaProcess } from "../../verify/harness/kafka-process.js"
 import type { Check } from "../check.js"
-import { KafkaProcess } from "../kafka.js"
+import { startKafka } from "../kafka.js"
 import { replayJournalOf } from "../killed-directory.js"
 import { expectEqual } from "../work.js"
 import { expectEachOnce, numbered, Site, startOttla } from "./steps.js"
@@ -25,7 +26,7 @@ export const mirroredDirectory: Check = {
       // Without a clean stop, Apache Kafka also reads the record that resets the producers.
       await brokers[1].kill()
       await replayJournalOf(brokers[1].options.dataDirectory)
-      kafka = await KafkaProcess.start(brokers[1].options.dataDirectory)
+      kafka = await startKafka(brokers[1].options.dataDirectory)
       const inKafka = new Site(kafka.bootstrap)
       sites.push(inKafka)
       expectEqual(await inKafka.records("orders"), records, "the records in Apache Kafka")

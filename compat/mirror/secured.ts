@@ -2,10 +2,10 @@
 import { readdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import type { MirrorDescription } from "../../src/client/admin/mirror-types.js"
+import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
 import { CreatedCluster, loopbackPlace, ottla, portOffsets } from "../security/created-cluster.js"
 import { expect, expectEqual, repository, runOk } from "../work.js"
-import { until } from "./steps.js"
 
 const as =
   ({ bootstrap, folder }: CreatedCluster) =>

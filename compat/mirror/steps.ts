@@ -7,25 +7,15 @@ import { batchLastOffset } from "../../src/protocol/batch-header.js"
 import { fetch } from "../../src/protocol/messages/fetch.js"
 import { batchesIn } from "../../src/protocol/record-batch.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
-import { parseAddress, WireClient } from "../client.js"
+import { until } from "../../verify/harness/until.js"
+import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
 import { kafkaTool } from "../kafka.js"
-import { expect, expectEqual, freePort, repository, runOk, temporaryDirectory } from "../work.js"
-
-const stepMsMax = 40_000
-
-export async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-  for (const endMs = Date.now() + stepMsMax; !(await isSo()); await new Promise((resolve) => setTimeout(resolve, 100)))
-    expect(Date.now() < endMs, `not in time: ${what}`)
-}
+import { expect, expectEqual, repository, runOk } from "../work.js"
 
 export const brokerSettings = { "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2" }
 
 export const startOttla = async (settings: Record<string, string> = {}): Promise<BrokerProcess> =>
-  BrokerProcess.start({
-    port: await freePort(),
-    dataDirectory: join(temporaryDirectory("mirror"), "data"),
-    settings: { ...brokerSettings, ...settings },
-  })
+  BrokerProcess.start({ settings: { ...brokerSettings, ...settings } })
 
 /** A cluster with one broker, as its users see it. */
 export class Site {

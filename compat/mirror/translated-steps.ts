@@ -1,6 +1,6 @@
 /** The steps that the checks of translated mirroring share. */
 import { join } from "node:path"
-import { KafkaProcess } from "../kafka.js"
+import { startKafka } from "../kafka.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import { repository, start, temporaryDirectory } from "../work.js"
 import { brokerSettings, Site, startOttla } from "./steps.js"
@@ -22,7 +22,7 @@ export async function withKafkaAndOttla<T>(use: (kafka: Site, ottla: Site) => Pr
     "share.coordinator.state.topic.num.partitions": "2",
   }
   const brokers = await Promise.all([
-    KafkaProcess.start(join(temporaryDirectory("mirror-kafka"), "data"), settings),
+    startKafka(join(temporaryDirectory("mirror-kafka"), "data"), settings),
     startOttla(),
   ])
   const [kafka, ottla] = [new Site(brokers[0].bootstrap), new Site(brokers[1].bootstrap)]

@@ -8,7 +8,7 @@
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Check } from "../check.js"
-import { expect, expectEqual, runOk, Skip, temporaryDirectory } from "../work.js"
+import { expect, expectEqual, runOk, temporaryDirectory } from "../work.js"
 import { RegistryHttp } from "./http.js"
 import { type Library, libraries, npmFolder, type Program } from "./libraries.js"
 import { brokerWithRegistry } from "./processes.js"
@@ -91,15 +91,7 @@ export const registryClients: Check = {
     const [first, breaking] = [await schemaFolder("number"), await schemaFolder("text")]
     await using broker = await brokerWithRegistry(context)
     const clients: Client[] = []
-    const skipped: string[] = []
-    for (const library of libraries) {
-      try {
-        clients.push({ ...library, ...(await library.prepare(broker.url)) })
-      } catch (error) {
-        if (!(error instanceof Skip)) throw error
-        skipped.push(`; skipped ${library.name}: ${error.message}`)
-      }
-    }
+    for (const library of libraries) clients.push({ ...library, ...(await library.prepare(broker.url)) })
     const registry = new RegistryHttp(broker.url)
     // The Go client cannot parse the text that Confluent's rules give a map from a descriptor, unless it is normalised.
     await registry.ok("PUT", `/config/${topicOf("protobuf")}-value`, { normalize: true })
@@ -117,6 +109,6 @@ export const registryClients: Check = {
       for (const subject of [`customer.${extensions[format]}`, `${topicOf(format)}-value`])
         expectEqual(await registry.ok("GET", `/subjects/${subject}/versions`), [1], `versions of ${subject}`)
     const counts = `wrote ${written.length} records, read ${reads}, and were refused ${written.length} changes`
-    return `${clients.length} clients ${counts}${skipped.join("")}`
+    return `${clients.length} clients ${counts}`
   },
 }

@@ -8,8 +8,9 @@ import { saslAuthenticate } from "../../src/protocol/messages/sasl-authenticate.
 import { saslHandshake } from "../../src/protocol/messages/sasl-handshake.js"
 import { saslLogin, type SaslOptions } from "../../src/security/sasl/logins.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
-import { WireClient } from "../client.js"
-import { KafkaProcess } from "../kafka.js"
+import { KafkaProcess } from "../../verify/harness/kafka-process.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
+import { startKafka } from "../kafka.js"
 import { freePort } from "../work.js"
 
 export type Product = "ottla" | "kafka"
@@ -17,10 +18,6 @@ export type Product = "ottla" | "kafka"
 const host = "127.0.0.1"
 const password = "secret"
 const settledMs = 30_000
-
-/** Java reads a file of properties as Latin-1, and removes single backslashes. */
-const asProperty = (text: string): string =>
-  text.replace(/[^ -[\]-~]/g, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`)
 
 export class AclBroker {
   readonly #clients: WireClient[] = []
@@ -41,8 +38,7 @@ export class AclBroker {
     mkdirSync(dataDirectory, { recursive: true })
     const [port, broker, controller] = [await freePort(), await freePort(), await freePort()]
     const accounts = ["admin", ...users].map((user) => `${JSON.stringify(`user_${user}`)}="${password}"`).join(" ")
-    const line = `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="${password}" ${accounts};`
-    const jaas = product === "kafka" ? asProperty(line) : line
+    const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="${password}" ${accounts};`
     // The listener without SASL shows when Kafka is ready.
     const advertised = `PLAINTEXT://${host}:${port},CLIENTS://${host}:${broker}`
     const settings = {
@@ -69,7 +65,7 @@ export class AclBroker {
     }
     const process =
       product === "kafka"
-        ? await KafkaProcess.start(dataDirectory, settings, { port })
+        ? await startKafka(dataDirectory, settings, { port })
         : await BrokerProcess.start({ port, dataDirectory, settings })
     return new AclBroker(process, { broker, controller })
   }

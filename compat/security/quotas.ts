@@ -20,7 +20,7 @@ import { metadata } from "../../src/protocol/messages/metadata.js"
 import { produce } from "../../src/protocol/messages/produce.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import type { Check } from "../check.js"
-import { KafkaProcess, kafkaTool } from "../kafka.js"
+import { kafkaTool, startKafka } from "../kafka.js"
 import { freePort, repository, start, temporaryDirectory } from "../work.js"
 
 type Entity = Readonly<Record<string, string | null>>
@@ -175,7 +175,7 @@ async function resultsOf(kind: "ottla" | "kafka"): Promise<string[]> {
   }
   const dataDirectory = join(directory, "data")
   const broker = await (kind === "kafka"
-    ? KafkaProcess.start(dataDirectory, settings, { port })
+    ? startKafka(dataDirectory, settings, { port })
     : BrokerProcess.start({ port, dataDirectory, settings }))
   try {
     const lines = await observe(port)

@@ -7,13 +7,13 @@ import { X509Certificate } from "node:crypto"
 import { once } from "node:events"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { setTimeout as sleep } from "node:timers/promises"
 import { connect, type TLSSocket } from "node:tls"
 import { Client } from "../../src/client/index.js"
+import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
 import { NamespaceNetwork, namespacesArePossible } from "../cluster/namespaces.js"
 import { kafkaTool } from "../kafka.js"
-import { expect, expectEqual, onPath } from "../work.js"
+import { expect, expectEqual } from "../work.js"
 import { CreatedCluster, loopbackPlace, ottla, portOffsets } from "./created-cluster.js"
 
 const topic = "load"
@@ -42,22 +42,16 @@ export const renewalUnderLoad: Check = {
   },
 }
 
-async function until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
-  for (const endMs = Date.now() + waitMsMax; !(await isDone()); await sleep(50))
-    expect(Date.now() < endMs, `waited too long for ${what}`)
-}
-
 const read = (cluster: CreatedCluster, name: string): string => readFileSync(join(cluster.folder, name), "utf8")
 
 async function exercise(cluster: CreatedCluster): Promise<string> {
   const { bootstrap, folder } = cluster
   const admin = ["--bootstrap-server", bootstrap, "--command-config", join(folder, "admin.properties")]
   await ottla("topic", "create", topic, "--partitions", String(partitions), ...admin)
-  if (onPath("java"))
-    expect(
-      (await kafkaTool("kafka-topics", [...admin, "--describe"])).includes("ReplicationFactor: 3"),
-      "Kafka's tool does not see three replicas",
-    )
+  expect(
+    (await kafkaTool("kafka-topics", [...admin, "--describe"])).includes("ReplicationFactor: 3"),
+    "Kafka's tool does not see three replicas",
+  )
   await ottla("security", "add-client", "probe", "--dir", folder)
   const password = /password="(\w+)"/.exec(read(cluster, "admin.properties"))![1]!
   const client = new Client({

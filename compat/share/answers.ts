@@ -2,11 +2,11 @@
 import { compareAnswers } from "../answers/comparison.js"
 import type { KnownDifference } from "../answers/differences.js"
 import type { Check } from "../check.js"
-import type { Address } from "../client.js"
+import { type Address, withClient } from "../../verify/harness/wire-client.js"
 import { kafkaVersion } from "../kafka.js"
 import { deliveryScenarios } from "./delivery-scenarios.js"
 import { sessionScenarios } from "./session-scenarios.js"
-import { createQueue, joinGroup, newMemberId, shareSettings, withClient } from "./setup.js"
+import { createQueue, joinGroup, newMemberId, shareSettings } from "./setup.js"
 
 const withoutTexts = (answer: string): string => answer.replaceAll(/"errorMessage":"[^"]*"/g, "")
 

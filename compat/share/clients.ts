@@ -1,11 +1,12 @@
 /** Tests the share consumers of other clients: Kafka's Java tools, confluent-kafka-python and franz-go. */
 import { join } from "node:path"
+import { withClient } from "../../verify/harness/wire-client.js"
 import type { Check, CheckContext } from "../check.js"
 import { pythonWith } from "../clients/kafka-python.js"
 import { modules } from "../groups/go.js"
 import { kafkaTool, kafkaVersion } from "../kafka.js"
 import { expect, expectEqual, onPath, repository, run, runOk, Skip, tail, temporaryDirectory } from "../work.js"
-import { batchOf, createQueue, numbers, type Queue, untilFinished, withClient } from "./setup.js"
+import { batchOf, createQueue, numbers, type Queue, untilFinished } from "./setup.js"
 
 const needsCalm = "it expects exact delivery counts"
 

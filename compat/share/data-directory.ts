@@ -7,12 +7,13 @@
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
+import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
-import type { WireClient } from "../client.js"
-import { KafkaProcess, kafkaVersion } from "../kafka.js"
-import { expect, expectEqual, freePort, temporaryDirectory } from "../work.js"
+import { type WireClient, withClient } from "../../verify/harness/wire-client.js"
+import { kafkaVersion, startKafka } from "../kafka.js"
+import { expect, expectEqual, temporaryDirectory } from "../work.js"
 import { accept, batchOf, createQueue, joinGroup, numbers, lagOf, type Queue, reject, release } from "./setup.js"
-import { shareSettings, until, withClient } from "./setup.js"
+import { shareSettings } from "./setup.js"
 import { Worker } from "./worker.js"
 
 const recordsPerTurn = 60
@@ -27,8 +28,8 @@ type Side = "ottla" | "kafka"
 
 const startBroker = async (side: Side, dataDirectory: string) =>
   side === "kafka"
-    ? KafkaProcess.start(dataDirectory, settings)
-    : BrokerProcess.start({ port: await freePort(), dataDirectory, settings: { "node.id": "1", ...settings } })
+    ? startKafka(dataDirectory, settings)
+    : BrokerProcess.start({ dataDirectory, settings: { "node.id": "1", ...settings } })
 
 class Turns {
   /** The delivery counts of the unfinished records, in the order of their offsets. */
@@ -49,7 +50,7 @@ class Turns {
     const delivered: number[][] = []
     await until(`${side} delivers the last record`, async () => {
       for (const { offset, count } of await worker.poll({ maxRecords: 500 })) delivered.push([offset, count])
-      return delivered.some(([offset]) => offset === this.#endOffset - 1) || undefined
+      return delivered.some(([offset]) => offset === this.#endOffset - 1)
     })
     const expected = [...this.#unfinished].map(([offset, count]) => [offset, count + 1] as const)
     expectEqual(delivered, expected, `the deliveries of ${side}`)
@@ -61,7 +62,7 @@ class Turns {
     }
     worker.close()
     await this.#expectLag(client, `${side} at its end`)
-    await until(`${side} deletes old state records`, async () => (await stateStart()) > stateEnd || undefined)
+    await until(`${side} deletes old state records`, async () => (await stateStart()) > stateEnd)
   }
 
   async #expectLag(client: WireClient, when: string): Promise<void> {

@@ -8,10 +8,11 @@ import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
-import type { Address } from "../client.js"
+import { until } from "../../verify/harness/until.js"
+import { type Address, withClient } from "../../verify/harness/wire-client.js"
 import { expect, freePort, temporaryDirectory } from "../work.js"
 import { accept, batchOf, coordinatorOf, createQueue, joinGroup, newMemberId, numbers } from "./setup.js"
-import { type Queue, release, shareSettings, topicMetadata, until, untilFinished, withClient } from "./setup.js"
+import { type Queue, release, shareSettings, topicMetadata, untilFinished } from "./setup.js"
 import { type Delivery, Worker } from "./worker.js"
 
 const deliveryLimit = 5
@@ -128,7 +129,7 @@ class Load {
   /** Resolves when the workers make progress, with the longest time without a confirmation since `sinceMs`. */
   async longestGapMs(sinceMs: number): Promise<number> {
     const wanted = this.confirmedMs.length + 10 * workerCount
-    await until("the workers continue", () => this.confirmedMs.length >= wanted || undefined)
+    await until("the workers continue", () => this.confirmedMs.length >= wanted)
     const times = [sinceMs, ...this.confirmedMs.filter((ms) => ms > sinceMs)]
     return Math.max(...times.slice(1).map((ms, at) => ms - times[at]!))
   }

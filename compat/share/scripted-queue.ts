@@ -9,12 +9,13 @@ import { shareFetch } from "../../src/protocol/messages/share-fetch.js"
 import { describeShareGroupOffsets } from "../../src/protocol/messages/share-group-offsets.js"
 import { isControlBatch } from "../../src/protocol/batch-header.js"
 import { batchesIn, recordsOf } from "../../src/protocol/record-batch.js"
+import { until } from "../../verify/harness/until.js"
 import type { Scenario, Session } from "../answers/session.js"
-import type { WireClient } from "../client.js"
+import { type WireClient, withClient } from "../../verify/harness/wire-client.js"
 import { endOffset } from "../clients/transactional-client.js"
 import { expect } from "../work.js"
 import { batchOf, createQueue, joinGroup, leaveGroup, newMemberId, numbers, release } from "./setup.js"
-import { type Queue, type QueueOptions, until, withClient } from "./setup.js"
+import type { Queue, QueueOptions } from "./setup.js"
 
 /** The first and the last offset, and one type for all or one for each. */
 export type Ack = readonly [first: number, last: number, ...types: number[]]
@@ -191,7 +192,7 @@ export class ScriptedQueue {
 
   async stableUpTo(offset: number): Promise<void> {
     const isStable = async () => (await endOffset(this.client, this.queue.name, "read_committed")) >= offset
-    await until("the transaction has ended", async () => (await isStable()) || undefined)
+    await until("the transaction has ended", async () => await isStable())
   }
 
   /** Records the lags. Apache Kafka stores a new start offset only with its next write, so that is optional. */

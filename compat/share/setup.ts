@@ -1,6 +1,5 @@
 /** Prepares topics and share groups for the checks and the benchmark of queues, on Ottla or on Apache Kafka. */
 import { randomBytes } from "node:crypto"
-import { setTimeout as sleep } from "node:timers/promises"
 import { type Uuid, zeroUuid } from "../../src/base/ids.js"
 import { findCoordinator } from "../../src/protocol/messages/find-coordinator.js"
 import { incrementalAlterConfigs } from "../../src/protocol/messages/incremental-alter-configs.js"
@@ -8,7 +7,8 @@ import { metadata } from "../../src/protocol/messages/metadata.js"
 import { shareGroupHeartbeat } from "../../src/protocol/messages/share-group-heartbeat.js"
 import { describeShareGroupOffsets } from "../../src/protocol/messages/share-group-offsets.js"
 import { buildBatch } from "../../src/protocol/record-batch.js"
-import { type Address, WireClient } from "../client.js"
+import { until } from "../../verify/harness/until.js"
+import { WireClient, withClient } from "../../verify/harness/wire-client.js"
 import { expect } from "../work.js"
 
 export const [gap, accept, release, reject, renew] = [0, 1, 2, 3, 4]
@@ -39,23 +39,8 @@ export interface QueueOptions {
 }
 
 const groupResource = 32
-const readyWithinMs = 60_000
 
 export const newMemberId = (): string => randomBytes(16).toString("base64url")
-
-/** Repeats `read` until it returns a value. */
-export async function until<T>(what: string, read: () => Promise<T | undefined> | T | undefined): Promise<T> {
-  for (const deadlineMs = Date.now() + readyWithinMs; Date.now() < deadlineMs; await sleep(30)) {
-    const found = await read()
-    if (found !== undefined) return found
-  }
-  throw new Error(`not within ${readyWithinMs} ms: ${what}`)
-}
-
-export async function withClient<T>(address: Address, use: (client: WireClient) => Promise<T>): Promise<T> {
-  const client = await WireClient.connect(address)
-  return use(client).finally(() => client.close())
-}
 
 export const topicMetadata = (client: WireClient, name: string) =>
   client.request(metadata, 12, metadata.request.create({ topics: [{ name, topicId: zeroUuid }] }))
@@ -121,4 +106,4 @@ export const lagOf = (client: WireClient, { name }: Queue): Promise<number> =>
   })
 
 export const untilFinished = (client: WireClient, queue: Queue): Promise<unknown> =>
-  until(`all records of ${queue.name} are finished`, async () => (await lagOf(client, queue)) === 0 || undefined)
+  until(`all records of ${queue.name} are finished`, async () => (await lagOf(client, queue)) === 0)

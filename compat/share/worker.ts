@@ -10,9 +10,9 @@ import { Errors } from "../../src/protocol/errors.js"
 import { shareAcknowledge } from "../../src/protocol/messages/share-acknowledge.js"
 import { shareFetch } from "../../src/protocol/messages/share-fetch.js"
 import { batchesIn } from "../../src/protocol/record-batch.js"
-import { type Address, ConnectionLost, WireClient } from "../client.js"
+import { type Address, ConnectionLost, WireClient, withClient } from "../../verify/harness/wire-client.js"
 import { expect } from "../work.js"
-import { newMemberId, numbers, type Queue, topicMetadata, withClient } from "./setup.js"
+import { newMemberId, numbers, type Queue, topicMetadata } from "./setup.js"
 
 export interface Delivery {
   readonly partition: number

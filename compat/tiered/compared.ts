@@ -10,10 +10,11 @@ import { errorByCode } from "../../src/protocol/errors.js"
 import { listOffsets } from "../../src/protocol/messages/list-offsets.js"
 import { buildBatch } from "../../src/protocol/record-batch.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
-import { parseAddress, WireClient } from "../client.js"
-import { KafkaProcess, kafkaVersion } from "../kafka.js"
-import { expect, freePort, onPath, run, Skip, tail, temporaryDirectory, workDirectory } from "../work.js"
-import { eventually, succeeded } from "./waiting.js"
+import { eventually } from "../../verify/harness/until.js"
+import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
+import { kafkaVersion, startKafka } from "../kafka.js"
+import { expect, onPath, run, Skip, tail, temporaryDirectory, workDirectory } from "../work.js"
+import { succeeded } from "./succeeded.js"
 
 const common = {
   "remote.log.storage.system.enable": "true",
@@ -40,7 +41,7 @@ async function testJar(): Promise<string> {
 export async function compareWithKafka(): Promise<string> {
   const folder = temporaryDirectory("tiered-compared")
   for (const name of ["kafka", "kafka-store"]) mkdirSync(join(folder, name))
-  const kafka = await KafkaProcess.start(join(folder, "kafka"), {
+  const kafka = await startKafka(join(folder, "kafka"), {
     ...common,
     "remote.log.storage.manager.class.name": "org.apache.kafka.server.log.remote.storage.LocalTieredStorage",
     "remote.log.storage.manager.class.path": await testJar(),
@@ -49,7 +50,6 @@ export async function compareWithKafka(): Promise<string> {
     "log.initial.task.delay.ms": "100",
   })
   const ottla = await BrokerProcess.start({
-    port: await freePort(),
     dataDirectory: join(folder, "ottla"),
     settings: { ...common, "rsm.config.storage.root": join(folder, "ottla-store"), "ottla.http.listeners": "" },
   })

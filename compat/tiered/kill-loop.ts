@@ -16,15 +16,16 @@ import {
 } from "../../src/protocol/messages/remote-log-records.js"
 import { SeededRandom } from "../../src/sim/random.js"
 import { segmentStates } from "../../src/storage/tiered/remote-segment.js"
+import { eventually } from "../../verify/harness/until.js"
 import { Cluster, type ClusterNode } from "../cluster/cluster.js"
-import { plainNetwork } from "../cluster/network.js"
+import { plainNetwork } from "../cluster/open-network.js"
 import { ClusterView } from "../cluster/view.js"
 import { expect, expectEqual, repository, runOk, tail, temporaryDirectory } from "../work.js"
 import { History } from "./history.js"
 import { checkSearchByTime, readAll, readWithJava } from "./readers.js"
 import { type S3Product, S3Server } from "./s3-servers.js"
 import { checkStoreRules } from "./store-rules.js"
-import { eventually, succeeded } from "./waiting.js"
+import { succeeded } from "./succeeded.js"
 
 const [topic, partitions, segmentBytes] = ["events", 3, 128 << 10]
 /** Its first segment is uploaded in parts. */

@@ -3,7 +3,7 @@ import type { Client } from "../../src/client/index.js"
 import { kafkaTool } from "../kafka.js"
 import { expect } from "../work.js"
 import type { ReadRecord } from "./history.js"
-import { succeeded } from "./waiting.js"
+import { succeeded } from "./succeeded.js"
 
 export type Isolation = "read_uncommitted" | "read_committed"
 

@@ -8,7 +8,7 @@
 import { join } from "node:path"
 import { buildBatch } from "../../src/protocol/record-batch.js"
 import type { Check, CheckContext } from "../check.js"
-import { WireClient } from "../client.js"
+import { WireClient } from "../../verify/harness/wire-client.js"
 import { pythonWith } from "../clients/kafka-python.js"
 import { goProgram, modules } from "../groups/go.js"
 import { confluentAddon, purePackages } from "../groups/javascript.js"

@@ -7,7 +7,7 @@
  */
 import { offsetFetch } from "../../src/protocol/messages/offset-fetch.js"
 import { buildBatch } from "../../src/protocol/record-batch.js"
-import { parseAddress, WireClient } from "../client.js"
+import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
 import { startKafkaTool } from "../kafka.js"
 
 const endKeyPrefix = "end-of-the-partition-"

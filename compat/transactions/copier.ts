@@ -6,7 +6,8 @@
  * the end a consumer of committed records must read every record exactly once and in order.
  */
 import { buildBatch } from "../../src/protocol/record-batch.js"
-import { parseAddress, WireClient } from "../client.js"
+import { until } from "../../verify/harness/until.js"
+import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
 import { startKafkaTool } from "../kafka.js"
 import { positive } from "../options.js"
 import { SeededRandom } from "../random.js"
@@ -21,7 +22,6 @@ const partitions = 2
 const recordsPerKill = 1500
 const recordsPerTransaction = 20
 const transactionTimeoutMs = 10_000
-const progressWithinMs = 120_000
 const errorsMax = 20
 
 const brokerSettings = {
@@ -77,12 +77,8 @@ class Copier {
 
   /** Resolves when the current process has committed a transaction. */
   async copies(): Promise<void> {
-    const deadlineMs = Date.now() + progressWithinMs
-    while (!this.#isCopying) {
-      if (Date.now() > deadlineMs)
-        throw new Error(`the copier of partition ${this.partition} does not copy:\n${this.#tool?.output.slice(-2000)}`)
-      await new Promise((resolve) => setTimeout(resolve, 10))
-    }
+    const state = (): string => this.#tool?.lastLines ?? ""
+    await until(`partition ${this.partition} is copied`, () => this.#isCopying, { everyMs: 10, state })
   }
 
   async kill(): Promise<void> {

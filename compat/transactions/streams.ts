@@ -8,7 +8,7 @@
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { buildBatch } from "../../src/protocol/record-batch.js"
-import { parseAddress, WireClient } from "../client.js"
+import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
 import { startKafkaTool } from "../kafka.js"
 import { positive } from "../options.js"
 import { SeededRandom } from "../random.js"

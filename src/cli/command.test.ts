@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { after, before, test } from "node:test"
 import { freePort } from "../../verify/harness/free-port.js"
+import { hangMs } from "../../verify/harness/until.js"
 import { jsonKeys } from "./json-schema.js"
 import { RunningBroker } from "./fixtures/command.js"
 
@@ -199,7 +200,7 @@ test("config get, set and unset work, and suggest the closest name for a misspel
 })
 
 test("a folder that cannot be used for a backup is refused immediately", {
-  timeout: 30_000,
+  timeout: hangMs,
 }, async () => {
   await fails("ottla cluster backup /proc/x", 1, /the folder \/proc\/x cannot be created/)
   await fails("ottla cluster backup $DIR/data/backup", 1, /is in .*\/data, a log directory of a node: use a folder/)

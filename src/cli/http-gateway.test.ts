@@ -1,43 +1,24 @@
 import assert from "node:assert/strict"
-import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
-import { mkdtempSync, rmSync } from "node:fs"
+import { writeFileSync } from "node:fs"
 import { request } from "node:http"
 import { connect, createServer } from "node:net"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, test } from "node:test"
+import { readyLine, startOttla } from "../../verify/harness/broker-process.js"
+import { freePort } from "../../verify/harness/free-port.js"
+import { endEverything, temporaryDirectory } from "../../verify/harness/processes.js"
+import type { RunningTool } from "../../verify/harness/running-tool.js"
 import { metrics } from "../observe/metrics.js"
 
 /** The built command and real sockets: what is between a caller's bytes and the gateway is tested here. */
-const directory = mkdtempSync(join(tmpdir(), "ottla-http-"))
-const running = new Set<ChildProcess>()
-after(() => {
-  for (const child of running) child.kill("SIGKILL")
-  rmSync(directory, { recursive: true, force: true })
-})
+const directory = temporaryDirectory("http")
+after(endEverything)
 
-function start(...options: string[]) {
-  const child = spawn(process.execPath, ["dist/ottla.js", ...options], { stdio: ["ignore", "pipe", "pipe"] })
-  running.add(child)
-  const output = { out: "", err: "" }
-  child.stderr.on("data", (bytes: Buffer) => {
-    output.err += bytes
-  })
-  const exited = once(child, "close").then(([code]) => {
-    running.delete(child)
-    return code as number | null
-  })
-  const ready = new Promise<string>((resolve, reject) => {
-    child.stdout.on("data", (bytes: Buffer) => {
-      output.out += bytes
-      if (output.out.includes("\n")) resolve(output.out)
-    })
-    void exited.then((code) => reject(new Error(`exit ${code}: ${output.err}`)))
-  })
-  ready.catch(() => {})
-  return { child, output, exited, ready }
-}
+/** Resolves with all of stdout. */
+const ready = (server: RunningTool): Promise<string> => server.printed(readyLine).then(() => server.stdout)
+
+const start = (...args: string[]): RunningTool => startOttla(args)
 
 const broker = (name: string, ...settings: string[]) =>
   start(
@@ -51,7 +32,7 @@ const post = (url: string, body: unknown) =>
 
 test("a broker prints the address of its HTTP API, and a separate gateway offers the same API", async () => {
   const first = broker("served", "ottla.http.listeners=http://127.0.0.1:0")
-  const line = await first.ready
+  const line = await ready(first)
   assert.match(line, /^ottla is ready: node 1 at 127\.0\.0\.1:\d+, http:\/\/127\.0\.0\.1:\d+, data in /)
   const url = urlIn(line)
   assert.equal((await post(`${url}/topics`, { topic: "t" })).status, 201)
@@ -61,27 +42,21 @@ test("a broker prints the address of its HTTP API, and a separate gateway offers
   assert.deepEqual(place, { topic: "t", partition: 0, offset: 0 })
 
   const alone = start("gateway", "--bootstrap", /127\.0\.0\.1:\d+/.exec(line)![0], "--listen", "127.0.0.1:0")
-  const other = urlIn(await alone.ready)
+  const other = urlIn(await ready(alone))
   const page = (await (await fetch(`${other}/topics/t/partitions/0/records`)).json()) as { messages: { key: string }[] }
   assert.equal(page.messages[0]!.key, "k")
   assert.equal((await fetch(`${other}/readyz`)).status, 200)
-  alone.child.kill("SIGTERM")
-  assert.equal(await alone.exited, 0)
+  assert.equal(await alone.end("SIGTERM"), 0)
 
   // An open stream does not hold up a stop.
   const stream = await fetch(`${url}/topics/t/stream`)
   assert.equal(stream.headers.get("content-type"), "text/event-stream")
-  first.child.kill("SIGTERM")
-  assert.equal(await first.exited, 0)
+  assert.equal(await first.end("SIGTERM"), 0)
 })
 
 test("the HTTP server refuses malformed requests, incomplete or too long bodies, and other host names", async () => {
-  const { child, ready } = broker(
-    "refused",
-    "ottla.http.listeners=http://127.0.0.1:0",
-    "ottla.http.body.bytes.max=2000",
-  )
-  const url = urlIn(await ready)
+  const server = broker("refused", "ottla.http.listeners=http://127.0.0.1:0", "ottla.http.body.bytes.max=2000")
+  const url = urlIn(await ready(server))
   const port = Number(new URL(url).port)
   assert.equal((await post(`${url}/topics`, { topic: "t" })).status, 201)
   const raw = (bytes: string, end = false) =>
@@ -118,12 +93,12 @@ test("the HTTP server refuses malformed requests, incomplete or too long bodies,
   assert.match(await raw(`${head}content-length: 17\r\n\r\n{"valueText":"cut`), /^HTTP\/1\.1 400/)
   const page = (await (await fetch(`${url}/topics/t/partitions/0/records`)).json()) as { messages: unknown[] }
   assert.deepEqual(page.messages, [])
-  child.kill("SIGKILL")
+  await server.kill()
 })
 
 test("the server ends a stream when the client disconnects", async () => {
-  const { child, ready } = broker("aborted", "ottla.http.listeners=http://127.0.0.1:0")
-  const url = urlIn(await ready)
+  const server = broker("aborted", "ottla.http.listeners=http://127.0.0.1:0")
+  const url = urlIn(await ready(server))
   await post(`${url}/topics`, { topic: "t" })
   const stream = request(`${url}/topics/t/stream`).end()
   stream.on("error", () => {})
@@ -135,15 +110,17 @@ test("the server ends a stream when the client disconnects", async () => {
   stream.destroy()
   // The server notices the closed connection while it handles these requests.
   while ((await open()) !== "0");
-  child.kill("SIGKILL")
+  await server.kill()
 })
 
 test("/metrics has every declared metric, with a label for each broker of a machine", async () => {
-  const { child, ready } = start(
+  const controller = `127.0.0.1:${await freePort()}`
+  const server = start(
     ...["server", "start", "--brokers", "2", "--set", `log.dirs=${join(directory, "metrics")}`],
-    ...["--set", "listeners=PLAINTEXT://127.0.0.1:0", "--set", "ottla.http.listeners=http://127.0.0.1:0"],
+    ...["--set", `listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://${controller}`],
+    ...["--set", `controller.quorum.voters=1@${controller}`, "--set", "ottla.http.listeners=http://127.0.0.1:0"],
   )
-  const url = urlIn(await ready)
+  const url = urlIn(await ready(server))
   await post(`${url}/topics`, { topic: "t" })
   await post(`${url}/topics/t/messages`, { valueText: "a" })
   const text = await (await fetch(`${url}/metrics`)).text()
@@ -159,14 +136,14 @@ test("/metrics has every declared metric, with a label for each broker of a mach
   assert.match(text, /^ottla_connections\{node="1001"\} \d+$/m)
   const { checks } = (await (await fetch(`${url}/readyz`)).json()) as { checks: { name: string; ok: boolean }[] }
   assert.equal(checks.filter(({ name, ok }) => name === "unfenced" && ok).length, 2)
-  child.kill("SIGTERM")
+  await server.kill()
 })
 
 test("an allowed page can read responses of a broker behind a proxy, and others get no permission", async () => {
   const origin = "https://app.example.com"
   const allowed = ["ottla.http.allowed.hosts=dash.example.com", `ottla.http.allowed.origins=${origin}`]
-  const { child, ready } = broker("proxied", "ottla.http.listeners=http://127.0.0.1:0", ...allowed)
-  const url = urlIn(await ready)
+  const server = broker("proxied", "ottla.http.listeners=http://127.0.0.1:0", ...allowed)
+  const url = urlIn(await ready(server))
   const ask = async (headers: Record<string, string>) => {
     const [response] = await once(request(`${url}/docs`, { headers, agent: false }).end(), "response")
     return [response.resume().statusCode, response.headers["access-control-allow-origin"]]
@@ -174,58 +151,63 @@ test("an allowed page can read responses of a broker behind a proxy, and others 
   assert.deepEqual(await ask({ host: "dash.example.com", origin }), [200, origin])
   assert.deepEqual(await ask({ host: "dash.example.com" }), [200, undefined])
   assert.deepEqual(await ask({ host: "other.example.com" }), [403, undefined])
-  child.kill("SIGKILL")
+  await server.kill()
 })
 
 test("a separate gateway takes allowed hosts and origins as flags, and names the flag of an invalid value", async () => {
   const origin = "https://app.example.com"
   const flags = ["--allowed-hosts", "a.example.com,b.example.com", "--allowed-origins", origin]
   const cluster = broker("flags", "ottla.http.listeners=")
-  const bootstrap = /127\.0\.0\.1:\d+/.exec(await cluster.ready)![0]
-  const { child, ready } = start("gateway", "--bootstrap-server", bootstrap, "--listen", "127.0.0.1:0", ...flags)
+  const bootstrap = /127\.0\.0\.1:\d+/.exec(await ready(cluster))![0]
+  const server = start("gateway", "--bootstrap-server", bootstrap, "--listen", "127.0.0.1:0", ...flags)
   const headers = { host: "b.example.com", origin }
-  const [response] = await once(request(`${urlIn(await ready)}/docs`, { headers, agent: false }).end(), "response")
+  const [response] = await once(
+    request(`${urlIn(await ready(server))}/docs`, { headers, agent: false }).end(),
+    "response",
+  )
   assert.deepEqual([response.resume().statusCode, response.headers["access-control-allow-origin"]], [200, origin])
-  for (const each of [child, cluster.child]) each.kill("SIGKILL")
-  const refused = start("gateway", "--listen", "127.0.0.1:0", "--allowed-origins", "*")
-  assert.equal(await refused.exited, 2)
-  assert.match(refused.output.err, /--allowed-origins: \* would let every web site/)
+  for (const each of [server, cluster]) await each.kill()
+  const refused = start("gateway", "-b", bootstrap, "--listen", "127.0.0.1:0", "--allowed-origins", "*")
+  assert.equal(await refused.ended(), 2)
+  assert.match(refused.stderr, /--allowed-origins: \* would let every web site/)
 })
 
 test("a configured port in use stops the start; if the default port is in use, the HTTP API is disabled with a warning", async () => {
-  const holder = createServer().listen(0, "127.0.0.1")
+  const holder = createServer().listen(0, "127.0.0.1").unref()
   await once(holder, "listening")
   const { port } = holder.address() as { port: number }
   const refused = broker("taken", `ottla.http.listeners=http://127.0.0.1:${port}`)
-  assert.equal(await refused.exited, 1)
-  assert.match(
-    refused.output.err,
-    /ottla\.http\.listeners: http:\/\/127\.0\.0\.1:\d+: the port is in use; choose another/,
+  assert.equal(await refused.ended(), 1)
+  assert.match(refused.stderr, /ottla\.http\.listeners: http:\/\/127\.0\.0\.1:\d+: the port is in use; choose another/)
+
+  // The default port may belong to a broker of the developer, so this process gets the holder's port in its place.
+  const redirect = join(directory, "redirect.cjs")
+  writeFileSync(
+    redirect,
+    `const { prototype } = require("node:net").Server
+    const { listen } = prototype
+    prototype.listen = function (at, ...rest) {
+      return listen.call(this, at === 8082 ? ${port} : at, ...rest)
+    }`,
   )
+  const set = ["--set", "listeners=PLAINTEXT://127.0.0.1:0", "--set", `log.dirs=${join(directory, "default")}`]
+  const without = startOttla(["server", "start", ...set], { env: { ...process.env, NODE_OPTIONS: `-r "${redirect}"` } })
+  assert.match(await ready(without), /^ottla is ready: node 1 at 127\.0\.0\.1:\d+, data in /)
+  await without.kill()
+  assert.equal(without.stderr.split("the HTTP API is disabled: the port is in use").length, 2)
   holder.close()
 
-  const defaultHolder = createServer().listen(8082, "127.0.0.1")
-  // If another broker uses the port, it is in use as well.
-  await new Promise<void>((resolve) => defaultHolder.once("listening", resolve).once("error", () => resolve()))
-  const first = broker("default")
-  // That broker may have stopped meanwhile. Then the first one has the port.
-  const without = (await first.ready).includes(":8082") && !defaultHolder.listening ? broker("second") : first
-  assert.match(await without.ready, /^ottla is ready: node 1 at 127\.0\.0\.1:\d+, data in /)
-  assert.equal(without.output.err.split("the HTTP API is disabled: the port is in use").length, 2)
-  for (const { child } of [first, without]) child.kill("SIGKILL")
-  defaultHolder.close()
-
   const off = broker("off", "ottla.http.listeners=")
-  assert.match(await off.ready, /^ottla is ready: node 1 at 127\.0\.0\.1:\d+, data in /)
-  assert.doesNotMatch(off.output.err, /HTTP/)
-  off.child.kill("SIGKILL")
+  assert.match(await ready(off), /^ottla is ready: node 1 at 127\.0\.0\.1:\d+, data in /)
+  assert.doesNotMatch(off.stderr, /HTTP/)
+  await off.kill()
 })
 
 test("an address that other machines can reach needs --insecure", async () => {
   const refused = broker("insecure", "ottla.http.listeners=http://0.0.0.0:0")
-  assert.equal(await refused.exited, 1)
-  assert.match(refused.output.err, /--insecure/)
-  const alone = start("gateway", "--listen", "0.0.0.0:0")
-  assert.equal(await alone.exited, 1)
-  assert.match(alone.output.err, /--listen: .*--insecure/)
+  assert.equal(await refused.ended(), 1)
+  assert.match(refused.stderr, /--insecure/)
+  const alone = start("gateway", "-b", `127.0.0.1:${await freePort()}`, "--listen", "0.0.0.0:0")
+  assert.equal(await alone.ended(), 1)
+  assert.match(alone.stderr, /--listen: .*--insecure/)
 })

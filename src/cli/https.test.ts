@@ -1,11 +1,11 @@
 import assert from "node:assert/strict"
-import { spawn } from "node:child_process"
 import { generateKeyPairSync, sign } from "node:crypto"
-import { once } from "node:events"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, type TestContext, test } from "node:test"
+import { readyLine, startOttla } from "../../verify/harness/broker-process.js"
+import { hangMs } from "../../verify/harness/until.js"
 import { createAuthority, issueCertificate } from "../security/tls/issue-certificates.js"
 import { runProgram } from "./fixtures/command.js"
 import { freePort } from "../../verify/harness/free-port.js"
@@ -50,19 +50,10 @@ const node = (name: string, ...settings: string[]): string[] => [
 ]
 
 async function start(t: TestContext, args: string[]) {
-  const child = spawn(process.execPath, ["dist/ottla.js", ...args])
-  const closed = once(child, "close")
-  t.after(() => child.kill("SIGKILL") && closed)
-  let log = ""
-  child.stderr.on("data", (bytes) => {
-    log += bytes
-  })
-  const line = String(await Promise.race([once(child.stdout, "data"), closed]))
-  assert.match(line, /is ready/, log)
-  const logged = async (text: string) => {
-    while (!log.includes(text)) await once(child.stderr, "data")
-  }
-  return { url: /https?:[^,]+/.exec(line)![0], broker: /[\d.]+:\d+/.exec(line)![0], logged }
+  const server = startOttla(args)
+  t.after(() => server.kill())
+  const [line] = await server.printed(readyLine)
+  return { url: /https?:[^,]+/.exec(line)![0], broker: /[\d.]+:\d+/.exec(line)![0], server }
 }
 
 /** Returns the body and the status, or the error. */
@@ -114,7 +105,7 @@ test("a single node and a separate gateway accept passwords and tokens over TLS"
 })
 
 test("with two brokers, a consumer continues after the renewal of its token and of the certificate", {
-  timeout: 120_000,
+  timeout: hangMs,
 }, async (t) => {
   const controller = `127.0.0.1:${await freePort()}`
   const settings = node(
@@ -129,7 +120,7 @@ test("with two brokers, a consumer continues after the renewal of its token and 
     `listener.name.http.ssl.keystore.location=${file("http.pem", key + cert)}`,
     "num.partitions=2",
   )
-  const { url, logged } = await start(t, [...settings, "--brokers", "2"])
+  const { url, server } = await start(t, [...settings, "--brokers", "2"])
   await checkLogins(url)
   assert.match(await curl(`${url}/metrics`, ...admin), /node="1001",topic="t"/)
   assert.doesNotMatch(await curl(`${url}/metrics`, ...bearer("other", 600)), /topic=|directory=/)
@@ -138,7 +129,7 @@ test("with two brokers, a consumer continues after the renewal of its token and 
   const next = await createAuthority({ ...subject, name: "next" })
   const renewed = await issueCertificate(next, subject)
   file("http.pem", renewed.key + renewed.cert)
-  await logged("the new TLS files or settings are in use")
+  await server.printed(/the new TLS files or settings are in use/)
   assert.match(
     await curl(
       `${url}/consumers/g/poll?timeout_ms=20000`,

@@ -1,45 +1,23 @@
 import assert from "node:assert/strict"
-import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
-import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { after, test } from "node:test"
-import { freePort } from "../../verify/harness/free-port.js"
+import { readyLine, startOttla } from "../../verify/harness/broker-process.js"
+import { freePort, freePortRange } from "../../verify/harness/free-port.js"
+import { endEverything, temporaryDirectory } from "../../verify/harness/processes.js"
+import type { RunningTool } from "../../verify/harness/running-tool.js"
+import { brokerPortStride } from "./machine-config.js"
 
 /** The built command as a process of its own: signals, exit codes and what is printed are its behaviour. */
-const directory = mkdtempSync(join(tmpdir(), "ottla-start-"))
-const running = new Set<ChildProcess>()
-after(() => {
-  for (const child of running) child.kill("SIGKILL")
-  rmSync(directory, { recursive: true, force: true })
-})
+const directory = temporaryDirectory("start")
+after(endEverything)
 
-function start(...options: string[]) {
-  const child = spawn(process.execPath, ["dist/ottla.js", "server", "start", ...options], {
-    stdio: ["ignore", "pipe", "pipe"],
-  })
-  running.add(child)
-  const output = { out: "", err: "" }
-  child.stdout.on("data", (bytes: Buffer) => {
-    output.out += bytes
-  })
-  child.stderr.on("data", (bytes: Buffer) => {
-    output.err += bytes
-  })
-  const exited = once(child, "close").then(([code]) => {
-    running.delete(child)
-    return code as number | null
-  })
-  const ready = new Promise<string>((resolve, reject) => {
-    child.stdout.on("data", () => {
-      if (output.out.includes("\n")) resolve(output.out)
-    })
-    void exited.then((code) => reject(new Error(`exit ${code}: ${output.err}`)))
-  })
-  ready.catch(() => {})
-  return { child, output, exited, ready }
-}
+/** Resolves with all of stdout. */
+const ready = (server: RunningTool): Promise<string> => server.printed(readyLine).then(() => server.stdout)
+
+const start = (...options: string[]): RunningTool =>
+  startOttla(["server", "start", "--set", "ottla.http.listeners=http://127.0.0.1:0", ...options])
 
 const onFreePort = ["--set", "listeners=PLAINTEXT://127.0.0.1:0"]
 
@@ -47,11 +25,10 @@ test("a broker prints one line when it is ready, and SIGTERM stops it cleanly", 
   const data = join(directory, "clean")
   const broker = start(...onFreePort, "--set", `log.dirs=${data}`, "--set", "node.id=0")
   assert.match(
-    await broker.ready,
-    /^ottla is ready: node 0 at 127\.0\.0\.1:\d+(, http:\/\/127\.0\.0\.1:8082)?, data in .*\n$/,
+    await ready(broker),
+    /^ottla is ready: node 0 at 127\.0\.0\.1:\d+, http:\/\/127\.0\.0\.1:\d+, data in .*\n$/,
   )
-  broker.child.kill("SIGTERM")
-  assert.equal(await broker.exited, 0)
+  assert.equal(await broker.end("SIGTERM"), 0)
   assert.ok(existsSync(join(data, ".kafka_cleanshutdown")), "the next start need not recover")
   assert.match(readFileSync(join(data, "meta.properties"), "utf8"), /node\.id=0/)
 })
@@ -59,19 +36,19 @@ test("a broker prints one line when it is ready, and SIGTERM stops it cleanly", 
 test("a broker stops cleanly when its terminal is closed (SIGHUP)", async () => {
   const data = join(directory, "hangup")
   const broker = start(...onFreePort, "--set", `log.dirs=${data}`)
-  await broker.ready
+  await ready(broker)
   broker.child.kill("SIGHUP")
   broker.child.kill("SIGHUP")
-  assert.equal(await broker.exited, 0)
+  assert.equal(await broker.ended(), 0)
   assert.ok(existsSync(join(data, ".kafka_cleanshutdown")))
 })
 
 test("a broker continues when the program that reads its output ends", async () => {
   const data = join(directory, "unread")
   const broker = start(...onFreePort, "--set", `log.dirs=${data}`)
-  await broker.ready
-  broker.child.stdout.destroy()
-  broker.child.stderr.destroy()
+  await ready(broker)
+  broker.child.stdout!.destroy()
+  broker.child.stderr!.destroy()
   const exited = once(broker.child, "exit")
   // The stop writes a line.
   broker.child.kill("SIGTERM")
@@ -82,31 +59,27 @@ test("a broker continues when the program that reads its output ends", async () 
 test("a second process with the same directory is refused, and kill -9 leaves no lock", async () => {
   const data = join(directory, "locked")
   const first = start(...onFreePort, "--set", `log.dirs=${data}`)
-  await first.ready
+  await ready(first)
   const second = start(...onFreePort, "--set", `log.dirs=${data}`)
-  assert.equal(await second.exited, 1)
-  assert.match(second.output.err, /in use by another process.*log\.dirs/)
-  first.child.kill("SIGKILL")
-  await first.exited
+  assert.equal(await second.ended(), 1)
+  assert.match(second.stderr, /in use by another process.*log\.dirs/)
+  await first.kill()
   const third = start(...onFreePort, "--set", `log.dirs=${data}`)
-  await third.ready
-  third.child.kill("SIGKILL")
+  await ready(third)
+  await third.kill()
 })
 
 test("settings come from Kafka's file, and those of the command line have priority", async () => {
-  const file = join(directory, "server.properties")
+  const [file, port] = [join(directory, "server.properties"), await freePort()]
   writeFileSync(
     file,
-    `process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:1\nlisteners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:1\ncontroller.listener.names=CONTROLLER\nlog.dirs=${join(directory, "unused")}\ntransaction.state.log.load.buffer.size=1000000\n`,
+    `process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:${port}\nlisteners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:${port}\ncontroller.listener.names=CONTROLLER\nlog.dirs=${join(directory, "unused")}\ntransaction.state.log.load.buffer.size=1000000\n`,
   )
   const data = join(directory, "used")
   const broker = start("--config", file, "--set", `log.dirs=${data}`)
-  assert.match(await broker.ready, new RegExp(`data in ${data}\n`))
-  assert.match(
-    broker.output.err,
-    /transaction\.state\.log\.load\.buffer\.size is set, but has no effect in this version/,
-  )
-  broker.child.kill("SIGKILL")
+  assert.match(await ready(broker), new RegExp(`data in ${data}\n`))
+  assert.match(broker.stderr, /transaction\.state\.log\.load\.buffer\.size is set, but has no effect in this version/)
+  await broker.kill()
 })
 
 test("an invalid setting is refused by name before any file changes", async () => {
@@ -118,8 +91,8 @@ test("an invalid setting is refused by name before any file changes", async () =
   ]
   for (const [options, message] of cases) {
     const broker = start(...options, "--set", `log.dirs=${join(directory, "never")}`)
-    assert.equal(await broker.exited, 2, options.join(" "))
-    assert.match(broker.output.err, message)
+    assert.equal(await broker.ended(), 2, options.join(" "))
+    assert.match(broker.stderr, message)
   }
   assert.ok(!existsSync(join(directory, "never")))
 })
@@ -134,12 +107,12 @@ test("a listener that other machines can reach needs --insecure", async () => {
     "--set",
     `log.dirs=${data}`,
   )
-  assert.equal(await refused.exited, 1)
-  assert.match(refused.output.err, /--insecure/)
+  assert.equal(await refused.ended(), 1)
+  assert.match(refused.stderr, /--insecure/)
 })
 
 test("a broker thread that ends is started again while the others continue", async () => {
-  const [port, controllerPort] = [await freePort(), await freePort()]
+  const [port, controllerPort] = [await freePortRange(brokerPortStride + 1), await freePort()]
   const data = join(directory, "threads")
   const machine = start(
     ...["--brokers", "2", "--set", "node.id=1", "--set", `log.dirs=${data}`],
@@ -147,28 +120,17 @@ test("a broker thread that ends is started again while the others continue", asy
     ...["--set", `controller.quorum.voters=1@127.0.0.1:${controllerPort}`],
     ...["--set", "log.flush.offset.checkpoint.interval.ms=50"],
   )
-  const says = (pattern: RegExp) =>
-    new Promise<void>((resolve) => {
-      const check = () => {
-        if (!pattern.test(machine.output.err)) return
-        machine.child.stderr.off("data", check)
-        resolve()
-      }
-      machine.child.stderr.on("data", check)
-      check()
-    })
-  assert.match(await machine.ready, /^ottla is ready: nodes 1, 1001 at /)
+  assert.match(await ready(machine), /^ottla is ready: nodes 1, 1001 at /)
   // The disk of the second broker fails.
   renameSync(`${data}-1001`, `${data}-gone`)
-  await says(/the thread of a broker has ended and is started again/)
+  await machine.printed(/the thread of a broker has ended and is started again/)
   // The disk works again. A start in the meantime may have created a new folder.
   rmSync(`${data}-1001`, { recursive: true, force: true })
   renameSync(`${data}-gone`, `${data}-1001`)
-  await says(/the thread of a broker runs again.*nodeId=1001/)
+  await machine.printed(/the thread of a broker runs again.*nodeId=1001/)
   assert.equal(machine.child.exitCode, null)
-  assert.doesNotMatch(machine.output.err, /runs again.*nodeId=1\b/)
-  machine.child.kill("SIGTERM")
-  assert.equal(await machine.exited, 0)
+  assert.doesNotMatch(machine.stderr, /runs again.*nodeId=1\b/)
+  assert.equal(await machine.end("SIGTERM"), 0)
 })
 
 test("Kafka's server.properties, edited for three nodes, starts one cluster without a format step", async () => {
@@ -207,12 +169,11 @@ log.retention.check.interval.ms=300000
     )
     return start("--config", file, "--insecure")
   })
-  await Promise.all(nodes.map(({ ready }) => ready))
+  await Promise.all(nodes.map(ready))
   const clusterIds = [1, 2, 3].map((id) => {
     const properties = readFileSync(join(directory, `kraft-combined-logs-${id}`, "meta.properties"), "utf8")
     return /cluster\.id=(.*)/.exec(properties)![1]
   })
   assert.equal(new Set(clusterIds).size, 1)
-  for (const { child } of nodes) child.kill("SIGTERM")
-  assert.deepEqual(await Promise.all(nodes.map(({ exited }) => exited)), [0, 0, 0])
+  assert.deepEqual(await Promise.all(nodes.map((node) => node.end("SIGTERM"))), [0, 0, 0])
 })

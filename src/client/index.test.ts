@@ -3,6 +3,7 @@ import { execFile, spawnSync } from "node:child_process"
 import { test } from "node:test"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
+import { hangMs } from "../../verify/harness/until.js"
 import { createBroker } from "../testing/index.js"
 
 const entry = fileURLToPath(new URL("./index.js", import.meta.url))
@@ -12,7 +13,7 @@ function runProgram(text: string): { readonly printed: string; readonly status: 
   const program = `import { Client } from ${JSON.stringify(entry)}\n${text}`
   const { stdout, stderr, status } = spawnSync(process.execPath, ["--input-type=module", "-e", program], {
     encoding: "utf8",
-    timeout: 20_000,
+    timeout: hangMs,
   })
   return { printed: stdout + stderr, status }
 }
@@ -49,7 +50,7 @@ test("zstd works from the first record on, for sending and for reading", async (
       const client = new Client({ bootstrap: "${broker.bootstrap}" })
       ${text}
       await client.close()`
-    const options = { timeout: 20_000 }
+    const options = { timeout: hangMs }
     return (await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program], options)).stdout
   }
   const sent = await run(`

@@ -7,6 +7,7 @@ import { join } from "node:path"
 import { test } from "node:test"
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
+import { hangMs } from "../../verify/harness/until.js"
 import { Client } from "../client/index.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { WireClient } from "../net/wire-client.js"
@@ -215,7 +216,7 @@ const scriptOf = (body: string): string =>
 
 test("a broker that is not closed does not keep the process alive, but a waiting client does", () => {
   const run = (body: string) =>
-    spawnSync(process.execPath, ["--input-type=module", "-e", scriptOf(body)], { encoding: "utf8", timeout: 20_000 })
+    spawnSync(process.execPath, ["--input-type=module", "-e", scriptOf(body)], { encoding: "utf8", timeout: hangMs })
   const forgotten = run(`const broker = await createBroker({ topics: { t: 1 } }); console.log("made")`)
   assert.deepEqual([forgotten.status, forgotten.stdout], [0, "made\n"])
   const waiting = run(`const broker = await createBroker({ topics: { t: 1 } })

@@ -3,6 +3,7 @@ import { execFile } from "node:child_process"
 import { test } from "node:test"
 import { promisify } from "node:util"
 import { createBroker } from "ottla/testing"
+import { hangMs } from "../../verify/harness/until.js"
 
 /**
  * Limits for the size and speed of the package. Times are CPU times with wide limits, because other tests run at the
@@ -15,7 +16,7 @@ const idleConsumersBytesMax = 150e6
 /** Runs `text` as a program in its own process, and returns the number that it prints. */
 async function printedBy(text: string): Promise<number> {
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", text], {
-    timeout: 120_000,
+    timeout: hangMs,
   })
   return Number(stdout)
 }

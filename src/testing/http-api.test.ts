@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { execFileSync } from "node:child_process"
 import { test } from "node:test"
+import { hangMs } from "../../verify/harness/until.js"
 import { type Broker, createBroker } from "./index.js"
 
 const post = (broker: Broker, topic: string, valueText: string, headers = {}): Promise<Response> =>
@@ -86,6 +87,6 @@ test("the HTTP API is loaded only on request, keeps the globals of the test, and
     await broker.crash()
     await broker.close()
     console.log(without, stream.status, request === Request, response === Response)`
-  const output = execFileSync(process.execPath, ["--input-type=module", "-e", program], { timeout: 60_000 })
+  const output = execFileSync(process.execPath, ["--input-type=module", "-e", program], { timeout: hangMs })
   assert.equal(String(output), "true 200 true true\n")
 })

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { test } from "node:test"
+import { hangMs } from "../../verify/harness/until.js"
 import type { ClientCore } from "../client/core.js"
 import { watchedBroker } from "./fixtures/watched-broker.js"
 import { type Broker, createBroker } from "./index.js"
@@ -165,7 +166,7 @@ test("a program that waits for a manual clock does not end without a message", (
     const { createBroker } = await import("./dist/testing.mjs")
     const broker = await createBroker({ clock: "manual", topics: { t: 1 } })
     await broker.client().producer({ lingerMs: 100 }).send({ topic: "t", value: "a" })`
-  const { stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", program], { timeout: 60_000 })
+  const { stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", program], { timeout: hangMs })
   assert.match(String(stderr), /^ottla\/testing: .*manual clock.*100 ms.*broker\.clock\.advance/s)
 })
 

@@ -9,13 +9,15 @@ const keptCharacters = 1024 * 1024
 
 const trimmed = (text: string): string => (text.length > 2 * keptCharacters ? text.slice(-keptCharacters) : text)
 
+type LineListener = (line: string, stream: "stdout" | "stderr") => void
+
 export class RunningTool {
   stdout = ""
   stderr = ""
   /** The lines of stdout and stderr. */
   output = ""
   readonly #closed: Promise<void>
-  readonly #listeners: ((line: string) => void)[] = []
+  readonly #listeners: LineListener[] = []
   #isEnding = false
 
   constructor(
@@ -32,7 +34,7 @@ export class RunningTool {
 
   #add(stream: "stdout" | "stderr", line: string): void {
     for (const text of [stream, "output"] as const) this[text] = trimmed(`${this[text]}${line}\n`)
-    for (const listener of this.#listeners) listener(line)
+    for (const listener of this.#listeners) listener(line, stream)
   }
 
   get pid(): number {
@@ -47,7 +49,7 @@ export class RunningTool {
     return tail(this.output, 20)
   }
 
-  onLine(listener: (line: string) => void): void {
+  onLine(listener: LineListener): void {
     this.#listeners.push(listener)
   }
 

@@ -4,8 +4,8 @@
  * A run with the default sizes, scenarios and settings also writes the report to docs/performance.md.
  */
 import { type ResourceLimits, Worker } from "node:worker_threads"
-import { machineLine } from "../../bench/machine.js"
-import { writeSection } from "../../bench/page.js"
+import { machineLine } from "../harness/machine.js"
+import { writeSection } from "../harness/page.js"
 import { configEntry } from "../../src/config/config-tables.js"
 import { measureController, type Work } from "./controller-alone.js"
 import { reportText } from "./report.js"

@@ -9,7 +9,7 @@ import { type Uuid, zeroUuid } from "../../src/base/ids.js"
 import type { Env, Timer } from "../../src/env/env.js"
 import type { Api, RequestInputOf, ResponseOf } from "../../src/protocol/message.js"
 import { metadata } from "../../src/protocol/messages/metadata.js"
-import { SimulatedClient } from "../client.js"
+import { WireConnection } from "../harness/wire-connection.js"
 import type { KnownLeader } from "../workloads/cluster/cluster-client.js"
 import { type Address, brokerPort } from "../workloads/cluster/model.js"
 
@@ -35,7 +35,7 @@ export class LightClient {
   topicId: Uuid = zeroUuid
   readonly #leaders = new Map<number, Leader>()
   /** By host. */
-  readonly #connections = new Map<string, Promise<SimulatedClient | undefined>>()
+  readonly #connections = new Map<string, Promise<WireConnection | undefined>>()
   #refreshing: Promise<void> | undefined
   /** Index of the bootstrap server that is asked for metadata. It changes when that server fails. */
   #server: number
@@ -161,11 +161,11 @@ export class LightClient {
     this.#connections.delete(host)
   }
 
-  #connect(host: string): Promise<SimulatedClient | undefined> {
+  #connect(host: string): Promise<WireConnection | undefined> {
     return connectTo(this.home, host)
   }
 }
 
 /** Undefined: the broker cannot be reached. */
-export const connectTo = ({ env, violated }: ClientHome, host: string): Promise<SimulatedClient | undefined> =>
-  SimulatedClient.connect(env, { host, port: brokerPort }, { name: "client", violated, timedOut: () => {} })
+export const connectTo = ({ env, violated }: ClientHome, host: string): Promise<WireConnection | undefined> =>
+  WireConnection.connect(env, { host, port: brokerPort }, { name: "client", violated, timedOut: () => {} })

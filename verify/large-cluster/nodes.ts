@@ -10,6 +10,7 @@ import { Node } from "../../src/node/node.js"
 import type { SimulatedNode } from "../../src/sim/node.js"
 import type { LogLine, World } from "../../src/sim/world.js"
 import { configOf } from "../../src/testing/cluster.js"
+import { untilSimulated } from "../harness/simulated-until.js"
 import { ViolationError } from "../history.js"
 import { type Address, brokerPort, controllerPort } from "../workloads/cluster/model.js"
 import { minInsyncReplicas, racks } from "./size.js"
@@ -91,13 +92,9 @@ export class Nodes {
 
   /** Errors: ViolationError if the condition is not met in time, or if there was any other violation. */
   async until(what: string, isMet: () => boolean): Promise<void> {
-    const deadlineMs = this.world.nowMs + waitMsMax
-    for (;;) {
-      if (this.#violation !== undefined) throw new ViolationError(this.#violation)
-      if (isMet()) return
-      if (this.world.nowMs > deadlineMs) throw new ViolationError(`liveness: not within ${waitMsMax} ms: ${what}`)
-      await this.world.sleep(lookMs)
-    }
+    const wait = { withinMs: waitMsMax, pass: () => this.world.sleep(lookMs) }
+    await untilSimulated(this.world, what, () => this.#violation !== undefined || isMet(), wait)
+    if (this.#violation !== undefined) throw new ViolationError(this.#violation)
   }
 
   async start(members: readonly Member[]): Promise<void> {

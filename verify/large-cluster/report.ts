@@ -1,5 +1,5 @@
 /** Turns the figures of the large cluster into tables in Markdown, and compares them with the targets. */
-import { quantile } from "../../bench/statistics.js"
+import { quantile } from "../harness/statistics.js"
 import { drawYears, hasScenariosOfYear, type Year } from "./availability.js"
 import { operations, type Work } from "./controller-alone.js"
 import { costs } from "./costs.js"

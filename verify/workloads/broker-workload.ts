@@ -15,7 +15,7 @@ import {
   offsetOfMaxTimestamp,
   type TimestampedRecord,
 } from "../checkers/timestamps-are-exact.js"
-import { answered, type SimulatedClient } from "../client.js"
+import { answered, type WireConnection } from "../harness/wire-connection.js"
 import { ViolationError } from "../history.js"
 import type { SimulatedNode } from "../../src/sim/node.js"
 import { SeededRandom } from "../../src/sim/random.js"
@@ -131,7 +131,7 @@ class BrokerRun {
     client.close()
   }
 
-  async #list(client: SimulatedClient, topic: TopicModel, index: number, timestamp: number) {
+  async #list(client: WireConnection, topic: TopicModel, index: number, timestamp: number) {
     const response = answered(
       await client.send(
         listOffsets,
@@ -155,7 +155,7 @@ class BrokerRun {
   }
 
   /** Reads a complete partition and passes it to the checkers. Meanwhile only retention may change it. */
-  async #auditPartition(client: SimulatedClient, topic: TopicModel, index: number): Promise<void> {
+  async #auditPartition(client: WireConnection, topic: TopicModel, index: number): Promise<void> {
     const { model, random } = this
     const name = topic.partitionName(index)
     let start = (await this.#list(client, topic, index, -2)).offset
@@ -233,7 +233,7 @@ class BrokerRun {
     model.timestamps.answered(name, "the largest time", offsetOfMaxTimestamp(records), answerOf(largest))
   }
 
-  async #fetch(client: SimulatedClient, topic: TopicModel, index: number, offset: number) {
+  async #fetch(client: WireConnection, topic: TopicModel, index: number, offset: number) {
     const response = answered(
       await client.send(
         fetch,

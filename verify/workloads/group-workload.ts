@@ -7,7 +7,7 @@
  * real one. The checkers for groups check the members' observations.
  */
 import { loadServerConfig, type ServerConfig } from "../../src/config/server-config.js"
-import type { SimulatedClient } from "../client.js"
+import type { WireConnection } from "../harness/wire-connection.js"
 import { ViolationError } from "../history.js"
 import type { SimulatedNode } from "../../src/sim/node.js"
 import { SeededRandom } from "../../src/sim/random.js"
@@ -101,7 +101,7 @@ class GroupRun {
     model.history.verify()
   }
 
-  async #with(name: string, ask: (client: SimulatedClient) => Promise<void>): Promise<void> {
+  async #with(name: string, ask: (client: WireConnection) => Promise<void>): Promise<void> {
     const { model } = this
     const client = await model.connect(this.clients[0]!.env, name)
     if (client === undefined)

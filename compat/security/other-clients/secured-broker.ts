@@ -4,13 +4,13 @@
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { setTimeout as sleep } from "node:timers/promises"
 import { Client } from "../../../src/client/index.js"
 import { formatProperties } from "../../../src/config/properties.js"
 import { createAuthority, issueCertificate } from "../../../src/security/tls/issue-certificates.js"
 import { BrokerProcess } from "../../../verify/harness/broker-process.js"
+import { eventually } from "../../../verify/harness/until.js"
 import { kafkaTool, startKafkaTool } from "../../kafka.js"
-import { expect, freePort, onPath, runOk, Skip, temporaryDirectory } from "../../work.js"
+import { freePort, onPath, runOk, Skip, temporaryDirectory } from "../../work.js"
 import { type IdentityProvider, startIdentityProvider } from "./identity-provider.js"
 
 export const username = "app"
@@ -133,16 +133,7 @@ export async function startSecuredBroker(
     sasl: { mechanism: "plain", username, password },
     logger: {},
   })
-  const isReady = () =>
-    client
-      .admin()
-      .describeAcls()
-      .then(
-        () => true,
-        () => false,
-      )
-  for (const endMs = Date.now() + 120_000; !(await isReady()); await sleep(200))
-    expect(Date.now() < endMs, `the broker is not ready:\n${server.lastLines}`)
+  await eventually("the broker is ready", () => client.admin().describeAcls(), { state: () => server.lastLines })
   return {
     provider,
     bootstrap,

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { createAuthority, issueCertificate } from "../../../src/security/tls/issue-certificates.js"
-import { KafkaProcess, kafkaTool, withOwnTools } from "../../kafka.js"
+import { kafkaTool, startKafka, withOwnTools } from "../../kafka.js"
 import { freePort, temporaryDirectory } from "../../work.js"
 
 /** A super user for PLAIN and SCRAM. */
@@ -87,6 +87,6 @@ export async function startSecuredKafka(): Promise<SecuredKafka> {
     "offsets.topic.num.partitions": "1",
     "transaction.state.log.num.partitions": "1",
   }
-  const kafka = await KafkaProcess.start(data, settings, { port })
+  const kafka = await startKafka(data, settings, { port })
   return { addresses, ca: authority.cert, certificate, file, stop: () => kafka.kill() }
 }

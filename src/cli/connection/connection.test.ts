@@ -1,9 +1,8 @@
 import assert from "node:assert/strict"
-import { spawn } from "node:child_process"
-import { once } from "node:events"
 import { existsSync, statSync, writeFileSync } from "node:fs"
 import { join, relative } from "node:path"
 import { after, before, test } from "node:test"
+import { startOttla } from "../../../verify/harness/broker-process.js"
 import { createAuthority, issueCertificate } from "../../security/tls/issue-certificates.js"
 import { RunningBroker, runProgram } from "../fixtures/command.js"
 import { freePort } from "../../../verify/harness/free-port.js"
@@ -105,17 +104,13 @@ test("an error of kafka-configs.sh does not repeat the password", async () => {
 
 test("the tap uses TLS to the brokers, and prints neither a login nor a new password", async (t) => {
   const listen = `127.0.0.1:${await freePort()}`
-  const tap = spawn(process.execPath, [
-    "dist/ottla.js",
-    ...`tap --messages -l ${listen} ${as("root", "canary")}`.split(" "),
-  ])
+  const tap = startOttla(`tap --messages -l ${listen} ${as("root", "canary")}`.split(" "))
   t.after(() => tap.kill())
-  const printed = tap.stdout.toArray()
-  for (let said = ""; !said.includes("tap is ready"); ) said += await once(tap.stderr, "data")
+  await tap.printed(/tap is ready/)
   const login = config("security.protocol=SASL_PLAINTEXT\nsasl.username=root\nsasl.password=canary")
   await output(`user create tapped --generate -b ${listen} ${login}`)
-  tap.kill()
-  const text = (await printed).join("")
+  await tap.stop()
+  const text = tap.stdout
   for (const field of ["authBytes", "saltedPassword"]) {
     assert.match(text, new RegExp(field))
     assert.doesNotMatch(text, new RegExp(`${field}(?!\\W+hidden)`))

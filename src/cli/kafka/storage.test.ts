@@ -1,12 +1,13 @@
 import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
 import { test } from "node:test"
+import { hangMs } from "../../../verify/harness/until.js"
 import { RunningBroker } from "../fixtures/command.js"
 import { freePort } from "../../../verify/harness/free-port.js"
 
 for (const users of [[], ["alice"]])
   test(`a majority of formatted static voters forms the cluster, with ${users.length} first users`, {
-    timeout: 60_000,
+    timeout: hangMs,
   }, async (t) => {
     const ports = [await freePort(), await freePort(), await freePort()]
     const nodes = [new RunningBroker(), new RunningBroker()]

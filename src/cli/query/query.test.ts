@@ -1,9 +1,9 @@
 import assert from "node:assert/strict"
-import { spawn } from "node:child_process"
-import { once } from "node:events"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { after, before, test } from "node:test"
+import { startOttla } from "../../../verify/harness/broker-process.js"
+import { hangMs } from "../../../verify/harness/until.js"
 import { Client } from "../../client/index.js"
 import { RunningBroker } from "../fixtures/command.js"
 import { freePort } from "../../../verify/harness/free-port.js"
@@ -45,23 +45,12 @@ async function printed(...args: string[]): Promise<string> {
 
 /** A command that runs until it is stopped. */
 function running(...args: string[]) {
-  const command = ["dist/ottla.js", "query", "-b", broker.bootstrap, ...args]
-  const child = spawn(process.execPath, command, { timeout: 60_000, killSignal: "SIGKILL" })
-  const closed = once(child, "close")
-  let [out, err] = ["", ""]
-  child.stdout.on("data", (bytes) => (out += bytes))
-  child.stderr.on("data", (bytes) => (err += bytes))
+  const query = startOttla(["query", "-b", broker.bootstrap, ...args], { timeout: hangMs, killSignal: "SIGKILL" })
   return {
-    until: async (pattern: RegExp): Promise<void> => {
-      while (!pattern.test(out)) {
-        assert.ok(child.exitCode === null && child.signalCode === null, out + err)
-        await Promise.race([once(child.stdout, "data"), closed])
-      }
-    },
+    until: (pattern: RegExp) => query.until(`it prints ${pattern}`, () => pattern.test(query.stdout)),
     stop: async (): Promise<string> => {
-      child.kill("SIGINT")
-      assert.equal((await closed)[0], 0, err)
-      return out
+      assert.equal(await query.end("SIGINT"), 0, query.stderr)
+      return query.stdout
     },
   }
 }

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict"
 import { join } from "node:path"
 import { after, before, test } from "node:test"
+import { until } from "../../../verify/harness/until.js"
 import { Client } from "../../client/index.js"
 import { Streams } from "../../streams/index.js"
 import { wordCount } from "../../streams/runtime/fixtures/topologies.js"
-import { quickGroups, until } from "../../streams/threads/fixtures/real-broker.js"
+import { quickGroups } from "../../streams/threads/fixtures/real-broker.js"
 import { RunningBroker } from "../fixtures/command.js"
 import { jsonKeys } from "../json-schema.js"
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict"
-import { type ChildProcess, spawn } from "node:child_process"
-import { once } from "node:events"
-import { test } from "node:test"
+import { test, type TestContext } from "node:test"
+import { startOttla } from "../../../verify/harness/broker-process.js"
 import { freePort } from "../../../verify/harness/free-port.js"
+import type { RunningTool } from "../../../verify/harness/running-tool.js"
 import { Client } from "../../client/index.js"
 import { type Broker, createBroker } from "../../testing/index.js"
 import { jsonKeys } from "../json-schema.js"
@@ -10,61 +10,21 @@ import { runProgram } from "../fixtures/command.js"
 import type { Exchange } from "./exchange.js"
 
 /** `ottla tap` as a child process. The brokers run in the process of the test. */
-class RunningTap {
-  bootstrap = ""
-  out = ""
-  err = ""
-  #child: ChildProcess | undefined
-  #ended: Promise<number | null> = Promise.resolve(null)
-
-  async start(broker: Broker, ...args: string[]): Promise<void> {
-    const tap = ["dist/ottla.js", "tap", "-b", broker.bootstrap, "--listen", "127.0.0.1:0", ...args]
-    const child = spawn(process.execPath, tap, { stdio: ["ignore", "pipe", "pipe"] })
-    this.#child = child
-    this.#ended = once(child, "close").then(([code]) => code)
-    child.stdout.on("data", (bytes: Buffer) => {
-      this.out += bytes
-    })
-    await new Promise<void>((resolve, reject) => {
-      child.stderr.on("data", (bytes: Buffer) => {
-        this.err += bytes
-        const address = /connect to (\S+)/.exec(this.err)?.[1]
-        if (address === undefined) return
-        this.bootstrap = address
-        resolve()
-      })
-      void this.#ended.then((code) => reject(new Error(`exit ${code}: ${this.err}`)))
-    })
-  }
-
-  /** Resolves with the exit code. */
-  get ended(): Promise<number | null> {
-    return this.#ended
-  }
-
-  end(): Promise<number | null> {
-    this.#child!.kill("SIGINT")
-    return this.#ended
-  }
-
-  get exchanges(): Exchange[] {
-    return this.out
-      .trim()
-      .split("\n")
-      .map((line) => JSON.parse(line))
-  }
+async function startTap(t: TestContext, broker: Broker, ...args: string[]): Promise<[RunningTool, bootstrap: string]> {
+  const tap = startOttla(["tap", "-b", broker.bootstrap, "--listen", "127.0.0.1:0", ...args])
+  t.after(() => tap.kill())
+  return [tap, (await tap.printed(/connect to (\S+)/))[1]!]
 }
 
-test("a client that knows one port of the tap reaches all brokers through it, and every exchange is reported", async () => {
+test("a client that knows one port of the tap reaches all brokers through it, and every exchange is reported", async (t) => {
   await using broker = await createBroker({
     brokers: 3,
     port: 0,
     topics: { orders: { partitions: 3, replicationFactor: 1 } },
     settings: { "offsets.topic.replication.factor": 1 },
   })
-  const tap = new RunningTap()
-  await tap.start(broker, "-o", "json", "--records")
-  const client = new Client({ bootstrap: tap.bootstrap, clientId: "shop" })
+  const [tap, bootstrap] = await startTap(t, broker, "-o", "json", "--records")
+  const client = new Client({ bootstrap, clientId: "shop" })
   const brokers = (await client.admin().describeCluster()).brokers.map(({ host, port }) => `${host}:${port}`)
   assert.equal(brokers.filter((address) => broker.bootstrap.includes(address)).length, 0)
   const producer = client.producer()
@@ -74,9 +34,12 @@ test("a client that knows one port of the tap reaches all brokers through it, an
   for (let count = 0; count < 3; ) count += (await consumer.poll({ timeoutMs: 10_000 })).length
   await consumer.commit()
   await client.close()
-  assert.equal(await tap.end(), 0)
+  assert.equal(await tap.end("SIGINT"), 0)
 
-  const { exchanges } = tap
+  const exchanges: Exchange[] = tap.stdout
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line))
   const [first] = exchanges
   assert.deepEqual(Object.keys(first!), jsonKeys.tap)
   assert.equal(first!.clientId, "shop")
@@ -91,27 +54,27 @@ test("a client that knows one port of the tap reaches all brokers through it, an
   assert.deepEqual(of("OffsetCommit")[0]!.groupIds, ["billing"])
 })
 
-test("only exchanges that match the options are reported, and the tap ends after the requested number", async () => {
+test("only exchanges that match the options are reported, and the tap ends after the requested number", async (t) => {
   await using broker = await createBroker({ port: 0, topics: { orders: 1, other: 1 } })
-  const tap = new RunningTap()
-  await tap.start(broker, "--api", "produce", "--topic", "orders", "-n", "1")
-  const client = new Client({ bootstrap: tap.bootstrap, clientId: "shop" })
+  const [tap, bootstrap] = await startTap(t, broker, "--api", "produce", "--topic", "orders", "-n", "1")
+  const client = new Client({ bootstrap, clientId: "shop" })
   const producer = client.producer()
   await producer.send({ topic: "other", value: "1" })
   await producer.send({ topic: "orders", value: "1" })
-  assert.equal(await tap.ended, 0)
+  assert.equal(await tap.ended(), 0)
   await client.close()
-  assert.match(tap.out, /^\d\d:\d\d:\d\d\.\d{3} +[\d.]+ ms {2}shop > \S+ +Produce \d+ +orders-0@0 1 record \d+ B\n$/)
+  assert.match(tap.stdout, /^\d\d:\d\d:\d\d\.\d{3} +[\d.]+ ms {2}shop > \S+ +Produce \d+ +orders-0@0 1 record \d+ B\n$/)
 })
 
 test("an unknown API, an address that clients cannot use and an unreachable broker cause an error", async () => {
+  const nowhere = `127.0.0.1:${await freePort()}`
   const fails = async (code: number, pattern: RegExp, ...args: string[]) => {
-    const ran = await runProgram(process.execPath, ["dist/ottla.js", "tap", ...args])
+    const ran = await runProgram(process.execPath, ["dist/ottla.js", "tap", "-b", nowhere, ...args])
     assert.match(ran.err, pattern)
     assert.equal(ran.code, code)
   }
   await fails(2, /no such API; did you mean Produce\?/, "--api", "Produc")
   await fails(2, /give one that they can reach/, "--listen", "0.0.0.0:0")
   await fails(2, /allow this with --insecure/, "--listen", "192.0.2.1:9092")
-  await fails(1, /127\.0\.0\.1:\d+: nothing listens there/, "-b", `127.0.0.1:${await freePort()}`)
+  await fails(1, /127\.0\.0\.1:\d+: nothing listens there/, "--listen", "127.0.0.1:0")
 })

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { test } from "node:test"
+import { hangMs } from "../../../verify/harness/until.js"
 
 /** Runs `story` in a process of its own, with two connections to a server. Returns the first text that it receives. */
 function firstReceived(story: string): string {
@@ -15,7 +16,8 @@ function firstReceived(story: string): string {
     const [first, second] = [await open(), await open()]
     for (const each of [first, second]) each.receive({ buffer: () => Buffer.alloc(9), received() {}, ended() {}, closed() {} })
     ${story}`
-  return spawnSync(process.execPath, ["--input-type=module", "-e", program], { encoding: "utf8", timeout: 5000 }).stdout
+  return spawnSync(process.execPath, ["--input-type=module", "-e", program], { encoding: "utf8", timeout: hangMs })
+    .stdout
 }
 
 test("an error in a callback of one connection does not hold back the bytes of another", () => {

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict"
 import { get } from "node:http"
 import { test } from "node:test"
+import { until } from "../../../verify/harness/until.js"
 import { Streams, type StreamsOptions } from "../index.js"
 import { app, counts } from "../threads/fixtures/counting.js"
-import { keys, realBroker, until } from "../threads/fixtures/real-broker.js"
+import { keys, realBroker } from "../threads/fixtures/real-broker.js"
 
 const token = "0123456789abcdef"
 const create = (bootstrap: string, more: Partial<StreamsOptions> = {}) =>

@@ -2,8 +2,9 @@ import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { test } from "node:test"
+import { hangMs, until } from "../../../verify/harness/until.js"
 import { Streams } from "../index.js"
-import { realBroker, until } from "../threads/fixtures/real-broker.js"
+import { realBroker } from "../threads/fixtures/real-broker.js"
 import { copy } from "./fixtures/topologies.js"
 
 const urlOf = (path: string) => JSON.stringify(new URL(path, import.meta.url))
@@ -23,7 +24,7 @@ async function stopped(bootstrap: string, signal: NodeJS.Signals, more = "", rea
       onStateChange: (state) => (console.log(applicationId, state), changed(state)),
     })
     await Promise.all(["a", "b"].map((id) => new Streams(built(id), options(id)).run()))`
-  const child = spawn(process.execPath, ["--input-type=module", "-e", program], { timeout: 60_000, killSignal: 9 })
+  const child = spawn(process.execPath, ["--input-type=module", "-e", program], { timeout: hangMs, killSignal: 9 })
   const ended = once(child, "close")
   let out = ""
   child.stdout.on("data", (text) => (out += text))

@@ -7,6 +7,7 @@ import { join } from "node:path"
 import { type TestContext, test } from "node:test"
 import { fileURLToPath } from "node:url"
 import fc from "fast-check"
+import { hangMs } from "../../../verify/harness/until.js"
 import { int32 } from "../binary.js"
 import { batchEntriesMax } from "./disk-store.js"
 import { openDiskStore } from "./fixtures/disk-world.js"
@@ -160,7 +161,7 @@ test("a full disk is reported with the folder, and the store keeps a commit", {
 }, async (t) => {
   const folder = newFolder(t)
   const command = ["-c", 'ulimit -f 12000 && exec "$@"', "sh", process.execPath, writer, folder, "grow"]
-  const { stdout, status, stderr } = spawnSync("sh", command, { encoding: "utf8", timeout: 60_000 })
+  const { stdout, status, stderr } = spawnSync("sh", command, { encoding: "utf8", timeout: hangMs })
   assert.equal(status, 0, stderr)
   assert.match(stdout, /STATE_DISK_FULL: .*Free space/)
   assert.ok(stdout.includes(folder))

@@ -4,10 +4,11 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, test } from "node:test"
 import { fileURLToPath } from "node:url"
+import { until } from "../../../verify/harness/until.js"
 import { Streams, StreamsError, type StreamsOptions, topology } from "../index.js"
 import { texts } from "../runtime/fixtures/topologies.js"
 import { app, counts, options } from "./fixtures/counting.js"
-import { keys, realBroker, until } from "./fixtures/real-broker.js"
+import { keys, realBroker } from "./fixtures/real-broker.js"
 
 const threadModule = new URL("./fixtures/counting.js", import.meta.url)
 const folder = mkdtempSync(join(tmpdir(), "ottla-threads-"))

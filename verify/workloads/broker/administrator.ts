@@ -15,7 +15,7 @@ import { describeConfigs } from "../../../src/protocol/messages/describe-configs
 import { describeLogDirs } from "../../../src/protocol/messages/describe-log-dirs.js"
 import { metadata } from "../../../src/protocol/messages/metadata.js"
 import type { ResponseOf } from "../../../src/protocol/message.js"
-import type { SimulatedClient } from "../../client.js"
+import type { WireConnection } from "../../harness/wire-connection.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
 import { TopicChanges } from "../topic-changes.js"
 import { requestTimeoutMs } from "../processes/process-model.js"
@@ -37,7 +37,7 @@ export class Administrator {
   readonly #random: SeededRandom
   readonly name = "administrator"
   readonly #changes: TopicChanges
-  #client: SimulatedClient | undefined
+  #client: WireConnection | undefined
 
   constructor(
     readonly model: Model,
@@ -58,7 +58,7 @@ export class Administrator {
     this.#client?.close()
   }
 
-  async #connected(): Promise<SimulatedClient | undefined> {
+  async #connected(): Promise<WireConnection | undefined> {
     while (!this.model.isOver) {
       if (this.#client?.isOpen) return this.#client
       this.#client = await this.model.connect(this.env, this.name)
@@ -221,7 +221,7 @@ export class Administrator {
 }
 
 /** Compares the broker's topics and settings with the acknowledged ones. False: no response. */
-export async function checkMetadata(model: Model, client: SimulatedClient): Promise<boolean> {
+export async function checkMetadata(model: Model, client: WireConnection): Promise<boolean> {
   // Only topics that do not change meanwhile can be compared, so the list is made before the request.
   const topics = [...model.everyTopic]
   const read = (fact: string, value: string) => model.history.observe({ kind: "fact read", fact, value })

@@ -8,7 +8,7 @@ import { Errors } from "../../../src/protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../../../src/protocol/message.js"
 import { fetch } from "../../../src/protocol/messages/fetch.js"
 import { listOffsets } from "../../../src/protocol/messages/list-offsets.js"
-import type { SimulatedClient } from "../../client.js"
+import type { WireConnection } from "../../harness/wire-connection.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
 import { requestTimeoutMs } from "../processes/process-model.js"
 import { type Model, serverWaitMsMax, type TopicModel } from "./model.js"
@@ -66,7 +66,7 @@ export class SimulatedConsumer {
     }
   }
 
-  async #session(client: SimulatedClient): Promise<void> {
+  async #session(client: WireConnection): Promise<void> {
     const { model, env } = this
     const random = this.#random
     const positions = await this.#choose(client)
@@ -131,7 +131,7 @@ export class SimulatedConsumer {
   }
 
   async #take(
-    client: SimulatedClient,
+    client: WireConnection,
     positions: readonly Position[],
     response: ResponseOf<typeof fetch>,
     byId: boolean,
@@ -190,7 +190,7 @@ export class SimulatedConsumer {
     return true
   }
 
-  async #choose(client: SimulatedClient): Promise<Position[]> {
+  async #choose(client: WireConnection): Promise<Position[]> {
     const { model } = this
     const random = this.#random
     const every = model.liveTopics.flatMap((topic) =>
@@ -206,7 +206,7 @@ export class SimulatedConsumer {
   }
 
   /** Seeks to the start, the end, or an offset in between. False: these offsets are unknown. */
-  async #seek(client: SimulatedClient, position: Position): Promise<boolean> {
+  async #seek(client: WireConnection, position: Position): Promise<boolean> {
     const { model } = this
     const random = this.#random
     const { topic, partition } = position
@@ -221,7 +221,7 @@ export class SimulatedConsumer {
   }
 
   async #offsetAt(
-    client: SimulatedClient,
+    client: WireConnection,
     topic: TopicModel,
     partition: number,
     timestamp: number,

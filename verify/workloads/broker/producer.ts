@@ -11,7 +11,7 @@ import { initProducerId } from "../../../src/protocol/messages/init-producer-id.
 import { produce } from "../../../src/protocol/messages/produce.js"
 import { buildBatch } from "../../../src/protocol/record-batch.js"
 import type { ResponseOf } from "../../../src/protocol/message.js"
-import type { SimulatedClient } from "../../client.js"
+import type { WireConnection } from "../../harness/wire-connection.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
 import { requestTimeoutMs } from "../processes/process-model.js"
 import { type Model, serverWaitMsMax, type TopicModel } from "./model.js"
@@ -103,7 +103,7 @@ export class SimulatedProducer {
     return this.model.isEnding || this.model.batchesLeft === 0
   }
 
-  async #introduce(client: SimulatedClient): Promise<boolean> {
+  async #introduce(client: WireConnection): Promise<boolean> {
     if (!this.isIdempotent || (this.#producerId >= 0 && !this.#mustStartAnew)) return true
     const version = this.#random.between(0, initProducerId.maxVersion)
     const answer = await client.send(
@@ -125,7 +125,7 @@ export class SimulatedProducer {
   }
 
   /** Produces on one connection: first the open batches, then new ones, until something fails. */
-  async #session(client: SimulatedClient): Promise<void> {
+  async #session(client: WireConnection): Promise<void> {
     const { model, env } = this
     const outstanding = new Set<Promise<void>>()
     let hasFailed = false
@@ -216,7 +216,7 @@ export class SimulatedProducer {
   }
 
   /** True if all batches are acknowledged or finally refused, so that the next ones can be sent. */
-  async #send(client: SimulatedClient, batches: readonly OpenBatch[]): Promise<boolean> {
+  async #send(client: WireConnection, batches: readonly OpenBatch[]): Promise<boolean> {
     const byId = batches.some(({ topic }) => topic.options.isRecreated) || this.#random.chance(0.5)
     const version = byId ? produce.maxVersion : this.#random.between(produce.minVersion, 12)
     // Older versions do not support zstd (KIP-110).

@@ -8,7 +8,7 @@ import type { Env } from "../../../src/env/env.js"
 import { Errors } from "../../../src/protocol/errors.js"
 import type { Api, RequestInputOf } from "../../../src/protocol/message.js"
 import { metadata } from "../../../src/protocol/messages/metadata.js"
-import { type Answer, SimulatedClient } from "../../client.js"
+import { type Answer, WireConnection } from "../../harness/wire-connection.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
 import type { Address, ClusterModel, ClusterTopic } from "./model.js"
 
@@ -23,10 +23,10 @@ export interface KnownLeader {
 export class ClusterClient {
   readonly #brokers = new Map<number, Address>()
   readonly #leaders = new Map<string, KnownLeader>()
-  readonly #connections = new Map<number, SimulatedClient>()
-  readonly #connecting = new Map<number, Promise<SimulatedClient | undefined>>()
+  readonly #connections = new Map<number, WireConnection>()
+  readonly #connecting = new Map<number, Promise<WireConnection | undefined>>()
   #refreshing: Promise<boolean> | undefined
-  #anyone: SimulatedClient | undefined
+  #anyone: WireConnection | undefined
 
   constructor(
     readonly model: ClusterModel,
@@ -76,7 +76,7 @@ export class ClusterClient {
     return true
   }
 
-  async metadataFrom(client: SimulatedClient) {
+  async metadataFrom(client: WireConnection) {
     const { model } = this
     const topics = model.liveTopics
     model.counts.refreshes += 1
@@ -103,7 +103,7 @@ export class ClusterClient {
   }
 
   /** Returns a connection to any known broker or bootstrap server that responds. */
-  async anyone(): Promise<SimulatedClient | undefined> {
+  async anyone(): Promise<WireConnection | undefined> {
     if (this.#anyone?.isOpen && !this.random.chance(0.2)) return this.#anyone
     const open = [...this.#connections.values()].filter(({ isOpen }) => isOpen)
     if (open.length > 0 && this.random.chance(0.8)) return (this.#anyone = this.random.pick(open))
@@ -112,7 +112,7 @@ export class ClusterClient {
   }
 
   /** Undefined: the broker cannot be reached now. */
-  async connectionTo(brokerId: number): Promise<SimulatedClient | undefined> {
+  async connectionTo(brokerId: number): Promise<WireConnection | undefined> {
     const open = this.#connections.get(brokerId)
     if (open?.isOpen) return open
     const address = this.#brokers.get(brokerId)
@@ -129,10 +129,10 @@ export class ClusterClient {
     return connecting
   }
 
-  async #connect(address: Address): Promise<SimulatedClient | undefined> {
+  async #connect(address: Address): Promise<WireConnection | undefined> {
     const { model, env } = this
     let isLate = false
-    const connecting = SimulatedClient.connect(env, address, {
+    const connecting = WireConnection.connect(env, address, {
       name: this.name,
       violated: (what) => model.violated(`responses arrive in the order of the requests: ${what}`),
       timedOut: () => {},

@@ -9,7 +9,7 @@ import { Errors } from "../../../src/protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../../../src/protocol/message.js"
 import { fetch } from "../../../src/protocol/messages/fetch.js"
 import { listOffsets } from "../../../src/protocol/messages/list-offsets.js"
-import type { SimulatedClient } from "../../client.js"
+import type { WireConnection } from "../../harness/wire-connection.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
 import { ClusterClient, type KnownLeader } from "./cluster-client.js"
 import { type ClusterModel, type ClusterTopic, serverWaitMsMax } from "./model.js"
@@ -189,7 +189,7 @@ export class ClusterConsumer {
   }
 
   /** Seeks to the start, the end, or an offset in between. False: these offsets are unknown. */
-  async #seek(connection: SimulatedClient, position: Position, leader: KnownLeader): Promise<boolean> {
+  async #seek(connection: WireConnection, position: Position, leader: KnownLeader): Promise<boolean> {
     const { model } = this
     const random = this.#random
     const { topic, partition } = position
@@ -208,7 +208,7 @@ export class ClusterConsumer {
   }
 
   async #offsetAt(
-    connection: SimulatedClient,
+    connection: WireConnection,
     { topic, partition }: Position,
     leader: KnownLeader,
     timestamp: number,

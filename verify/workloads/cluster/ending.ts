@@ -11,7 +11,7 @@ import { listOffsets } from "../../../src/protocol/messages/list-offsets.js"
 import { metadata } from "../../../src/protocol/messages/metadata.js"
 import { produce } from "../../../src/protocol/messages/produce.js"
 import { buildBatch } from "../../../src/protocol/record-batch.js"
-import type { SimulatedClient } from "../../client.js"
+import type { WireConnection } from "../../harness/wire-connection.js"
 import { ViolationError } from "../../history.js"
 import type { SimulatedNode } from "../../../src/sim/node.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
@@ -266,7 +266,7 @@ export class ClusterEnding {
   }
 
   async #offsetAt(
-    connection: SimulatedClient,
+    connection: WireConnection,
     topic: ClusterTopic,
     partition: number,
     timestamp: number,

@@ -10,7 +10,7 @@ import { Errors } from "../../../src/protocol/errors.js"
 import { initProducerId } from "../../../src/protocol/messages/init-producer-id.js"
 import { produce } from "../../../src/protocol/messages/produce.js"
 import { buildBatch } from "../../../src/protocol/record-batch.js"
-import type { SimulatedClient } from "../../client.js"
+import type { WireConnection } from "../../harness/wire-connection.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
 import { ClusterClient } from "./cluster-client.js"
 import { type ClusterModel, type ClusterTopic, serverWaitMsMax } from "./model.js"
@@ -209,7 +209,7 @@ export class ClusterProducer {
   }
 
   /** Sends the open batches in order, and new ones. Ends with the first error. */
-  async #session(lane: Lane, connection: SimulatedClient): Promise<void> {
+  async #session(lane: Lane, connection: WireConnection): Promise<void> {
     const { model, env } = this
     // Requests in flight on another connection may arrive after those on this one, so their order is undefined.
     if (!this.isIdempotent) lane.producer = this.#historyProducer()
@@ -235,7 +235,7 @@ export class ClusterProducer {
   }
 
   /** True if the result is known and the results of later batches are valid. */
-  async #send(lane: Lane, connection: SimulatedClient, batch: OpenBatch, hasFailed: () => boolean): Promise<boolean> {
+  async #send(lane: Lane, connection: WireConnection, batch: OpenBatch, hasFailed: () => boolean): Promise<boolean> {
     const { model } = this
     const { topic, partition } = lane
     const records = (batch.bytes ?? this.#fill(lane, batch)) as never

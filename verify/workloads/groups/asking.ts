@@ -1,13 +1,13 @@
 /** A client with one connection that sends one request at a time, and connects again when the connection is closed. */
 import type { Env } from "../../../src/env/env.js"
 import type { Api, RequestInputOf, ResponseOf } from "../../../src/protocol/message.js"
-import type { SimulatedClient } from "../../client.js"
+import type { WireConnection } from "../../harness/wire-connection.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
 import { type ProcessModel, requestTimeoutMs } from "../processes/process-model.js"
 
 export class Asking {
   readonly random: SeededRandom
-  #client: SimulatedClient | undefined
+  #client: WireConnection | undefined
 
   constructor(
     readonly model: ProcessModel,
@@ -18,7 +18,7 @@ export class Asking {
   }
 
   /** Undefined: the run has ended. */
-  async connected(): Promise<SimulatedClient | undefined> {
+  async connected(): Promise<WireConnection | undefined> {
     while (!this.model.isOver) {
       if (this.#client?.isOpen) return this.#client
       this.#client = await this.model.connect(this.env, this.name)

@@ -9,7 +9,7 @@ import { Errors } from "../../../src/protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../../../src/protocol/message.js"
 import { findCoordinator } from "../../../src/protocol/messages/find-coordinator.js"
 import { metadata } from "../../../src/protocol/messages/metadata.js"
-import type { SimulatedClient } from "../../client.js"
+import type { WireConnection } from "../../harness/wire-connection.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
 import { requestTimeoutMs } from "../processes/process-model.js"
 import type { GroupsModel } from "./model.js"
@@ -27,8 +27,8 @@ export const coordinatorErrors = new Set<number>([
 export class MemberConnections {
   readonly name: string
   readonly random: SeededRandom
-  protected client: SimulatedClient | undefined
-  protected data: SimulatedClient | undefined
+  protected client: WireConnection | undefined
+  protected data: WireConnection | undefined
   /** The topics in the last metadata response, by name. */
   protected known = new Map<string, { readonly topicId: string; readonly partitions: number }>()
   #knownMs = Number.NEGATIVE_INFINITY
@@ -50,7 +50,7 @@ export class MemberConnections {
   }
 
   /** Finds the coordinator and connects. Undefined: it is not available now. */
-  protected async coordinator(): Promise<SimulatedClient | undefined> {
+  protected async coordinator(): Promise<WireConnection | undefined> {
     if (this.client?.isOpen) return this.client
     const { model, env, random } = this
     const client = await model.connect(env, this.name)

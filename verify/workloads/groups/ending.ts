@@ -11,7 +11,7 @@ import { describeGroups } from "../../../src/protocol/messages/describe-groups.j
 import { findCoordinator } from "../../../src/protocol/messages/find-coordinator.js"
 import { listOffsets } from "../../../src/protocol/messages/list-offsets.js"
 import { type Standing, whyNotSettled } from "../../checkers/group-settles.js"
-import { answered, type SimulatedClient } from "../../client.js"
+import { answered, type WireConnection } from "../../harness/wire-connection.js"
 import { ViolationError } from "../../history.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
 import { requestTimeoutMs } from "../processes/process-model.js"
@@ -47,7 +47,7 @@ export class Ending {
     return 2 * sessionTimeoutMs + 4 * rebalanceTimeoutMs + this.model.options.metadataAgeMs + slackMs
   }
 
-  async settled(client: SimulatedClient): Promise<void> {
+  async settled(client: WireConnection): Promise<void> {
     const { model } = this
     const startMs = model.nowMs
     const waiting = new Set(model.options.groups)
@@ -69,7 +69,7 @@ export class Ending {
     return this.slots.filter((slot) => slot.group === group && !slot.isRetired)
   }
 
-  async #standing(client: SimulatedClient, group: GroupOptions): Promise<Standing> {
+  async #standing(client: WireConnection, group: GroupOptions): Promise<Standing> {
     const { state, members } = await this.#describe(client, group)
     const live = this.#membersOf(group)
     const topics = new Set(live.flatMap(({ topics }) => topics))
@@ -93,7 +93,7 @@ export class Ending {
       .flatMap((topic) => Array.from({ length: topic.partitions }, (_, index) => ({ topic, index })))
   }
 
-  async #describe(client: SimulatedClient, group: GroupOptions): Promise<{ state: string; members: number }> {
+  async #describe(client: WireConnection, group: GroupOptions): Promise<{ state: string; members: number }> {
     const consumer = answered(
       await client.send(
         consumerGroupDescribe,
@@ -122,7 +122,7 @@ export class Ending {
   }
 
   /** Waits until every group with members has processed and committed all records. */
-  async caughtUp(client: SimulatedClient): Promise<void> {
+  async caughtUp(client: WireConnection): Promise<void> {
     const { model } = this
     const startMs = model.nowMs
     for (const group of model.options.groups) {
@@ -150,7 +150,7 @@ export class Ending {
     }
   }
 
-  async #endOffset(client: SimulatedClient, topic: GroupTopic, index: number): Promise<number> {
+  async #endOffset(client: WireConnection, topic: GroupTopic, index: number): Promise<number> {
     const request = {
       replicaId: -1,
       isolationLevel: 0,
@@ -171,7 +171,7 @@ export class Ending {
   }
 
   /** Checks that the committed offsets of all groups are returned. */
-  async audit(client: SimulatedClient): Promise<void> {
+  async audit(client: WireConnection): Promise<void> {
     const { model } = this
     const names = [...model.options.groups.map(({ name }) => name), "standalone"]
     answered(

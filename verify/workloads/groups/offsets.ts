@@ -6,7 +6,7 @@
  */
 import { type ErrorCode, Errors } from "../../../src/protocol/errors.js"
 import { offsetFetch } from "../../../src/protocol/messages/offset-fetch.js"
-import type { SimulatedClient } from "../../client.js"
+import type { WireConnection } from "../../harness/wire-connection.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
 import { requestTimeoutMs } from "../processes/process-model.js"
 import type { GroupsModel, GroupTopic } from "./model.js"
@@ -55,7 +55,7 @@ export interface FoundOffsets<P extends PartitionOf> {
 /** Reads the offsets of these partitions and passes them to the checkers. Undefined: no response. */
 export async function fetchOffsets<P extends PartitionOf>(
   model: GroupsModel,
-  client: SimulatedClient,
+  client: WireConnection,
   group: string,
   partitions: readonly P[],
   random: SeededRandom,

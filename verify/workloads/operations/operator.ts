@@ -11,6 +11,7 @@ import type { Admin } from "../../../src/client/admin/admin.js"
 import { describeQuorum } from "../../../src/protocol/messages/describe-quorum.js"
 import { metadata } from "../../../src/protocol/messages/metadata.js"
 import { decodeMetaProperties, metaPropertiesFile } from "../../../src/storage/checkpoint-files.js"
+import { untilSimulated } from "../../harness/simulated-until.js"
 import { ViolationError } from "../../history.js"
 import type { SimulatedNode } from "../../../src/sim/node.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
@@ -339,15 +340,15 @@ export class Operator {
     whyNot: () => Promise<string | undefined> | string | undefined,
     withinMs = healthyWithinMs,
   ): Promise<void> {
-    const endMs = this.world.nowMs + withinMs
-    for (let pauseMs = 100; ; pauseMs = Math.min(1000, pauseMs * 1.5)) {
+    let missing: string | undefined
+    const isReached = async (): Promise<boolean> => {
       this.verify()
-      const missing = await whyNot()
-      if (missing === undefined) return
-      if (this.world.nowMs > endMs)
-        throw new ViolationError(`liveness: not reached within ${withinMs / 1000} s: ${what}: ${missing}`)
-      await this.pass(pauseMs)
+      missing = await whyNot()
+      return missing === undefined
     }
+    let looks = 0
+    const pass = (): Promise<void> => this.pass(Math.min(1000, 100 * 1.5 ** looks++))
+    await untilSimulated(this.world, what, isReached, { withinMs, pass, state: () => missing! })
   }
 
   healthy(): Promise<void> {

@@ -13,6 +13,7 @@ import { produce } from "../../../src/protocol/messages/produce.js"
 import { batchesIn, buildBatch, recordsOf } from "../../../src/protocol/record-batch.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
 import { ProducerIdsNeverRepeat } from "../../checkers/producer-ids-never-repeat.js"
+import { untilSimulated } from "../../harness/simulated-until.js"
 import { ViolationError } from "../../history.js"
 import type { World } from "../../../src/sim/world.js"
 import { brokerPort, type OperatedNode } from "./operated-node.js"
@@ -129,16 +130,12 @@ export class Records {
   }
 
   async #until<T>(what: string, read: () => Promise<T | undefined>): Promise<T> {
-    const endMs = this.world.nowMs + takenWithinMs
-    for (;;) {
-      const found = await read()
-      if (found !== undefined) return found
-      if (this.world.nowMs > endMs)
-        throw new ViolationError(
-          `liveness: not reached within ${takenWithinMs} ms: ${what} (last response: ${this.#lastError})`,
-        )
-      await this.world.sleep(againMs)
-    }
+    const state = (): string => `last response: ${this.#lastError}`
+    return untilSimulated(this.world, what, read, {
+      withinMs: takenWithinMs,
+      pass: () => this.world.sleep(againMs),
+      state,
+    })
   }
 
   /** Reads all partitions from their beginning and checks them. */

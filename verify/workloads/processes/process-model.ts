@@ -3,7 +3,7 @@
  * connections.
  */
 import type { Env } from "../../../src/env/env.js"
-import { SimulatedClient } from "../../client.js"
+import { WireConnection } from "../../harness/wire-connection.js"
 import type { History } from "../../history.js"
 import type { SimulatedNode } from "../../../src/sim/node.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
@@ -59,8 +59,8 @@ export abstract class ProcessModel {
   }
 
   /** Connects to the broker. Undefined: no connection is possible now. */
-  connect(env: Env, name: string): Promise<SimulatedClient | undefined> {
-    return SimulatedClient.connect(
+  connect(env: Env, name: string): Promise<WireConnection | undefined> {
+    return WireConnection.connect(
       env,
       { host: this.broker.address, port: brokerPort },
       {
