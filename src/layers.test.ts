@@ -1,14 +1,15 @@
 import assert from "node:assert/strict"
 import { readdirSync, readFileSync } from "node:fs"
-import { dirname, join, relative, sep } from "node:path"
+import { dirname, join, posix, relative, sep } from "node:path"
 import { test } from "node:test"
-import { layers } from "./layers.js"
+import { layers, sides } from "./layers.js"
 
 const sourceRoot = join(process.cwd(), "src")
 const level = new Map(layers.flatMap((row, index) => row.map((folder) => [folder, layers.length - index] as const)))
 
 function files(dir: string): string[] {
   return readdirSync(dir, { withFileTypes: true }).flatMap((entry) => {
+    if (entry.name.startsWith(".")) return []
     const path = join(dir, entry.name)
     return entry.isDirectory() ? files(path) : /\.tsx?$/.test(entry.name) ? [path] : []
   })
@@ -71,6 +72,40 @@ test("a file imports only its own folder and lower rows", () => {
     }
   }
   assert.deepEqual(violations, [])
+})
+
+const targetOf = (path: string, specifier: string) => posix.join(posix.dirname(path), specifier).replace(/js$/, "ts")
+
+test("the folders of the broker and of the client do not import each other", () => {
+  const sideOf = (path: string) => Object.values(sides).find((folders) => folders.includes(path.split("/")[0]!))
+  const violations = sources
+    .filter(({ path }) => sideOf(path) !== undefined && !isTest(path))
+    .flatMap(({ path, text }) =>
+      imports(text)
+        .map((specifier) => targetOf(path, specifier))
+        .filter((target) => (sideOf(target) ?? sideOf(path)) !== sideOf(path))
+        .map((target) => `${path} imports ${target}`),
+    )
+  assert.deepEqual(violations, [])
+})
+
+/** Methods of streams, groups and tables return each other. They use the imports only when they are called. */
+const allowedCycle = /^streams\/dsl\/(stream|grouped|table)\.ts$/
+
+test("modules do not import each other in a cycle at run time", () => {
+  const tools = ["bench", "compat"].flatMap((folder) => read(join(process.cwd(), folder)))
+  const loads = /^(?:import|export) (?!type )[\w\s{},*]*?(?:from )?"(\.[^"]+)"/gm
+  const unvisited = new Map([...sources, ...verification, ...tools].map(({ path, text }) => [path, text]))
+  const cycles: string[] = []
+  const visit = (path: string, above: readonly string[]): void => {
+    const cycle = above.includes(path) ? above.slice(above.indexOf(path)) : []
+    if (cycle.length > 1 && cycle.some((each) => !allowedCycle.test(each))) cycles.push(cycle.join(" > "))
+    const text = unvisited.get(path) ?? ""
+    unvisited.delete(path)
+    for (const [, specifier] of text.matchAll(loads)) visit(targetOf(path, specifier!), [...above, path])
+  }
+  for (const path of unvisited.keys()) visit(path, [])
+  assert.deepEqual(cycles, [])
 })
 
 /** Patterns that reach the outside world. */

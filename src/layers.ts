@@ -22,3 +22,9 @@ export const layers: readonly (readonly string[])[] = [
   ["env"],
   ["base"],
 ]
+
+/** The folders of a broker and those of its clients do not import each other, whatever their rows. */
+export const sides: Readonly<Record<"broker" | "client", readonly string[]>> = {
+  broker: ["broker", "coordinator", "controller", "replication", "metadata", "rsm", "raft", "storage"],
+  client: ["client", "kafkajs", "streams"],
+}

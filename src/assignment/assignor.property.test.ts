@@ -6,12 +6,12 @@ import {
   type Assignment,
   type AssignorInput,
   type AssignorMember,
-  assignorNamed,
   emptyAssignment,
   type GroupAssignment,
   isHomogeneous,
   partitionsIn,
 } from "./assignor.js"
+import { assignorNamed } from "./named-assignors.js"
 
 const uniform = assignorNamed("uniform")!
 const range = assignorNamed("range")!

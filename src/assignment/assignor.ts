@@ -5,8 +5,6 @@
  * order. Invariant: every partition of a subscribed topic has exactly one owner, and the owner subscribes to the topic.
  */
 import type { Uuid } from "../base/ids.js"
-import { assignRange } from "./range.js"
-import { assignUniform } from "./uniform.js"
 
 /** Partitions by topic in ascending order. There are no empty lists. */
 export type Assignment = ReadonlyMap<Uuid, readonly number[]>
@@ -37,13 +35,6 @@ export interface AssignorInput {
 export type GroupAssignment = ReadonlyMap<string, Assignment>
 
 export type Assignor = (input: AssignorInput) => GroupAssignment
-
-const assignors: ReadonlyMap<string, Assignor> = new Map([
-  ["uniform", assignUniform],
-  ["range", assignRange],
-])
-
-export const assignorNamed = (name: string): Assignor | undefined => assignors.get(name)
 
 export const compareText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0)
 

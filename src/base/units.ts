@@ -27,7 +27,16 @@ export function sizeBytes(text: string): number | undefined {
   return match === null || unit === undefined ? undefined : Math.round(Number(match[1]) * unit)
 }
 
-const durations: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+const durationUnits: readonly (readonly [RegExp, number])[] = [
+  [/^(ms|millis|milliseconds?)$/i, 1],
+  [/^(s|secs?|seconds?)$/i, 1000],
+  // "1M" can mean a month, and a retention of one minute would delete records.
+  [/^m$/, 60_000],
+  [/^(mins?|minutes?)$/i, 60_000],
+  [/^(h|hours?)$/i, 3_600_000],
+  [/^(d|days?)$/i, 86_400_000],
+  [/^(w|weeks?)$/i, 604_800_000],
+]
 
 const isoPattern =
   /^([+-]?)P(?:([+-]?\d+)D)?(?:T(?=.)(?:([+-]?\d+)H)?(?:([+-]?\d+)M)?(?:([+-]?\d+(?:[.,]\d{0,9})?)S)?)?$/i
@@ -43,19 +52,25 @@ export function isoDurationMs(text: string): number | undefined {
   return (match[1] === "-" ? -1 : 1) * (((days! * 24 + hours!) * 60 + minutes!) * 60 + seconds!) * 1000
 }
 
-/** Returns the milliseconds of 500ms, 10s, 5m, 1h30m, 7d, or PT1H30M as in Kafka's tools. */
+/** Returns the milliseconds of 500ms, 1h30m, "8 days", "1 hour, 30 min", or PT1H30M as in Kafka's tools. */
 export function durationMs(text: string): number | undefined {
   const iso = isoDurationMs(text)
   if (iso !== undefined && iso >= 0) return iso
-  const parts = [...text.trim().matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/g)]
-  const whole = parts.map(([part]) => part).join("")
-  if (whole === "" || whole !== text.trim()) return undefined
-  return parts.reduce((sum, [, number, unit]) => sum + Number(number) * durations[unit!]!, 0)
+  const trimmed = text.trim()
+  const part = /\s*(\d+(?:\.\d+)?)\s*([a-z]+)\s*,?/iy
+  let ms = 0
+  do {
+    const [, number, name = ""] = part.exec(trimmed) ?? []
+    const unit = durationUnits.find(([pattern]) => pattern.test(name))
+    if (unit === undefined) return undefined
+    ms += Number(number) * unit[1]
+  } while (part.lastIndex < trimmed.length)
+  return ms
 }
 
 /** Converts a value with a unit to Kafka's format if the setting is a size or a duration. Other values stay. */
 export function plainSettingValue(name: string, value: string): string | undefined {
-  if (name.endsWith(".ms") && /^[\d.]+(ms|s|m|h|d)/.test(value)) return durationMs(value)?.toString()
+  if (name.endsWith(".ms") && /^\s*([\d.]+\s*[a-z]|\+?PT?\d)/i.test(value)) return durationMs(value)?.toFixed(0)
   if (name.endsWith(".bytes") && /^[\d.]+\s*[a-z]+$/i.test(value)) return sizeBytes(value)?.toString()
   return value
 }

@@ -6,7 +6,8 @@
  * socket. Source: Kafka's NodeToControllerChannelManager.
  */
 import type { BrokerId } from "../base/ids.js"
-import type { Env, Timer } from "../env/env.js"
+import type { Env } from "../env/env.js"
+import { Pauses } from "../env/waiting.js"
 import { type ConnectPeer, type Peer, type PeerAddress, PeerError } from "../net/peer.js"
 import { Errors } from "../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
@@ -54,9 +55,12 @@ export class ControllerChannel {
   #active: ActiveController = { leaderId: -1, epoch: -1, address: undefined }
   readonly #peers = new Map<Lane, Peer>()
   #closed = false
-  readonly #waiting = new Set<() => void>()
+  /** They end when another controller is known. */
+  readonly #pauses: Pauses
 
-  constructor(private readonly options: ControllerChannelOptions) {}
+  constructor(private readonly options: ControllerChannelOptions) {
+    this.#pauses = new Pauses(options.env.timers)
+  }
 
   /**
    * The quorum has a new leader, or none. The same node can lead again after a restart; it does not remember earlier
@@ -71,7 +75,7 @@ export class ControllerChannel {
       this.#peers.clear()
     }
     this.#active = active
-    if (active.leaderId !== -1) for (const wake of [...this.#waiting]) wake()
+    if (active.leaderId !== -1) this.#pauses.wake()
   }
 
   /**
@@ -103,7 +107,7 @@ export class ControllerChannel {
         if (error.code === "unsupported" || error.code === "malformed") throw error
         last = error
       }
-      if (this.#active === asked || this.#active.leaderId === -1) await this.#change(controllerRetryMs)
+      if (this.#active === asked || this.#active.leaderId === -1) await this.#pauses.pause(controllerRetryMs)
     }
   }
 
@@ -119,24 +123,10 @@ export class ControllerChannel {
     return (await peer.request(api, request, { timeoutMs })).response
   }
 
-  /** Resolves when another controller is known, or after this time. */
-  #change(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      let timer: Timer | undefined
-      const wake = () => {
-        this.#waiting.delete(wake)
-        timer?.cancel()
-        resolve()
-      }
-      timer = this.options.env.timers.after(ms, wake)
-      this.#waiting.add(wake)
-    })
-  }
-
   close(): void {
     this.#closed = true
     for (const peer of this.#peers.values()) peer.close()
-    for (const wake of [...this.#waiting]) wake()
+    this.#pauses.wake()
   }
 }
 

@@ -50,16 +50,3 @@ export class PublishedMetadata {
     })
   }
 }
-
-/** Resolves when `done` does, or after `timeoutMs`. */
-export async function atMost(timers: Env["timers"], timeoutMs: number, done: Promise<unknown>): Promise<void> {
-  let timer: Timer | undefined
-  const late = new Promise<void>((resolve) => {
-    timer = timers.after(timeoutMs, resolve)
-  })
-  try {
-    await Promise.race([done, late])
-  } finally {
-    timer?.cancel()
-  }
-}

@@ -4,11 +4,11 @@
  * A partition that is not ready after `remote.fetch.max.wait.ms` is answered without records. Its download continues
  * into the cache, so a later fetch gets them, however slow the store is.
  */
+import { resultWithin } from "../env/waiting.js"
 import { Errors } from "../protocol/errors.js"
 import type { Partition } from "../replication/partition.js"
 import { failedRead, type PartitionRead, type ReadRequest } from "../replication/partition-reads.js"
 import type { ConsumerIsolation } from "../replication/tiered/remote-reads.js"
-import { atMost } from "./published-metadata.js"
 import type { Services } from "./services.js"
 
 export interface RemoteTarget {
@@ -36,7 +36,7 @@ export async function readRemote(
     if (isOver) read.records?.release()
     else reads[slot] = read
   })
-  await atMost(env.timers, waitMs, Promise.all(reading))
+  await resultWithin(env.timers, waitMs, Promise.all(reading))
   isOver = true
   return reads
 }

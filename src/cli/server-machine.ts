@@ -7,6 +7,7 @@
  */
 import { Worker } from "node:worker_threads"
 import type { Logger } from "../env/env.js"
+import { backoffMs } from "../env/waiting.js"
 import type { Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
 import type { BrokerEndpoint } from "./broker-addresses.js"
@@ -87,7 +88,7 @@ class BrokerThread {
   #stopping = false
   #ended: Promise<void> = Promise.resolve()
   #stoppedCleanly = false
-  #delayMs = restartDelayMs
+  #failures = 0
   #questions = 0
   readonly #observing = new Map<number, (observation: Observation) => void>()
 
@@ -121,7 +122,7 @@ class BrokerThread {
         worker.on("exit", (code) => {
           if (!isReady) reject(new Error(`the thread of the broker ended with code ${code}`))
           else {
-            if (performance.now() - readyAtMs >= steadyMs) this.#delayMs = restartDelayMs
+            if (performance.now() - readyAtMs >= steadyMs) this.#failures = 0
             this.#againLater()
           }
           done()
@@ -132,8 +133,7 @@ class BrokerThread {
 
   #againLater(): void {
     if (this.#stopping) return
-    const delayMs = this.#delayMs
-    this.#delayMs = Math.min(restartDelayMaxMs, 2 * delayMs)
+    const delayMs = backoffMs(++this.#failures, restartDelayMs, restartDelayMaxMs)
     setTimeout(() => {
       if (this.#stopping) return
       this.start().then(

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { durationMs } from "../client/duration.js"
+import { typedValue } from "../console/shared/setting-values.js"
+import { typedTime } from "../console/shared/typed-time.js"
 import { UsageError } from "./errors.js"
 import {
   parseByteRate,
@@ -133,4 +136,30 @@ test("a parser with limits accepts the limits, and names the option in every err
   for (const text of ["999", "2MB", "9".repeat(400)])
     assert.throws(() => parse(text), { message: `--disk ${text}: write a value from 1KB to 1MB` })
   assert.throws(() => parse("many"), { name: "UsageError", message: /^--disk many is not a size/ })
+})
+
+test("options, settings, times, the console and the client accept the same durations", () => {
+  const nowMs = 1e12
+  const cases = { "1w": 6048e5, "8 days": 6912e5, "1h 30m": 54e5, PT1H: 36e5, "1 Hour, 5 sec": 3605e3, "250 ms": 250 }
+  for (const [text, ms] of Object.entries(cases)) {
+    const results = [
+      parseDuration(text),
+      Number(settingValue("retention.ms", text)),
+      Number(typedValue("retention.ms", text)),
+      nowMs - parseTime(text, nowMs),
+      nowMs - typedTime(text, nowMs)!,
+      durationMs(text),
+    ]
+    assert.deepEqual(new Set(results), new Set([ms]), text)
+  }
+})
+
+test("a retention that can mean months is refused", () => {
+  refused((text) => settingValue("retention.ms", text), "1M", "3 months", "P1M")
+})
+
+test("a time of ten digits stays milliseconds, with a warning", (t) => {
+  const write = t.mock.method(process.stderr, "write", () => true)
+  assert.equal(parseTime("1767225600", 0), 1_767_225_600)
+  assert.match(String(write.mock.calls[0]!.arguments[0]), /write 1767225600000/)
 })

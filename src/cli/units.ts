@@ -1,10 +1,10 @@
 /**
  * Parses values of options: sizes, durations, rates, times, settings, partitions, percentages and whole numbers.
  *
- * Errors: UsageError with the text and the expected format. Only `dateTimeMs` returns undefined instead, because
- * Kafka's tools have their own messages.
+ * Errors: UsageError with the text and the expected format.
  */
 import { ownValue } from "../base/own-value.js"
+import { timeMs } from "../base/times.js"
 import { durationMs, plainSettingValue, sizeBytes, sizeUnits } from "../base/units.js"
 import { UsageError } from "./errors.js"
 
@@ -48,34 +48,6 @@ export function parseByteRate(text: string): number {
   return bytes / (unit.length > 1 ? 8 : 1) / seconds
 }
 
-const dateTimePattern =
-  /^(\d{4})-(\d\d?)-(\d\d?)(?:[T ](\d\d?):(\d\d?)(?::(\d\d?)(?:[.,](\d{1,9}))?)?\s*(?:Z|([+-])(\d\d):?(\d\d)?)?)?$/i
-
-/**
- * Returns milliseconds since 1970 of "2026-01-31T10:00:00.000+01:00". Without a zone the time is UTC, as for Kafka's
- * tools, whatever the zone of the machine. Undefined if there is no such time.
- */
-export function dateTimeMs(text: string): number | undefined {
-  const match = dateTimePattern.exec(text.trim())
-  if (match === null) return undefined
-  const of = (index: number) => Number(match[index] ?? 0)
-  const parts = [of(1), of(2) - 1, of(3), of(4), of(5), of(6)] as const
-  const ms = Date.UTC(...parts)
-  const date = new Date(ms)
-  // Date would accept the 30th of February as another day.
-  const same = [
-    date.getUTCFullYear(),
-    date.getUTCMonth(),
-    date.getUTCDate(),
-    date.getUTCHours(),
-    date.getUTCMinutes(),
-    date.getUTCSeconds(),
-  ]
-  if (same.some((part, index) => part !== parts[index]) || of(9) > 23 || of(10) > 59) return undefined
-  const zoneMs = (match[8] === "-" ? -1 : 1) * (of(9) * 60 + of(10)) * 60_000
-  return ms + Math.floor(Number(`0.${match[7] ?? 0}`) * 1000) - zoneMs
-}
-
 /** Returns milliseconds of 500ms, 10s, 5m, 1h30m, 7d, or PT1H30M as in Kafka's tools. */
 export const parseDuration = (text: string): number => durationMs(text) ?? notDuration(text)
 
@@ -89,12 +61,13 @@ export function parseRate(text: string): number {
 
 /**
  * Returns milliseconds since 1970 of "2026-01-31T10:00:00Z", "1767225600000", or a duration before the present: "10m",
- * "2h", "PT2H". `nowMs` is wall time.
+ * "2h", "PT2H". `nowMs` is wall time. Without a zone the time is UTC, as for Kafka's tools.
  */
 export function parseTime(text: string, nowMs: number): number {
+  if (/^\d{10}$/.test(text))
+    process.stderr.write(`ottla: ${text} is read as milliseconds, a time in 1970; for seconds, write ${text}000\n`)
   if (/^\d{9,}$/.test(text)) return Number(text)
-  if (/^-?([\d.]+(ms|s|m|h|d)|P)/i.test(text)) return nowMs - parseDuration(text.replace(/^-/, ""))
-  const ms = dateTimeMs(text)
+  const ms = timeMs(text, nowMs, "utc")
   if (ms === undefined)
     throw new UsageError(
       `${text} is not a time; write it as 2026-01-31T10:00:00Z, as milliseconds since 1970, or as a duration before now, such as 10m`,

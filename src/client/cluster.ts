@@ -7,6 +7,7 @@
  * failures.
  */
 import type { Env, Logger, Timer } from "../env/env.js"
+import { backoffMs } from "../env/waiting.js"
 import { type PeerAddress, type PeerAnswer, PeerError } from "../net/peer.js"
 import { Errors } from "../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
@@ -155,8 +156,7 @@ export class Cluster {
 
   #backoffMs(): number {
     const { retryBackoffMs, retryBackoffMaxMs } = this.options
-    const delayMs = Math.min(retryBackoffMaxMs, retryBackoffMs * 2 ** Math.min(20, this.#failures - 1))
-    return Math.round(delayMs * (0.8 + this.env.random.int(401) / 1000))
+    return backoffMs(this.#failures, retryBackoffMs, retryBackoffMaxMs, this.env.random)
   }
 
   async #refresh(): Promise<void> {

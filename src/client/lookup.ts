@@ -3,6 +3,7 @@
  *
  * Requests to a leader that has moved are repeated a limited number of times.
  */
+import { backoffMs, pause } from "../env/waiting.js"
 import { Cluster, type ClusterOptions, type TopicView } from "./cluster.js"
 import { AuthenticationError, BrokerError, ClosedError, ConnectionError, TimeoutError } from "./errors.js"
 import { denialOf } from "./denial.js"
@@ -19,6 +20,7 @@ import type { ConnectionSecurity } from "../security/connection-security.js"
 
 /** Attempts to reach a leader that has moved or failed. */
 const attemptsMax = 5
+const retryMs = { first: 100, max: 1000 }
 /** Time limit until a new topic is known. */
 const topicWaitMsMax = 5_000
 /** Age at which the list of topics is requested again, so that deleted topics and new partitions are noticed. */
@@ -363,7 +365,7 @@ export class Lookup {
       const { errorCode, answer } = await attempt()
       if (errorCode === Errors.NONE && answer !== undefined) return answer
       if (attempts >= attemptsMax || errorByCode(errorCode)?.retriable !== true) throw new BrokerError(errorCode, what)
-      await new Promise<void>((resolve) => this.env.timers.after(50 * 2 ** attempts, resolve))
+      await pause(this.env.timers, backoffMs(attempts, retryMs.first, retryMs.max))
     }
   }
 

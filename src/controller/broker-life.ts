@@ -7,6 +7,7 @@
  * Source: Kafka's QuorumController; KIP-631.
  */
 import type { BrokerEpoch, BrokerId, Uuid } from "../base/ids.js"
+import { pause } from "../env/waiting.js"
 import {
   changesPerHeartbeat,
   fenceBroker,
@@ -396,7 +397,7 @@ export class BrokerLife {
         lastContactMs = contactMs
         probing.pauseMs = probeIntervalMs
       } else if (lastContactMs !== undefined || --probing.left === 0) return false
-      await new Promise<void>((resolve) => this.#env.timers.after(probing.pauseMs, resolve))
+      await pause(this.#env.timers, probing.pauseMs)
       probing.pauseMs = Math.min(2 * probing.pauseMs, probePauseMsMax)
     }
   }

@@ -1,5 +1,6 @@
 /** Checks whether a process listens at the address of a broker. The caller decides what follows. */
-import { type Env, NetworkError, type Timer } from "../env/env.js"
+import { type Env, NetworkError } from "../env/env.js"
+import { resultWithin } from "../env/waiting.js"
 import type { Endpoint } from "../metadata/image.js"
 
 /** The result of an attempt to connect: refused, accepted, or no response. */
@@ -12,10 +13,6 @@ export async function probe(
   { network, timers }: Pick<Env, "network" | "timers">,
   { host, port }: Pick<Endpoint, "host" | "port">,
 ): Promise<ProbeResult> {
-  let timer: Timer | undefined
-  const late = new Promise<"unreachable">((resolve) => {
-    timer = timers.after(probeTimeoutMs, () => resolve("unreachable"))
-  })
   const connecting = network.connect({ host, port }).then(
     (connection) => {
       connection.destroy()
@@ -28,7 +25,5 @@ export async function probe(
       return error.code === "ECONNRESET" ? "accepted" : "unreachable"
     },
   )
-  const result = await Promise.race([connecting, late])
-  timer?.cancel()
-  return result
+  return (await resultWithin(timers, probeTimeoutMs, connecting)) ?? "unreachable"
 }

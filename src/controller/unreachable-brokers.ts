@@ -9,6 +9,7 @@
 import type { BrokerId } from "../base/ids.js"
 import { probingShare } from "../config/timing-checks.js"
 import type { Env, Timer } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 import type { BrokerRegistration, MetadataImage } from "../metadata/image.js"
 import type { ProbeResult } from "./probe.js"
 import type { BrokerSessions } from "./rules/broker-sessions.js"
@@ -96,7 +97,7 @@ export class UnreachableBrokers {
         void probe(witness).then((result) => {
           if (result !== "unreachable" && ++answers === needed) witnessed++
         })
-      await new Promise<void>((resolve) => env.timers.after(this.#probingMs / attemptsPerCheck, resolve))
+      await pause(env.timers, this.#probingMs / attemptsPerCheck)
       // After a long turn of the event loop, timers run before sockets are read.
       await new Promise<void>((resolve) => env.timers.soon(resolve))
     }

@@ -8,6 +8,7 @@ import type { Env } from "../env/env.js"
 import { BrokerError, ClientError, notStored, TimeoutError, TransactionError } from "../client/errors.js"
 import type { ProducerRecord, RecordMetadata } from "../client/producer/producer.js"
 import type { TransactionalProducer } from "../client/producer/transactional-producer.js"
+import { pause } from "../env/waiting.js"
 
 /** Producers, and so transactions at the same time. Further requests wait. */
 export const atomicProducersMax = 32
@@ -39,7 +40,7 @@ export class AtomicRecords {
           throw Object.assign(new TimeoutError(error.reason, error), { stored: error.stored })
         if (!error.retriable || clock.monotonicMs() + retryMs >= endMs) throw whyNotStored(error)
       }
-      await new Promise<void>((resolve) => timers.after(retryMs, resolve))
+      await pause(timers, retryMs)
     }
   }
 

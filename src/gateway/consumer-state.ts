@@ -4,7 +4,7 @@
  * The ends are requested from the brokers, because those that the consumer knows can be older than a record that the
  * caller has just stored. Invariant: without their response, nothing counts as read.
  */
-import { within } from "../client/consumer/group/waiting.js"
+import { within } from "../env/waiting.js"
 import type { GroupSession } from "./group-sessions.js"
 import { latestTimestamp } from "../client/lookup.js"
 import type { Services } from "./services.js"
@@ -32,6 +32,6 @@ export async function stateAfterEmptyPoll({ env, lookup }: Services, session: Gr
     const count = metadata.topics.reduce((sum, { partitions }) => sum + partitions.length, 0)
     state = isKnown && assignment.length === count ? "all_read" : "assigned_read"
   }
-  await within(env, endsWaitMsMax, compare())
+  await within(env.timers, endsWaitMsMax, compare())
   return state
 }

@@ -9,6 +9,7 @@ import { type HttpAllowed, nothingAllowed } from "../config/http-allowed.js"
 import { ConsoleMount } from "../console/mount.js"
 import type { ConsoleSettings } from "../console/options.js"
 import type { Env } from "../env/env.js"
+import { resultWithin } from "../env/waiting.js"
 import { HttpApi } from "../http/api.js"
 import { Idempotency } from "../http/idempotency.js"
 import type { MountedAnswer } from "../http/mount.js"
@@ -188,17 +189,10 @@ const reachableMsMax = 2_000
 
 async function reachable(env: Env, brokers: Promise<number>): Promise<Check> {
   const name = "broker reachable"
-  let timer: { cancel(): void } | undefined
-  const late = new Promise<Check>((resolve) => {
-    timer = env.timers.after(reachableMsMax, () =>
-      resolve({ name, isOk: false, detail: `no broker has responded within ${reachableMsMax} ms` }),
-    )
-  })
   const asked = brokers.then(
     (count) => ({ name, isOk: count > 0, detail: `${count} brokers` }),
     (error: unknown) => ({ name, isOk: false, detail: error instanceof Error ? error.message : String(error) }),
   )
-  const found = await Promise.race([asked, late])
-  timer?.cancel()
-  return found
+  const found = await resultWithin(env.timers, reachableMsMax, asked)
+  return found ?? { name, isOk: false, detail: `no broker has responded within ${reachableMsMax} ms` }
 }

@@ -7,6 +7,7 @@
 import * as v from "valibot"
 import { isValidTopicName } from "../base/ids.js"
 import type { Env } from "../env/env.js"
+import { within } from "../env/waiting.js"
 import { consumerStates, stateAfterEmptyPoll } from "./consumer-state.js"
 import type { GroupConsumer, GroupSession } from "./group-sessions.js"
 import { leaseMsDefault, leaseMsMax, leaseMsMin } from "./group-sessions.js"
@@ -408,13 +409,7 @@ async function mustBeAssigned(
   field: string,
 ): Promise<void> {
   if (isAssigned(consumer, topic, partition)) return
-  await new Promise<void>((resolve) => {
-    const timer = env.timers.after(joinWaitMsMax, resolve)
-    void consumer.joined.then(() => {
-      timer.cancel()
-      resolve()
-    })
-  })
+  await within(env.timers, joinWaitMsMax, consumer.joined)
   if (isAssigned(consumer, topic, partition)) return
   throw new Problem({
     status: 409,

@@ -7,9 +7,9 @@
  */
 import type { Env, Timer } from "../env/env.js"
 import type { ConsumerRecord } from "../client/consumer/record.js"
-import { within } from "../client/consumer/group/waiting.js"
 import { GroupError } from "../client/errors.js"
 import type { Isolation } from "../client/lookup.js"
+import { within } from "../env/waiting.js"
 import { groupConsumersMax } from "./limits.js"
 import { memberRequestMsMax, type NamedMembers } from "./named-members.js"
 import { Problem, stopping, tooMany } from "../http/problem.js"
@@ -283,7 +283,7 @@ export class GroupSessions {
     if (name === undefined) return
     // If this fails, the group removes the member when its session ends.
     const left = this.members.leave({ group, name }, consumer.memberId).catch((error: unknown) => this.#notClean(error))
-    await within(this.env, memberRequestMsMax, left)
+    await within(this.env.timers, memberRequestMsMax, left)
   }
 
   #notClean(error: unknown): void {

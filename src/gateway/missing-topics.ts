@@ -7,6 +7,7 @@
 import type { Admin } from "../client/admin/admin.js"
 import type { TopicView } from "../client/cluster.js"
 import { BrokerError, ClientError } from "../client/errors.js"
+import { pause } from "../env/waiting.js"
 import { Errors, errorByCode } from "../protocol/errors.js"
 import { metadata } from "../protocol/messages/metadata.js"
 import type { Lookup } from "../client/lookup.js"
@@ -41,7 +42,7 @@ export class MissingTopics {
           deadlineMs = env.clock.monotonicMs() + creationMsMax
           await this.#create(topic)
         } else if (env.clock.monotonicMs() > deadlineMs) throw error
-        else await new Promise<void>((resolve) => env.timers.after(lookIntervalMs, resolve))
+        else await pause(env.timers, lookIntervalMs)
       }
     }
   }

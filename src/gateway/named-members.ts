@@ -12,6 +12,7 @@ import type { Cluster } from "../client/cluster.js"
 import { Coordinator } from "../client/coordinator.js"
 import { BrokerError } from "../client/errors.js"
 import type { Env } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 import { Errors } from "../protocol/errors.js"
 import { consumerGroupHeartbeat } from "../protocol/messages/consumer-group-heartbeat.js"
 import { findGroup } from "./groups-of-cluster.js"
@@ -86,7 +87,7 @@ export class NamedMembers {
     const { clock, timers, log } = this.env
     const endMs = clock.monotonicMs() + takeOverMsMax
     while (clock.monotonicMs() < endMs) {
-      await new Promise<void>((resolve) => timers.after(takeOverPauseMs, resolve))
+      await pause(timers, takeOverPauseMs)
       try {
         const holderId = await this.holderOf(member)
         if (holderId === undefined || ownId() === undefined || holderId === ownId()) return

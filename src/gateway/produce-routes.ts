@@ -35,10 +35,10 @@ import {
   storedOf,
   storingProblem,
   unknownPartition,
-  problemSchema,
 } from "../http/problem.js"
 import type { SimpleAnswer } from "../http/simple-requests.js"
 import { type Call, responseOf, type Route, route } from "../http/route.js"
+import { type Place, resultOf, resultSchema } from "./produce-results.js"
 import { hasSchema } from "./schema-records.js"
 import type { Services } from "./services.js"
 
@@ -89,15 +89,6 @@ const batchAnswerSchema = v.strictObject({
     v.optional(v.array(v.string())),
     v.description("One for each message, in their order, if a message names its topic"),
   ),
-})
-export const resultSchema = v.strictObject({
-  index: integer,
-  id: v.optional(v.string()),
-  status: integer,
-  partition: v.optional(integer),
-  offset: v.optional(integer),
-  timestamp: v.optional(integer),
-  error: v.optional(problemSchema),
 })
 const mixedSchema = v.strictObject({ topic: v.string(), results: v.array(resultSchema) })
 
@@ -349,25 +340,9 @@ function plainOf({ status, body, contentType }: StoredOutcome, isReplay: boolean
 }
 
 /** The partition and timestamp in a result. */
-type Place = Pick<RecordMetadata, "partition" | "timestamp"> & { readonly offset: number | bigint }
 
 const placeIn = ({ partitions, offsets, timestamps }: Settled, index: number): Place => ({
   partition: partitions[index]!,
   offset: offsets[index]!,
   timestamp: timestamps[index]!,
 })
-
-export function resultOf(
-  index: number,
-  id: string | undefined,
-  stored: Place | undefined,
-  error: unknown,
-): v.InferOutput<typeof resultSchema> {
-  const named = id === undefined ? {} : { id }
-  if (stored !== undefined) {
-    const { partition, offset, timestamp } = stored
-    return { index, ...named, status: 200, partition, offset: Number(offset), timestamp }
-  }
-  const { status, body } = storingProblem(error)
-  return { index, ...named, status, error: body }
-}

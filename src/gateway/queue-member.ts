@@ -15,6 +15,7 @@ import { attemptsUsedUp } from "../client/queue/queue-run.js"
 import { Attempts, ensureDeadLetterTopic } from "../client/queue/run-setup.js"
 import { storeLetter } from "../client/queue/store-letter.js"
 import type { Env } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 import { joinWaitMsMax } from "./group-routes.js"
 import { answerBytesMax } from "./limits.js"
 
@@ -150,7 +151,7 @@ export class QueueMember {
           this.#refusedLetter = failure
           break
         }
-        await new Promise<void>((resolve) => env.timers.after(deadLetterPauseMs, resolve))
+        await pause(env.timers, deadLetterPauseMs)
       }
     await delivery.release().catch(() => {})
   }

@@ -5,6 +5,7 @@
  * results of lines that clients have not read: above their limit nothing is refused, but lines are read more slowly.
  */
 import type { Timers } from "../env/env.js"
+import { within } from "../env/waiting.js"
 import { tooMany } from "./problem.js"
 
 /** Requests in progress. */
@@ -79,13 +80,7 @@ export class Occupancy {
   /** Resolves when no request is in progress, or after `waitMs`. */
   async empty(timers: Timers, waitMs: number): Promise<void> {
     if (this.#requests === 0) return
-    await new Promise<void>((resolve) => {
-      const timer = timers.after(waitMs, resolve)
-      this.#emptied.push(() => {
-        timer.cancel()
-        resolve()
-      })
-    })
+    await within(timers, waitMs, new Promise<void>((resolve) => this.#emptied.push(resolve)))
   }
 
   takeStream(): void {

@@ -7,10 +7,11 @@ import type { Admin } from "../client/admin/admin.js"
 import type { ClientCore } from "../client/core.js"
 import { type Observer, type RequestEvent, unobserved } from "../client/observer.js"
 import type { Clock, Timers } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 import { KafkaJSConnectionError, KafkaJSError, translated } from "./errors.js"
 import type { RequestPayload } from "./event-payloads.js"
 import type { Logger } from "./logger.js"
-import { pause, pauseAfterMs, type RetryOptions, retriesOf } from "./retry.js"
+import { pauseAfterMs, type RetryOptions, retriesOf } from "./retry.js"
 
 export interface ConnectionParts {
   /** Name for error messages, such as "producer". */

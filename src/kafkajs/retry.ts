@@ -1,6 +1,3 @@
-/** The retry options of kafkajs. For requests, Ottla's client uses only `initialRetryTime` and `maxRetryTime`. */
-import type { Timers } from "../env/env.js"
-
 export interface RetryOptions {
   /** Longest pause between two attempts, in milliseconds. Default: 30,000. */
   maxRetryTime?: number
@@ -22,17 +19,3 @@ export const pauseAfterMs = (
   { initialRetryTime = 300, multiplier = 2, maxRetryTime = 30_000 }: RetryOptions,
   tries: number,
 ): number => Math.min(maxRetryTime, initialRetryTime * multiplier ** Math.max(0, tries - 1))
-
-/** Resolves after the delay, or as soon as the signal is aborted. */
-export function pause(timers: Pick<Timers, "after">, delayMs: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve()
-  return new Promise((resolve) => {
-    const end = (): void => {
-      timer.cancel()
-      signal.removeEventListener("abort", end)
-      resolve()
-    }
-    const timer = timers.after(delayMs, end)
-    signal.addEventListener("abort", end)
-  })
-}

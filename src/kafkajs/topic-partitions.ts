@@ -1,4 +1,5 @@
 /** Requests the partitions of a topic, and converts descriptions of partitions to the types of kafkajs. */
+import { byTopic } from "../base/group-by.js"
 import type { Admin } from "../client/admin/admin.js"
 import { throwFirst, translated } from "./errors.js"
 import type { PartitionMetadata } from "./partitioners.js"
@@ -24,8 +25,5 @@ export async function partitionsOf(admin: Admin, topic: string): Promise<Partiti
 export function partitionsByTopic(
   partitions: readonly { readonly topic: string; readonly partition: number }[],
 ): Record<string, number[]> {
-  // A topic may have a name that objects inherit, such as `constructor`.
-  const found = new Map<string, number[]>()
-  for (const { topic, partition } of partitions) found.set(topic, [...(found.get(topic) ?? []), partition])
-  return Object.fromEntries(found)
+  return Object.fromEntries([...byTopic(partitions)].map(([topic, all]) => [topic, all.map((each) => each.partition)]))
 }

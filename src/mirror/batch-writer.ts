@@ -4,18 +4,19 @@
  * The client's producer takes records, and would decode and compress them again. After any error a writer is not used
  * again: the next one aborts the transaction and fences all requests that are still on their way.
  */
-import { byTopic, nameOf, type TopicPartition } from "../client/admin/routing.js"
+import { byTopic } from "../base/group-by.js"
+import { nameOf, type TopicPartition } from "../client/admin/routing.js"
 import type { Lane } from "../client/cluster.js"
 import { BrokerError, ClosedError, ConnectionError } from "../client/errors.js"
 import type { ProducerIdentity } from "../client/producer/partition-queue.js"
 import { isFenced, TransactionRequests, transactionErrorOf } from "../client/producer/transaction-requests.js"
+import { Pauses } from "../env/waiting.js"
 import { attributeBits, batchRecordCount, setInt32, setInt64 } from "../protocol/batch-header.js"
 import { errorByCode, Errors } from "../protocol/errors.js"
 import { produce } from "../protocol/messages/produce.js"
 import { sealBatch } from "../protocol/record-batch.js"
 import { sequencePlus } from "../protocol/sequences.js"
 import type { Outgoing } from "./batches.js"
-import { Lifetime } from "./lifetime.js"
 import { callMsMax, type Side } from "./side.js"
 
 export interface Delivery extends TopicPartition {
@@ -49,7 +50,7 @@ type Answer = number | BrokerError | ConnectionError
 export class BatchWriter {
   readonly #requests: TransactionRequests | undefined
   readonly #lane: Lane
-  readonly #lifetime: Lifetime
+  readonly #lifetime: Pauses
   readonly #sequences = new Map<string, number>()
   readonly #added = new Set<string>()
   #identity = noProducer
@@ -64,7 +65,7 @@ export class BatchWriter {
     const limits = { ...cluster.options, retryBackoffMs, transactionTimeoutMs, maxBlockMs: callMsMax }
     if (transactionalId !== null) this.#requests = new TransactionRequests(env, cluster, { ...limits, transactionalId })
     this.#lane = cluster.ownLane()
-    this.#lifetime = new Lifetime(env)
+    this.#lifetime = new Pauses(env.timers)
   }
 
   /** Fences the previous writer and ends its transaction. */

@@ -5,14 +5,13 @@
  * the state in memory may then be ahead of the stored one.
  */
 import { nameOf } from "../client/admin/routing.js"
-import { deferred } from "../client/consumer/group/waiting.js"
 import { ClosedError } from "../client/errors.js"
 import { thrownText } from "../client/thrown-text.js"
+import { deferred, Pauses } from "../env/waiting.js"
 import { batchMaxTimestamp, batchRecordCount } from "../protocol/batch-header.js"
 import { type BatchWriter, type Delivery, DeliveryError } from "./batch-writer.js"
 import { outgoingOf } from "./batches.js"
 import type { Copy, Fetched } from "./copy.js"
-import { Lifetime } from "./lifetime.js"
 import type { Link } from "./link.js"
 import { areDifferentIds, SourceReader } from "./source-reader.js"
 import type { StateWriter } from "./state-writer.js"
@@ -36,7 +35,7 @@ interface Load extends Delivery {
 
 export class Copier {
   readonly reader: SourceReader
-  readonly #idle: Lifetime
+  readonly #idle: Pauses
   /** Resolves when the running transaction is committed or has failed. */
   #running = Promise.resolve()
   #hasFailed = false
@@ -50,7 +49,7 @@ export class Copier {
     private readonly state: StateWriter,
     private readonly report: (applied: number) => RunnerReport,
   ) {
-    this.#idle = new Lifetime(link.env)
+    this.#idle = new Pauses(link.env.timers)
     this.reader = new SourceReader(link, () => this.#idle.wake())
   }
 

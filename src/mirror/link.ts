@@ -1,7 +1,7 @@
 /** What the tasks of a runner share, from its claim of the mirror until an error or its end. */
 import type { Env } from "../env/env.js"
+import type { Pauses } from "../env/waiting.js"
 import type { Copy, Obstacle } from "./copy.js"
-import type { Lifetime } from "./lifetime.js"
 import type { Definition, Registry } from "./registry.js"
 import type { Settings } from "./settings.js"
 import type { Side } from "./side.js"
@@ -19,7 +19,7 @@ export interface Link {
   readonly source: Side
   readonly destination: Side
   readonly registry: Registry
-  readonly lifetime: Lifetime
+  readonly lifetime: Pauses
   /** By the key of their progress. */
   readonly copies: Map<string, Copy>
   readonly skipped: Record<"topic" | "group", Skipped>

@@ -9,8 +9,8 @@ import type {
 } from "../client/admin/mirror-types.js"
 import type { ClientCore } from "../client/core.js"
 import { ClientError, ConfigError, TimeoutError } from "../client/errors.js"
+import { Pauses } from "../env/waiting.js"
 import { descriptionOf, noRunner } from "./description.js"
-import { Lifetime } from "./lifetime.js"
 import { type Action, type Definition, type Order, Registry, registryTopic } from "./registry.js"
 import { checkedDefinition, settingsOf } from "./settings.js"
 import { all, Side } from "./side.js"
@@ -64,7 +64,7 @@ class Mirror {
     const { stored } = this
     const { env } = this.context.side
     const { timeoutMs = defaultTimeoutMs, signal } = selection
-    const pauses = new Lifetime(env)
+    const pauses = new Pauses(env.timers)
     const beganMs = env.clock.monotonicMs()
     for (let [seen, seenMs] = [-1, beganMs]; ; await pauses.pause(pollEveryMs)) {
       signal?.throwIfAborted()

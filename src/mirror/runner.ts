@@ -6,10 +6,10 @@ import type { MirrorDescription } from "../client/admin/mirror-types.js"
 import type { ClientCore } from "../client/core.js"
 import { ClientError, ConfigError, TransactionError } from "../client/errors.js"
 import { thrownText } from "../client/thrown-text.js"
+import { backoffMs, Pauses } from "../env/waiting.js"
 import { DeliveryError } from "./batch-writer.js"
 import type { Obstacle } from "./copy.js"
 import { mirroredTopicsOf } from "./description.js"
-import { Lifetime } from "./lifetime.js"
 import type { Counters } from "./link.js"
 import { type Definition, Registry } from "./registry.js"
 import { Session } from "./session.js"
@@ -26,7 +26,7 @@ const retryMs = { least: 100, most: 5000 }
 export class Runner {
   readonly counters: Counters = { bytes: 0, errors: 0 }
   readonly #id: string
-  readonly #lifetime: Lifetime
+  readonly #lifetime: Pauses
   readonly #obstacles = new Map<string, Obstacle>()
   #session: Session | undefined
   #mirrorId: string | undefined
@@ -38,7 +38,7 @@ export class Runner {
   ) {
     const { env } = destination.cluster
     this.#id = env.random.uuid()
-    this.#lifetime = new Lifetime(env)
+    this.#lifetime = new Pauses(env.timers)
   }
 
   /** Empty while this runner does not copy. */
@@ -73,7 +73,7 @@ export class Runner {
         // The runner that has fenced this one needs time for its first report.
         const leastMs = error instanceof TransactionError ? reportEveryMs : retryMs.least
         const isLearned = error instanceof DeliveryError && !error.cause.retriable
-        pauseMs = isLearned ? leastMs : Math.min(retryMs.most, leastMs * 2 ** Math.min(failures, 10))
+        pauseMs = isLearned ? leastMs : backoffMs(failures + 1, leastMs, retryMs.most)
       } finally {
         await side.close()
       }
@@ -98,7 +98,7 @@ export class Runner {
       const obstacleOf = (key: string) => this.#obstacles.get(key) ?? this.#obstacles.set(key, {}).get(key)!
       const link = {
         ...{ env, definition, settings, source, destination, registry, obstacleOf, counters: this.counters },
-        ...{ lifetime: new Lifetime(env), copies: new Map(), skipped: { topic: [], group: [] } },
+        ...{ lifetime: new Pauses(env.timers), copies: new Map(), skipped: { topic: [], group: [] } },
       }
       this.#session = new Session(link, stored, this.#id)
       await this.#session.run()

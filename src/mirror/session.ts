@@ -4,13 +4,12 @@
  * Each session loads the stored state again, so it does not matter how the previous one ended.
  */
 import type { MirrorTask } from "../client/admin/mirror-types.js"
-import { within } from "../client/consumer/group/waiting.js"
 import { thrownText } from "../client/thrown-text.js"
+import { Pauses, within } from "../env/waiting.js"
 import { BatchWriter } from "./batch-writer.js"
 import { Copier } from "./copier.js"
 import { Copy } from "./copy.js"
 import { Groups } from "./groups.js"
-import { Lifetime } from "./lifetime.js"
 import type { Link } from "./link.js"
 import { isHeartbeats } from "./mirror-maker.js"
 import { MirrorMakerTopics } from "./mirror-maker-topics.js"
@@ -38,9 +37,9 @@ export class Session {
   readonly #mirrorMaker: MirrorMakerTopics
   readonly #tasks = new Map<MirrorTask["task"], TaskState>()
   /** Its pauses end at each new order. */
-  readonly #ordered: Lifetime
+  readonly #ordered: Pauses
   /** Its pauses end when copies begin. */
-  readonly #begun: Lifetime
+  readonly #begun: Pauses
   #discovered = -1
   /** Like `#discovered`, for rounds that have succeeded. */
   #compared = -1
@@ -60,8 +59,8 @@ export class Session {
     this.#topics = new Topics(link)
     this.#mirrorMaker = new MirrorMakerTopics(link, committed)
     this.#groups = new Groups(link, committed, this.#mirrorMaker)
-    this.#ordered = new Lifetime(link.env)
-    this.#begun = new Lifetime(link.env)
+    this.#ordered = new Pauses(link.env.timers)
+    this.#begun = new Pauses(link.env.timers)
     for (const task of ["topics", "settings", "groups", ...(settings.includesAcl ? ["acls" as const] : [])] as const)
       this.#tasks.set(task, {
         task,
@@ -97,7 +96,7 @@ export class Session {
       await Promise.all([this.#copier.reader.run(), this.#copier.run()])
     } catch (error) {
       this.end()
-      await within(env, abortMsMax, this.#writer.abort())
+      await within(env.timers, abortMsMax, this.#writer.abort())
       throw error
     } finally {
       this.#writer.close()

@@ -8,7 +8,7 @@ import { earliestTimestamp, type FetchedRecords, latestTimestamp, Lookup } from 
 import { TimeoutError } from "../client/errors.js"
 import type { Producer, ProducerRecord } from "../client/producer/producer.js"
 import type { Env } from "../env/env.js"
-import { Lifetime } from "./lifetime.js"
+import { Pauses } from "../env/waiting.js"
 
 /** Time limit of one call. The tasks of a mirror repeat what fails. */
 export const callMsMax = 15_000
@@ -30,7 +30,7 @@ export class Side {
   readonly env: Env
   readonly admin: Admin
   readonly #lookup: Lookup
-  readonly #lifetime: Lifetime
+  readonly #lifetime: Pauses
   #producer: Producer | undefined
 
   /** The client stays open when this is closed. */
@@ -39,7 +39,7 @@ export class Side {
     this.env = env
     this.#lookup = new Lookup(env, options.bootstrap, options.requestTimeoutMs, options.security, options.clientId)
     this.admin = new Admin(env, this.#lookup.cluster, { timeoutMs: callMsMax })
-    this.#lifetime = new Lifetime(env)
+    this.#lifetime = new Pauses(env.timers)
   }
 
   /** Connections of its own. Their requests never create a topic. */

@@ -3,19 +3,20 @@
  *
  * Memory: `bufferBytesMax` and one response per leader, and as much again in the running transaction.
  */
-import { byTopic, nameOf } from "../client/admin/routing.js"
+import { byTopic } from "../base/group-by.js"
+import { nameOf } from "../client/admin/routing.js"
 import type { Lane } from "../client/cluster.js"
-import { AbortedTransactions } from "../client/consumer/aborted-transactions.js"
 import type { FetchedPartition } from "../client/lookup.js"
 import { BrokerError } from "../client/errors.js"
 import { thrownText } from "../client/thrown-text.js"
 import { zeroUuid } from "../base/ids.js"
+import { Pauses } from "../env/waiting.js"
+import { AbortedTransactions } from "../protocol/aborted-transactions.js"
 import { batchLastOffset, batchLeaderEpoch, isControlBatch } from "../protocol/batch-header.js"
 import { errorByCode, Errors } from "../protocol/errors.js"
 import { fetch } from "../protocol/messages/fetch.js"
 import { batchEnd, hasValidChecksum } from "../protocol/record-batch.js"
 import type { Copy, Fetched } from "./copy.js"
-import { Lifetime } from "./lifetime.js"
 import type { Link } from "./link.js"
 
 const bufferBytesMax = 32 << 20
@@ -38,7 +39,7 @@ export class SourceReader {
   readonly #leaders = new Set<number>()
   /** Monotonic time until which a partition is left out, because its error would end each fetch at once. */
   readonly #resting = new Map<Copy, number>()
-  readonly #room: Lifetime
+  readonly #room: Pauses
   readonly #lane: Lane
   #turn = 0
 
@@ -47,7 +48,7 @@ export class SourceReader {
     private readonly link: Link,
     private readonly arrived: () => void,
   ) {
-    this.#room = new Lifetime(link.env)
+    this.#room = new Pauses(link.env.timers)
     this.#lane = link.source.cluster.ownLane()
   }
 

@@ -7,6 +7,7 @@
 import type { Uuid } from "../base/ids.js"
 import { probingShare } from "../config/timing-checks.js"
 import type { Env, Timer } from "../env/env.js"
+import { pause, resultWithin } from "../env/waiting.js"
 import { PeerError } from "../net/peer.js"
 import { errorByCode, Errors } from "../protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../protocol/message.js"
@@ -138,7 +139,7 @@ export class BrokerLifecycle {
           {},
         )
       hasWarned = true
-      await new Promise<void>((resolve) => env.timers.after(registrationRetryMs, resolve))
+      await pause(env.timers, registrationRetryMs)
     }
   }
 
@@ -155,12 +156,8 @@ export class BrokerLifecycle {
   async leave(timeoutMs: number): Promise<void> {
     if (this.#brokerEpoch === -1 || this.#stopped) return
     this.#wantsShutDown = true
-    let timer: Timer | undefined
-    const late = new Promise<void>((resolve) => {
-      timer = this.options.env.timers.after(timeoutMs, resolve)
-    })
-    await Promise.race([this.#until(({ shouldShutDown }) => shouldShutDown), late])
-    timer?.cancel()
+    const allowed = this.#until(({ shouldShutDown }) => shouldShutDown)
+    await resultWithin(this.options.env.timers, timeoutMs, allowed)
     this.stop()
   }
 

@@ -16,6 +16,7 @@ import { hasOwnRetention } from "../client/admin/mirror-rules.js"
 import { tieredStorageOf } from "../config/tiered-storage.js"
 import { successorFencesAfterMs } from "../config/timing-checks.js"
 import type { ServerConfig } from "../config/server-config.js"
+import { resultWithin } from "../env/waiting.js"
 import type { Endpoint, MetadataImage } from "../metadata/image.js"
 import { type ConnectPeer, type PeerAddress, PeerError } from "../net/peer.js"
 import { Errors } from "../protocol/errors.js"
@@ -47,7 +48,7 @@ import { groupSettings } from "../broker/group-settings.js"
 import { InternalTopicCreation, type InternalTopicSettings } from "../broker/internal-topic-creation.js"
 import { collectGroups, collectMetadata, collectPartitions, collectTransactions } from "./node-metrics.js"
 import { ProducerIds } from "../broker/producer-ids.js"
-import { appliedWaitMs, atMost, PublishedMetadata } from "../broker/published-metadata.js"
+import { appliedWaitMs, PublishedMetadata } from "../broker/published-metadata.js"
 import { quorumGone, type QuorumWatchOptions } from "./quorum-watch.js"
 import { type RequestDispatch, requestDispatch } from "../broker/request-dispatch.js"
 import type { NodeFacts, NodeServices, RequestConnection, Services } from "../broker/services.js"
@@ -255,7 +256,7 @@ export class BrokerRole {
       security: options.brokerSecurity,
       isCutOff: () => services.isCutOff(),
     })
-    const applied = () => atMost(env.timers, appliedWaitMs, this.replicas.applied())
+    const applied = () => resultWithin(env.timers, appliedWaitMs, this.replicas.applied())
     const topics = new TopicCreation({ channel: this.channel, metadata: this.#metadata, applied })
     const tiered = tieredStorageOf(config)
     const internalTopics = new InternalTopicCreation({

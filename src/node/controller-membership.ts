@@ -7,6 +7,7 @@
  */
 import type { BrokerId, Uuid } from "../base/ids.js"
 import type { Env, Timer } from "../env/env.js"
+import { backoffMs } from "../env/waiting.js"
 import type { Endpoint, MetadataImage } from "../metadata/image.js"
 import { type ConnectPeer, PeerError } from "../net/peer.js"
 import { errorByCode, Errors } from "../protocol/errors.js"
@@ -113,7 +114,7 @@ export class ControllerMembership {
   }
 
   #pauseMs(times: number): number {
-    return Math.min(refusedPauseMaxMs, refusedPauseMs * 2 ** Math.min(10, times - 1))
+    return backoffMs(times, refusedPauseMs, refusedPauseMaxMs)
   }
 
   /** Registers the addresses and features of this controller. Returns the reason of a refusal. */

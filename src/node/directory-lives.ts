@@ -6,6 +6,7 @@
  * information about earlier processes is deleted only when the controller has it. So after a crash at any step, a
  * directory has the id that the controller knows.
  */
+import { byTopic } from "../base/group-by.js"
 import type { TopicPartition, Uuid } from "../base/ids.js"
 import type { RequestInputOf } from "../protocol/message.js"
 import type { brokerRegistration } from "../protocol/messages/broker-registration.js"
@@ -35,9 +36,9 @@ async function beginIn(directory: LogDirectory, logs: LogManager, incarnationId:
     isSynced: synced === undefined ? -1 : synced.isSynced ? 1 : 0,
     otherTopicIds: synced?.otherTopicIds ?? [],
     // An operator may have restored the folder, or moved it to another directory.
-    lost: byTopic(lost.filter(({ topic, partition }) => logs.get(topic, partition) === undefined)),
+    lost: topicsOf(lost.filter(({ topic, partition }) => logs.get(topic, partition) === undefined)),
     lostMore,
-    damaged: byTopic(damaged),
+    damaged: topicsOf(damaged),
   }
 }
 
@@ -57,8 +58,6 @@ export async function lifeConfirmed(
   )
 }
 
-function byTopic(partitions: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {
-  const topics = new Map<string, number[]>()
-  for (const { topic, partition } of partitions) topics.set(topic, [...(topics.get(topic) ?? []), partition])
-  return [...topics].map(([topic, partitions]) => ({ topic, partitions }))
+function topicsOf(partitions: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {
+  return [...byTopic(partitions)].map(([topic, all]) => ({ topic, partitions: all.map(({ partition }) => partition) }))
 }

@@ -11,6 +11,7 @@ import { Authorizer } from "../broker/access/authorizer.js"
 import type { ListenerEndpoint } from "../config/listeners.js"
 import type { ServerConfig } from "../config/server-config.js"
 import { DiskError, type Env } from "../env/env.js"
+import { resultWithin } from "../env/waiting.js"
 import { emptyImage, type Endpoint, type MetadataImage } from "../metadata/image.js"
 import { decodeRecord, encodeRecord, type MetadataRecord } from "../metadata/records.js"
 import { replayBatch } from "../metadata/replay.js"
@@ -38,7 +39,7 @@ import { findCluster } from "./formation/cluster-formation.js"
 import { watchForForeignCluster } from "./formation/foreign-cluster.js"
 import { cleanerSettingsOf, findMetadataDirectory, openDirectories } from "./log-directories.js"
 import { collectCleaner, collectDirectories } from "./node-metrics.js"
-import { appliedWaitMs, atMost } from "../broker/published-metadata.js"
+import { appliedWaitMs } from "../broker/published-metadata.js"
 import { ClientQuotas } from "../broker/quotas/client-quotas.js"
 import { ConnectionQuotas } from "../broker/quotas/connection-quotas.js"
 import { RequestCounts } from "../broker/request-counts.js"
@@ -194,7 +195,7 @@ export class Node {
           listenerName,
           counts: this.#counts,
           incarnationId: config.isBroker ? incarnationId : undefined,
-          applied: () => atMost(env.timers, appliedWaitMs, this.#broker?.replicas.applied() ?? Promise.resolve()),
+          applied: () => resultWithin(env.timers, appliedWaitMs, this.#broker?.replicas.applied() ?? Promise.resolve()),
           onBroken: (error) => onFatal(error.stack ?? error.message),
         })
     this.#membership =

@@ -6,6 +6,7 @@
  */
 import type { BrokerId } from "../base/ids.js"
 import type { Env } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 import type { PeerAddress } from "../net/peer.js"
 import { probe } from "../controller/probe.js"
 
@@ -22,7 +23,7 @@ export interface QuorumWatchOptions {
 /** Resolves when the quorum is gone, or when `isOver` returns true. */
 export async function quorumGone({ env, nodeId, voters }: QuorumWatchOptions, isOver: () => boolean): Promise<void> {
   for (let without = 0; without < looks && !isOver(); ) {
-    await new Promise<void>((resolve) => env.timers.after(quorumLookMs, resolve))
+    await pause(env.timers, quorumLookMs)
     const all = voters()
     const found = await Promise.all(
       all.map(async ({ id, host, port }) => id === nodeId || (await probe(env, { host, port })) !== "refused"),

@@ -4,10 +4,10 @@
  * The start offsets come from the share coordinators. A scrape omits those that do not arrive in time.
  */
 import { recordsBehind } from "../broker/group-lag.js"
-import { atMost } from "../broker/published-metadata.js"
 import type { Services } from "../broker/services.js"
 import { named } from "../coordinator/group/consumer/describe.js"
 import type { StateSummary } from "../coordinator/share/contract.js"
+import { resultWithin } from "../env/waiting.js"
 import type { Samples } from "../observe/exposition.js"
 import { Errors } from "../protocol/errors.js"
 import { lagLookupsMax } from "./node-metrics.js"
@@ -30,7 +30,7 @@ export async function collectShareLag(samples: Samples, services: Services): Pro
         }
       }
   }
-  if (calls.length > 0) await atMost(env.timers, summariesWaitMs, Promise.all(calls))
+  if (calls.length > 0) await resultWithin(env.timers, summariesWaitMs, Promise.all(calls))
   for (const { summary, ...labels } of asked) {
     if (summary?.errorCode !== Errors.NONE || summary.startOffset < 0) continue
     const records = recordsBehind(replicas.partition(labels.topic, labels.partition), summary.startOffset)

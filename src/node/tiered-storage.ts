@@ -2,7 +2,6 @@
 import type { BrokerId } from "../base/ids.js"
 import type { InternalTopicCreation, InternalTopicSettings } from "../broker/internal-topic-creation.js"
 import { isInternalTopic } from "../broker/internal-topics.js"
-import { atMost } from "../broker/published-metadata.js"
 import { TokenBucket } from "../broker/quotas/token-bucket.js"
 import type { NodeServices, TieredServices } from "../broker/services.js"
 import type { TieredStorageConfig } from "../config/tiered-storage.js"
@@ -11,6 +10,7 @@ import { SegmentCoordinator, segmentWriteTimeoutMs } from "../coordinator/tiered
 import { metadataPartitionOf, remoteLogMetadataTopic } from "../coordinator/tiered/segment-records.js"
 import type { Timer } from "../env/env.js"
 import type { ObjectStore } from "../env/objects.js"
+import { resultWithin } from "../env/waiting.js"
 import type { MetadataImage } from "../metadata/image.js"
 import { deletesObjects } from "../metadata/restored.js"
 import { BrokerPeers } from "../net/broker-peers.js"
@@ -140,7 +140,7 @@ export class TieredStorage implements TieredServices {
           this.#probedMs = env.clock.monotonicMs()
           this.#probe = undefined
         })
-    if (this.#probe !== undefined) await atMost(env.timers, probeWaitMs, this.#probe)
+    if (this.#probe !== undefined) await resultWithin(env.timers, probeWaitMs, this.#probe)
     return this.#probe === undefined
       ? this.#storeProblem
       : (this.#storeProblem ?? `${this.storeName} does not answer yet`)

@@ -8,6 +8,7 @@
  */
 import type { BrokerId, Offset, Uuid } from "../base/ids.js"
 import type { Env } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 import { type ConnectPeer, type Peer, type PeerAddress, PeerError } from "../net/peer.js"
 import type { ResponseOf } from "../protocol/message.js"
 import { introduceNode } from "../protocol/messages/introduce-node.js"
@@ -118,7 +119,7 @@ async function findNewerMetadata(
           { silent: [...silent].map(({ address: { host, port } }) => `${host}:${port}`).join() },
         )
       hasLogged = true
-      await new Promise<void>((resolve) => env.timers.after(roundMs, resolve))
+      await pause(env.timers, roundMs)
     }
   } finally {
     for (const peer of peers) peer.close()

@@ -6,6 +6,7 @@
  */
 import type { BrokerId, Offset, Uuid } from "../base/ids.js"
 import type { Env } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 import type { PeerAddress } from "../net/peer.js"
 import type { Api, RequestOf, ResponseInputOf } from "../protocol/message.js"
 import { readDurableFile } from "../storage/checkpoint-files.js"
@@ -399,7 +400,7 @@ export class MetadataLog {
       const untilMs = this.#nowMs + handoverMs
       for (;;) {
         if ((this.#core.uninformedVoters ?? 0) === 0 || this.#nowMs >= untilMs) break
-        await new Promise<void>((resolve) => this.env.timers.after(handoverCheckMs, resolve))
+        await pause(this.env.timers, handoverCheckMs)
       }
     }
     this.stop()

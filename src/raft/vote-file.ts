@@ -5,6 +5,7 @@
  * One write is in progress at a time. If the vote changes meanwhile, the newest one is written next.
  */
 import type { Env } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 import { replaceFile } from "../storage/checkpoint-files.js"
 import { isShortage } from "../storage/resource-errors.js"
 import type { RaftCore } from "./core.js"
@@ -81,7 +82,7 @@ export class VoteFile {
         }
         env.log.log("error", "the disk is full: this node's vote cannot be saved", { file: quorumStateFile })
         this.parts.onDiskFull()
-        await new Promise<void>((resolve) => env.timers.after(retryMs, resolve))
+        await pause(env.timers, retryMs)
         continue
       }
       if (this.#unwritten === election) this.#unwritten = undefined

@@ -10,6 +10,7 @@ import { Lookup } from "../client/lookup.js"
 import { unobserved } from "../client/observer.js"
 import { parseBootstrap } from "../client/options.js"
 import type { Env, Timer } from "../env/env.js"
+import { backoffMs, pause } from "../env/waiting.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
 import { errors, RegistryError } from "./errors.js"
 import { RegistryReader } from "./reader.js"
@@ -144,8 +145,8 @@ export class RegistryStore {
         if (error instanceof ClientError && !error.retriable) throw errors.storeFailed(reasonOf(error))
         reason = error.message
       }
-      const longestMs = Math.min(pauseMs.max, pauseMs.min * 2 ** attempts)
-      await new Promise<void>((resolve) => this.env.timers.after(1 + this.env.random.int(longestMs), resolve))
+      const longestMs = backoffMs(attempts + 1, pauseMs.min, pauseMs.max)
+      await pause(this.env.timers, 1 + this.env.random.int(longestMs))
     }
     throw errors.timedOut(reason)
   }

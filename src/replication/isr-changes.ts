@@ -5,6 +5,7 @@
  * metadata. The response only shows whether a proposal was refused or must be sent again. Source: KIP-497; Kafka's
  * AlterPartitionManager.
  */
+import { groupBy } from "../base/group-by.js"
 import type { Env, Timer } from "../env/env.js"
 import { Errors, type ErrorCode } from "../protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../protocol/message.js"
@@ -101,7 +102,7 @@ export class IsrChanges {
   #request(proposals: readonly Proposal[]): RequestInputOf<typeof alterPartition> {
     const { brokerId } = this.options
     const brokerEpoch = this.options.brokerEpoch()
-    const byTopic = groupByTopic(proposals)
+    const byTopic = groupBy(proposals, ({ partition }) => partition.topicId)
     return {
       brokerId,
       brokerEpoch,
@@ -174,15 +175,4 @@ function fateOf(errorCode: ErrorCode, isUnchanged: boolean): "decided" | "refuse
     default:
       return "ask again"
   }
-}
-
-function groupByTopic(proposals: readonly Proposal[]): Map<string, Proposal[]> {
-  const byTopic = new Map<string, Proposal[]>()
-  for (const proposal of proposals) {
-    const { topicId } = proposal.partition
-    const group = byTopic.get(topicId)
-    if (group === undefined) byTopic.set(topicId, [proposal])
-    else group.push(proposal)
-  }
-  return byTopic
 }

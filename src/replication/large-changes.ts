@@ -7,6 +7,7 @@
  * other are not delayed, and no delay exceeds `heldMsMax`.
  */
 import type { Clock, Timers } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 
 /** From this number of new logs on, an image is part of a large change. */
 export const largeChangeLogs = 50
@@ -42,8 +43,7 @@ export class LargeChanges {
    * client may have waited for this one.
    */
   async over(isStopped: () => boolean): Promise<void> {
-    while (!isStopped() && this.#isComing())
-      await new Promise<void>((resolve) => this.env.timers.after(lookMs, resolve))
+    while (!isStopped() && this.#isComing()) await pause(this.env.timers, lookMs)
     this.#lastMs = Number.NEGATIVE_INFINITY
   }
 

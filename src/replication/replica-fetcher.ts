@@ -7,6 +7,7 @@
  */
 import type { BrokerId } from "../base/ids.js"
 import type { Timer } from "../env/env.js"
+import { backoffMs } from "../env/waiting.js"
 import type { Peer, PeerAddress, PeerAnswer } from "../net/peer.js"
 import { Errors } from "../protocol/errors.js"
 import type { RequestInputOf } from "../protocol/message.js"
@@ -270,10 +271,9 @@ export class ReplicaFetcher implements AnsweredFetcher {
     })
     this.#startOver()
     this.#unreachableSinceMs ??= this.options.env.clock.monotonicMs()
-    const backoffMs =
-      this.#failures === 0 ? 0 : Math.min(reconnectMs * 2 ** (this.#failures - 1), this.options.settings.backoffMs)
+    const pauseMs = this.#failures === 0 ? 0 : backoffMs(this.#failures, reconnectMs, this.options.settings.backoffMs)
     this.#failures++
-    this.#retry = this.options.env.timers.after(backoffMs, () => {
+    this.#retry = this.options.env.timers.after(pauseMs, () => {
       this.#retry = undefined
       this.#sendIfDue()
     })

@@ -7,5 +7,3 @@ export interface Audit {
   /** Never waits or throws. `details` must not contain secrets. */
   record(event: AuditEvent, identity: Identity, details: Readonly<Record<string, unknown>>): void
 }
-
-export const noAudit: Audit = { record() {} }

@@ -7,6 +7,7 @@
  * because written data is lost then.
  */
 import { DiskError, type Env } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 
 /** Limits of the process or the machine. The file or folder was not opened, so it is unchanged. */
 const handleShortages = new Set(["EMFILE", "ENFILE"])
@@ -41,7 +42,7 @@ export async function whenHandlesAllow<T>(env: Env, run: () => Promise<T>): Prom
       if (!isHandleShortage(error)) throw error
       if (tries === 0)
         env.log.log("error", "no file handle is free: the operation is tried again", { error: error.message })
-      await new Promise<void>((resolve) => env.timers.after(handleRetryMs, resolve))
+      await pause(env.timers, handleRetryMs)
     }
   }
 }

@@ -8,6 +8,7 @@
 import { ClientCore } from "../client/core.js"
 import { ConfigError } from "../client/errors.js"
 import { isLoopbackHost, resolveHttpListeners } from "../config/http-listeners.js"
+import { pause } from "../env/waiting.js"
 import { wallStartMs } from "../sim/clock.js"
 import { World } from "../sim/world.js"
 import { Broker, type BrokerState, type HttpApi, healDisks } from "./broker.js"
@@ -194,10 +195,7 @@ function liveWorldTime(live: LiveTime, cluster: () => TestCluster): WorldTime {
     passUntil: async (work) => (await live.hurry(work)).result,
     advance: (ms) => live.advance(ms),
     pauses: live.isManual ? live.pauses : undefined,
-    sleep: (ms) =>
-      live.isManual
-        ? live.advance(ms)
-        : new Promise((resolve) => void live.envOf(cluster().observer).timers.after(ms, resolve)),
+    sleep: (ms) => (live.isManual ? live.advance(ms) : pause(live.envOf(cluster().observer).timers, ms)),
   }
 }
 

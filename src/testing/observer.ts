@@ -4,11 +4,12 @@
  * Has one connection for each broker, and reads topics, end offsets and records, committed or not. Creating topics is
  * its only change. `group-state.ts` does the same for groups.
  */
-import { AbortedTransactions } from "../client/consumer/aborted-transactions.js"
 import type { ConsumerRecord } from "../client/consumer/record.js"
 import { BrokerError, ClientError } from "../client/errors.js"
 import { type Network, NetworkError } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 import { ConnectionClosed, WireClient } from "../net/wire-client.js"
+import { AbortedTransactions } from "../protocol/aborted-transactions.js"
 import { batchesIn, recordsOf } from "../protocol/record-batch.js"
 import { batchLastOffset, isControlBatch } from "../protocol/batch-header.js"
 import { Errors } from "../protocol/errors.js"
@@ -193,7 +194,7 @@ export class Observer {
         const { partition } = lost ?? leaderless[0]!
         throw new ClientError("BROKER_DOWN", `${topic}-${partition} has no running leader`, true)
       }
-      await new Promise<void>((resolve) => timers.after(leaderIntervalMs, resolve))
+      await pause(timers, leaderIntervalMs)
     }
   }
 

@@ -58,7 +58,11 @@ export const tieredMutants: readonly Mutant[] = [
   mutant(
     "stops copying after an error",
     storeFaults,
-    edit("segment-copier", "this.#pauseMs = Math.min(", "this.#isStopped = true; this.#pauseMs = Math.min("),
+    edit(
+      "segment-copier",
+      "await this.context.pause(backoffMs(",
+      "this.#isStopped = true; await this.context.pause(backoffMs(",
+    ),
   ),
   mutant(
     "downloads again after a fetch has timed out",

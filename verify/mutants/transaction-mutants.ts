@@ -195,16 +195,11 @@ export const transactionMutants: readonly Mutant[] = [
   ),
   one(
     "the client skips committed records after an aborted transaction",
-    "client/consumer/aborted-transactions.js",
+    "protocol/aborted-transactions.js",
     "this.#open.delete(producerId);",
     "",
   ),
-  one(
-    "the client returns aborted records",
-    "client/consumer/aborted-transactions.js",
-    "this.#open.add(next.producerId);",
-    "",
-  ),
+  one("the client returns aborted records", "protocol/aborted-transactions.js", "this.#open.add(next.producerId);", ""),
   one("compaction removes the newest value of a key", cleaner, "offset >= keys.get(index)", "offset > keys.get(index)"),
   one(
     "compaction takes a value of an aborted transaction as the newest",

@@ -5,9 +5,9 @@
  * finished record does not return. In the end each record is accepted or set aside, and the stored start offset is at
  * the end of the log.
  */
-import { AbortedTransactions } from "../../src/client/consumer/aborted-transactions.js"
 import { shareStateTopic } from "../../src/coordinator/share/contract.js"
 import { MirrorSite, topic } from "../../src/node/fixtures/mirror-site.js"
+import { AbortedTransactions } from "../../src/protocol/aborted-transactions.js"
 import { batchBaseOffset, batchProducerId, isControlBatch } from "../../src/protocol/batch-header.js"
 import { Errors } from "../../src/protocol/errors.js"
 import { findCoordinator } from "../../src/protocol/messages/find-coordinator.js"

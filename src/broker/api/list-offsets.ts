@@ -12,6 +12,7 @@
  *           (KIP-1023).
  */
 import { Slots } from "../../base/slots.js"
+import { resultWithin } from "../../env/waiting.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import { listOffsets } from "../../protocol/messages/list-offsets.js"
 import type { Partition } from "../../replication/partition.js"
@@ -19,7 +20,6 @@ import type { Isolation } from "../../replication/partition-reads.js"
 import type { TimestampedOffset } from "../../storage/timestamp-search.js"
 import { accessOf } from "../access/access.js"
 import { locateLeader } from "../leader-lookup.js"
-import { atMost } from "../published-metadata.js"
 import { handler, type Services } from "../services.js"
 
 type Answer = { partitionIndex: number; errorCode: ErrorCode; timestamp: number; offset: number; leaderEpoch: number }
@@ -171,7 +171,7 @@ export async function lookUpOffset(
     const search = tiered.tiering.reads.offsetForTimestamp(tiered.tiering.replicaOf(partition), timestamp)
     found = await Promise.race([
       search,
-      atMost(env.timers, deadlineMs() - env.clock.monotonicMs(), search).then(timedOut),
+      resultWithin(env.timers, deadlineMs() - env.clock.monotonicMs(), search).then(timedOut),
     ])
   }
   if (typeof found === "number") return failed(partitionIndex, found)

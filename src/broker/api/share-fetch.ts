@@ -7,6 +7,7 @@
  *            releases the member's records.
  * Versions: v2+ a strict limit of records (KIP-1206), and renewal of locks (KIP-1222).
  */
+import { pause } from "../../env/waiting.js"
 import { Errors } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { shareFetch } from "../../protocol/messages/share-fetch.js"
@@ -85,7 +86,7 @@ const refused = (refusal: Refusal): Response => shareFetch.response.create(refus
 async function refusedSession({ env }: Services, { maxWaitMs }: Request, refusal: Refusal): Promise<Response> {
   // The client tries again at once.
   if (refusal.errorCode === Errors.SHARE_SESSION_LIMIT_REACHED)
-    await new Promise<void>((resolve) => env.timers.after(Math.min(maxWaitMs, refusalMsMax), resolve))
+    await pause(env.timers, Math.min(maxWaitMs, refusalMsMax))
   return refused(refusal)
 }
 

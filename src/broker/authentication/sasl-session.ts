@@ -6,6 +6,7 @@
  */
 import { MalformedError, Reader } from "../../base/reader.js"
 import type { Env } from "../../env/env.js"
+import { pause } from "../../env/waiting.js"
 import type { HandledRequest, InboundFrame, Reply, ServerConnection } from "../../net/server-connection.js"
 import { Errors } from "../../protocol/errors.js"
 import { apiVersions } from "../../protocol/messages/api-versions.js"
@@ -163,7 +164,7 @@ export class SaslSession {
     if (step.kind === "challenge") return messageReply(header, step.bytes)
     const waitMs = failedLogins.delayMs(this.connection.identity.address, step.user ?? "", step.kind === "accepted")
     if (waitMs === undefined) return this.#refuse("too many logins from this address have failed", "close")
-    if (waitMs > 0) await this.#sleep(waitMs)
+    if (waitMs > 0) await pause(this.listener.env.timers, waitMs)
     if (step.kind === "accepted") return messageReply(header, step.bytes, this.#accept(exchange.mechanism, step))
     this.#record(step.reason, step.user)
     const during = this.#login === undefined ? "authentication" : "re-authentication"
@@ -224,7 +225,8 @@ export class SaslSession {
   async #fail(reply: Reply): Promise<Reply> {
     const { env, failureDelayMs } = this.listener
     this.#hasEnded = true
-    if (failureDelayMs > 0) await this.#sleep(failureDelayMs + env.random.int(Math.ceil(failureDelayMs / 5)))
+    if (failureDelayMs > 0)
+      await pause(this.listener.env.timers, failureDelayMs + env.random.int(Math.ceil(failureDelayMs / 5)))
     return reply
   }
 
@@ -232,10 +234,6 @@ export class SaslSession {
     this.#hasEnded = true
     this.listener.audit.record("session ended", this.connection.identity, { listener: this.listener.name, reason })
     return "close"
-  }
-
-  #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.listener.env.timers.after(ms, resolve))
   }
 }
 

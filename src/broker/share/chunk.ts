@@ -1,7 +1,7 @@
 /** Consecutive record batches of a partition in memory, with what an acquisition must know about them. */
 import type { Offset } from "../../base/ids.js"
 import { MalformedError } from "../../base/reader.js"
-import { type AbortedTransaction, AbortedTransactions } from "../../client/consumer/aborted-transactions.js"
+import { type AbortedTransaction, AbortedTransactions } from "../../protocol/aborted-transactions.js"
 import {
   batchBaseOffset,
   batchCompression,

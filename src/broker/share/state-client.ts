@@ -18,6 +18,7 @@ import {
   type StateWrite,
 } from "../../coordinator/share/contract.js"
 import type { Env } from "../../env/env.js"
+import { backoffMs } from "../../env/waiting.js"
 import { topicById } from "../../metadata/image.js"
 import { type ErrorCode, Errors } from "../../protocol/errors.js"
 import type { InternalTopicCreation } from "../internal-topic-creation.js"
@@ -95,7 +96,7 @@ export class RoutingStateClient implements ShareStateClient {
   ): Promise<Result> {
     const { env, metadata, nodeId, local, internalTopics } = this.options
     const deadlineMs = env.clock.monotonicMs() + stateCallDeadlineMs
-    for (let pauseMs = retryPauseMsMin; !this.#isStopped; ) {
+    for (let failures = 1; !this.#isStopped; ) {
       const { image } = metadata
       const coordinator = this.#coordinatorOf(key)
       let result: Result
@@ -107,8 +108,11 @@ export class RoutingStateClient implements ShareStateClient {
       }
       if (this.#isStopped || !this.#mayPass(result.errorCode, key) || env.clock.monotonicMs() >= deadlineMs)
         return result
-      const isNewer = await metadata.until((newest) => newest !== image, pauseMs)
-      pauseMs = isNewer ? retryPauseMsMin : Math.min(2 * pauseMs, retryPauseMsMax)
+      const isNewer = await metadata.until(
+        (newest) => newest !== image,
+        backoffMs(failures, retryPauseMsMin, retryPauseMsMax),
+      )
+      failures = isNewer ? 1 : failures + 1
     }
     return operation.failed(failure(Errors.NOT_COORDINATOR, "The broker is stopping."))
   }

@@ -5,6 +5,7 @@
  */
 import type { Env } from "../../env/env.js"
 import { type Admin, BrokerError, type Reassignment } from "../../client/index.js"
+import { pause } from "../../env/waiting.js"
 import { Errors } from "../../protocol/errors.js"
 import { CommandError } from "../errors.js"
 import { progressText } from "../progress.js"
@@ -49,7 +50,7 @@ export async function move(
       await reassignAll(admin, next)
       for (const each of next) moving.set(nameOf(each), each)
     }
-    await pause(env, lookIntervalMs)
+    await pause(env.timers, lookIntervalMs)
     const underWay = new Set((await admin.listPartitionReassignments()).map(nameOf))
     const nowMs = env.clock.monotonicMs()
     for (const name of [...moving.keys()]) {
@@ -82,5 +83,3 @@ export async function reassignAll(admin: Admin, wanted: readonly Reassignment[])
     if (error !== undefined && !isOver) throw error
   }
 }
-
-export const pause = (env: Env, ms: number): Promise<void> => new Promise((resolve) => env.timers.after(ms, resolve))

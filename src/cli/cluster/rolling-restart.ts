@@ -7,6 +7,7 @@
  *            `acceptUnavailability` permits the second case.
  */
 import type { BrokerId } from "../../base/ids.js"
+import { pause } from "../../env/waiting.js"
 import { type PeerAddress, PeerError } from "../../net/peer.js"
 import { apiVersions } from "../../protocol/messages/api-versions.js"
 import { describeError } from "../../client/cluster.js"
@@ -16,7 +17,7 @@ import type { ClusterState } from "../../client/admin/cluster-state.js"
 import { readState } from "./cluster-state.js"
 import { healthOf, lossOf } from "../../client/admin/health.js"
 import { version } from "../version.js"
-import { pause, type Progress } from "./moves.js"
+import { type Progress } from "./moves.js"
 
 /** Nodes that stop and start together. */
 export interface Step {
@@ -157,7 +158,7 @@ async function untilHealthy(
     const text = problems.join("; ")
     if (text !== lastPrinted) say(`waiting: ${text}`)
     lastPrinted = text
-    await pause(env, lookIntervalMs)
+    await pause(env.timers, lookIntervalMs)
   }
 }
 
@@ -170,6 +171,6 @@ async function until(
   const endMs = env.clock.monotonicMs() + timeoutMs
   while (!(await condition())) {
     if (env.clock.monotonicMs() >= endMs) throw new CommandError(otherwise)
-    await pause(env, lookIntervalMs)
+    await pause(env.timers, lookIntervalMs)
   }
 }

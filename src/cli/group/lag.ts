@@ -1,5 +1,6 @@
 /** `ottla group lag` and `watch`: show how many records a group has not committed yet. */
 import type { Admin } from "../../client/index.js"
+import { pause } from "../../env/waiting.js"
 import { NotFoundError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
 import { exitCodeOfAll, listingLines, type Listing, printLines, printListing } from "../output.js"
@@ -89,13 +90,7 @@ export const watch = (flags: WatchFlags, groupId: string): Promise<void> =>
         ...listingLines(listingOf(rows, ""), "table"),
       ])
       before = new Map(rows.map((row) => [`${row.topic}-${row.partition}`, row]))
-      await new Promise<void>((resolve) => {
-        const timer = setTimeout(resolve, flags.interval)
-        stopping.signal.addEventListener("abort", () => {
-          clearTimeout(timer)
-          resolve()
-        })
-      })
+      await pause(env.timers, flags.interval, stopping.signal)
     }
     return undefined
   })

@@ -1,4 +1,5 @@
 /** The part of `kafka-configs.sh` for users, clients and IP addresses: quotas and SCRAM credentials. */
+import { doubleText } from "../../base/java-double.js"
 import { ownValue } from "../../base/own-value.js"
 import type { Admin, ConfigChange, ScramMechanismName } from "../../client/index.js"
 import { type QuotaEntity, quotaKinds } from "../../protocol/quotas.js"
@@ -48,12 +49,6 @@ const entityOf = (parts: readonly Part[]): QuotaEntity =>
   Object.fromEntries(parts.map(({ field, name }) => [field, name]))
 
 const isOnlyUser = (parts: readonly Part[]): boolean => parts.every(({ field }) => field === "user")
-
-/** Like Java's `Double.toString`. */
-export function doubleText(value: number): string {
-  const text = value >= 1e7 || (value > 0 && value < 1e-3) ? value.toExponential() : String(value)
-  return text.replace(/^\d+(?=e|$)/, "$&.0").replace(/e\+?/, "E")
-}
 
 export async function describeClients(admin: Admin, parts: readonly Part[]): Promise<undefined> {
   const any = parts.filter(({ name }) => name === undefined).map(({ field }) => field)

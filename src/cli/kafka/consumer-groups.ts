@@ -3,12 +3,12 @@
  *
  * The tables are in `group-tables.ts`, the reset of offsets in `reset-offsets.ts`.
  */
-import type { Admin, ListedGroup, TopicPartition } from "../../client/index.js"
+import type { Admin, ListedGroup } from "../../client/index.js"
 import { compileRegex } from "../../base/bounded-regex.js"
 import { exitCodes } from "../errors.js"
 import { type LagRow, lagRows } from "../group/lag.js"
 import type { Session } from "../session.js"
-import { parsePartitions } from "../units.js"
+import { allGroups, topicPartitions } from "./group-selection.js"
 import {
   capitalized,
   columnLines,
@@ -86,10 +86,6 @@ function validate(expression: string): void {
       : `The regular expression \`${expression}\` is valid.`,
   )
 }
-
-/** Share groups have their own tool. */
-export const allGroups = async (admin: Admin): Promise<string[]> =>
-  (await admin.listGroups()).flatMap(({ groupId, type }) => (type === "share" ? [] : groupId))
 
 /** Returns the ids of the chosen groups. Errors: OptionError if no group is given. */
 async function meant(admin: Admin, options: Options): Promise<readonly string[]> {
@@ -169,21 +165,4 @@ async function deleteOffsets({ admin }: Session, options: Options): Promise<unde
   const results = await admin.deleteGroupOffsets(groupId, partitions)
   for (const line of deletedLines(groupId, results)) print(line)
   return undefined
-}
-
-/**
- * Parses texts like `t` (all partitions) and `t:0,1`. Errors: OptionError; the broker's error, for example for a
- * missing topic.
- */
-export async function topicPartitions(admin: Admin, texts: readonly string[]): Promise<TopicPartition[]> {
-  const named = texts.map((text) => {
-    const [topic = "", list] = text.split(":")
-    return { topic, partitions: list === undefined ? undefined : parsePartitions(list) }
-  })
-  const described = await admin.describeTopics(named.map(({ topic }) => topic))
-  return named.flatMap(({ topic, partitions }, index) => {
-    const group = described[index]!
-    if (group.error !== undefined) throw group.error
-    return (partitions ?? group.partitions.map((each) => each.partition)).map((partition) => ({ topic, partition }))
-  })
 }

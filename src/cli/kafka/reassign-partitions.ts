@@ -4,6 +4,7 @@
  * The limits for the copy rate are in `reassignment-throttles.ts`.
  */
 import type { Admin, OngoingReassignment, TopicPartition } from "../../client/index.js"
+import { pause } from "../../env/waiting.js"
 import { readState } from "../cluster/cluster-state.js"
 import { placeTopic } from "../cluster/plan.js"
 import { CommandError, exitCodes } from "../errors.js"
@@ -198,10 +199,7 @@ async function execute({ admin, env }: Session, options: Options): Promise<numbe
     // The broker refuses this until a new replica exists, so it is retried.
     const moved = await admin.alterReplicaLogDirs(left)
     left = left.filter((_, index) => moved[index]!.error !== undefined)
-    if (left.length > 0)
-      await new Promise<void>((resolve) => {
-        env.timers.after(200, resolve)
-      })
+    if (left.length > 0) await pause(env.timers, 200)
   }
   const started = moves.filter((each) => !left.includes(each))
   const texts = (of: readonly { broker: number; topic: string; partition: number }[]) =>

@@ -3,6 +3,7 @@
  *
  * Users choose formatters and deserializers by the names of Kafka's Java classes.
  */
+import { doubleText } from "../../base/java-double.js"
 import { ownValue } from "../../base/own-value.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { CommandError } from "../errors.js"
@@ -113,16 +114,6 @@ const deserializers: Readonly<Record<string, Deserializer | "bytes">> = {
   UUIDDeserializer: { text: (bytes) => bytes.toString() },
 }
 
-/** Formats a number like Java: always with a decimal point, and very small and large ones as `1.0E7`. */
-export function doubleText(value: number): string {
-  if (!Number.isFinite(value)) return String(value)
-  const sign = value < 0 || Object.is(value, -0) ? "-" : ""
-  const size = Math.abs(value)
-  const withPoint = (text: string) => (text.includes(".") ? text : `${text}.0`)
-  if (size === 0 || (size >= 1e-3 && size < 1e7)) return sign + withPoint(String(size))
-  const [digits, exponent] = size.toExponential().split("e")
-  return `${sign}${withPoint(digits!)}E${Number(exponent)}`
-}
 /** Uses the fewest digits that distinguish the 32-bit number from its neighbours. */
 function floatText(value: number): string {
   let digits = 1

@@ -3,14 +3,14 @@
  *
  * Without --execute, the new offsets are only printed.
  */
+import { dateTimeMs } from "../../base/times.js"
 import { isoDurationMs } from "../../base/units.js"
 import type { Admin, TopicPartition } from "../../client/index.js"
 import { exitCodes } from "../errors.js"
 import { locate, offsetOf, type Position } from "../../client/admin/positions.js"
 import type { Session } from "../session.js"
-import { dateTimeMs } from "../units.js"
 import { readText } from "./client-properties.js"
-import { allGroups, topicPartitions } from "./consumer-groups.js"
+import { allGroups, topicPartitions } from "./group-selection.js"
 import { type ResetRow, resetLines } from "./group-tables.js"
 import { OptionError, type Options, required } from "./options.js"
 import { print } from "./tool.js"
@@ -156,7 +156,7 @@ export function positionOf(options: Options, nowMs: number): Position {
 
 /** Errors: OptionError, in Kafka's words. */
 export function dateOf(text: string): number {
-  const ms = dateTimeMs(text)
+  const ms = dateTimeMs(text, "utc")
   if (ms === undefined) throw new OptionError(`Error parsing datetime ${text}: write it as YYYY-MM-DDThh:mm:ss.sss`)
   return ms
 }

@@ -2,6 +2,7 @@
 import type { ProducerRecord, RecordMetadata } from "../../client/index.js"
 import type { Producer } from "../../client/producer/producer.js"
 import type { Env } from "../../env/env.js"
+import { pause } from "../../env/waiting.js"
 
 /** Records in flight. */
 export const unstoredMax = 10_000
@@ -54,9 +55,7 @@ export class PacedSender {
   }
 
   async #pause(waitMs: number): Promise<void> {
-    await new Promise<void>((resolve) => {
-      this.env.timers.after(waitMs, resolve)
-    })
+    await pause(this.env.timers, waitMs)
     await this.#hasRoom()
   }
 

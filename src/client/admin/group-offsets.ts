@@ -3,6 +3,7 @@
  *
  * Users name topics. Newer versions of the protocol use topic ids.
  */
+import { byTopic } from "../../base/group-by.js"
 import { Errors } from "../../protocol/errors.js"
 import type { ResponseOf } from "../../protocol/message.js"
 import { metadata } from "../../protocol/messages/metadata.js"
@@ -11,7 +12,6 @@ import { offsetDelete } from "../../protocol/messages/offset-delete.js"
 import { offsetFetch } from "../../protocol/messages/offset-fetch.js"
 import { BrokerError } from "../errors.js"
 import {
-  byTopic,
   type Call,
   type CallOptions,
   type ItemOutcome,

@@ -1,4 +1,5 @@
 /** Manages exact mirrors. The brokers of the destination do the copying, so a call only changes states and waits. */
+import { backoffMs } from "../../env/waiting.js"
 import { Errors } from "../../protocol/errors.js"
 import type { ResponseOf } from "../../protocol/message.js"
 import { syncMirror, syncSteps } from "../../protocol/messages/sync-mirror.js"
@@ -230,11 +231,11 @@ export class ExactMirrors implements Mirrors {
     wait: (reason: string, delayMs: number) => Promise<void>,
     obstacle: (mirror: MirrorDescription) => string | undefined | Promise<string | undefined>,
   ): Promise<MirrorDescription> {
-    for (let delayMs = pollMs.first; ; delayMs = Math.min(pollMs.longest, delayMs * 2)) {
+    for (let attempts = 1; ; attempts++) {
       const mirror = await this.#describe(call, name)
       const reason = await obstacle(mirror)
       if (reason === undefined) return mirror
-      await wait(reason, delayMs)
+      await wait(reason, backoffMs(attempts, pollMs.first, pollMs.longest))
     }
   }
 

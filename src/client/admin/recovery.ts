@@ -3,19 +3,12 @@
  *
  * Only Ottla's brokers support them.
  */
+import { byTopic } from "../../base/group-by.js"
 import { Errors } from "../../protocol/errors.js"
 import { describeReplicaLogs as describeReplicaLogsApi } from "../../protocol/messages/describe-replica-logs.js"
 import { readClusterMetadata as readClusterMetadataApi } from "../../protocol/messages/read-cluster-metadata.js"
 import { BrokerError } from "../errors.js"
-import {
-  byTopic,
-  type CallOptions,
-  outcome,
-  type Result,
-  results,
-  type Routing,
-  type TopicPartition,
-} from "./routing.js"
+import { type CallOptions, outcome, type Result, results, type Routing, type TopicPartition } from "./routing.js"
 
 export interface ClusterMetadata {
   readonly clusterId: string

@@ -1,8 +1,8 @@
 /** The admin request about tiered storage: which records are on a leader's disk, and which in the object store. */
+import { byTopic } from "../../base/group-by.js"
 import type { ResponseOf } from "../../protocol/message.js"
 import { describeRemoteLogs as describeRemoteLogsApi } from "../../protocol/messages/describe-remote-logs.js"
 import {
-  byTopic,
   type CallOptions,
   matched,
   nameOf,

@@ -1,4 +1,5 @@
 /** Admin requests about replicas: log directories, reassignments and elections of leaders. */
+import { byTopic } from "../../base/group-by.js"
 import { Errors } from "../../protocol/errors.js"
 import { alterPartitionReassignments as alterPartitionReassignmentsApi } from "../../protocol/messages/alter-partition-reassignments.js"
 import { alterReplicaLogDirs as alterReplicaLogDirsApi } from "../../protocol/messages/alter-replica-log-dirs.js"
@@ -8,7 +9,6 @@ import { listPartitionReassignments as listPartitionReassignmentsApi } from "../
 import { BrokerError } from "../errors.js"
 import {
   accept,
-  byTopic,
   type CallOptions,
   matched,
   nameOf,

@@ -1,12 +1,6 @@
-/**
- * Sends admin requests to the right broker and retries them.
- *
- * A request goes to any broker, to the controller, to one broker, to the leaders of partitions or to the coordinators
- * of groups. Several items are combined into one request per broker. Each item has its own outcome, and only items that
- * may still succeed are retried. Most requests use the "admin" connections of the client.
- */
 import type { Uuid } from "../../base/ids.js"
-import type { Env, Timer } from "../../env/env.js"
+import type { Env } from "../../env/env.js"
+import { backoffMs, pause } from "../../env/waiting.js"
 import { errorByCode, Errors } from "../../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../../protocol/message.js"
 import { findCoordinator } from "../../protocol/messages/find-coordinator.js"
@@ -145,12 +139,8 @@ export class Routing {
   }
 
   async pause(delayMs: number, call: Call): Promise<void> {
-    let timer: Timer | undefined
-    const over = () =>
-      new Promise<void>((resolve) => {
-        timer = this.env.timers.after(delayMs, resolve)
-      })
-    await unlessAborted(call, over).finally(() => timer?.cancel())
+    await pause(this.env.timers, delayMs, call.signal)
+    call.signal?.throwIfAborted()
   }
 
   /** Like `each` for a single request. Throws its error. */
@@ -179,8 +169,7 @@ export class Routing {
 
   #backoffMs(tries: number): number {
     const { retryBackoffMs, retryBackoffMaxMs } = this.cluster.options
-    const delayMs = Math.min(retryBackoffMaxMs, retryBackoffMs * 2 ** Math.min(20, tries))
-    return Math.round(delayMs * (0.8 + this.env.random.int(401) / 1000))
+    return backoffMs(tries + 1, retryBackoffMs, retryBackoffMaxMs, this.env.random)
   }
 
   /** Sends each item to the leader of its partition. */
@@ -403,17 +392,6 @@ export const results = <Item extends object, R extends object>(
   })
 
 export const nameOf = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`
-
-/** Groups items by topic, in the order in which the topics first occur. */
-export function byTopic<Item extends TopicPartition>(items: readonly Item[]): Map<string, Item[]> {
-  const topics = new Map<string, Item[]>()
-  for (const item of items) {
-    const list = topics.get(item.topic)
-    if (list === undefined) topics.set(item.topic, [item])
-    else list.push(item)
-  }
-  return topics
-}
 
 /** Whether the error means that a topic, group, user or transactional id does not exist. */
 export const isNotFound = (error: unknown): boolean => {

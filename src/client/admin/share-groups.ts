@@ -3,6 +3,7 @@
  *
  * The requests of `groups.ts` list, describe and delete share groups like other groups.
  */
+import { byTopic } from "../../base/group-by.js"
 import { Errors } from "../../protocol/errors.js"
 import {
   alterShareGroupOffsets as alterApi,
@@ -11,7 +12,6 @@ import {
 } from "../../protocol/messages/share-group-offsets.js"
 import {
   accept,
-  byTopic,
   type CallOptions,
   matched,
   nameOf,

@@ -4,7 +4,9 @@
  * At most one fetch is in flight to each broker, on a connection of its own. Invariant: the records of a partition are
  * returned in order and once after each seek, also if the leader changes. After `close` no request is in flight.
  */
+import { groupBy } from "../../base/group-by.js"
 import type { Env, Timer } from "../../env/env.js"
+import { backoffMs } from "../../env/waiting.js"
 import { type Peer, type PeerAddress, PeerError } from "../../net/peer.js"
 
 import { Errors, errorByCode } from "../../protocol/errors.js"
@@ -370,14 +372,14 @@ export class Fetcher {
       sessionId,
       sessionEpoch,
       rackId,
-      topics: byTopic(named, ({ partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch }) => ({
+      topics: requestTopics(named, ({ partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch }) => ({
         partition,
         fetchOffset,
         currentLeaderEpoch,
         lastFetchedEpoch,
         partitionMaxBytes,
       })),
-      forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
+      forgottenTopicsData: requestTopics(forgotten, ({ partition }) => partition),
     }
     broker.isAsked = true
     for (const position of positions) this.#added.delete(position)
@@ -388,7 +390,7 @@ export class Fetcher {
       if (broker.isInterrupted) return
       this.#reportIfFinal(error)
       broker.failures++
-      const delayMs = this.options.retryBackoffMs * 2 ** Math.min(4, broker.failures - 1)
+      const delayMs = backoffMs(broker.failures, this.options.retryBackoffMs, this.cluster.options.retryBackoffMaxMs)
       broker.blockedUntilMs = this.env.clock.monotonicMs() + delayMs
       for (const position of positions) position.preferredReplica = undefined
       this.cluster.refresh()
@@ -546,17 +548,14 @@ const keyOf = (topic: string, partition: number): string => `${topic}/${partitio
 /** Kafka's numbers for the start (-2) and the end (-1) of a partition. */
 const timestampOf = (reset: Reset): number => (reset === "earliest" ? -2 : reset === "latest" ? -1 : reset.timestamp)
 
-function byTopic<T>(
+function requestTopics<T>(
   all: readonly Terms[],
   each: (terms: Terms) => T,
 ): { topic: string; topicId: string; partitions: T[] }[] {
-  const topics = new Map<string, { topic: string; topicId: string; partitions: T[] }>()
-  for (const terms of all) {
-    const { topic, topicId } = terms
-    const key = `${topic}/${topicId}`
-    const known = topics.get(key)
-    if (known === undefined) topics.set(key, { topic, topicId, partitions: [each(terms)] })
-    else known.partitions.push(each(terms))
-  }
-  return [...topics.values()]
+  const topics = groupBy(all, ({ topic, topicId }) => `${topic}/${topicId}`).values()
+  return [...topics].map((terms) => ({
+    topic: terms[0]!.topic,
+    topicId: terms[0]!.topicId,
+    partitions: terms.map(each),
+  }))
 }

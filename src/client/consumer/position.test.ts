@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import fc from "fast-check"
+import type { AbortedTransaction } from "../../protocol/aborted-transactions.js"
 import { batchHeaderBytes, setInt32 } from "../../protocol/batch-header.js"
 import {
   buildBatch,
@@ -9,7 +10,6 @@ import {
   endTransactionMarkerValue,
 } from "../../protocol/record-batch.js"
 import { UnreadableError } from "../errors.js"
-import type { AbortedTransaction } from "./aborted-transactions.js"
 import { Position } from "./position.js"
 import { sealBatch } from "../../protocol/record-batch.js"
 

@@ -4,6 +4,7 @@
  * Records are decoded when they are returned. After a seek, responses to earlier requests are ignored. Invariant: an
  * error never moves the position. An unreadable record causes the same error until the next seek.
  */
+import { type AbortedTransaction, AbortedTransactions } from "../../protocol/aborted-transactions.js"
 import { DecompressError } from "../../protocol/compression/compression.js"
 import { batchEnd, hasValidChecksum, recordsOf } from "../../protocol/record-batch.js"
 import {
@@ -16,7 +17,6 @@ import {
   isControlBatch,
 } from "../../protocol/batch-header.js"
 import { UnreadableError } from "../errors.js"
-import { type AbortedTransaction, AbortedTransactions } from "./aborted-transactions.js"
 import type { ConsumerRecord } from "./record.js"
 
 interface Buffered {

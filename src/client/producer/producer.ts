@@ -6,6 +6,7 @@
  * which they are sent, also after retries.
  */
 import type { Env, Timer } from "../../env/env.js"
+import { resultWithin } from "../../env/waiting.js"
 import { Errors, errorByCode } from "../../protocol/errors.js"
 import { type Abortable, unlessAborted } from "../abort.js"
 import type { Cluster, TopicView } from "../cluster.js"
@@ -466,16 +467,7 @@ export class Producer implements AsyncDisposable {
 
   async #close(timeoutMs: number): Promise<void> {
     const flushed = this.flush()
-    if (timeoutMs > 0) {
-      let timer: Timer | undefined
-      await Promise.race([
-        flushed,
-        new Promise<void>((resolve) => {
-          timer = this.env.timers.after(timeoutMs, resolve)
-        }),
-      ])
-      timer?.cancel()
-    }
+    if (timeoutMs > 0) await resultWithin(this.env.timers, timeoutMs, flushed)
     this.#timer?.cancel()
     const error = notStored(new ClosedError("the producer", "the record was not stored"))
     for (const delivery of this.#waiting.takeAll()) delivery.failed(error)

@@ -5,6 +5,7 @@
  * flight, and which batches are retried or given up. Invariant: every batch ends once, stored or with an error.
  */
 import type { Env, Timer } from "../../env/env.js"
+import { backoffMs } from "../../env/waiting.js"
 import { PeerError } from "../../net/peer.js"
 import type { CompressionType } from "../../protocol/batch-header.js"
 import { Errors, errorByCode } from "../../protocol/errors.js"
@@ -534,8 +535,7 @@ export class Sender {
 
   #backoffMs(attempts: number): number {
     const { retryBackoffMs, retryBackoffMaxMs } = this.options
-    const delayMs = Math.min(retryBackoffMaxMs, retryBackoffMs * 2 ** Math.min(20, attempts - 1))
-    return Math.round(delayMs * (0.8 + this.env.random.int(401) / 1000))
+    return backoffMs(attempts, retryBackoffMs, retryBackoffMaxMs, this.env.random)
   }
 
   #replace(queue: PartitionQueue, batch: ProducerBatch, parts: readonly ProducerBatch[]): void {

@@ -5,7 +5,9 @@
  * With transaction version 2 (KIP-890), brokers add partitions and groups to a transaction themselves.
  * Source of the error classes: Kafka's TransactionManager.
  */
+import { byTopic } from "../../base/group-by.js"
 import type { Env } from "../../env/env.js"
+import { backoffMs, Pauses } from "../../env/waiting.js"
 import { Errors, errorByCode } from "../../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../../protocol/message.js"
 import { addOffsetsToTxn } from "../../protocol/messages/add-offsets-to-txn.js"
@@ -16,9 +18,7 @@ import { initProducerId } from "../../protocol/messages/init-producer-id.js"
 import { produce } from "../../protocol/messages/produce.js"
 import { txnOffsetCommit } from "../../protocol/messages/txn-offset-commit.js"
 import type { Cluster } from "../cluster.js"
-import { byTopic } from "../consumer/group/membership.js"
 import type { OffsetsOfGroup } from "../consumer/group/transactional-reading.js"
-import { deferred } from "../consumer/group/waiting.js"
 import type { TopicPartition } from "../consumer/record-reader.js"
 import { Coordinator } from "../coordinator.js"
 import { ClientError, ClosedError, ConnectionError, type NextStep, TransactionError } from "../errors.js"
@@ -121,7 +121,7 @@ export class TransactionRequests {
   readonly #coordinator: Coordinator
   /** The coordinator of the group whose offsets were sent last. */
   #group: { readonly id: string; readonly coordinator: Coordinator } | undefined
-  readonly #pauses = new Set<() => void>()
+  readonly #pauses: Pauses
   #isClosed = false
 
   constructor(
@@ -129,6 +129,7 @@ export class TransactionRequests {
     private readonly cluster: Cluster,
     private readonly options: TransactionRequestOptions,
   ) {
+    this.#pauses = new Pauses(env.timers)
     this.#coordinator = new Coordinator(env, cluster, options.transactionalId, "transaction")
   }
 
@@ -324,23 +325,17 @@ export class TransactionRequests {
 
   backoffMs(attempts: number): number {
     const { retryBackoffMs, retryBackoffMaxMs } = this.options
-    const delayMs = Math.min(retryBackoffMaxMs, retryBackoffMs * 2 ** Math.min(20, attempts - 1))
-    return Math.round(delayMs * (0.8 + this.env.random.int(401) / 1000))
+    return backoffMs(attempts, retryBackoffMs, retryBackoffMaxMs, this.env.random)
   }
 
   /** Resolves after the time, or when the requests are closed. */
-  async pause(ms: number): Promise<void> {
-    const over = deferred()
-    const timer = this.env.timers.after(ms, over.resolve)
-    this.#pauses.add(over.resolve)
-    await over.promise
-    this.#pauses.delete(over.resolve)
-    timer.cancel()
+  pause(ms: number): Promise<void> {
+    return this.#pauses.pause(ms)
   }
 
   close(): void {
     this.#isClosed = true
-    for (const resolve of this.#pauses) resolve()
+    this.#pauses.wake()
     this.#coordinator.close()
     this.#group?.coordinator.close()
   }

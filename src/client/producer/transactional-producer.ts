@@ -4,12 +4,12 @@
  * `transaction.ts` has the rules of a transaction, `transaction-requests.ts` sends the requests. Invariant: after
  * another producer has taken over the transactional id, this one never sends again.
  */
+import { within } from "../../env/waiting.js"
 import { denialOf } from "../denial.js"
 import type { Env } from "../../env/env.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster.js"
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
-import { within } from "../consumer/group/waiting.js"
 import { ClosedError, TransactionError } from "../errors.js"
 import { type ProcessOptions, processInTransactions, type RecordsHandler } from "./exactly-once.js"
 import type { ProducerIdentity } from "./partition-queue.js"
@@ -224,7 +224,7 @@ export class TransactionalProducer implements AsyncDisposable {
 
   async #close(): Promise<void> {
     if (this.#current?.isOpen === true && this.#ruin === undefined)
-      await within(this.env, lastAbortMs, this.#abort(this.#current))
+      await within(this.env.timers, lastAbortMs, this.#abort(this.#current))
     await this.#producer.close({ timeoutMs: 0 })
     this.#requests.close()
   }

@@ -2,6 +2,7 @@
  * Reads and changes the settings of a share group. Brokers apply them to all members, so a request of a member cannot
  * carry them.
  */
+import { pause } from "../../env/waiting.js"
 import { describeConfigs } from "../../protocol/messages/describe-configs.js"
 import type { Admin } from "../admin/admin.js"
 import type { Cluster } from "../cluster.js"
@@ -67,6 +68,6 @@ async function knownTo(cluster: Cluster, nodeId: number, group: string, wanted: 
     if (answer === undefined) cluster.refresh()
     const known = answer?.results[0]?.configs.filter(({ name, value }) => wanted[name] === value)
     if (known?.length === configurationKeys.length) return
-    await new Promise<void>((resolve) => timers.after(cluster.options.retryBackoffMs, resolve))
+    await pause(timers, cluster.options.retryBackoffMs)
   }
 }

@@ -1,4 +1,5 @@
 /** Repeats a step of a queue's start while the brokers are not available. An admin call fails at once then. */
+import { backoffMs, pause } from "../../env/waiting.js"
 import type { Cluster } from "../cluster.js"
 import { ClientError } from "../errors.js"
 
@@ -10,13 +11,13 @@ export async function patiently<T>(
   step: () => Promise<T>,
 ): Promise<T> {
   const endMs = env.clock.monotonicMs() + withinMs
-  for (let pauseMs = options.retryBackoffMs; ; pauseMs = Math.min(2 * pauseMs, options.retryBackoffMaxMs)) {
+  for (let attempts = 1; ; attempts++) {
     signal.throwIfAborted()
     try {
       return await step()
     } catch (error) {
       if (!(error instanceof ClientError) || !error.retriable || env.clock.monotonicMs() >= endMs) throw error
     }
-    await new Promise<void>((resolve) => env.timers.after(pauseMs, resolve))
+    await pause(env.timers, backoffMs(attempts, options.retryBackoffMs, options.retryBackoffMaxMs), signal)
   }
 }

@@ -6,12 +6,12 @@
  * stored. The run wants as many records as it has free handlers.
  */
 import type { Env } from "../../env/env.js"
+import { deferred, pause, within } from "../../env/waiting.js"
 import { unlessAborted } from "../abort.js"
 import { inBackground } from "../background.js"
 import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import { FailedRecords } from "../consumer/group/failed-records.js"
-import { deferred, within } from "../consumer/group/waiting.js"
 import { ClientError, ConfigError } from "../errors.js"
 import { refuseUnknownOptions } from "../option-names.js"
 import { limitOption, numberOption } from "../options.js"
@@ -145,14 +145,14 @@ export class QueueRun implements Taker {
       if (this.#failure === undefined) this.take(member.takeReady(this.#concurrency - this.#activeCount))
       return this.#activeCount === 0 && (member.isQuiet || member.takers.size > (member.takers.has(this) ? 1 : 0))
     })
-    await within(env, this.#stopTimeoutMs, finished)
+    await within(env.timers, this.#stopTimeoutMs, finished)
     member.takers.delete(this)
     member.attempts = undefined
     this.#ended.abort()
     for (const delivery of this.#running) delivery?.abandon("the run has ended before the handler (stopTimeoutMs)")
     await this.#failures.close()
     await within(
-      env,
+      env.timers,
       goodbyeMs,
       member.when(() => member.isAcknowledged),
     )
@@ -237,7 +237,7 @@ export class QueueRun implements Taker {
       } catch (failure) {
         if (!(failure instanceof ClientError) || !failure.retriable) throw failure
         this.#failures.warn("a dead letter is not stored yet, and is sent again", record, failure, {})
-        await new Promise<void>((resolve) => this.parts.env.timers.after(deadLetterPauseMs, resolve))
+        await pause(this.parts.env.timers, deadLetterPauseMs)
         signal.throwIfAborted()
       }
     }

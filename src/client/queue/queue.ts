@@ -6,6 +6,7 @@
  * one that does not read.
  */
 import type { Env } from "../../env/env.js"
+import { pause } from "../../env/waiting.js"
 import { type Abortable, unlessAborted } from "../abort.js"
 import { Admin } from "../admin/admin.js"
 import type { Cluster } from "../cluster.js"
@@ -93,7 +94,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
         const taker: Taker = { wanted: 0, opensSessions, untilMs, take: () => {}, missed, fail }
         member.add(taker)
       })
-      if (opensSessions) await new Promise<void>((resolve) => this.env.timers.after(member.waits.openingMs, resolve))
+      if (opensSessions) await pause(this.env.timers, member.waits.openingMs)
     })
   }
 

@@ -6,10 +6,10 @@
  * Invariant: the member asks brokers for no more records than its takers want.
  */
 import type { Env, Timer } from "../../env/env.js"
+import { type Deferred, deferred, within } from "../../env/waiting.js"
 import { notBeforeHeader, parseNotBefore } from "../../protocol/not-before.js"
 import type { Cluster } from "../cluster.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
-import { type Deferred, deferred, within } from "../consumer/group/waiting.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { ClientError, ClosedError } from "../errors.js"
 import { type AcquiredRange, readAcquired } from "./acquired-records.js"
@@ -273,7 +273,7 @@ export class ShareMember implements SessionHost, KeeperHost {
         for (const lock of locks.values()) if (!lock.isSettled) lock.acknowledge(Ack.release)
       return this.when(() => this.isQuiet && this.isAcknowledged)
     })
-    await within(this.env, withinMs + this.waits.longMs, released)
+    await within(this.env.timers, withinMs + this.waits.longMs, released)
     this.#isClosed = true
     this.#timer?.cancel()
     this.#ready = []

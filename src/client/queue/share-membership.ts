@@ -5,13 +5,13 @@
  * assignment.
  */
 import type { Env } from "../../env/env.js"
+import { within } from "../../env/waiting.js"
 import { Errors } from "../../protocol/errors.js"
 import { shareGroupHeartbeat } from "../../protocol/messages/share-group-heartbeat.js"
 import type { Cluster } from "../cluster.js"
 import { ConsumerMembership } from "../consumer/group/consumer-membership.js"
 import { outgoing, partitionKey } from "../consumer/group/membership.js"
 import { MembershipLoop } from "../consumer/group/membership-loop.js"
-import { within } from "../consumer/group/waiting.js"
 import type { TopicPartition } from "../consumer/record-reader.js"
 import { Coordinator } from "../coordinator.js"
 import { BrokerError, type ClientError, GroupError } from "../errors.js"
@@ -93,7 +93,7 @@ export class ShareMembership {
     const leaving = this.#membership.leave()
     if (leaving !== undefined) {
       const left = this.#coordinator.ask("offsets", leaving.api, leaving.request, withinMs, () => undefined)
-      await within(this.env, withinMs, left)
+      await within(this.env.timers, withinMs, left)
     }
     this.#coordinator.close()
   }

@@ -1,5 +1,6 @@
 /** Sends the requests of the registry client by HTTP, with credentials, time limits, retries and several addresses. */
 import type { Env, NetworkError, WebMethod } from "../../env/env.js"
+import { backoffMs, pause } from "../../env/waiting.js"
 import { ConfigError } from "../errors.js"
 import { refuseUnknownOptions } from "../option-names.js"
 import { checkTls, type TlsOptions } from "../security-options.js"
@@ -40,7 +41,7 @@ export interface RegistryOptions {
 const defaults = { timeoutMs: 15_000, retries: 3 }
 const timeoutMsMax = 2 ** 31 - 1
 const retriesMax = 1000
-const backoffMs = { first: 100, max: 5000 }
+const retryMs = { first: 100, max: 5000 }
 const responseBytesMax = 256 << 20
 
 interface Address {
@@ -106,17 +107,13 @@ export function webTransport(
   const addresses = registryAddresses(options.url)
   /** The address that has answered last. */
   let preferred = 0
-  const pause = (round: number): Promise<void> => {
-    const halfMs = Math.min(backoffMs.max, backoffMs.first * 2 ** round) / 2
-    return new Promise((resolve) => void timers.after(halfMs + random.int(halfMs), resolve))
-  }
   return async (method, path, body) => {
     const common = await authorizationOf(options)
     const first = preferred
     let refusal: RegistryResponse | undefined
     const failures = new Map<string, NetworkError>()
     for (let round = 0; round <= retries; round++) {
-      if (round > 0) await pause(round - 1)
+      if (round > 0) await pause(timers, backoffMs(round, retryMs.first, retryMs.max, random))
       for (let step = 0; step < addresses.length; step++) {
         const index = (first + step) % addresses.length
         const { base, authorization: own } = addresses[index]!

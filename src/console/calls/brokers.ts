@@ -1,5 +1,6 @@
 /** Sends requests to brokers with a short time limit, and waits until all brokers know a change. */
 import { ClientError } from "../../client/errors.js"
+import { pause } from "../../env/waiting.js"
 import { Errors } from "../../protocol/errors.js"
 import type { Api, RequestInputOf, ResponseOf } from "../../protocol/message.js"
 import { describeCluster } from "../../protocol/messages/describe-cluster.js"
@@ -101,7 +102,7 @@ export async function untilBrokersShow<A extends Api>(
     while (clock.monotonicMs() < deadlineMs) {
       const answer = await askBroker(clients, id, api, request)
       if (answer === undefined || shows(answer)) return
-      await new Promise<void>((resolve) => timers.after(lookIntervalMs, resolve))
+      await pause(timers, lookIntervalMs)
     }
   }
   await Promise.all((onlyBroker === undefined ? brokers.map(({ nodeId }) => nodeId) : [onlyBroker]).map(wait))

@@ -1,5 +1,6 @@
 /** Finds the partitions that a query reads, and their offsets, with a constant number of requests per broker. */
 import { earliestTimestamp, type Isolation, latestTimestamp, type Lookup } from "../../client/lookup.js"
+import { pause } from "../../env/waiting.js"
 import type { RecordQuery } from "../shared/records.js"
 import type { Range } from "./chunk.js"
 
@@ -13,7 +14,7 @@ export const isolationOf = ({ isCommitted }: RecordQuery): Isolation =>
 /** Gives the client time to find new leaders. */
 export function pauseAfterFailure({ cluster, env }: Lookup): Promise<void> {
   cluster.refresh()
-  return new Promise((resolve) => env.timers.after(retryMs, resolve))
+  return pause(env.timers, retryMs)
 }
 
 /** Errors: as `Lookup.findPartition`. */

@@ -1,10 +1,9 @@
 /** Reads the values that a user types for settings, and tells which changes delete records. */
 import { plainSettingValue } from "../../base/units.js"
-import { withShortUnits } from "./typed-time.js"
 
-/** Also accepts durations as the pages show them, such as `5 min`. Undefined: the unit is wrong. */
+/** Numbers may contain spaces. Undefined: the unit is wrong. */
 export const typedValue = (name: string, text: string): string | undefined =>
-  plainSettingValue(name, /\.(?:ms|bytes)$/.test(name) ? withShortUnits(text) : text)
+  plainSettingValue(name, /\.(?:ms|bytes)$/.test(name) ? text.replaceAll(" ", "") : text)
 
 const retention = /^(?:log\.)?retention\.(?:ms|minutes|hours|bytes)$/
 const limitOf = (value: string | null): number => (value === null || Number(value) < 0 ? Infinity : Number(value))

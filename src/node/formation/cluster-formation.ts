@@ -9,6 +9,7 @@
 import type { Uuid } from "../../base/ids.js"
 import type { ServerConfig } from "../../config/server-config.js"
 import type { Env } from "../../env/env.js"
+import { pause } from "../../env/waiting.js"
 import type { ConnectPeer, Peer } from "../../net/peer.js"
 import { writeFirstVoters } from "../../raft/first-voters.js"
 import {
@@ -107,7 +108,7 @@ class Formation {
         }
         if (decided.kind === "found") return await this.#found(decided.members)
         this.#notice(decided.reason)
-        await new Promise<void>((resolve) => env.timers.after(roundIntervalMs, resolve))
+        await pause(env.timers, roundIntervalMs)
       }
     } finally {
       for (const peer of this.#peers.values()) peer.close()

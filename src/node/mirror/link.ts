@@ -4,13 +4,14 @@
  * Two brokers can run it for a moment. So each task compares both clusters again, and each change can be repeated.
  */
 import { mirrorClientId } from "../../broker/mirror-client.js"
-import { atMost, type PublishedMetadata } from "../../broker/published-metadata.js"
+import { type PublishedMetadata } from "../../broker/published-metadata.js"
 import type { MirrorTasks } from "../../broker/services.js"
 import { matching, type NameFilter } from "../../client/admin/mirror-rules.js"
 import { Routing } from "../../client/admin/routing.js"
 import { ClientCore } from "../../client/core.js"
 import { type MirrorSettings, mirrorNumber, mirrorText, sourceAddresses } from "../../config/mirror-configs.js"
 import type { Env } from "../../env/env.js"
+import { resultWithin } from "../../env/waiting.js"
 import { mirrorByName } from "../../metadata/mirrors.js"
 import type { PeerAddress } from "../../net/peer.js"
 import { Errors } from "../../protocol/errors.js"
@@ -206,7 +207,7 @@ export class MirrorLink {
       .then((result) => {
         response = result
       })
-    await atMost(this.options.env.timers, timeoutMs, done)
+    await resultWithin(this.options.env.timers, timeoutMs, done)
     if (this.#isClosed) return undefined
     const known = this.report().tasks.find(({ problem }) => problem !== null)?.problem
     return (

@@ -1,5 +1,6 @@
 /** Repeats one task of a link for ever, and remembers its last success and its last error. Runs never overlap. */
 import type { Env, Timer } from "../../env/env.js"
+import { backoffMs } from "../../env/waiting.js"
 
 const firstRetryMs = 500
 const retryMsMax = 10_000
@@ -53,7 +54,7 @@ export class RepeatedTask {
       this.#problem = problemOf(error)
       if (this.#failures === 0 && !this.#isStopped)
         log.log("warn", "a task of a mirror has failed, and is repeated", { ...this.names, reason: this.#problem })
-      delayMs = Math.min(retryMsMax, firstRetryMs * 2 ** this.#failures++)
+      delayMs = backoffMs(++this.#failures, firstRetryMs, retryMsMax)
     }
     if (!this.#isStopped) this.#timer = timers.after(delayMs, () => void this.run())
     return this.#problem

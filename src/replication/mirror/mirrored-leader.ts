@@ -4,6 +4,7 @@
  * Only the metadata changes the state. Each new state epoch or leader epoch ends the running step and starts another.
  */
 import { DiskError, type Timer } from "../../env/env.js"
+import { backoffMs } from "../../env/waiting.js"
 import { mirrorStates, type PartitionMirror, type TopicMirror } from "../../metadata/mirrors.js"
 import type { Partition } from "../partition.js"
 import { align } from "./alignment.js"
@@ -164,8 +165,8 @@ export class MirroredLeader {
       kind === "counted"
         ? [this.#countedSetbacks - 1, source.number("mirror.failed.retry.max.backoff.ms")]
         : [this.#setbacks++, passingBackoffMsMax]
-    const backoffMs = Math.min(limitMs, source.number("mirror.failed.retry.initial.backoff.ms") * 2 ** attempts)
-    this.#timer = home.env.timers.after(1 + home.env.random.int(backoffMs), () => this.#begin())
+    const longestMs = backoffMs(attempts + 1, source.number("mirror.failed.retry.initial.backoff.ms"), limitMs)
+    this.#timer = home.env.timers.after(1 + home.env.random.int(longestMs), () => this.#begin())
     return undefined
   }
 

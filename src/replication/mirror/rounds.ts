@@ -1,4 +1,3 @@
-/** Combines the questions of many partitions into few requests: one is in progress, and the next takes all others. */
 import type { Timers } from "../../env/env.js"
 
 /** Bounds a request, and a decision of the controller. */
@@ -44,15 +43,4 @@ export class Rounds<Question, Answer> {
     }
     this.#runAfter(this.pauseMs())
   }
-}
-
-/** Groups partitions by topic, as requests list them. */
-export function byTopic<T extends { readonly topic: string }>(items: Iterable<T>): T[][] {
-  const topics = new Map<string, T[]>()
-  for (const item of items) {
-    const others = topics.get(item.topic)
-    if (others === undefined) topics.set(item.topic, [item])
-    else others.push(item)
-  }
-  return [...topics.values()]
 }

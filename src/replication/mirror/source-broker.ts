@@ -3,6 +3,7 @@
  *
  * All errors are `Setback`.
  */
+import { byTopic } from "../../base/group-by.js"
 import type { LeaderEpoch, Offset } from "../../base/ids.js"
 import type { LastMirrored } from "../../metadata/mirrors.js"
 import type { Peer, PeerError } from "../../net/peer.js"
@@ -13,7 +14,7 @@ import { describeMirrors } from "../../protocol/messages/describe-mirrors.js"
 import { listOffsets } from "../../protocol/messages/list-offsets.js"
 import { offsetForLeaderEpoch } from "../../protocol/messages/offset-for-leader-epoch.js"
 import type { EpochEndOffset } from "../../storage/leader-epoch-cache.js"
-import { byTopic, Rounds } from "./rounds.js"
+import { Rounds } from "./rounds.js"
 import { peerSetback, sourceError } from "./setback.js"
 import { type FetcherOptions, SourceFetcher } from "./source-fetcher.js"
 
@@ -39,7 +40,10 @@ export class SourceBroker {
     this.fetcher = new SourceFetcher(options)
     this.#peer = options.connect()
     this.#epochEnds = new Rounds(timers, async (asked) => {
-      const topics = byTopic(lastOfEach(asked)).map((partitions) => ({ topic: partitions[0]!.topic, partitions }))
+      const topics = [...byTopic(lastOfEach(asked)).values()].map((partitions) => ({
+        topic: partitions[0]!.topic,
+        partitions,
+      }))
       const answer = await this.ask(offsetForLeaderEpoch, { replicaId: -1, topics })
       return inOrder(
         asked,
@@ -82,7 +86,7 @@ export class SourceBroker {
   }
 
   async #listOffsets(asked: readonly SourcePartition[], timestamp: number) {
-    const topics = byTopic(lastOfEach(asked)).map((partitions) => ({
+    const topics = [...byTopic(lastOfEach(asked)).values()].map((partitions) => ({
       name: partitions[0]!.topic,
       partitions: partitions.map((each) => ({ ...each, partitionIndex: each.partition, timestamp })),
     }))

@@ -4,6 +4,7 @@
  * One request is in flight while the previous response is written to the disk. A request names only the partitions
  * whose position has changed. Source: KIP-227.
  */
+import { byTopic } from "../../base/group-by.js"
 import type { LeaderEpoch, Offset, Uuid } from "../../base/ids.js"
 import type { Env } from "../../env/env.js"
 import { type Peer, PeerError } from "../../net/peer.js"
@@ -12,7 +13,6 @@ import type { RequestInputOf, ResponseOf } from "../../protocol/message.js"
 import { fetch } from "../../protocol/messages/fetch.js"
 import { initialSessionEpoch, nextSessionEpoch } from "../../protocol/session-epochs.js"
 import { type PartitionData, SharedRelease } from "../fetch-answers.js"
-import { byTopic } from "./rounds.js"
 import { peerSetback, type Setback, sourceError } from "./setback.js"
 
 /** While a partition is about to return, requests wait only this long for records of the others. */
@@ -147,7 +147,7 @@ export class SourceFetcher {
       isolationLevel: 0,
       sessionId: this.#sessionId,
       sessionEpoch: this.#sessionEpoch,
-      topics: byTopic(positions).map((partitions) => ({
+      topics: [...byTopic(positions).values()].map((partitions) => ({
         topic: partitions[0]!.topic,
         topicId: partitions[0]!.topicId,
         partitions: partitions.map(({ partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch }) => ({
@@ -158,7 +158,7 @@ export class SourceFetcher {
           partitionMaxBytes,
         })),
       })),
-      forgottenTopicsData: byTopic(forgotten).map((places) => ({
+      forgottenTopicsData: [...byTopic(forgotten).values()].map((places) => ({
         topic: places[0]!.topic,
         topicId: places[0]!.topicId,
         partitions: places.map(({ partition }) => partition),

@@ -6,6 +6,7 @@
 import { type LeaderEpoch, type Uuid, zeroUuid } from "../../base/ids.js"
 import { type MirrorSettings, mirrorNumber, mirrorText, sourceAddresses } from "../../config/mirror-configs.js"
 import type { Env } from "../../env/env.js"
+import { backoffMs } from "../../env/waiting.js"
 import type { ConnectPeer, PeerAddress } from "../../net/peer.js"
 import { Errors } from "../../protocol/errors.js"
 import type { ResponseOf } from "../../protocol/message.js"
@@ -71,7 +72,7 @@ export class Source {
     this.#metadata = new Rounds(
       timers,
       async (topics) => new Array<Described>(topics.length).fill(await this.#describe(topics)),
-      () => Math.min(unreachablePauseMsMax, metadataPauseMs * 2 ** this.#failures),
+      () => backoffMs(this.#failures + 1, metadataPauseMs, unreachablePauseMsMax),
     )
   }
 

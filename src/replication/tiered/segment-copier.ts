@@ -4,6 +4,7 @@
  * The metadata names an object before its upload begins, so no object is ever unknown. Each try has a new key.
  */
 import { ObjectStoreError } from "../../env/objects.js"
+import { backoffMs } from "../../env/waiting.js"
 import type { SegmentToCopy } from "../../storage/tiered/local-segments.js"
 import { DamagedSegmentError, ObjectContent } from "../../storage/tiered/object-content.js"
 import { noTrailer, type RemoteSegment, segmentStates, type TrailerPlace } from "../../storage/tiered/remote-segment.js"
@@ -27,7 +28,7 @@ export class SegmentCopier {
   readonly #queue = new Set<TieredReplica>()
   readonly #running = new Map<TieredReplica, Promise<void>>()
   /** Above 0 while the store fails. Then one upload at a time tries it, so that few segments must be cleaned up. */
-  #pauseMs = 0
+  #failures = 0
   #hasTestedStore = false
   #isStopped = false
 
@@ -52,7 +53,7 @@ export class SegmentCopier {
 
   #startNext(): void {
     for (const replica of this.#queue) {
-      if (this.#running.size >= (this.#pauseMs > 0 ? 1 : copiesMax)) return
+      if (this.#running.size >= (this.#failures > 0 ? 1 : copiesMax)) return
       this.#queue.delete(replica)
       if (!this.#hasWork(replica)) continue
       const turn = this.#turn(replica).then((goesOn) => {
@@ -73,7 +74,7 @@ export class SegmentCopier {
       const local = this.#mayCopy(replica) ? await replica.log.local.toCopy(replica.copiedEnd) : undefined
       if (local === undefined) return false
       await this.#copy(replica, local, leaderEpoch, truncations)
-      this.#pauseMs = 0
+      this.#failures = 0
       replica.problems.delete("copy")
       if (this.context.options.store.mayIgnoreConditions === true && !this.#hasTestedStore) {
         this.#hasTestedStore = true
@@ -85,8 +86,7 @@ export class SegmentCopier {
       this.context.failed(replica, error instanceof MetadataError ? "metadata" : "copy", error)
       if (error instanceof DamagedSegmentError) replica.partition.onDamaged(error.message)
       if (!(error instanceof ObjectStoreError) || this.#isStopped) return false
-      this.#pauseMs = Math.min(pauseMsMax, Math.max(firstPauseMs, this.#pauseMs * 2))
-      await this.context.pause(this.#pauseMs)
+      await this.context.pause(backoffMs(++this.#failures, firstPauseMs, pauseMsMax))
       return true
     }
   }

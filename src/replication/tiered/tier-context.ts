@@ -2,6 +2,7 @@
 import type { Offset, Uuid } from "../../base/ids.js"
 import { DiskError, type Env } from "../../env/env.js"
 import { type ObjectStore, ObjectStoreError } from "../../env/objects.js"
+import { pause } from "../../env/waiting.js"
 import { DamagedSegmentError } from "../../storage/tiered/object-content.js"
 import type { ObjectReader } from "../../storage/tiered/object-reader.js"
 import {
@@ -56,7 +57,7 @@ export class TierContext {
   }
 
   pause(ms: number): Promise<void> {
-    return new Promise((resolve) => this.options.env.timers.after(ms, resolve))
+    return pause(this.options.env.timers, ms)
   }
 
   /** Runs something that uses the object of a copied segment, and remembers whether the object is usable. */

@@ -1,4 +1,5 @@
 /** Reads the numbers of a schema and writes them as Java does. Their digits are part of the hash of a schema. */
+import { doubleText } from "../../base/java-double.js"
 import { JsonNumber, type JsonValue } from "../json-value.js"
 
 const longLengthMax = "-9223372036854775808".length
@@ -20,17 +21,8 @@ export function javaNumberText(number: JsonNumber): string {
   return Number.isFinite(value) ? doubleText(value) : `"${value}"`
 }
 
-/** `Double.toString` of Java 19 and later. */
-function doubleText(value: number): string {
-  if (value === 0) return Object.is(value, -0) ? "-0.0" : "0.0"
-  if (Math.abs(value) >= 1e-3 && Math.abs(value) < 1e7) return Number.isInteger(value) ? `${value}.0` : `${value}`
-  const shortest = value.toExponential()
-  return (shortest.includes(".") ? shortest : value.toExponential(1)).replace(/e\+?/, "E")
-}
-
 /** A number that is printed as a double even if it is whole. */
-export const asDouble = (value: number): JsonNumber =>
-  new JsonNumber(Number.isFinite(value) ? doubleText(value) : String(value))
+export const asDouble = (value: number): JsonNumber => new JsonNumber(doubleText(value))
 
 /** The shortest decimal number that gives the same float as `value`. */
 export function asFloat(value: number): JsonNumber {

@@ -69,14 +69,6 @@ export function planCleaning(
   return { firstDirtyOffset, endOffset, dirtyBytes, dirtyRatio, overdueMs, isDue }
 }
 
-/** The log with the largest dirty share among those that are due. Undefined: there is none. */
-export function dirtiest<T extends { readonly plan: CleaningPlan }>(logs: readonly T[]): T | undefined {
-  let best: T | undefined
-  for (const log of logs)
-    if (log.plan.isDue && (best === undefined || log.plan.dirtyRatio > best.plan.dirtyRatio)) best = log
-  return best
-}
-
 /**
  * The first dirty offset of a log from the stored one. A stored offset outside of the log belongs to an earlier state
  * of it. -1: there is none.

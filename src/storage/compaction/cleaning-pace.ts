@@ -4,6 +4,7 @@
  * The event loop serves other requests after each step, so a request waits for one step at most.
  */
 import type { Env } from "../../env/env.js"
+import { pause } from "../../env/waiting.js"
 
 /** Duration of a step. A single batch can take longer. */
 export const stepMsMax = 0.25
@@ -47,7 +48,7 @@ export class CleaningPace {
       const leftMs = this.#paidMs - clock.monotonicMs()
       // Timers are not exact, so short waits are added up.
       if (leftMs < 5) break
-      await new Promise<void>((resolve) => timers.after(Math.min(leftMs, waitMsMax), resolve))
+      await pause(timers, Math.min(leftMs, waitMsMax))
       check()
     }
     this.begin()

@@ -5,6 +5,7 @@
  * has the design and the invariants J1 to J7.
  */
 import { DiskError } from "../../env/env.js"
+import { pause } from "../../env/waiting.js"
 import { isShortage } from "../resource-errors.js"
 import type { Segment } from "../segment.js"
 import { Backlogs } from "./backlogs.js"
@@ -185,7 +186,7 @@ export class Journal {
     return target.file.writeAndSync([bytes], position).then(this.#roundEnded, async (error: unknown) => {
       this.#refuseCancellations(error)
       this.home.reportFailure(error)
-      if (isShortage(error)) await new Promise<void>((resolve) => timers.after(writeAgainMs, resolve))
+      if (isShortage(error)) await pause(timers, writeAgainMs)
       if (!this.#isStopped) return this.#write(target, bytes, position)
     })
   }

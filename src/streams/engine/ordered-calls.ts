@@ -7,6 +7,7 @@
  */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Timer } from "../../env/env.js"
+import { backoffMs } from "../../env/waiting.js"
 import { failureText, StreamsError } from "../errors.js"
 import { isThenable } from "../stores/store-codec.js"
 import type { Message, Step } from "./step.js"
@@ -114,7 +115,7 @@ export class OrderedCalls {
       isOver = true
       call.timer?.cancel()
       if ("error" in outcome && retry !== undefined && attempt < retry.attempts) {
-        const pause = task.host.pause(Math.min(retry.delayMs * 2 ** (attempt - 1), retry.delayMsMax))
+        const pause = task.host.pause(backoffMs(attempt, retry.delayMs, retry.delayMsMax))
         void pause.then(() => {
           this.#retries.push([call, attempt + 1])
           if (!this.#isClosed) task.settled()

@@ -2,6 +2,7 @@
 import { ClosedError } from "../../client/errors.js"
 import { partitionOfKey } from "../../base/murmur2.js"
 import { thrownText } from "../../client/thrown-text.js"
+import { pause } from "../../env/waiting.js"
 import { bytesOf } from "../binary.js"
 import type { Plan } from "../plan/plan.js"
 import type { Endpoint } from "../runtime/options.js"
@@ -60,7 +61,7 @@ export class Router {
     const { thread } = this.parts
     const { timeoutMs = queryTimeoutMsDefault } = options
     const endMs = thread.env.clock.monotonicMs() + timeoutMs
-    const pause = async (problem: string): Promise<void> => {
+    const waitToRetry = async (problem: string): Promise<void> => {
       if (this.parts.isEnding()) throw new ClosedError("the application")
       const leftMs = endMs - thread.env.clock.monotonicMs()
       if (leftMs <= 0)
@@ -68,13 +69,13 @@ export class Router {
           "STORE_NOT_READY",
           `the store ${found.store.name} has not answered within ${timeoutMs} ms: ${problem}`,
         )
-      await new Promise<void>((resolve) => thread.env.timers.after(Math.min(pauseMs, leftMs), resolve))
+      await pause(thread.env.timers, Math.min(pauseMs, leftMs))
     }
     let count: number | undefined
-    while ((count = partitionCountOf(thread, found)) === undefined) await pause("the application has not started")
+    while ((count = partitionCountOf(thread, found)) === undefined) await waitToRetry("the application has not started")
     const all = [...Array(count).keys()]
     const collect = (partitions: number[]) =>
-      this.#collect(found, { ...paging, store: found.store.name, read, partitions }, options, pause)
+      this.#collect(found, { ...paging, store: found.store.name, read, partitions }, options, waitToRetry)
     const rule = followsHash(found)
     const key = read.kind === "range" ? undefined : read.key
     if (key === undefined || rule === "unknown") return collect(all)
@@ -87,7 +88,7 @@ export class Router {
     found: FoundStore,
     request: PageRequest,
     { standby, maxLag = lagMaxDefault }: QueryOptions,
-    pause: (problem: string) => Promise<void>,
+    waitToRetry: (problem: string) => Promise<void>,
   ): Promise<Page> {
     const pages: Page[] = []
     const open = new Set(request.partitions)
@@ -117,7 +118,7 @@ export class Router {
         this.askProcess === undefined
           ? "To query other processes, give all of them the option http"
           : problems.join("; ") || "Each process needs the option http, and an address that the others can reach"
-      await pause(`no running task was found for ${lacking}. ${reason}`)
+      await waitToRetry(`no running task was found for ${lacking}. ${reason}`)
     }
   }
 

@@ -1,9 +1,9 @@
 /** A stream application: runs a topology with the brokers until it is closed. All I/O goes through `env`. */
 import type { Abortable } from "../../client/abort.js"
-import { deferred } from "../../client/consumer/group/waiting.js"
 import { ClosedError, ConfigError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env, StartThread, Timer } from "../../env/env.js"
+import { deferred } from "../../env/waiting.js"
 import type { Topology } from "../dsl/topology.js"
 import type { OperatorCounts } from "../engine/counts.js"
 import type { Served, ServerParts } from "../http/server.js"

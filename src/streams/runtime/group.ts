@@ -9,11 +9,11 @@ import type { Membership, MembershipOptions } from "../../client/consumer/group/
 import { MembershipLoop } from "../../client/consumer/group/membership-loop.js"
 import { type CommittedOffset, GroupOffsets, type OffsetToCommit } from "../../client/consumer/group/offsets.js"
 import type { OffsetsOfGroup } from "../../client/consumer/group/transactional-reading.js"
-import { within } from "../../client/consumer/group/waiting.js"
 import type { TopicPartition } from "../../client/consumer/record-reader.js"
 import { Coordinator } from "../../client/coordinator.js"
 import { ClientError } from "../../client/errors.js"
 import type { Env, Timer } from "../../env/env.js"
+import { within } from "../../env/waiting.js"
 import { Errors } from "../../protocol/errors.js"
 import { joinGroup } from "../../protocol/messages/join-group.js"
 import { leaveGroup } from "../../protocol/messages/leave-group.js"
@@ -238,7 +238,7 @@ export class Group {
     const members = [{ memberId, groupInstanceId: memberId === "" ? this.#memberName : null, reason: "it has stopped" }]
     const request = { groupId: this.#options.groupId, memberId: "", members }
     return within(
-      this.env,
+      this.env.timers,
       leavingMs,
       this.#coordinator.ask("offsets", leaveGroup, request, leavingMs, () => {}),
     )
@@ -248,7 +248,7 @@ export class Group {
     const request = { groupId: this.#options.groupId, memberId: this.#memberName, memberEpoch: -1 }
     const leaving = { ...request, endpointInformationEpoch: 0 }
     return within(
-      this.env,
+      this.env.timers,
       leavingMs,
       this.#coordinator.ask("offsets", streamsGroupHeartbeat, leaving, leavingMs, () => {}),
     )

@@ -3,6 +3,7 @@ import { AuthenticationError, ClientError } from "../../client/errors.js"
 import { SchemaRegistryError } from "../../client/schema/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env } from "../../env/env.js"
+import { backoffMs, Pauses } from "../../env/waiting.js"
 import { StreamsError } from "../errors.js"
 
 const pauseMsMin = 100
@@ -25,14 +26,15 @@ export class Retries {
   #count = 0
   #firstMs = 0
   #lastMs = 0
-  #endPause: (() => void) | undefined
-  #isEnded = false
+  readonly #pauses: Pauses
 
   constructor(
     private readonly env: Env,
     private readonly taskTimeoutMs: number,
     private readonly problem = "nothing could be committed",
-  ) {}
+  ) {
+    this.#pauses = new Pauses(env.timers)
+  }
 
   succeeded(): void {
     this.#count = 0
@@ -49,14 +51,7 @@ export class Retries {
       const message = `${this.problem} within taskTimeoutMs = ${taskTimeoutMs}`
       throw new StreamsError("TIMED_OUT", `${message}: ${thrownText(error)}`, error)
     }
-    if (this.#count === 1 || this.#isEnded) return
-    await new Promise<void>((resolve) => {
-      const timer = env.timers.after(Math.min(pauseMsMax, pauseMsMin * 2 ** (this.#count - 2)), resolve)
-      this.#endPause = () => {
-        timer.cancel()
-        resolve()
-      }
-    })
+    if (this.#count > 1) await this.#pauses.pause(backoffMs(this.#count - 1, pauseMsMin, pauseMsMax))
   }
 
   /** Repeats work that has failed with this error, while the schema registry is not available. Errors: as `failed`. */
@@ -67,7 +62,7 @@ export class Retries {
       if (error === first)
         this.env.log.log("warn", `${this.problem}, and waits for the schema registry`, { error: thrownText(error) })
       await this.failed(error)
-      if (this.#isEnded) throw error
+      if (this.#pauses.isOver) throw error
       try {
         return await attempt()
       } catch (next) {
@@ -77,7 +72,6 @@ export class Retries {
   }
 
   end(): void {
-    this.#isEnded = true
-    this.#endPause?.()
+    this.#pauses.end()
   }
 }

@@ -6,10 +6,10 @@
 import { inputTopicsOf } from "../../assignment/streams-topology.js"
 import type { Admin } from "../../client/admin/admin.js"
 import { Fetcher } from "../../client/consumer/fetcher.js"
-import { within } from "../../client/consumer/group/waiting.js"
 import { ClientCore } from "../../client/core.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env, Timer } from "../../env/env.js"
+import { pause, within } from "../../env/waiting.js"
 import type { OperatorCounts } from "../engine/counts.js"
 import { StreamsError } from "../errors.js"
 import { WarningCounts } from "../observe/warning-counts.js"
@@ -193,7 +193,7 @@ export class StreamThread {
         wallMs: () => env.clock.wallMs(),
         monotonicMs: () => env.clock.monotonicMs(),
         after: (delayMs, run) => env.timers.after(delayMs, run),
-        pause: (delayMs) => new Promise((resolve) => env.timers.after(delayMs, resolve)),
+        pause: (delayMs) => pause(env.timers, delayMs),
         wake: () => loop.woken(),
         counts: this.#countsOf,
       },
@@ -254,7 +254,7 @@ export class StreamThread {
     if (finished !== undefined) {
       let problem: unknown = `it has taken more than ${closingMs} ms`
       await within(
-        env,
+        env.timers,
         closingMs,
         finished.then((reason) => (problem = reason)),
       )

@@ -12,6 +12,7 @@ import type { CallOptions } from "../../client/admin/routing.js"
 import type { Cluster } from "../../client/cluster.js"
 import { BrokerError, ClosedError } from "../../client/errors.js"
 import type { Env } from "../../env/env.js"
+import { pause } from "../../env/waiting.js"
 import { Errors, errorByCode } from "../../protocol/errors.js"
 import { metadata } from "../../protocol/messages/metadata.js"
 import { StreamsError } from "../errors.js"
@@ -171,7 +172,7 @@ export class Topics {
       if (denied !== undefined) throw new BrokerError(denied.errorCode, `topic ${denied.name}`)
       const mayAppear = missing.some(({ errorCode }) => errorByCode(errorCode)?.retriable === true)
       if (!mayAppear || clock.monotonicMs() >= endMs) return missing.map(({ name }) => name ?? "")
-      await new Promise<void>((resolve) => timers.after(creationPauseMs, resolve))
+      await pause(timers, creationPauseMs)
     }
   }
 

@@ -1,4 +1,5 @@
 /** Converts between milliseconds since 1970 and texts. */
+import { dateTimeMs } from "../../base/times.js"
 import { memoized } from "./patterns.js"
 
 const iso =
@@ -8,12 +9,8 @@ const iso =
 export function parseTime(text: string): number | undefined {
   const match = iso.exec(text)
   if (match === null) return undefined
-  const [, year, month = "01", day = "01", hour = "00", minute = "00", second = "00", part = "", zone = "Z"] = match
-  const offset = zone.replace(/(\d\d)(\d\d)/, "$1:$2")
-  const ms = Date.parse(
-    `${year}-${month}-${day}T${hour}:${minute}:${second}.${part.padEnd(3, "0").slice(0, 3)}${offset}`,
-  )
-  return Number.isNaN(ms) ? undefined : ms
+  const [, year, month = "01", day = "01", hour = "00", minute = "00", second = "00", part = "0", zone = "Z"] = match
+  return dateTimeMs(`${year}-${month}-${day}T${hour}:${minute}:${second}.${part}${zone}`, "utc")
 }
 
 const zoneFormat = memoized((timeZone) => new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" }))

@@ -1,4 +1,5 @@
 /** Declares the values and types of SQL, and converts and compares values. */
+import { doubleText } from "../../base/java-double.js"
 import { parseTime, timeText } from "./times.js"
 
 export type Value = null | boolean | number | string | readonly Value[] | Fields
@@ -65,15 +66,6 @@ export function numberOf(value: Value): number | undefined {
   if (typeof value === "number") return value
   if (typeof value !== "string") return undefined
   return /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i.test(value.trim()) ? Number(value) : undefined
-}
-
-/** As Java prints it: 1.0, 1.5E10. */
-function doubleText(value: number): string {
-  const size = Math.abs(value)
-  if (!Number.isFinite(value)) return String(value)
-  if (size === 0 || (size >= 1e-3 && size < 1e7)) return Number.isInteger(value) ? value.toFixed(1) : String(value)
-  const [digits, exponent] = value.toExponential().split("e") as [string, string]
-  return `${digits.includes(".") ? digits : `${digits}.0`}E${Number(exponent)}`
 }
 
 export function textOf(value: NonNullable<Value>, type: Type = types.any): string {

@@ -4,6 +4,7 @@ import type { Cluster } from "../../client/cluster.js"
 import { ClientError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env } from "../../env/env.js"
+import { backoffMs, pause } from "../../env/waiting.js"
 import { StreamsError } from "../errors.js"
 import type { Checkpoint } from "./kept-store.js"
 
@@ -45,7 +46,8 @@ export class ChangelogBounds {
   async of(topic: string, partition: number | undefined, isWanted: () => boolean): Promise<Bounds | undefined> {
     let hasWarned = false
     let missingSinceMs: number | undefined
-    for (let pauseMs = 10; isWanted(); pauseMs = Math.min(retryMsMax, pauseMs * 2)) {
+    for (let attempts = 1; isWanted(); attempts++) {
+      const pauseMs = backoffMs(attempts, 10, retryMsMax)
       try {
         const bounds = await this.#ask(topic, partition)
         if (!this.isReplaced(topic, bounds.topicId)) return bounds
@@ -60,7 +62,7 @@ export class ChangelogBounds {
           this.env.log.log("warn", "a restore waits for a broker", { topic, reason: error.message })
         }
       }
-      if (isWanted()) await new Promise<void>((resolve) => this.env.timers.after(pauseMs, resolve))
+      if (isWanted()) await pause(this.env.timers, pauseMs)
     }
     return undefined
   }

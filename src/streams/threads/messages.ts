@@ -95,3 +95,9 @@ export function receivedError(sent: SentError): Error {
             : new ClientError(client.code, message, client.retriable, cause)
   return Object.assign(error, { name }, stack !== undefined && { stack })
 }
+
+export const unloadable = (module: string, error: unknown): ConfigError =>
+  new ConfigError(
+    `threadModule: a worker thread cannot use ${module}: ${thrownText(error)}. It must be a compiled file ` +
+      "(.js, .mjs or .cjs) that exports the topology and does not start the application",
+  )

@@ -1,6 +1,5 @@
 /** The program of a worker thread: finds the topology in the module of the application, and runs one member. */
 import { ConfigError } from "../../client/errors.js"
-import { thrownText } from "../../client/thrown-text.js"
 import type { Env, ThreadPort, Timer } from "../../env/env.js"
 import { Topology } from "../dsl/topology.js"
 import { TopologyError } from "../errors.js"
@@ -10,17 +9,11 @@ import { readPage } from "../queries/pages.js"
 import { type StreamsOptions, settingsOf } from "../runtime/options.js"
 import { StreamThread } from "../runtime/thread.js"
 import { findStore } from "../stores/queries.js"
-import { type FromWorker, type Preparation, sentError, shapeOf, type ToWorker } from "./messages.js"
+import { type FromWorker, type Preparation, sentError, shapeOf, type ToWorker, unloadable } from "./messages.js"
 
 type Exports = Record<string, unknown>
 
 const statusMs = 1_000
-
-export const unloadable = (module: string, error: unknown): ConfigError =>
-  new ConfigError(
-    `threadModule: a worker thread cannot use ${module}: ${thrownText(error)}. It must be a compiled file ` +
-      "(.js, .mjs or .cjs) that exports the topology and does not start the application",
-  )
 
 /** Errors: ConfigError; TopologyError. */
 function planIn(exported: Exports, { module, shape, options }: Preparation): Plan {

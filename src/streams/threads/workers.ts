@@ -1,9 +1,9 @@
 /** The worker threads of an application. Thread 0 has created the application, and is not among them. */
 import { types } from "node:util"
-import { deferred, within } from "../../client/consumer/group/waiting.js"
 import { ConfigError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env, StartThread } from "../../env/env.js"
+import { deferred, within } from "../../env/waiting.js"
 import { StreamsError } from "../errors.js"
 import type { ThreadMetrics } from "../observe/metrics.js"
 import type { Plan } from "../plan/plan.js"
@@ -11,8 +11,7 @@ import type { Page, PageRequest } from "../queries/pages.js"
 import type { Endpoint, StreamsOptions } from "../runtime/options.js"
 import type { ProcessId } from "../runtime/process-id.js"
 import type { StreamThread, ThreadEvents } from "../runtime/thread.js"
-import { type FromWorker, type Preparation, receivedError, shapeOf, type ToWorker } from "./messages.js"
-import { unloadable } from "./worker.js"
+import { type FromWorker, type Preparation, receivedError, shapeOf, type ToWorker, unloadable } from "./messages.js"
 
 /** These options are used only by thread 0. */
 const ownOptions = new Set(["logger", "onStateChange", "onRestore", "http", "threads", "threadModule"])
@@ -99,7 +98,7 @@ class Worker {
     let answer: Extract<FromWorker, { kind: "page" }> | undefined
     const answered = new Promise<unknown>((resolve) => this.#reads.set(id, (message) => resolve((answer = message))))
     this.send({ kind: "read", id, request })
-    await within(this.env, readingMs, answered)
+    await within(this.env.timers, readingMs, answered)
     this.#reads.delete(id)
     if (answer?.error !== undefined) throw receivedError(answer.error)
     return answer?.page === undefined ? [] : [answer.page]
@@ -114,7 +113,7 @@ class Worker {
   async close(): Promise<void> {
     if (this.#phase === "running") {
       this.send({ kind: "close" })
-      await within(this.env, closingMs, this.#ended.promise)
+      await within(this.env.timers, closingMs, this.#ended.promise)
     }
     if (this.#phase === "running") this.env.log.log("warn", `a worker thread has not closed within ${closingMs} ms`)
     this.#terminate()
@@ -147,7 +146,7 @@ export class Workers {
       this.all.push(worker)
       worker.send({ ...common, index })
     }
-    await within(env, loadingMs, Promise.all(this.all.map(({ prepared }) => prepared.promise)))
+    await within(env.timers, loadingMs, Promise.all(this.all.map(({ prepared }) => prepared.promise)))
     if (this.all.some(({ isLoading }) => isLoading))
       throw unloadable(common.module, `it was not loaded within ${loadingMs} ms`)
   }

@@ -6,6 +6,7 @@
  * Source: the headers are those of KIP-1191, which Kafka's brokers write for share groups.
  */
 import type { Env } from "../../../env/env.js"
+import { backoffMs } from "../../../env/waiting.js"
 import { ClientError, ConfigError } from "../../errors.js"
 import { refuseUnknownOptions } from "../../option-names.js"
 import { limitOption } from "../../options.js"
@@ -102,7 +103,7 @@ export class FailedRecords {
   /** Returns the delay before the next attempt. Undefined: there is none. */
   delayAfter(record: ConsumerRecord, error: unknown, attempt: number): number | undefined {
     if (attempt >= this.#attempts || !(this.options.retry?.when?.(error, record) ?? true)) return undefined
-    const delayMs = Math.min(this.#delayMaxMs, this.#delayMs * 2 ** Math.min(31, attempt - 1))
+    const delayMs = backoffMs(attempt, this.#delayMs, this.#delayMaxMs)
     this.warn("a handler has failed and is called again", record, error, { attempt, delayMs })
     return delayMs
   }

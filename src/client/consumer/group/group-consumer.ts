@@ -6,6 +6,7 @@
  * or calls `commit`. Records of `run` are processed when their handler has resolved.
  */
 import type { Env, Timer } from "../../../env/env.js"
+import { deferred, within } from "../../../env/waiting.js"
 import { type Abortable, unlessAborted } from "../../abort.js"
 import type { Cluster } from "../../cluster.js"
 import { inBackground } from "../../background.js"
@@ -31,7 +32,6 @@ import { type Assigned, Processed } from "./processed.js"
 import { type RebalanceListener, RebalanceListeners } from "./rebalance-listeners.js"
 import { type RecordHandler, RecordWork, type RecordWorkOptions } from "./record-work.js"
 import { TransactionalReading } from "./transactional-reading.js"
-import { deferred, within } from "./waiting.js"
 
 export interface GroupConsumerOptions extends FetcherOptions, MembershipOptions, CommitsOptions {
   readonly from: Reset
@@ -481,12 +481,12 @@ export class GroupConsumer extends RecordReader {
     this.endReading()
     if (this.#run !== undefined) {
       this.#run.end()
-      await within(this.env, lastHandlersMs, this.#run.ended)
+      await within(this.env.timers, lastHandlersMs, this.#run.ended)
     }
     this.#loop.end()
     await this.#commits.byItself()
     const going = this.#processed.all.filter((each) => !this.#reportedRevoked.has(each))
-    if (going.length > 0) await within(this.env, lastHandlersMs, this.#listeners.notify("revoked", going))
+    if (going.length > 0) await within(this.env.timers, lastHandlersMs, this.#listeners.notify("revoked", going))
     this.#isLeaving = true
     this.#offsets.end()
     this.#processed.clear()
@@ -501,7 +501,7 @@ export class GroupConsumer extends RecordReader {
     const withinMs = Math.min(this.options.requestTimeoutMs, goodbyeMs)
     const left = this.#coordinator.ask("offsets", api, request, withinMs, () => undefined)
     // If the coordinator does not receive the request, it removes the member when its session ends.
-    await within(this.env, withinMs, left)
+    await within(this.env.timers, withinMs, left)
   }
 }
 

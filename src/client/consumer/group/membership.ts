@@ -1,10 +1,3 @@
-/**
- * The interface between a group membership and the rest of the consumer, for both group protocols.
- *
- * A membership only decides. `membership-loop.ts` carries out its decisions: at most one request and one change of
- * partitions at a time. The current time is an argument of each call. Invariant: the program gets records of a
- * partition only between its `assign` and `revoke`.
- */
 import type { Api, RequestInputOf, ResponseOf } from "../../../protocol/message.js"
 import type { ClientError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
@@ -150,14 +143,3 @@ export function heartbeatDueMs(lastMs: number, intervalMs: number, joinedMs: num
 }
 
 export const partitionKey = (topic: string, partition: number): string => `${topic}/${partition}`
-
-/** Groups items by topic, in the order in which the topics first occur. */
-export function byTopic<T extends { readonly topic: string }>(all: Iterable<T>): Map<string, T[]> {
-  const topics = new Map<string, T[]>()
-  for (const each of all) {
-    const known = topics.get(each.topic)
-    if (known === undefined) topics.set(each.topic, [each])
-    else known.push(each)
-  }
-  return topics
-}

@@ -4,8 +4,10 @@
  * Invariant: commits of a consumer are sent one after the other, so a later one always replaces an earlier one. A
  * commit is not retried once its partitions may belong to another member.
  */
+import { byTopic } from "../../../base/group-by.js"
 import { zeroUuid } from "../../../base/ids.js"
 import type { Env } from "../../../env/env.js"
+import { Pauses } from "../../../env/waiting.js"
 import { Errors, errorByCode } from "../../../protocol/errors.js"
 import { offsetCommit } from "../../../protocol/messages/offset-commit.js"
 import { offsetFetch } from "../../../protocol/messages/offset-fetch.js"
@@ -13,8 +15,7 @@ import type { Cluster } from "../../cluster.js"
 import { BrokerError, ClosedError, ConnectionError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { Coordinator } from "../../coordinator.js"
-import { byTopic, type Membership, partitionKey } from "./membership.js"
-import { deferred } from "./waiting.js"
+import { type Membership, partitionKey } from "./membership.js"
 
 export interface OffsetToCommit extends TopicPartition {
   readonly offset: number
@@ -48,7 +49,7 @@ const aboutSize: ReadonlySet<number> = new Set([Errors.OFFSET_METADATA_TOO_LARGE
 
 export class GroupOffsets {
   #last: Promise<unknown> = Promise.resolve()
-  readonly #pauses = new Set<() => void>()
+  readonly #pauses: Pauses
   #isEnded = false
 
   constructor(
@@ -59,7 +60,9 @@ export class GroupOffsets {
     private readonly options: OffsetsOptions,
     /** A request of a member with this epoch was refused. */
     private readonly refused: (errorCode: number, epoch: number) => void,
-  ) {}
+  ) {
+    this.#pauses = new Pauses(env.timers)
+  }
 
   /**
    * Commits offsets after all earlier commits. `collect` returns the offsets when it is their turn. `isOurs` tells
@@ -101,7 +104,7 @@ export class GroupOffsets {
         failure = error
       }
       if (clock.monotonicMs() + this.options.retryBackoffMs >= endMs || this.#isEnded || !isOurs(offsets)) throw failure
-      await this.#pause()
+      await this.#pauses.pause(this.options.retryBackoffMs)
       if (!isOurs(offsets)) throw failure
     }
   }
@@ -154,19 +157,10 @@ export class GroupOffsets {
     return this.cluster.topic(name)?.topicId ?? zeroUuid
   }
 
-  async #pause(): Promise<void> {
-    const over = deferred()
-    const timer = this.env.timers.after(this.options.retryBackoffMs, over.resolve)
-    this.#pauses.add(over.resolve)
-    await over.promise
-    this.#pauses.delete(over.resolve)
-    timer.cancel()
-  }
-
   /** Stops all retries. */
   end(): void {
     this.#isEnded = true
-    for (const resolve of this.#pauses) resolve()
+    this.#pauses.wake()
   }
 
   /**
@@ -188,7 +182,7 @@ export class GroupOffsets {
       } catch (error) {
         if (!(error instanceof ConnectionError)) throw error
       }
-      await this.#pause()
+      await this.#pauses.pause(this.options.retryBackoffMs)
     }
     throw new ClosedError("the consumer")
   }

@@ -4,6 +4,7 @@
  * Invariant: `toCommit` never returns an offset after a record that the program is still processing.
  */
 import type { Env } from "../../../env/env.js"
+import { within } from "../../../env/waiting.js"
 import type { FinishedRecords, OffsetRange, Position } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import type { TopicPartition } from "../record-reader.js"
@@ -11,7 +12,6 @@ import { finishedText, isFinishedText } from "./finished-records.js"
 import { partitionKey } from "./membership.js"
 import type { OffsetToCommit } from "./offsets.js"
 import type { RecordWork } from "./record-work.js"
-import { deferred } from "./waiting.js"
 
 export interface Assigned extends TopicPartition {
   readonly position: Position
@@ -120,13 +120,7 @@ export class Processed {
       this.#pending?.position === position ||
       (this.isTransactional && this.of(position.topic, position.partition)?.uncommittedFrom !== undefined)
     if (!positions.some(isBusy)) return Promise.resolve()
-    const { promise, resolve } = deferred()
-    const timer = this.env.timers.after(withinMs, resolve)
-    this.#waiting.add(() => {
-      timer.cancel()
-      resolve()
-    })
-    return promise
+    return within(this.env.timers, withinMs, new Promise<void>((resolve) => this.#waiting.add(resolve)))
   }
 
   /** Ends all waits of `whenProcessed`. */

@@ -3,9 +3,9 @@
  * logged.
  */
 import type { Env } from "../../../env/env.js"
+import { within } from "../../../env/waiting.js"
 import { thrownText } from "../../thrown-text.js"
 import type { TopicPartition } from "../record-reader.js"
-import { within } from "./waiting.js"
 
 export interface RebalanceEvent {
   /**
@@ -47,6 +47,6 @@ export class RebalanceListeners {
         env.log.log("error", "a listener of onRebalance has failed", { groupId, error: thrownText(error) })
       }
     })
-    await within(env, this.waitMs, Promise.all(listening))
+    await within(env.timers, this.waitMs, Promise.all(listening))
   }
 }

@@ -6,10 +6,10 @@
  * contains every record whose handler has not resolved and that is not in a dead-letter topic.
  */
 import type { Clock, Env, Timer } from "../../../env/env.js"
+import { within } from "../../../env/waiting.js"
 import type { Position } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import type { FailedRecords } from "./failed-records.js"
-import { within } from "./waiting.js"
 
 export interface HandlerContext {
   /** Aborts when the partition moves to another member or the run ends. Each record has its own signal. */
@@ -362,7 +362,7 @@ export class RecordWork {
           partition.onIdle = resolve
         }),
     )
-    await within(this.env, withinMs, Promise.all(idle))
+    await within(this.env.timers, withinMs, Promise.all(idle))
   }
 }
 

@@ -1,5 +1,5 @@
 /** Reads the leaders and the first and last offsets of the partitions of topics. */
-import { byTopic } from "../../../client/admin/routing.js"
+import { byTopic } from "../../../base/group-by.js"
 import { earliestTimestamp, latestTimestamp } from "../../../client/lookup.js"
 import { Errors } from "../../../protocol/errors.js"
 import { listOffsets } from "../../../protocol/messages/list-offsets.js"

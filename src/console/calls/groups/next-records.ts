@@ -4,7 +4,7 @@
  * A broker returns nothing for a partition whose next batch is larger than the limit. So each round asks for more bytes
  * of fewer partitions. The results are kept, and a later call continues with the partitions that are left.
  */
-import { byTopic } from "../../../client/admin/routing.js"
+import { byTopic } from "../../../base/group-by.js"
 import { Position } from "../../../client/consumer/position.js"
 import { Errors } from "../../../protocol/errors.js"
 import { fetch } from "../../../protocol/messages/fetch.js"

@@ -125,3 +125,13 @@ export function keptProtocols(offered: readonly MemberProtocol[]): readonly Memb
   }
   return kept
 }
+
+export function termsOf({ request }: { readonly request: MemberTerms }): MemberTerms {
+  const { sessionTimeoutMs, rebalanceTimeoutMs, protocols } = request
+  return {
+    sessionTimeoutMs,
+    // Version 0 has no rebalance timeout: the session timeout is used for both.
+    rebalanceTimeoutMs: rebalanceTimeoutMs < 0 ? sessionTimeoutMs : rebalanceTimeoutMs,
+    protocols: keptProtocols(protocols),
+  }
+}

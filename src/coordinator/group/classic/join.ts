@@ -18,7 +18,7 @@ import {
 } from "../contract.js"
 import type { GroupRecord } from "../group-records.js"
 import { ClassicGroup } from "./classic-group.js"
-import { ClassicMember, type JoinResponse, keptProtocols, type MemberTerms, type ParkedJoin } from "./classic-member.js"
+import { ClassicMember, type JoinResponse, type ParkedJoin, termsOf } from "./classic-member.js"
 import { checkAndNoteMember, newMemberId } from "./identity.js"
 import { clientReason, type Membership, newMemberJoinTimeoutMs } from "./membership.js"
 import { memberList, namesOf, type Rebalance } from "./rebalance.js"
@@ -227,16 +227,6 @@ export class Join {
     const reason = `member ${memberId} joined${clientReason(request.reason)}`
     this.rebalance.note(group, { type: "member-joined", ...namesOf(member) }, now)
     return this.rebalance.prepareOrComplete(group, reason, now)
-  }
-}
-
-export function termsOf({ request }: Joining): MemberTerms {
-  const { sessionTimeoutMs, rebalanceTimeoutMs, protocols } = request
-  return {
-    sessionTimeoutMs,
-    // Version 0 has no rebalance timeout: the session timeout is used for both.
-    rebalanceTimeoutMs: rebalanceTimeoutMs < 0 ? sessionTimeoutMs : rebalanceTimeoutMs,
-    protocols: keptProtocols(protocols),
   }
 }
 

@@ -6,8 +6,9 @@
  * creates records only for targets that have changed. All targets belong to one group epoch, whose record follows them.
  * Source: KIP-848.
  */
+import { assignorNamed } from "../../../assignment/named-assignors.js"
 import type { Uuid } from "../../../base/ids.js"
-import { type Assignor, type AssignorMember, assignorNamed, partitionsIn } from "../../../assignment/assignor.js"
+import { type Assignor, type AssignorMember, partitionsIn } from "../../../assignment/assignor.js"
 import type { MetadataImage } from "../../../metadata/image.js"
 import type { Now } from "../contract.js"
 import type { ConsumerGroup } from "./consumer-group.js"

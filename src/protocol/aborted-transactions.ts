@@ -5,8 +5,8 @@
  * its producer. Later batches of the same producer belong to other transactions. Source: KIP-98; Kafka's
  * CompletedFetch.
  */
-import { batchLastOffset, batchProducerId, isControlBatch, isTransactionalBatch } from "../../protocol/batch-header.js"
-import { controlRecordType, controlRecordTypes, recordsOf } from "../../protocol/record-batch.js"
+import { batchLastOffset, batchProducerId, isControlBatch, isTransactionalBatch } from "./batch-header.js"
+import { controlRecordType, controlRecordTypes, recordsOf } from "./record-batch.js"
 
 export interface AbortedTransaction {
   readonly producerId: number
