@@ -33,7 +33,7 @@ import type { ClientQuotas } from "./quotas/client-quotas.js"
 import type { RequestCounts } from "./request-counts.js"
 import type { ShareSettingsOf } from "./share-settings.js"
 import type { SharePartitions } from "./share/share-partitions.js"
-import type { EndOffsets } from "./share/end-offsets.js"
+import type { Leaders } from "./lag/leaders.js"
 import type { ShareStateClient } from "./share/state-client.js"
 import type { StreamsTopicCreation } from "./streams-topic-creation.js"
 import type { TopicCreation } from "./topic-creation.js"
@@ -93,7 +93,7 @@ export interface Services extends NodeServices {
   readonly internalTopics: InternalTopicCreation
   readonly streamsTopics: StreamsTopicCreation
   readonly shares: SharePartitions
-  readonly endOffsets: EndOffsets
+  readonly leaders: Leaders
   readonly shareSettings: ShareSettingsOf
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds

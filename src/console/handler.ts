@@ -37,12 +37,3 @@ export interface Handler<Input, Output> {
 export type Handlers<Calls> = {
   readonly [Name in keyof Calls]: Calls[Name] extends Call<infer Input, infer Output> ? Handler<Input, Output> : never
 }
-
-/** Returns a function that creates one object for each user, such as a cache. */
-export function perUser<T>(create: (clients: UserClients) => T): (clients: UserClients) => T {
-  const created = new WeakMap<UserClients, T>()
-  return (clients) => {
-    if (!created.has(clients)) created.set(clients, create(clients))
-    return created.get(clients)!
-  }
-}

@@ -212,12 +212,12 @@ export class Shards<S extends ShardState<R>, R extends ShardRecord> {
   /**
    * Collects items of all shards, after all of them are loaded. Returns an error if one of them is unloaded before.
    */
-  async list<Item>(itemsOf: (state: S) => readonly Item[]): Promise<readonly Item[] | ErrorCode> {
+  async list<Item>(itemsOf: (state: S, now: Now) => readonly Item[]): Promise<readonly Item[] | ErrorCode> {
     const items: Item[] = []
     for (const shard of [...this.#shards.values()]) {
       const error = await shard.loaded
       if (error !== Errors.NONE) return error
-      if (shard.isActive) for (const item of itemsOf(shard.state)) items.push(item)
+      if (shard.isActive) for (const item of itemsOf(shard.state, shard.now())) items.push(item)
     }
     return items
   }

@@ -6,13 +6,10 @@
  * controller allows it.
  */
 import type { BrokerId, ProducerId } from "../base/ids.js"
-import { consumerOffsetsTopic, GroupCoordinator } from "../coordinator/group/group-coordinator.js"
-import { MarkerSender } from "../coordinator/transaction/marker-sender.js"
-import { TransactionCoordinator, transactionStateTopic } from "../coordinator/transaction/transaction-coordinator.js"
-import { groupRules } from "../coordinator/group/rules.js"
+import { consumerOffsetsTopic } from "../coordinator/group/group-coordinator.js"
+import { transactionStateTopic } from "../coordinator/transaction/transaction-coordinator.js"
 import { shareStateTopic } from "../coordinator/share/contract.js"
 import { remoteLogMetadataTopic } from "../coordinator/tiered/segment-records.js"
-import { hasOwnRetention } from "../client/admin/mirror-rules.js"
 import { tieredStorageOf } from "../config/tiered-storage.js"
 import { successorFencesAfterMs } from "../config/timing-checks.js"
 import type { ServerConfig } from "../config/server-config.js"
@@ -29,12 +26,9 @@ import type { Check } from "../observe/health.js"
 import { WorkSlices } from "../observe/work-slices.js"
 import { assignReplicasToDirs } from "../protocol/messages/assign-replicas-to-dirs.js"
 import { topicsToSync } from "../replication/flush-promises.js"
-import { Mirroring } from "../replication/mirror/mirroring.js"
 import { ReplicaManager } from "../replication/replica-manager.js"
 import type { LogManager } from "../storage/log-manager.js"
-import { addOrVerify } from "../broker/api/add-partitions-to-txn.js"
 import { brokerHandlers } from "../broker/api/index.js"
-import { writeMarkers } from "../broker/api/write-txn-markers.js"
 import { BrokerLifecycle } from "./broker-lifecycle.js"
 import { ControllerChannel, type LocalController } from "../broker/controller-channel.js"
 import { assignmentRequest } from "./directory-assignments.js"
@@ -44,27 +38,24 @@ import { DoubtfulLeaders } from "../broker/doubtful-leaders.js"
 import { supportedFeatures } from "../broker/features.js"
 import { FetchSessions } from "../broker/fetch-sessions.js"
 import { forwarding } from "../broker/forwarding.js"
-import { groupSettings } from "../broker/group-settings.js"
-import { InternalTopicCreation, type InternalTopicSettings } from "../broker/internal-topic-creation.js"
-import { collectGroups, collectMetadata, collectPartitions, collectTransactions } from "./node-metrics.js"
+import { InternalTopicCreation } from "../broker/internal-topic-creation.js"
+import { collectMetadata, collectPartitions } from "./node-metrics.js"
 import { ProducerIds } from "../broker/producer-ids.js"
 import { appliedWaitMs, PublishedMetadata } from "../broker/published-metadata.js"
 import { quorumGone, type QuorumWatchOptions } from "./quorum-watch.js"
 import { type RequestDispatch, requestDispatch } from "../broker/request-dispatch.js"
 import type { NodeFacts, NodeServices, RequestConnection, Services } from "../broker/services.js"
-import { SharePartitions } from "../broker/share/share-partitions.js"
-import { EndOffsets } from "../broker/share/end-offsets.js"
-import { shareSettings } from "../broker/share-settings.js"
 import { StreamsTopicCreation } from "../broker/streams-topic-creation.js"
 import { TopicCreation } from "../broker/topic-creation.js"
-import { TransactionConfirmations } from "../broker/transaction-confirmations.js"
 import { accessOf } from "../broker/access/access.js"
 import { alterConfigs } from "../protocol/messages/alter-configs.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
-import { MirrorLinks } from "./mirror/links.js"
-import { remoteMetadataTopicSettings, TieredStorage } from "./tiered-storage.js"
-import { collectShareLag } from "./share-lag-metrics.js"
-import { ShareState, shareStateTopicSettings } from "./share-state.js"
+import { groupsPart, offsetsTopicSettings } from "./parts/groups.js"
+import { type MirroringPart, mirroringPart } from "./parts/mirroring.js"
+import type { BrokerPart, PartContext } from "./parts/part.js"
+import { transactionsPart, transactionTopicSettings } from "./parts/transactions.js"
+import { remoteMetadataTopicSettings, tieredPart } from "./parts/tiered.js"
+import { sharesPart, shareStateTopicSettings } from "./parts/shares.js"
 import { LazySchemaChecks } from "./schema-checks.js"
 import type { ListenerCertificates } from "./security/listener-certificates.js"
 
@@ -104,19 +95,12 @@ export class BrokerRole {
   readonly dispatch: RequestDispatch
   readonly #lifecycle: BrokerLifecycle
   readonly #metadata: PublishedMetadata
-  readonly #groups: GroupCoordinator
-  readonly #mirroring: Mirroring
-  readonly #markers: MarkerSender
-  readonly #transactions: TransactionCoordinator
-  readonly #confirmations: TransactionConfirmations
-  readonly #shareState: ShareState
-  readonly #shares: SharePartitions
-  readonly #endOffsets: EndOffsets
+  /** In the order of stopping. */
+  readonly #parts: readonly BrokerPart[]
+  readonly #mirroring: MirroringPart
   readonly #services: Services
   readonly #producerIds: ProducerIds
   readonly #schemaChecks: LazySchemaChecks
-  readonly #links: MirrorLinks
-  readonly #tiered: TieredStorage | undefined
   /** The newest image, whether or not it is applied. */
   #newest: MetadataImage | undefined
   #isServing = false
@@ -150,7 +134,7 @@ export class BrokerRole {
       logs,
       configOf: (topic) => configs.logConfig(topic),
       onBroken,
-      onRole: (partition) => this.#mirroring.look(partition),
+      onRole: (partition) => this.#mirroring.copying.look(partition),
       assignDirectories: async (assignments) => {
         const request = assignmentRequest(nodeId, this.#lifecycle.brokerEpoch, assignments)
         try {
@@ -184,77 +168,15 @@ export class BrokerRole {
         },
       },
     })
-    this.#mirroring = new Mirroring({
-      env,
-      clusterId: node.clusterId,
-      logs,
-      replicas: this.replicas,
-      connect: options.connectSource,
-      hasOwnRetention,
-      tiering: () => this.#tiered?.tiering,
-      report: (partitions) => this.#ask(alterMirrorPartitions, { brokerId: nodeId, partitions }),
-      onBroken,
-    })
-    this.#groups = new GroupCoordinator({
-      env,
-      replicas: this.replicas,
-      settings: groupSettings(config, configs, () => this.#metadata.image),
-      rules: groupRules,
-      shareStates: () => this.#shareState.client,
-      expiryCheckIntervalMs: config.long("offsets.retention.check.interval.ms"),
-      image: () => this.#metadata.image,
-      trustedWallMs: () => logs.trustedClock.wallMs(),
-      batchBytesMax: () => configs.logConfig(consumerOffsetsTopic).maxMessageBytes,
-      onBroken,
-    })
     this.#producerIds = new ProducerIds({
       log: env.log,
       allocate: (usedProducerId) => this.#producerIdBlock(usedProducerId),
       largestUsed: () => logs.largestProducerId,
     })
-    const peers = {
-      nodeId,
-      image: () => this.#metadata.image,
-      connect,
-      endpointOf: (brokerId: BrokerId) => this.#endpointOf(brokerId),
-    }
-    this.#markers = new MarkerSender({
-      ...peers,
-      env,
-      writeHere: (request) => writeMarkers(services, request),
-      onBroken,
-    })
-    this.#transactions = new TransactionCoordinator({
-      env,
-      replicas: this.replicas,
-      settings: {
-        maxTimeoutMs: config.int("transaction.max.timeout.ms"),
-        idExpirationMs: config.int("transactional.id.expiration.ms"),
-        expiryCheckIntervalMs: config.int("transaction.remove.expired.transaction.cleanup.interval.ms"),
-      },
-      markers: this.#markers,
-      image: () => this.#metadata.image,
-      trustedWallMs: () => logs.trustedClock.wallMs(),
-      batchBytesMax: () => configs.logConfig(transactionStateTopic).maxMessageBytes,
-      newProducerId: () => this.#producerIds.next(),
-      onBroken,
-    })
-    this.#confirmations = new TransactionConfirmations({
-      ...peers,
-      confirmHere: (transaction) => addOrVerify(services, transaction, addPartitionsToTxnVersion),
-    })
     this.#schemaChecks = new LazySchemaChecks(env, () => {
       const { host, port } = this.#endpointOf(nodeId)!
       const bootstrap = `${host.includes(":") ? `[${host}]` : host}:${port}`
       return { bootstrap, security: options.brokerSecurity, topic: config.string("ottla.registry.topic") ?? undefined }
-    })
-    this.#links = new MirrorLinks({
-      env,
-      nodeId,
-      metadata: this.#metadata,
-      address: () => this.#endpointOf(nodeId)!,
-      security: options.brokerSecurity,
-      isCutOff: () => services.isCutOff(),
     })
     const applied = () => resultWithin(env.timers, appliedWaitMs, this.replicas.applied())
     const topics = new TopicCreation({ channel: this.channel, metadata: this.#metadata, applied })
@@ -265,49 +187,50 @@ export class BrokerRole {
       voters: options.voters,
       env,
       settings: {
-        ...internalTopicSettings(config),
+        [consumerOffsetsTopic]: offsetsTopicSettings(config),
+        [transactionStateTopic]: transactionTopicSettings(config),
         [shareStateTopic]: shareStateTopicSettings(config),
         ...(tiered && { [remoteLogMetadataTopic]: remoteMetadataTopicSettings(tiered) }),
       },
     })
-    this.#tiered =
-      tiered &&
-      new TieredStorage({ ...peers, settings: tiered, node, logs, replicas: this.replicas, internalTopics, onBroken })
-    this.#shareState = new ShareState({
-      ...peers,
-      config,
-      node,
-      metadata: this.#metadata,
+    const context: PartContext = {
+      ...options,
+      nodeId,
       replicas: this.replicas,
+      metadata: this.#metadata,
+      image: () => this.#metadata.image,
       internalTopics,
-      onBroken,
-    })
-    this.#shares = new SharePartitions({
-      env,
-      states: this.#shareState.client,
-      settings: (groupId) => services.shareSettings(groupId),
-      sessionsMax: config.int("group.share.max.share.sessions"),
+      endpointOf: (brokerId) => this.#endpointOf(brokerId),
       services: () => services,
       onBroken,
-    })
-    this.#endOffsets = new EndOffsets({ ...peers, replicas: this.replicas })
+    }
+    this.#mirroring = mirroringPart(
+      context,
+      {
+        connect: options.connectSource,
+        report: (partitions) => this.#ask(alterMirrorPartitions, { brokerId: nodeId, partitions }),
+      },
+      options.brokerSecurity,
+    )
+    const groups = groupsPart(context)
+    const transactions = transactionsPart(context)
+    const shares = sharesPart(context)
+    const tieredStorage = tieredPart(context, tiered)
+    // Mirrors use groups and tiered storage, and groups use the share states. So they stop before these.
+    this.#parts = [this.#mirroring, groups, transactions, shares, tieredStorage]
     const services: Services = {
       ...node,
       image: () => this.#metadata.image,
       channel: this.channel,
       topics,
       replicas: this.replicas,
-      groups: this.#groups,
-      transactions: this.#transactions,
-      transactionConfirmations: this.#confirmations,
-      shareSettings: shareSettings(configs, () => this.#metadata.image),
-      shares: this.#shares,
-      shareCoordinator: this.#shareState.coordinator,
-      endOffsets: this.#endOffsets,
-      shareState: this.#shareState.client,
+      ...this.#mirroring.services,
+      ...groups.services,
+      ...transactions.services,
+      ...shares.services,
+      ...tieredStorage.services,
       streamsTopics: new StreamsTopicCreation(topics, env),
       internalTopics,
-      tiered: this.#tiered,
       fetchSessions: new FetchSessions(config.int("max.incremental.fetch.session.cache.slots"), (below) =>
         env.random.int(below),
       ),
@@ -315,9 +238,6 @@ export class BrokerRole {
       isCutOff: () => this.#lifecycle.mayBeFenced || this.#lifecycle.withoutMajorityMs > successorFencesAfterMs(config),
       largeBatches: new LargeBatches(env.timers),
       schemaChecks: this.#schemaChecks,
-      mirrorProgress: (topic, partition) => this.#mirroring.progress(topic, partition),
-      mirrorTasks: (mirror) => this.#links.tasks(mirror),
-      syncMirror: (request) => this.#links.sync(request),
       facts: options,
       doubtfulLeaders: new DoubtfulLeaders({
         env,
@@ -375,22 +295,17 @@ export class BrokerRole {
     const { nodeId } = this.options.node
     const { brokerEpoch } = this.#lifecycle
     if (brokerEpoch === -1 || image.brokers.get(nodeId)?.brokerEpoch !== brokerEpoch) return
-    this.#mirroring.apply(image, () => this.replicas.apply(image))
+    this.#mirroring.copying.apply(image, () => this.replicas.apply(image))
     // Only an older copy of the metadata can have a smaller value.
     if (image.nextProducerId < this.#metadata.image.nextProducerId)
       void this.#producerIds.onMetadata(image.nextProducerId)
     this.#metadata.publish(image)
-    this.#links.onMetadata()
-    this.#shareState.client.onMetadata()
-    this.#shares.onMetadata()
+    for (const part of this.#parts) part.onMetadata?.()
     // Groups are loaded when the log exists, and after this start has given the partition its leader epoch. Otherwise
     // they would be loaded twice.
     void this.replicas.applied().then(() => {
       if (!this.#isServing) return
-      this.#groups.onMetadata(image)
-      this.#transactions.onMetadata()
-      this.#shareState.coordinator.onMetadata()
-      this.#tiered?.onMetadata()
+      for (const part of this.#parts) part.onServing?.(image)
     })
   }
 
@@ -427,11 +342,10 @@ export class BrokerRole {
     await this.#metadata.until(({ brokers }) => brokers.get(node.nodeId)?.fenced === false, registeredTimeoutMs)
     await this.replicas.applied()
     this.#isServing = true
-    this.#groups.onMetadata(this.#metadata.image)
-    this.#transactions.onMetadata()
-    this.#shareState.coordinator.onMetadata()
-    this.#tiered?.onMetadata()
-    const remote = this.#tiered ? undefined : [...logs.logs()].find((log) => log.localStartOffset > log.logStartOffset)
+    for (const part of this.#parts) part.onServing?.(this.#metadata.image)
+    const remote = this.#services.tiered
+      ? undefined
+      : [...logs.logs()].find((log) => log.localStartOffset > log.logStartOffset)
     if (remote !== undefined)
       node.env.log.log(
         "error",
@@ -466,16 +380,7 @@ export class BrokerRole {
   /** When it resolves, nothing of this role runs any more. */
   async stop(): Promise<void> {
     this.#lifecycle.stop()
-    this.#links.stop()
-    this.#mirroring.stop()
-    this.#groups.stop()
-    this.#transactions.stop()
-    this.#shares.stop()
-    this.#shareState.stop()
-    this.#endOffsets.stop()
-    this.#markers.stop()
-    this.#confirmations.stop()
-    await this.#tiered?.stop()
+    await Promise.all(this.#parts.map((part) => part.stop()))
     await this.#schemaChecks.close()
     await this.replicas.stop()
     this.channel.close()
@@ -491,12 +396,7 @@ export class BrokerRole {
     collectMetadata(samples, this.#metadata.image, nodeId)
     const slices = new WorkSlices(env.timers)
     await collectPartitions(samples, this.replicas, slices)
-    this.#mirroring.collect(samples)
-    this.#shares.collect(samples)
-    await this.#tiered?.collect(samples, slices)
-    await collectGroups(samples, this.#groups, this.replicas, env.clock.wallMs(), slices, this.#tiered?.tiering)
-    await collectShareLag(samples, this.#services)
-    await collectTransactions(samples, this.#transactions, env.clock.wallMs())
+    for (const part of this.#parts) await part.collect(samples, slices)
   }
 
   /** Whether clients can be served. `committed` is the newest committed metadata that this node knows. */
@@ -522,34 +422,6 @@ export class BrokerRole {
     ]
   }
 }
-
-/** The newest version. Requests of other brokers have the highest version that both support. */
-const addPartitionsToTxnVersion = 5
-
-const internalTopicSettings = (config: ServerConfig): Readonly<Record<string, InternalTopicSettings>> => ({
-  [consumerOffsetsTopic]: {
-    numPartitions: config.int("offsets.topic.num.partitions"),
-    replicationFactor: config.int("offsets.topic.replication.factor"),
-    replicationFactorIsDefault: !config.values.has("offsets.topic.replication.factor"),
-    configs: {
-      "cleanup.policy": "compact",
-      "compression.type": "producer",
-      "segment.bytes": String(config.int("offsets.topic.segment.bytes")),
-    },
-  },
-  [transactionStateTopic]: {
-    numPartitions: config.int("transaction.state.log.num.partitions"),
-    replicationFactor: config.int("transaction.state.log.replication.factor"),
-    replicationFactorIsDefault: !config.values.has("transaction.state.log.replication.factor"),
-    configs: {
-      "unclean.leader.election.enable": "false",
-      "compression.type": "uncompressed",
-      "cleanup.policy": "compact",
-      "min.insync.replicas": String(config.int("transaction.state.log.min.isr")),
-      "segment.bytes": String(config.int("transaction.state.log.segment.bytes")),
-    },
-  },
-})
 
 /** Much longer than the metadata needs to reach the broker. Afterwards it continues without. */
 const registeredTimeoutMs = 60_000

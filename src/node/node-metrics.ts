@@ -1,22 +1,13 @@
-/**
- * Collects the metrics of a broker's partitions, directories, metadata, groups and transactions on request, in short
- * turns.
- */
+/** Collects the metrics of a broker's partitions, directories, metadata and transactions on request, in short turns. */
 import type { MetadataImage } from "../metadata/image.js"
 import type { Samples } from "../observe/exposition.js"
 import type { WorkSlices } from "../observe/work-slices.js"
 import type { Partition, TopicTraffic } from "../replication/partition.js"
 import type { ReplicaManager } from "../replication/replica-manager.js"
-import type { Tiering } from "../replication/tiered/tiering.js"
-import type { GroupCoordinator } from "../coordinator/group/group-coordinator.js"
 import type { TransactionCoordinator } from "../coordinator/transaction/transaction-coordinator.js"
 import { endReasons } from "../coordinator/transaction/transaction-shard.js"
 import type { LogCleaner } from "../storage/compaction/log-cleaner.js"
 import type { LogManager } from "../storage/log-manager.js"
-import { msBehind, recordsBehind } from "../broker/group-lag.js"
-
-/** Partitions whose lag in time is measured for one scrape. Each may need the disk. */
-export const lagLookupsMax = 2_000
 
 export async function collectPartitions(samples: Samples, replicas: ReplicaManager, slices: WorkSlices): Promise<void> {
   const topics = new Map<string, TopicTraffic>()
@@ -94,36 +85,4 @@ export function collectMetadata(samples: Samples, image: MetadataImage, nodeId: 
   samples.add("ottla_offline_partitions", offline)
   samples.add("ottla_metadata_applied_offset", image.offset + 1)
   samples.add("ottla_broker_fenced", image.brokers.get(nodeId)?.fenced === false ? 0 : 1)
-}
-
-export async function collectGroups(
-  samples: Samples,
-  groups: GroupCoordinator,
-  replicas: ReplicaManager,
-  nowMs: number,
-  slices: WorkSlices,
-  tiering?: Tiering,
-): Promise<void> {
-  const { groups: listed } = await groups.listGroups()
-  let left = lagLookupsMax
-  for (const { groupId } of listed) {
-    const explained = await groups.explainGroup(groupId)
-    if (typeof explained === "number") continue
-    for (const [topic, partitions] of explained.offsets)
-      for (const [index, { offset }] of partitions) {
-        const pause = slices.next()
-        if (pause !== undefined) await pause
-        const partition = replicas.partition(topic, index)
-        const records = recordsBehind(partition, offset)
-        if (partition === undefined || records < 0) continue
-        const labels = { group: groupId, topic, partition: index }
-        samples.add("ottla_group_lag_records", records, labels)
-        if (records > 0 && left-- <= 0) {
-          samples.leaveOut("ottla_group_lag_seconds")
-          continue
-        }
-        const ms = records === 0 ? 0 : await msBehind(partition, offset, nowMs, tiering)
-        if (ms >= 0) samples.add("ottla_group_lag_seconds", ms / 1000, labels)
-      }
-  }
 }

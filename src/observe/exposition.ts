@@ -52,9 +52,9 @@ export class Samples<Name extends string = MetricName> {
     if (gathered.latest.length >= pieceLength) endPiece(gathered)
   }
 
-  /** Counts a series that is omitted. */
-  leaveOut(name: Name): void {
-    this.#of(name).leftOut++
+  /** Counts series that are omitted. */
+  leaveOut(name: Name, count: number = 1): void {
+    this.#of(name).leftOut += count
   }
 
   #of(name: Series<Name>["name"]): Gathered {

@@ -186,12 +186,24 @@ export const metrics = {
   ottla_group_lag_records: metric(
     "gauge",
     ["node", "group", "topic", "partition"],
-    "Records that a group has not committed, or a share group not finished. Its coordinator reports this for partitions that it also leads.",
+    "Records that a group has not committed, or a share group not finished. Only the group's coordinator reports its lag, so the sum over all nodes equals `ottla group lag`.",
   ),
   ottla_group_lag_seconds: metric(
     "gauge",
     ["node", "group", "topic", "partition"],
-    "Age of the first record that a group has not committed yet.",
+    "Age of the first record that a group has not committed yet. Transaction markers and aborted records do not count. A node measures about 2,000 ages, the largest lags of each group first.",
+  ),
+  ottla_group_lag_sum_records: metric(
+    "gauge",
+    ["node", "group"],
+    "Lag of a group in all partitions, also those whose series are dropped. Use it for alerts.",
+  ),
+  ottla_group_lag_max_records: metric("gauge", ["node", "group"], "Largest lag of a group in one partition."),
+  ottla_group_lag_max_seconds: metric("gauge", ["node", "group"], "Largest measured lag of a group in time."),
+  ottla_group_lag_unknown_partitions: metric(
+    "gauge",
+    ["node", "group"],
+    "Partitions that are missing in the lag of a group, because a broker has not responded within 2 seconds.",
   ),
   ottla_share_sessions: metric("gauge", ["node"], "Members of share groups that fetch from this broker."),
   ottla_share_locked_records: metric(

@@ -4,6 +4,7 @@
  * Returns state, members and assignments for all group protocols, and committed offsets with their lag. The first
  * request for a group creates the topic __consumer_offsets if it does not exist.
  */
+import { partitionLag } from "../base/lag.js"
 import { Reader } from "../base/reader.js"
 import { inputsOf, partitionsOfTasks, streamsGroupOf } from "../client/admin/streams-groups.js"
 import { BrokerError } from "../client/errors.js"
@@ -83,19 +84,14 @@ async function shareGroup(observer: Observer, groupId: string, nodeId: number): 
   const answer = await observer.ask(nodeId, describeShareGroupOffsets, { groups: [{ groupId, topics: null }] })
   const { errorCode, topics } = answer.groups[0]!
   if (errorCode !== Errors.NONE) throw new BrokerError(errorCode, `the offsets of group ${groupId}`)
-  const offsets: GroupOffset[] = []
-  const uncommitted: UncommittedPartition[] = []
-  for (const { topicName: topic, partitions } of topics) {
-    const [state] = await observer.topics(topic)
-    for (const { partition, startOffset, endOffset } of state!.partitions) {
-      const { lag = -1, startOffset: committed = -1 } =
-        partitions.find((each) => each.partitionIndex === partition) ?? {}
-      const unread = endOffset < 0n ? Number.POSITIVE_INFINITY : Number(endOffset - startOffset)
-      if (lag < 0) uncommitted.push({ topic, partition, startOffset, endOffset, lag: unread })
-      else offsets.push({ topic, partition, committed: BigInt(committed), endOffset, lag })
-    }
-  }
-  return { groupId, state: described.groupState, members: described.members.map(memberOf), offsets, uncommitted }
+  const commits: Commits = new Map(
+    topics.map(({ topicName, partitions }) => [
+      topicName,
+      new Map(partitions.map((each) => [each.partitionIndex, { offset: each.startOffset, unfinished: each.lag }])),
+    ]),
+  )
+  const members = described.members.map(memberOf)
+  return { groupId, state: described.groupState, members, ...(await lagsOf(observer, commits, members)) }
 }
 
 type DescribedMember = ResponseOf<typeof shareGroupDescribe>["groups"][number]["members"][number]
@@ -166,7 +162,7 @@ async function classicGroup(
 }
 
 /** Offsets by topic and partition. */
-type Commits = ReadonlyMap<string, ReadonlyMap<number, bigint>>
+type Commits = ReadonlyMap<string, ReadonlyMap<number, { readonly offset: number; readonly unfinished?: number }>>
 
 async function committedOffsets(observer: Observer, groupId: string, nodeId: number): Promise<Commits> {
   const answer = await observer.ask(
@@ -180,7 +176,7 @@ async function committedOffsets(observer: Observer, groupId: string, nodeId: num
   return new Map(
     topics.flatMap(({ name, partitions }) => {
       const committed = partitions.filter(({ committedOffset }) => committedOffset >= 0)
-      const offsets = new Map(committed.map((each) => [each.partitionIndex, BigInt(each.committedOffset)]))
+      const offsets = new Map(committed.map((each) => [each.partitionIndex, { offset: each.committedOffset }]))
       return offsets.size === 0 ? [] : [[name, offsets] as const]
     }),
   )
@@ -201,11 +197,11 @@ async function lagsOf(
       throw error
     })
     for (const { partition, startOffset, endOffset } of state?.partitions ?? []) {
-      const committed = commits.get(topic)?.get(partition)
-      const from = committed !== undefined && committed > startOffset ? committed : startOffset
-      const lag = endOffset < 0n ? Number.POSITIVE_INFINITY : Math.max(0, Number(endOffset - from))
-      if (committed === undefined) uncommitted.push({ topic, partition, startOffset, endOffset, lag })
-      else offsets.push({ topic, partition, committed, endOffset, lag })
+      const { offset = -1, unfinished } = commits.get(topic)?.get(partition) ?? {}
+      const log = { start: Number(startOffset), end: Number(endOffset) }
+      const lag = endOffset < 0n ? Number.POSITIVE_INFINITY : partitionLag(log, offset, unfinished)
+      if (offset < 0) uncommitted.push({ topic, partition, startOffset, endOffset, lag })
+      else offsets.push({ topic, partition, committed: BigInt(offset), endOffset, lag })
     }
   }
   return { offsets, uncommitted }

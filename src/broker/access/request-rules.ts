@@ -46,6 +46,7 @@ import { describeGroups } from "../../protocol/messages/describe-groups.js"
 import { describeLoad } from "../../protocol/messages/describe-load.js"
 import { describeLogDirs } from "../../protocol/messages/describe-log-dirs.js"
 import { describeMirrors } from "../../protocol/messages/describe-mirrors.js"
+import { describePositions } from "../../protocol/messages/describe-positions.js"
 import { describeProducers } from "../../protocol/messages/describe-producers.js"
 import { describeQuorum } from "../../protocol/messages/describe-quorum.js"
 import { describeRemoteLogs } from "../../protocol/messages/describe-remote-logs.js"
@@ -367,6 +368,7 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
       })),
     })),
   ),
+  rule(describePositions, clusterAction),
   rule(readLocalStart, clusterAction),
   rule(syncRemoteSegments, clusterAction, ({ partitions }, { errorCode }) => ({
     partitions: partitions.map(() => ({ errorCode, isWholeList: false, deletedBelow: 0, segments: [] })),

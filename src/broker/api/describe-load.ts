@@ -30,7 +30,7 @@ export const describeLoadHandler = handler(describeLoad, async (services, { incl
     allTopics: includeAllTopics ? allTopics(services, sees) : null,
     topics: hostedTopics(services, sees),
     groups: (typeof groups === "number" ? [] : groups)
-      .filter(({ groupId }) => sees("group", groupId))
+      .filter(({ groupId, offsets }) => offsets.size > 0 && sees("group", groupId))
       .map(({ groupId, offsets }) => ({
         groupId,
         topics: [...offsets]

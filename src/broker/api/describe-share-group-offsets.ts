@@ -14,6 +14,7 @@ import { describeShareGroupOffsets } from "../../protocol/messages/share-group-o
 import { type Access, accessOf } from "../access/access.js"
 import { refusals } from "../access/refusals.js"
 import { hasShareGroups } from "../features.js"
+import { unfinishedOffsets } from "../lag/group-lags.js"
 import { handler, type Services } from "../services.js"
 
 type Asked = RequestOf<typeof describeShareGroupOffsets>["groups"][number]
@@ -33,11 +34,7 @@ export const describeShareGroupOffsetsHandler = handler(
   },
 )
 
-export async function shareOffsets(
-  services: Services,
-  access: Access,
-  { groupId, topics: asked }: Asked,
-): Promise<Answer> {
+async function shareOffsets(services: Services, access: Access, { groupId, topics: asked }: Asked): Promise<Answer> {
   const failed = (errorCode: ErrorCode): Answer => ({ groupId, topics: [], ...failure(errorCode) })
   if (!hasShareGroups(services.image())) return failed(Errors.UNSUPPORTED_VERSION)
   if (!access.may("describe", "group", groupId))
@@ -63,12 +60,12 @@ export async function shareOffsets(
   for (let at = 0; at < unread.length; at += summariesMax) {
     const some = unread.slice(at, at + summariesMax)
     const summaries = await Promise.all(some.map(({ key }) => services.shareState.summary(key)))
-    const endOf = await services.endOffsets.of(some.map(({ topic, key }) => ({ topic, partition: key.partition })))
-    some.forEach(({ topic, key, answer }, index) => {
-      const { errorCode, errorMessage, startOffset, leaderEpoch, deliveryCompleteCount } = summaries[index]!
-      const end = endOf(topic, key.partition)
-      const isKnown = end !== -1 && startOffset !== -1 && deliveryCompleteCount !== -1
-      const lag = isKnown ? Math.max(0, end - startOffset - deliveryCompleteCount) : -1
+    const logs = await services.leaders.describe(
+      some.map(({ topic, key }) => ({ topic, partition: key.partition, offset: -1 })),
+    )
+    some.forEach(({ answer }, index) => {
+      const { errorCode, errorMessage, startOffset, leaderEpoch } = summaries[index]!
+      const lag = unfinishedOffsets(summaries[index]!, logs[index]!.end)
       Object.assign(answer, errorCode === Errors.NONE ? { startOffset, leaderEpoch, lag } : { errorCode, errorMessage })
     })
   }

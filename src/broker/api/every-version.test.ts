@@ -48,6 +48,10 @@ function requests(name: string, topicId: string): Request[] {
       return [{}]
     case "SyncRemoteSegments":
       return places.map(({ topicId, partition }) => ({ partitions: [{ topicId, partition }] }))
+    case "DescribePositions":
+      return [-1, 0, 99].map((offset) => ({
+        positions: places.map(({ topic, partition }) => ({ topic, partition, offset })),
+      }))
     case "DescribeDeliveries":
       return [{ groupId: "g" }]
     case "ShareFetch":

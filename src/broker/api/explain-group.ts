@@ -1,8 +1,8 @@
 /**
  * ExplainGroup: returns the state of a group, its lag and its latest events. An API of Ottla.
  *
- * Behaviour: the group's coordinator responds. It knows the events since it became the coordinator, and the lag of
- *            partitions that it also leads. Topics that the sender may not describe are omitted.
+ * Behaviour: the group's coordinator responds. It knows the events since it became the coordinator. It asks the
+ *            leaders of the partitions for the lag. Topics that the sender may not describe are omitted.
  */
 import type { GroupExplanation } from "../../coordinator/group/group-shard.js"
 import type { MetadataImage } from "../../metadata/image.js"
@@ -10,10 +10,9 @@ import { Errors } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
 import { explainGroup, notAwaited } from "../../protocol/messages/explain-group.js"
 import { type Access, accessOf } from "../access/access.js"
-import { lagOf } from "../group-lag.js"
+import { groupLags } from "../lag/group-lags.js"
 import { isInternalTopic } from "../internal-topics.js"
 import { handler, type Services } from "../services.js"
-import { shareOffsets } from "./describe-share-group-offsets.js"
 
 type Answer = ResponseInputOf<typeof explainGroup>
 
@@ -32,12 +31,10 @@ export const explainGroupHandler = handler(explainGroup, async (services, { grou
     }
   const access = accessOf(services, context)
   const visible = access.isUnrestricted ? explained : visiblePart(explained, access, services.image())
-  const { nowMs } = context
+  const topics = await topicsOf(services, visible)
   return answer(
     visible,
-    await (visible.kind === "share"
-      ? shareTopicsOf(services, access, groupId, nowMs)
-      : topicsOf(services, visible, nowMs)),
+    topics.filter(({ name }) => access.allows("describe", "topic", name)),
   )
 })
 
@@ -59,7 +56,6 @@ function visiblePart(explained: GroupExplanation, access: Access, image: Metadat
       .map((event) =>
         seesAll || event.reason === undefined ? event : { ...event, reason: event.reason.replace(textOfClient, "") },
       ),
-    offsets: new Map([...explained.offsets].filter(([topic]) => sees(topic))),
   }
 }
 
@@ -87,48 +83,19 @@ function answer(explained: GroupExplanation, topics: Answer["topics"]): Answer {
   }
 }
 
-async function topicsOf(services: Services, { offsets }: GroupExplanation, nowMs: number): Promise<Answer["topics"]> {
-  const topics: Answer["topics"][number][] = []
-  for (const [name, partitions] of offsets) {
-    const answers = []
-    for (const [partitionIndex, { offset, commitTimestamp }] of [...partitions].sort(([a], [b]) => a - b)) {
-      const lag = await lagOf(
-        services.replicas.partition(name, partitionIndex),
-        offset,
-        nowMs,
-        services.tiered?.tiering,
-      )
-      answers.push({
-        partitionIndex,
-        committedOffset: offset,
-        commitTimestampMs: commitTimestamp,
-        endOffset: lag.endOffset,
-        lag: lag.records,
-        lagMs: lag.ms,
-      })
+async function topicsOf(services: Services, group: GroupExplanation): Promise<Answer["topics"]> {
+  const [lag] = await groupLags(services, [group], Number.POSITIVE_INFINITY)
+  const topics = new Map<string, Answer["topics"][number]["partitions"][number][]>()
+  for (const { topic, partition, offset, end, records, ms } of lag!.partitions) {
+    if (!topics.has(topic)) topics.set(topic, [])
+    topics.get(topic)![partition] = {
+      partitionIndex: partition,
+      committedOffset: offset,
+      commitTimestampMs: group.offsets.get(topic)?.get(partition)?.commitTimestamp ?? -1,
+      endOffset: end,
+      lag: records,
+      lagMs: ms,
     }
-    topics.push({ name, partitions: answers })
   }
-  return topics
-}
-
-/** The start offset takes the place of the committed offset. */
-async function shareTopicsOf(
-  services: Services,
-  access: Access,
-  groupId: string,
-  nowMs: number,
-): Promise<Answer["topics"]> {
-  const topics: Answer["topics"][number][] = []
-  for (const { topicName: name, partitions } of (await shareOffsets(services, access, { groupId, topics: null }))
-    .topics) {
-    const answers = []
-    for (const { partitionIndex, startOffset, lag = -1 } of partitions.filter((each) => each.startOffset >= 0)) {
-      const partition = services.replicas.partition(name, partitionIndex)
-      const { endOffset, ms } = await lagOf(partition, startOffset, nowMs, services.tiered?.tiering)
-      answers.push({ partitionIndex, committedOffset: startOffset, commitTimestampMs: -1, endOffset, lag, lagMs: ms })
-    }
-    topics.push({ name, partitions: answers })
-  }
-  return topics
+  return [...topics.keys()].sort().map((name) => ({ name, partitions: topics.get(name)! }))
 }

@@ -13,6 +13,7 @@ import { brokerRules, controllerRules } from "../access/request-rules.js"
 import { audited } from "../audited-changes.js"
 import { forwardedApis } from "../forwarding.js"
 import type { ApiHandler, ControllerServices } from "../services.js"
+import { describePositionsHandler } from "./describe-positions.js"
 import { envelopeHandler } from "./envelope.js"
 import { quorumHandlers } from "./quorum.js"
 import { addOffsetsToTxnHandler } from "./add-offsets-to-txn.js"
@@ -158,6 +159,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     readClusterMetadataHandler,
     describeReplicaLogsHandler,
     syncRemoteSegmentsHandler,
+    describePositionsHandler,
     readLocalStartHandler,
     describeRemoteLogsHandler,
     describeLoadHandler,

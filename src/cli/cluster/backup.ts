@@ -19,7 +19,7 @@ import { CommandError, UsageError } from "../errors.js"
 import { furtherBrokers } from "../machine-config.js"
 import { readServerConfig, type SettingsFlags } from "../server-settings.js"
 import { runToExitCode } from "../session.js"
-import { some } from "../../client/admin/health.js"
+import { some } from "../../client/admin/diagnosis/health.js"
 import type { Session, CommandResult } from "./session.js"
 
 export interface BackupFlags extends SettingsFlags {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { ClusterState } from "../../client/admin/cluster-state.js"
-import { healthOf, lossOf } from "../../client/admin/health.js"
+import { healthOf, lossOf } from "../../client/admin/diagnosis/health.js"
 import { broker, cluster, partition, quorum, voter } from "./fixtures/states.js"
 
 test("a healthy cluster has no problems", () => {

@@ -10,7 +10,7 @@ import { Errors } from "../../protocol/errors.js"
 import { CommandError } from "../errors.js"
 import { progressText } from "../progress.js"
 import { nameOf } from "./cluster-state.js"
-import { some } from "../../client/admin/health.js"
+import { some } from "../../client/admin/diagnosis/health.js"
 import type { Move } from "./plan.js"
 
 export interface Progress {

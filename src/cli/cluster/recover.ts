@@ -12,7 +12,7 @@ import type { ReplicaLog } from "../../client/index.js"
 import { table } from "../text.js"
 import type { PartitionState } from "../../client/admin/cluster-state.js"
 import { nameOf, readState } from "./cluster-state.js"
-import { some } from "../../client/admin/health.js"
+import { some } from "../../client/admin/diagnosis/health.js"
 import { reassignAll } from "./moves.js"
 import type { Session, CommandResult } from "./session.js"
 

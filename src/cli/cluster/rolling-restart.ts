@@ -15,7 +15,7 @@ import { type Admin, ClientError } from "../../client/index.js"
 import { CommandError } from "../errors.js"
 import type { ClusterState } from "../../client/admin/cluster-state.js"
 import { readState } from "./cluster-state.js"
-import { healthOf, lossOf } from "../../client/admin/health.js"
+import { healthOf, lossOf } from "../../client/admin/diagnosis/health.js"
 import { version } from "../version.js"
 import { type Progress } from "./moves.js"
 

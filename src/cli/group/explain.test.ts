@@ -23,35 +23,38 @@ test("an explanation contains late members, the lag of the group and its latest 
   const member = { clientId: "c", clientHost: "/127.0.0.1", state: "stable", epoch: 3, sinceLastHeartbeatMs: 1500 }
   const text = textOf(
     "g",
-    explainGroup.response.create({
-      errorCode: 0,
-      groupType: "classic",
-      groupState: "Stable",
-      protocol: "range",
-      generation: 3,
-      members: [
-        { ...member, memberId: "late", lateByMs: 2000, topics: [{ name: "t", partitions: [0, 1, 2, 5] }] },
-        { ...member, memberId: "well", lateByMs: notAwaited, topics: [] },
-      ],
-      events: [
-        {
-          timestampMs: nowMs - 3000,
-          type: "member-missed-deadline",
-          memberId: "gone",
-          deadline: "session",
-          lateByMs: 40,
-        },
-      ],
-      topics: [
-        {
-          name: "t",
-          partitions: [
-            { partitionIndex: 0, committedOffset: 2, commitTimestampMs: 0, endOffset: 5, lag: 3, lagMs: 11_000 },
-            { partitionIndex: 1, committedOffset: 2, commitTimestampMs: 0, endOffset: -1, lag: -1, lagMs: -1 },
-          ],
-        },
-      ],
-    }) as Parameters<typeof textOf>[1],
+    {
+      findings: [],
+      ...explainGroup.response.create({
+        errorCode: 0,
+        groupType: "classic",
+        groupState: "Stable",
+        protocol: "range",
+        generation: 3,
+        members: [
+          { ...member, memberId: "late", lateByMs: 2000, topics: [{ name: "t", partitions: [0, 1, 2, 5] }] },
+          { ...member, memberId: "well", lateByMs: notAwaited, topics: [] },
+        ],
+        events: [
+          {
+            timestampMs: nowMs - 3000,
+            type: "member-missed-deadline",
+            memberId: "gone",
+            deadline: "session",
+            lateByMs: 40,
+          },
+        ],
+        topics: [
+          {
+            name: "t",
+            partitions: [
+              { partitionIndex: 0, committedOffset: 2, commitTimestampMs: 0, endOffset: 5, lag: 3, lagMs: 11_000 },
+              { partitionIndex: 1, committedOffset: 2, commitTimestampMs: 0, endOffset: -1, lag: -1, lagMs: -1 },
+            ],
+          },
+        ],
+      }),
+    },
     nowMs,
   )
   assert.match(text, /^Group g: Stable, classic protocol \(range\), generation 3, 2 members\n/)

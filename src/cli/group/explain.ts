@@ -1,9 +1,9 @@
-/**
- * `ottla group explain`: prints the members of a group, its lag and its latest events. The data comes from the broker.
- */
+/** `ottla group explain`: prints the reasons for the lag of a group, its members, its lag and its latest events. */
 import { rangesText } from "../../base/partitions-text.js"
+import { diagnose } from "../../client/admin/diagnosis/diagnose.js"
+import type { Finding } from "../../client/admin/diagnosis/types.js"
 import { eventText, generationWord } from "../../client/admin/group-events.js"
-import type { GroupExplanation } from "../../client/index.js"
+import type { Admin, GroupExplanation } from "../../client/index.js"
 import { notAwaited } from "../../protocol/messages/explain-group.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { durationText, table, visible } from "../text.js"
@@ -12,9 +12,30 @@ export interface ExplainFlags extends SessionFlags {
   readonly output: "table" | "json"
 }
 
+type Explained = GroupExplanation & { readonly findings: readonly Finding[] }
+
+/** Errors: those of the client. */
+export async function explainGroup(admin: Admin, groupId: string): Promise<Explained> {
+  const explanation = await admin.explainGroup(groupId)
+  const described = (await admin.describeGroupDetails([groupId]))[0]!
+  if (described.error !== undefined) throw described.error
+  const { cluster } = admin
+  const inquirer = { env: cluster.env, hasSecurity: cluster.options.security !== undefined, lookup: { cluster } }
+  const group = { ...described, protocolType: described.details.protocolType, described }
+  const { findings } = await diagnose(inquirer, group, explanation)
+  return {
+    ...explanation,
+    findings: findings.map(({ records = [], transactionalIds = [], ...rest }) => ({
+      ...rest,
+      records,
+      transactionalIds,
+    })),
+  }
+}
+
 export const explainGroupCommand = (groupId: string, flags: ExplainFlags): Promise<void> =>
   runSession(flags, async ({ admin, env }) => {
-    const explained = await admin.explainGroup(groupId)
+    const explained = await explainGroup(admin, groupId)
     process.stdout.write(
       flags.output === "json" ? `${jsonOf(groupId, explained)}\n` : textOf(groupId, explained, env.clock.wallMs()),
     )
@@ -22,7 +43,7 @@ export const explainGroupCommand = (groupId: string, flags: ExplainFlags): Promi
   })
 
 /** All keys are always present. A value that does not apply or is unknown is null. */
-function jsonOf(groupId: string, explanation: GroupExplanation): string {
+function jsonOf(groupId: string, explanation: Explained): string {
   return JSON.stringify(
     { groupId, ...explanation },
     (_key, value: unknown) => (value === null || value === -1 || value === notAwaited ? null : value),
@@ -31,12 +52,16 @@ function jsonOf(groupId: string, explanation: GroupExplanation): string {
 }
 
 /** The text output. `nowMs` is wall time. */
-export function textOf(groupId: string, explanation: GroupExplanation, nowMs: number): string {
+export function textOf(groupId: string, explanation: Explained, nowMs: number): string {
   const { groupType, groupState, protocol, generation, members, topics, events } = explanation
   const word = generationWord(groupType)
   const lines = [
     `Group ${groupId}: ${groupState}, ${groupType} protocol${protocol === "" ? "" : ` (${protocol})`}, ${word} ${generation}, ${count(members.length, "member")}`,
     "",
+    ...explanation.findings.flatMap(({ title, text, transactionalIds: ids = [] }) => [
+      `${title}: ${text}${ids.length > 0 ? ` Transactional ids: ${ids.join(", ")}.` : ""}`,
+      "",
+    ]),
   ]
   if (members.length > 0)
     lines.push(
@@ -62,7 +87,7 @@ export function textOf(groupId: string, explanation: GroupExplanation, nowMs: nu
           partitions.map(({ partitionIndex, committedOffset, endOffset, lag, lagMs }) => [
             name,
             String(partitionIndex),
-            String(committedOffset),
+            committedOffset < 0 ? "-" : String(committedOffset),
             known(endOffset),
             known(lag),
             lagMs < 0 ? "?" : durationText(lagMs),

@@ -3,7 +3,7 @@ import {
   findHangingTransactions,
   type OpenTransaction,
   seesAllTransactionalIds,
-} from "../../client/admin/hanging-transactions.js"
+} from "../../client/admin/diagnosis/hanging-transactions.js"
 import type { Admin, TopicPartition } from "../../client/index.js"
 import { brokerTimeoutMs } from "../cluster/cluster-state.js"
 import { expectNoHiddenTopic } from "../cluster/permissions.js"

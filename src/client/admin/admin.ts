@@ -19,7 +19,7 @@ import * as clusters from "./cluster.js"
 import * as configs from "./configs.js"
 import * as tokens from "./delegation-tokens.js"
 import { describeGroupDetails } from "./group-details.js"
-import { groupLag } from "./group-lag.js"
+import { groupLag } from "./diagnosis/group-lag.js"
 import * as groupOffsets from "./group-offsets.js"
 import { describeDeliveries } from "./deliveries.js"
 import * as groups from "./groups.js"
@@ -233,6 +233,14 @@ export class Admin {
   readonly connectTo = (address: PeerAddress): BrokerConnection => {
     if (this.#isClosed) throw new ClosedError("the admin")
     return this.#routing.cluster.connect(address)
+  }
+
+  /**
+   * The connections, for the diagnosis of a group.
+   * @internal
+   */
+  get cluster(): Cluster {
+    return this.#routing.cluster
   }
 
   /** Further calls are refused. The connections belong to the client and stay open. */

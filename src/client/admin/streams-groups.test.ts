@@ -55,7 +55,10 @@ test("the broker creates the internal topics, and the group is described the sam
       { groupId: "app", type: "streams", protocolType: "streams", state: "Stable", coordinator: 1 },
     ])
     const { groupType, members, topics: lags } = await admin.explainGroup("app")
-    assert.deepEqual([groupType, members[0]!.topics.length, lags[0]!.partitions[0]!.lag], ["streams", 2, 1])
+    assert.deepEqual(
+      [groupType, members[0]!.topics.length, lags.find(({ name }) => name === "t")!.partitions[0]!.lag],
+      ["streams", 2, 1],
+    )
   }, options))
 
 test("a member of a streams group is described with the partitions that exist", () =>

@@ -1,12 +1,12 @@
 /** Answers the calls for the overview, brokers and the quorum. */
 import * as v from "valibot"
+import { askBroker, metadataOf } from "../../client/admin/diagnosis/inquirer.js"
 import { Errors } from "../../protocol/errors.js"
 import { describeLogDirs } from "../../protocol/messages/describe-log-dirs.js"
 import type { Handlers, UserClients } from "../handler.js"
 import { listBrokers } from "../load/brokers.js"
 import type { ClusterCalls, Replica } from "../shared/cluster.js"
 import { summaryOf } from "./cluster/summary.js"
-import { askBroker, metadataOf } from "./brokers.js"
 
 const broker = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(2 ** 31 - 1))
 

@@ -10,7 +10,7 @@ import { type ConsoleCaller, inConsoleWorld } from "../fixtures/console-world.js
 import type { Shared, UserClients } from "../handler.js"
 import type { OffsetMove } from "../shared/groups.js"
 import { groupHandlers } from "./groups.js"
-import { gather } from "./groups/gather.js"
+import { gather } from "../../client/admin/diagnosis/gather.js"
 
 const shared = {} as Shared
 const settings = { "group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2" }
@@ -136,7 +136,7 @@ test("records that were deleted unread are counted, and are no lag", () =>
     assert.match(findings[0]!.text, /Up to 3 records had no commit/)
   }))
 
-test("an open transaction is named, and its marker is no lag", () =>
+test("an open transaction is named, and its marker is a lag with nothing to read", () =>
   inWorld(async (c, client) => {
     await commit(client, "g", [10, 10])
     await client.producer({ transactionalId: "pay" }).transaction(async (transaction) => {
@@ -147,7 +147,7 @@ test("an open transaction is named, and its marker is no lag", () =>
     await c.g.t.passTime(1000)
     assert.equal((await describe(c)).lag, 2)
     await commit(client, "g", [11, 10])
-    assert.equal((await c.call("groups.list", {})).rows[0]!.lag, 0)
+    assert.equal((await c.call("groups.list", {})).rows[0]!.lag, 1)
     assert.deepEqual(await titles(c), ["No members", "Only transaction markers"])
   }))
 

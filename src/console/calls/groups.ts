@@ -1,16 +1,17 @@
 /** Answers the calls for consumer groups. */
 import * as v from "valibot"
+import { quickAdmin } from "../../client/admin/diagnosis/inquirer.js"
 import type { Handlers, UserClients } from "../handler.js"
-import { WorkTime } from "../records/work-time.js"
+import { WorkTime } from "../../observe/work-time.js"
 import type { GroupCalls, ListedGroup } from "../shared/groups.js"
 import type { WithGaps } from "../shared/topics.js"
 import { describeGroup, findGroup } from "./groups/describe.js"
-import { totalLag } from "./groups/facts.js"
-import { findingsOf } from "./groups/findings.js"
-import { gather, observationsOf } from "./groups/gather.js"
+import { totalLag } from "../../client/admin/diagnosis/facts.js"
+import { findingsOf } from "../../client/admin/diagnosis/findings.js"
+import { gather, observationsOf } from "../../client/admin/diagnosis/gather.js"
 import { expectAllChanged, planOffsets } from "./groups/offsets.js"
 import { groupListing } from "./listings.js"
-import { accepted, nameSchema, offsetSchema, partitionSchema, quickAdmin } from "./requests.js"
+import { accepted, nameSchema, offsetSchema, partitionSchema } from "./requests.js"
 
 /** A list fetches records only where the lag can be the marker of a transaction. */
 const markerLagMax = 2

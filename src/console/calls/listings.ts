@@ -1,12 +1,12 @@
 /** Lists the groups and transactional ids of the brokers that respond. Listings cause no refusal in the audit log. */
+import { answerMsMax, metadataOf, perUser } from "../../client/admin/diagnosis/inquirer.js"
 import type { ListedGroup } from "../../client/admin/groups.js"
 import { accept } from "../../client/admin/routing.js"
 import { ClientError } from "../../client/errors.js"
 import { listGroups } from "../../protocol/messages/list-groups.js"
 import { listTransactions } from "../../protocol/messages/list-transactions.js"
-import { perUser, type UserClients } from "../handler.js"
+import { type UserClients } from "../handler.js"
 import type { WithGaps } from "../shared/topics.js"
-import { answerMsMax, metadataOf } from "./brokers.js"
 import { isPassing, refused } from "./requests.js"
 
 interface Listing<Row> extends WithGaps<Row> {

@@ -1,6 +1,7 @@
 /** Answers the calls for records: reading, searching and producing. */
 import * as v from "valibot"
 import { isValidTopicName } from "../../base/ids.js"
+import { allows } from "../../client/admin/diagnosis/inquirer.js"
 import { BrokerError } from "../../client/errors.js"
 import { Errors } from "../../protocol/errors.js"
 import type { Handlers, UserClients } from "../handler.js"
@@ -10,7 +11,6 @@ import { readPage, readTail } from "../records/pages.js"
 import { produce } from "../records/produce.js"
 import { subjectsOf } from "../records/schemas.js"
 import { filterLengthMax, pageRecordsMax, type RecordCalls, recordFormats } from "../shared/records.js"
-import { allows } from "./brokers.js"
 
 const int32Max = 0x7fffffff
 const nameLengthMax = 1000

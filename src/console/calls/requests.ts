@@ -1,19 +1,14 @@
 /** Sends the admin requests of the pages for groups, transactions and security. */
 import * as v from "valibot"
-import { Admin } from "../../client/admin/admin.js"
 import { ClientError } from "../../client/errors.js"
 import { Problem } from "../../http/problem.js"
-import { perUser, type UserClients } from "../handler.js"
+import type { UserClients } from "../handler.js"
 import { listBrokers } from "../load/brokers.js"
-import { answerMsMax } from "./brokers.js"
 
 /** Kafka's limit for the length of a text. */
 export const nameSchema = v.pipe(v.string(), v.maxLength(32_767))
 export const offsetSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 export const partitionSchema = v.pipe(offsetSchema, v.maxValue(2 ** 31 - 1))
-
-/** For reading. A broker that is down delays a call only for a short time. */
-export const quickAdmin = perUser(({ env, lookup }) => new Admin(env, lookup.cluster, { timeoutMs: answerMsMax }))
 
 export const hasCode = (error: unknown, code: string): boolean => error instanceof ClientError && error.code === code
 

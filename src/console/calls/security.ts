@@ -1,5 +1,6 @@
 /** Answers the calls for users, ACLs and quotas. */
 import * as v from "valibot"
+import { quickAdmin } from "../../client/admin/diagnosis/inquirer.js"
 import { setEveryPassword } from "../../client/admin/passwords.js"
 import { ClientError } from "../../client/errors.js"
 import { partsOf, type QuotaName, quotaKinds } from "../../protocol/quotas.js"
@@ -7,7 +8,7 @@ import type { OperationName, ResourceTypeName } from "../../security/acl.js"
 import { operationsOf, subjectOf } from "../../security/acl-rules.js"
 import type { Handlers, UserClients } from "../handler.js"
 import type { Acl, Listing, SecurityCalls, ThrottledClient } from "../shared/security.js"
-import { accepted, askOttla, hasCode, nameSchema, quickAdmin, refused } from "./requests.js"
+import { accepted, askOttla, hasCode, nameSchema, refused } from "./requests.js"
 import { clusterAllows } from "./brokers.js"
 
 const refusals = new Map<string, Listing<never>["refusal"]>([

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { quickAdmin } from "../../client/admin/diagnosis/inquirer.js"
 import { ClientCore } from "../../client/core.js"
 import { Lookup } from "../../client/lookup.js"
 import { type ConsoleCaller, inConsoleWorld } from "../fixtures/console-world.js"
 import type { Shared, UserClients } from "../handler.js"
-import { quickAdmin } from "./requests.js"
 import { transactionHandlers } from "./transactions.js"
 
 const shared = {} as Shared

@@ -1,14 +1,15 @@
 /** Answers the calls for transactions. */
 import * as v from "valibot"
-import { findHangingTransactions, seesAllTransactionalIds } from "../../client/admin/hanging-transactions.js"
+import { findHangingTransactions, seesAllTransactionalIds } from "../../client/admin/diagnosis/hanging-transactions.js"
+import { allows, metadataOf, quickAdmin, readable } from "../../client/admin/diagnosis/inquirer.js"
 import { nameOf } from "../../client/admin/routing.js"
 import type { TransactionDescription } from "../../client/admin/transactions.js"
 import type { Handlers, UserClients } from "../handler.js"
 import type { Place } from "../shared/groups.js"
 import type { WithGaps } from "../shared/topics.js"
 import type { HangingSearch, ListedTransaction, Transaction, TransactionCalls } from "../shared/transactions.js"
-import { accepted, hasCode, nameSchema, offsetSchema, partitionSchema, quickAdmin, refused } from "./requests.js"
-import { allows, clusterAllows, metadataOf, readable } from "./brokers.js"
+import { accepted, hasCode, nameSchema, offsetSchema, partitionSchema, refused } from "./requests.js"
+import { clusterAllows } from "./brokers.js"
 import { hasNone, transactionListing } from "./listings.js"
 
 const isOpen = ({ state }: { readonly state: string }): boolean => state === "Ongoing" || state.startsWith("Prepare")

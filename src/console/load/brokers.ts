@@ -1,11 +1,11 @@
 /** Lists the brokers of a cluster, and finds out what they support and allow, without causing an error in their log. */
+import { allows } from "../../client/admin/diagnosis/inquirer.js"
 import type { Cluster } from "../../client/cluster.js"
 import { accept } from "../../client/admin/routing.js"
 import { BrokerError } from "../../client/errors.js"
 import { Errors } from "../../protocol/errors.js"
 import { describeCluster } from "../../protocol/messages/describe-cluster.js"
 import { metadata } from "../../protocol/messages/metadata.js"
-import { allows } from "../calls/brokers.js"
 import { askAny } from "./ask.js"
 
 export interface BrokerList {

@@ -3,8 +3,8 @@
  *
  * The brokers decide it: a sample with the user's login has only the topics and groups that the user may describe.
  */
+import { perUser } from "../../client/admin/diagnosis/inquirer.js"
 import type { UserClients } from "../handler.js"
-import { perUser } from "../handler.js"
 import { listBrokers } from "./brokers.js"
 import type { History } from "./history.js"
 import type { Sample } from "./sample.js"

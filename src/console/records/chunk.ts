@@ -6,7 +6,7 @@ import type { FetchedPartition } from "../../client/lookup.js"
 import { batchBaseOffset, batchLastOffset } from "../../protocol/batch-header.js"
 import { Errors } from "../../protocol/errors.js"
 import { batchEnd } from "../../protocol/record-batch.js"
-import type { WorkTime } from "./work-time.js"
+import type { WorkTime } from "../../observe/work-time.js"
 
 /** Offsets from `start` up to, but not including, `end`. */
 export interface Range {

@@ -17,7 +17,7 @@ import { filterOf } from "./filter/filter.js"
 import { Problems } from "./problems.js"
 import { offsetsOf, partitionsOf, rangesOf } from "./ranges.js"
 import { Scan } from "./scan.js"
-import { WorkTime } from "./work-time.js"
+import { WorkTime } from "../../observe/work-time.js"
 
 const tailRecordsMax = 100
 

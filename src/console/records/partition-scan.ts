@@ -8,7 +8,7 @@ import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Remaining } from "../shared/records.js"
 import { bytesOf, type Chunk, type Range } from "./chunk.js"
 import type { RecordFilter } from "./filter/filter.js"
-import type { WorkTime } from "./work-time.js"
+import type { WorkTime } from "../../observe/work-time.js"
 
 export class Counters {
   scannedRecords = 0

@@ -14,7 +14,7 @@ import type { RecordFilter } from "./filter/filter.js"
 import { chunkRecordsMax, Counters, PartitionScan } from "./partition-scan.js"
 import type { Problems } from "./problems.js"
 import { attemptsMax, isolationOf, pauseAfterFailure, rangesOf } from "./ranges.js"
-import { WorkTime } from "./work-time.js"
+import { WorkTime } from "../../observe/work-time.js"
 
 export interface ScanOptions {
   readonly query: RecordQuery

@@ -1,58 +1,10 @@
 /** Defines the calls for consumer groups. */
+import type { Finding, GroupEvent, GroupPartition, Member, Place } from "../../client/admin/diagnosis/types.js"
 import type { TopicDeliveries } from "../../client/admin/topic-deliveries.js"
 import type { Call } from "./calls.js"
 import type { WithGaps } from "./topics.js"
 
-export interface Place {
-  readonly topic: string
-  readonly partition: number
-}
-
-export interface GroupPartition extends Place {
-  readonly committed: number | null
-  /** Null: the leader is missing or has not responded. */
-  readonly end: number | null
-  /** Without a commit it counts from the first record. Deleted records do not count, nor do markers that were found. */
-  readonly lag: number | null
-  /** The offset of the first unread record. Null: there is none, or it is unknown. */
-  readonly next: number | null
-  /** The age of that record. */
-  readonly lagMs: number | null
-  readonly memberId: string | null
-}
-
-export interface Member {
-  readonly id: string
-  /** The instance id, or else the member id. */
-  readonly name: string
-  readonly clientId: string
-  readonly host: string
-  readonly partitions: readonly Place[]
-  /** What it does in a rebalance. Null: the coordinator does not report it. */
-  readonly state: string | null
-  /** The rebalance waits for it. */
-  readonly isAwaited: boolean
-  readonly sinceHeartbeatMs: number | null
-}
-
-export interface GroupEvent {
-  readonly atMs: number
-  readonly type: string
-  readonly reason: string | null
-  readonly text: string
-}
-
-/** One statement about the lag of a group. */
-export interface Finding {
-  /** A few words, the same for all groups with this finding. */
-  readonly title: string
-  /** Null: it is not a problem. */
-  readonly tone: "good" | "warn" | "bad" | null
-  readonly text: string
-  /** The first unread records that it is about. */
-  readonly records?: readonly (Place & { readonly offset: number })[]
-  readonly transactionalIds?: readonly string[]
-}
+export type { Finding, GroupEvent, GroupPartition, Member, Place }
 
 export interface ListedGroup {
   readonly id: string

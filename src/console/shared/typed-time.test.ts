@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { durationText } from "./format.js"
+import { durationText } from "../../base/format.js"
 import { typedValue } from "./setting-values.js"
 import { typedTime } from "./typed-time.js"
 

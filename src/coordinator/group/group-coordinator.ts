@@ -270,7 +270,7 @@ export class GroupCoordinator {
 
   /** The committed offsets of all groups that this broker coordinates. */
   listOffsets(): Promise<readonly GroupOffsets[] | ErrorCode> {
-    return this.#shards.list((state) => state.listOffsets())
+    return this.#shards.list((state, now) => state.listOffsets(now))
   }
 
   deleteGroup(groupId: string): Promise<ErrorCode> {

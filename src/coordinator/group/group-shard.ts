@@ -4,6 +4,7 @@
  * The rules are in `classic/` for classic groups, `consumer/` for consumer groups, `streams/` for streams groups,
  * `share/` for share groups and `offset-requests.ts` for offsets. Only `replay` changes state that is in the log.
  */
+import type { Assignment } from "../../assignment/assignor.js"
 import type { ErrorCode } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import type { consumerGroupDescribe } from "../../protocol/messages/consumer-group-describe.js"
@@ -110,14 +111,20 @@ export interface ListedGroup {
   readonly groupType: string
 }
 
-export interface GroupExplanation extends ExplainedGroup {
+/** What the lag of a group depends on. */
+export interface GroupOffsets {
   readonly groupId: string
-  readonly kind: GroupBase["kind"]
-  readonly events: readonly TimedGroupEvent[]
+  readonly hasMembers: boolean
+  /** Also has the assigned topics in which nothing is committed. It is empty for a share group. */
   readonly offsets: TopicOffsets
+  /** The partitions in which a share group has a state. */
+  readonly sharePartitions: Assignment
 }
 
-export type GroupOffsets = Pick<GroupExplanation, "groupId" | "offsets">
+export interface GroupExplanation extends ExplainedGroup, GroupOffsets {
+  readonly kind: GroupBase["kind"]
+  readonly events: readonly TimedGroupEvent[]
+}
 
 export class GroupShard implements ShardState<GroupRecord> {
   readonly offsets: OffsetRequests
@@ -255,8 +262,8 @@ export class GroupShard implements ShardState<GroupRecord> {
     })
   }
 
-  listOffsets(): GroupOffsets[] {
-    return [...this.#offsets.groupIds()].map((groupId) => ({ groupId, offsets: this.#offsets.of(groupId) }))
+  listOffsets(now: Now): GroupOffsets[] {
+    return [...this.#groupIds()].map((groupId) => this.explain(groupId, now)!)
   }
 
   #groupIds(): Set<string> {
@@ -269,12 +276,18 @@ export class GroupShard implements ShardState<GroupRecord> {
     const found = this.find(groupId)
     if (found === undefined) return undefined
     const { group, rules } = found
+    const explained = rules.explain(group, now)
+    const offsets = new Map(this.#offsets.of(groupId))
+    for (const { partitions } of group.kind === "share" ? [] : explained.members)
+      for (const { topic } of partitions) if (!offsets.has(topic)) offsets.set(topic, new Map())
     return {
       groupId,
       kind: group.kind,
-      ...rules.explain(group, now),
+      ...explained,
       events: this.#timelines.of(groupId),
-      offsets: this.#offsets.of(groupId),
+      hasMembers: explained.members.length > 0,
+      offsets,
+      sharePartitions: this.share.find(groupId)?.partitions.initialized ?? new Map(),
     }
   }
 

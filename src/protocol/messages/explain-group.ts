@@ -62,9 +62,10 @@ export const explainGroup = api({
       name: string(),
       partitions: array({
         partitionIndex: int32(),
+        // -1: nothing is committed
         committedOffset: int64(),
         commitTimestampMs: int64(),
-        // end of the records that consumers can read; -1: not known here, as below
+        // the high watermark; -1: not known, as below
         endOffset: int64(),
         lag: int64(),
         // how long the first uncommitted record has existed

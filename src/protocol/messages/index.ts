@@ -32,6 +32,7 @@ import { describeGroups } from "./describe-groups.js"
 import { describeLoad } from "./describe-load.js"
 import { describeLogDirs } from "./describe-log-dirs.js"
 import { describeMirrors } from "./describe-mirrors.js"
+import { describePositions } from "./describe-positions.js"
 import { describeProducers } from "./describe-producers.js"
 import { describeRemoteLogs } from "./describe-remote-logs.js"
 import { describeReplicaLogs } from "./describe-replica-logs.js"
@@ -204,6 +205,7 @@ export const ottlaApis: readonly Api[] = [
   listThrottledClients,
   describeLoad,
   syncRemoteSegments,
+  describePositions,
   readLocalStart,
   describeRemoteLogs,
   describeDeliveries,

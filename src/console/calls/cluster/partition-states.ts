@@ -1,8 +1,8 @@
 /** Completes the metadata of partitions for the rules of health. A healthy cluster needs no further request. */
 import type { PartitionState } from "../../../client/admin/cluster-state.js"
+import { allows, answerMsMax, type TopicMetadata, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
 import { nameOf } from "../../../client/admin/routing.js"
 import type { UserClients } from "../../handler.js"
-import { allows, answerMsMax, type TopicMetadata, withoutResult } from "../brokers.js"
 
 const setting = "min.insync.replicas"
 const options = { timeoutMs: answerMsMax }

@@ -5,11 +5,12 @@ import {
   quorumStateOf,
   type VoterState,
 } from "../../../client/admin/cluster-state.js"
-import { healthOf, type Problem } from "../../../client/admin/health.js"
+import { healthOf, type Problem } from "../../../client/admin/diagnosis/health.js"
+import { answerMsMax, metadataOf } from "../../../client/admin/diagnosis/inquirer.js"
 import { ClientError } from "../../../client/errors.js"
 import type { UserClients } from "../../handler.js"
 import type { Broker, ClusterSummary, HealthProblem, Quorum, QuorumNode } from "../../shared/cluster.js"
-import { answerMsMax, clusterAllows, isInternal, metadataOf } from "../brokers.js"
+import { clusterAllows, isInternal } from "../brokers.js"
 import { partitionStates } from "./partition-states.js"
 
 const namedTopicsMax = 10

@@ -1,9 +1,10 @@
 /** Plans, sets and deletes the committed offsets of a group. */
+import { quickAdmin } from "../../../client/admin/diagnosis/inquirer.js"
 import { locate, offsetOf, type Position } from "../../../client/admin/positions.js"
 import { nameOf, type Result } from "../../../client/admin/routing.js"
 import type { UserClients } from "../../handler.js"
 import type { OffsetMove, OffsetTarget, Place, PlannedOffset } from "../../shared/groups.js"
-import { accepted, quickAdmin, refused } from "../requests.js"
+import { accepted, refused } from "../requests.js"
 import { findGroup } from "./describe.js"
 
 function positionOf(to: OffsetTarget): Position {

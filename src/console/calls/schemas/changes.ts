@@ -1,10 +1,10 @@
 /** Answers the calls that register and delete schemas, and set the compatibility. */
 import * as v from "valibot"
+import { withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
 import { SchemaRegistryError } from "../../../client/schema/errors.js"
 import { compatibilityLevels } from "../../../schema/compatibility.js"
 import type { Handlers } from "../../handler.js"
 import type { SchemaCalls } from "../../shared/schemas.js"
-import { withoutResult } from "../brokers.js"
 import { newSchema, schemaNumber, subject } from "./inputs.js"
 
 export const changeHandlers: Handlers<Pick<SchemaCalls, `schemas.${"register" | "setCompatibility" | "delete"}`>> = {

@@ -1,5 +1,6 @@
 /** Answers the calls that read subjects and schemas. */
 import * as v from "valibot"
+import { allows } from "../../../client/admin/diagnosis/inquirer.js"
 import { breaksOf, comparedIn } from "../../../client/schema/breaks.js"
 import { SchemaOptionError, SchemaRegistryError } from "../../../client/schema/errors.js"
 import { inContextOf } from "../../../client/schema/references.js"
@@ -9,7 +10,7 @@ import { schemaLines } from "../../../schema/schema-lines.js"
 import { type OperationName, subjectResource } from "../../../security/acl.js"
 import type { Handlers, UserClients } from "../../handler.js"
 import { type SchemaCalls, type SchemaContent, summariesMax } from "../../shared/schemas.js"
-import { allows, clusterAllows, topicOperations } from "../brokers.js"
+import { clusterAllows, topicOperations } from "../brokers.js"
 import { name, newSchema, schemaNumber, subject } from "./inputs.js"
 
 /** Each referring schema needs a request. */

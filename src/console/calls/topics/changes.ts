@@ -1,22 +1,23 @@
 /** Answers the calls that create, extend and delete topics, and delete their records. */
 import * as v from "valibot"
+import {
+  answerMsMax,
+  askAny,
+  metadataOf,
+  metadataRequest,
+  quickAdmin,
+  type TopicMetadata,
+  withoutResult,
+} from "../../../client/admin/diagnosis/inquirer.js"
 import { accept } from "../../../client/admin/routing.js"
 import { badField } from "../../../http/problem.js"
 import { Errors } from "../../../protocol/errors.js"
 import { createTopics } from "../../../protocol/messages/create-topics.js"
 import { metadata } from "../../../protocol/messages/metadata.js"
 import type { Handlers, UserClients } from "../../handler.js"
-import { accepted, quickAdmin } from "../requests.js"
+import { accepted } from "../requests.js"
 import type { TopicCalls } from "../../shared/topics.js"
-import {
-  answerMsMax,
-  askAny,
-  metadataOf,
-  metadataRequest,
-  type TopicMetadata,
-  untilBrokersShow,
-  withoutResult,
-} from "../brokers.js"
+import { untilBrokersShow } from "../brokers.js"
 import { protocolText } from "./settings.js"
 
 /** The limits of `ottla topic create`. */

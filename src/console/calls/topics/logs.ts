@@ -1,10 +1,11 @@
 /** Finds the offsets and sizes of many partitions, with three requests to each leader. */
+import { answerMsMax, askBroker, type TopicMetadata } from "../../../client/admin/diagnosis/inquirer.js"
 import { earliestTimestamp, latestTimestamp } from "../../../client/lookup.js"
 import { Errors } from "../../../protocol/errors.js"
 import { describeLogDirs } from "../../../protocol/messages/describe-log-dirs.js"
 import { listOffsets } from "../../../protocol/messages/list-offsets.js"
 import type { UserClients } from "../../handler.js"
-import { answerMsMax, askBroker, clusterAllows, type TopicMetadata } from "../brokers.js"
+import { clusterAllows } from "../brokers.js"
 
 export interface Log {
   start: number | null

@@ -1,12 +1,19 @@
 /** Answers the calls that list and describe topics. */
 import * as v from "valibot"
 import { isValidTopicName } from "../../../base/ids.js"
+import {
+  allows,
+  askAny,
+  metadataOf,
+  type TopicMetadata,
+  withoutResult,
+} from "../../../client/admin/diagnosis/inquirer.js"
 import { accept } from "../../../client/admin/routing.js"
 import { Errors } from "../../../protocol/errors.js"
 import { describeConfigs } from "../../../protocol/messages/describe-configs.js"
 import type { Handlers, UserClients } from "../../handler.js"
 import type { ListedTopic, TopicCalls } from "../../shared/topics.js"
-import { allows, askAny, clusterAllows, isInternal, metadataOf, type TopicMetadata, withoutResult } from "../brokers.js"
+import { clusterAllows, isInternal } from "../brokers.js"
 import { logsOf } from "./logs.js"
 import { protocolText } from "./settings.js"
 

@@ -1,10 +1,11 @@
 /** Answers the calls for the settings of topics and brokers. */
 import * as v from "valibot"
 import type { ConfigEntry, ConfigSource } from "../../../client/admin/configs.js"
+import { allows, answerMsMax, metadataOf } from "../../../client/admin/diagnosis/inquirer.js"
 import { describeConfigs } from "../../../protocol/messages/describe-configs.js"
 import type { Handlers, UserClients } from "../../handler.js"
 import type { Setting, SettingCalls, SettingSource, SettingsOwner } from "../../shared/settings.js"
-import { allows, answerMsMax, clusterAllows, metadataOf, topicOperations, untilBrokersShow } from "../brokers.js"
+import { clusterAllows, topicOperations, untilBrokersShow } from "../brokers.js"
 import { refused } from "../requests.js"
 
 /** A text in Kafka's protocol has at most 32,767 bytes, and a character has up to three. */

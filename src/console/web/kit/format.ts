@@ -1,8 +1,8 @@
 /** Formats numbers, sizes, durations and times for the reader. An unknown value is a dash. */
-import { orDash } from "../../shared/format.js"
+import { orDash } from "../../../base/format.js"
 import { typedTime } from "../../shared/typed-time.js"
 
-export { bytesText, countText, durationText, plural, rateText } from "../../shared/format.js"
+export { bytesText, countText, durationText, plural, rateText } from "../../../base/format.js"
 
 const offsetMs = (date: Date): number => -date.getTimezoneOffset() * 60_000
 

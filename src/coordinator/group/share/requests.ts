@@ -42,12 +42,6 @@ export class ShareGroupRequests {
     )
   }
 
-  /** The share groups that this broker coordinates. */
-  async groupIds(): Promise<readonly string[]> {
-    const groupIds = await this.shards.list(({ share }) => share.groupIds())
-    return typeof groupIds === "number" ? [] : groupIds
-  }
-
   /** The partitions that have a state. A group that does not exist has none. */
   async partitions(groupId: string): Promise<Assignment | ErrorCode> {
     if (!this.settings.isShareProtocolEnabled) return Errors.UNSUPPORTED_VERSION

@@ -1,11 +1,10 @@
 /** Reads the leaders and the first and last offsets of the partitions of topics. */
 import { byTopic } from "../../../base/group-by.js"
-import { earliestTimestamp, latestTimestamp } from "../../../client/lookup.js"
+import { earliestTimestamp, latestTimestamp } from "../../lookup.js"
 import { Errors } from "../../../protocol/errors.js"
 import { listOffsets } from "../../../protocol/messages/list-offsets.js"
-import type { UserClients } from "../../handler.js"
-import type { Place } from "../../shared/groups.js"
-import { allows, answerMsMax, askBroker, describableTopics } from "../brokers.js"
+import { allows, answerMsMax, askBroker, describableTopics, type Inquirer } from "./inquirer.js"
+import type { Place } from "./types.js"
 
 /** An unknown offset and a missing leader are -1. */
 export interface Log extends Place {
@@ -20,7 +19,7 @@ export interface Log extends Place {
 
 /** Topics that are deleted, or that the user may not describe, are omitted. The index of a log is its partition. */
 export async function readLogs(
-  clients: UserClients,
+  clients: Inquirer,
   topics: readonly string[],
   silent?: ReadonlySet<number>,
 ): Promise<Map<string, Log[]>> {

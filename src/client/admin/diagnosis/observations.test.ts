@@ -1,10 +1,19 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import type { GroupPartition } from "../../shared/groups.js"
+import type { GroupPartition } from "./types.js"
 import { Observations } from "./observations.js"
 
 const at = (committed: number, end: number, memberId: string | null = "a"): GroupPartition[] => [
-  { topic: "t", partition: 0, committed, end, lag: end - committed, next: null, lagMs: null, memberId },
+  {
+    topic: "t",
+    partition: 0,
+    committed,
+    end,
+    lag: end - committed,
+    next: end > committed ? committed : null,
+    lagMs: null,
+    memberId,
+  },
 ]
 
 test("a member stalls from the first time that it has a lag, until it commits or is replaced", () => {

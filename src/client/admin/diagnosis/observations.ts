@@ -1,6 +1,6 @@
 /** Remembers the offsets that earlier calls have seen, to find trends and members that do not commit. */
-import { nameOf } from "../../../client/admin/routing.js"
-import type { GroupPartition } from "../../shared/groups.js"
+import { nameOf } from "../routing.js"
+import type { GroupPartition } from "./types.js"
 import type { Trend } from "./facts.js"
 
 /** Of all groups. The groups that were not seen for the longest time are forgotten. */
@@ -47,10 +47,10 @@ export class Observations {
     let samples = before !== undefined && atMs - before.last.atMs <= gapMsMax ? before.samples : []
     const seen = new Map<string, Seen>()
     const stalledMs = partitions.map((each) => {
-      const { committed, end, memberId, lag } = each
+      const { committed, end, memberId, next } = each
       const old = before?.partitions.get(nameOf(each))
       const isSame = old?.committed === committed && old.memberId === memberId
-      const sinceMs = lag && memberId !== null ? ((isSame ? old.sinceMs : undefined) ?? atMs) : undefined
+      const sinceMs = next !== null && memberId !== null ? ((isSame ? old.sinceMs : undefined) ?? atMs) : undefined
       seen.set(nameOf(each), { committed, end, memberId, sinceMs })
       const isRead = memberId !== null || !isReadByMembers
       if (isRead && committed !== null && end !== null && old && old.committed !== null && old.end !== null) {

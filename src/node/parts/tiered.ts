@@ -1,42 +1,29 @@
 /** Creates, connects and stops the parts of tiered storage on a broker, and collects their metrics. */
-import type { BrokerId } from "../base/ids.js"
-import type { InternalTopicCreation, InternalTopicSettings } from "../broker/internal-topic-creation.js"
-import { isInternalTopic } from "../broker/internal-topics.js"
-import { TokenBucket } from "../broker/quotas/token-bucket.js"
-import type { NodeServices, TieredServices } from "../broker/services.js"
-import type { TieredStorageConfig } from "../config/tiered-storage.js"
-import { ObjectCleanup } from "../coordinator/tiered/object-cleanup.js"
-import { SegmentCoordinator, segmentWriteTimeoutMs } from "../coordinator/tiered/segment-coordinator.js"
-import { metadataPartitionOf, remoteLogMetadataTopic } from "../coordinator/tiered/segment-records.js"
-import type { Timer } from "../env/env.js"
-import type { ObjectStore } from "../env/objects.js"
-import { resultWithin } from "../env/waiting.js"
-import type { MetadataImage } from "../metadata/image.js"
-import { deletesObjects } from "../metadata/restored.js"
-import { BrokerPeers } from "../net/broker-peers.js"
-import { type ConnectPeer, type PeerAddress, PeerError } from "../net/peer.js"
-import type { Samples } from "../observe/exposition.js"
-import type { WorkSlices } from "../observe/work-slices.js"
-import { syncRemoteSegments } from "../protocol/messages/sync-remote-segments.js"
-import type { ReplicaManager } from "../replication/replica-manager.js"
-import { SegmentLists, type SyncAnswer, type SyncRequest } from "../replication/tiered/segment-lists.js"
-import type { Quota } from "../replication/tiered/tier-context.js"
-import { Tiering } from "../replication/tiered/tiering.js"
-import type { LogManager } from "../storage/log-manager.js"
-import { ChunkCache } from "../storage/tiered/chunk-cache.js"
-import { ObjectReader } from "../storage/tiered/object-reader.js"
-
-export interface TieredStorageOptions {
-  readonly settings: TieredStorageConfig
-  readonly node: NodeServices
-  readonly logs: LogManager
-  readonly replicas: ReplicaManager
-  readonly image: () => MetadataImage
-  readonly connect: ConnectPeer
-  readonly endpointOf: (brokerId: BrokerId) => PeerAddress | undefined
-  readonly internalTopics: InternalTopicCreation
-  readonly onBroken: (error: unknown) => void
-}
+import type { BrokerId } from "../../base/ids.js"
+import type { InternalTopicSettings } from "../../broker/internal-topic-creation.js"
+import { isInternalTopic } from "../../broker/internal-topics.js"
+import { TokenBucket } from "../../broker/quotas/token-bucket.js"
+import type { TieredServices } from "../../broker/services.js"
+import type { TieredStorageConfig } from "../../config/tiered-storage.js"
+import { ObjectCleanup } from "../../coordinator/tiered/object-cleanup.js"
+import { SegmentCoordinator, segmentWriteTimeoutMs } from "../../coordinator/tiered/segment-coordinator.js"
+import { metadataPartitionOf, remoteLogMetadataTopic } from "../../coordinator/tiered/segment-records.js"
+import type { Timer } from "../../env/env.js"
+import type { ObjectStore } from "../../env/objects.js"
+import { resultWithin } from "../../env/waiting.js"
+import type { MetadataImage } from "../../metadata/image.js"
+import { deletesObjects } from "../../metadata/restored.js"
+import { BrokerPeers } from "../../net/broker-peers.js"
+import { PeerError } from "../../net/peer.js"
+import type { Samples } from "../../observe/exposition.js"
+import type { WorkSlices } from "../../observe/work-slices.js"
+import { syncRemoteSegments } from "../../protocol/messages/sync-remote-segments.js"
+import { SegmentLists, type SyncAnswer, type SyncRequest } from "../../replication/tiered/segment-lists.js"
+import type { Quota } from "../../replication/tiered/tier-context.js"
+import { Tiering } from "../../replication/tiered/tiering.js"
+import { ChunkCache } from "../../storage/tiered/chunk-cache.js"
+import { ObjectReader } from "../../storage/tiered/object-reader.js"
+import type { BrokerPart, PartContext } from "./part.js"
 
 /** Apache Kafka ignores a folder with this name in a log directory. */
 const cacheFolder = "remote-log-index-cache"
@@ -62,7 +49,18 @@ export const remoteMetadataTopicSettings = ({ metadataTopic }: TieredStorageConf
   },
 })
 
-export class TieredStorage implements TieredServices {
+/** `settings` is undefined if the broker has no tiered storage. */
+export function tieredPart(context: PartContext, settings: TieredStorageConfig | undefined): BrokerPart<"tiered"> {
+  const tiered = settings && new TieredStorage({ ...context, settings })
+  return {
+    services: { tiered },
+    onServing: () => tiered?.onMetadata(),
+    collect: (samples, slices) => tiered?.collect(samples, slices),
+    stop: () => tiered?.stop(),
+  }
+}
+
+class TieredStorage implements TieredServices {
   readonly tiering: Tiering
   readonly segments: SegmentCoordinator
   readonly #store: ObjectStore
@@ -77,7 +75,7 @@ export class TieredStorage implements TieredServices {
   #storeProblem: string | undefined
   #isStopped = false
 
-  constructor(private readonly options: TieredStorageOptions) {
+  constructor(private readonly options: PartContext & { readonly settings: TieredStorageConfig }) {
     const { settings, node, logs, replicas, image, onBroken } = options
     const { env, nodeId, configs, clusterId } = node
     const store = env.objects!.open(settings.store)

@@ -1,11 +1,11 @@
-/** Defines what the console knows about a group when it explains its lag. */
-import type { GroupEvent, GroupPartition, Member } from "../../shared/groups.js"
+/** Defines the facts from which the lag of a group is explained. */
+import type { GroupEvent, GroupPartition, Member } from "./types.js"
 
 export interface PartitionFacts extends GroupPartition {
   readonly hasLeader: boolean
   /** Records after the committed offset that were deleted. */
   readonly lost: number
-  /** Offsets at the end that contain only transaction markers and aborted records. */
+  /** The lag, if it consists only of transaction markers and aborted records. Otherwise 0. */
   readonly markers: number
   /** The first unread record is the first record of an open transaction. */
   readonly isBlocked: boolean
@@ -41,9 +41,6 @@ export interface GroupFacts {
   readonly nowMs: number
 }
 
-export const lagOf = (partitions: readonly GroupPartition[]): number =>
-  partitions.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
-
 /** Null: no partition has a known lag. */
 export const totalLag = (partitions: readonly GroupPartition[]): number | null =>
-  partitions.some(({ lag }) => lag !== null) ? lagOf(partitions) : null
+  partitions.some(({ lag }) => lag !== null) ? partitions.reduce((sum, { lag }) => sum + (lag ?? 0), 0) : null

@@ -3,9 +3,9 @@
  *
  * Pure functions of a state. The worst problem comes first.
  */
-import type { BrokerId } from "../../base/ids.js"
-import type { ClusterState, PartitionState, QuorumState } from "./cluster-state.js"
-import { nameOf } from "./routing.js"
+import type { BrokerId } from "../../../base/ids.js"
+import type { ClusterState, PartitionState, QuorumState } from "../cluster-state.js"
+import { nameOf } from "../routing.js"
 
 export type ProblemKind =
   | "no-quorum"

@@ -4,9 +4,9 @@
  * Each rule states only what its facts show. The rules are pure functions, in the order of their importance.
  */
 import { partitionsText } from "../../../base/partitions-text.js"
-import { countText, durationText, plural, rateText } from "../../shared/format.js"
-import type { Finding, Place } from "../../shared/groups.js"
-import { type GroupFacts, lagOf, type PartitionFacts, type Trend } from "./facts.js"
+import { countText, durationText, plural, rateText } from "../../../base/format.js"
+import type { Finding, Place } from "./types.js"
+import type { GroupFacts, PartitionFacts, Trend } from "./facts.js"
 
 /** Most clients commit every 5 s. A lag of twice this time is normal. */
 const normalLagMs = 10_000
@@ -41,7 +41,9 @@ const recordsOf = (partitions: readonly PartitionFacts[]) =>
 const sumOf = (numbers: readonly number[]): number => numbers.reduce((sum, each) => sum + each, 0)
 const oldestMs = (partitions: readonly PartitionFacts[]): number =>
   partitions.reduce((oldest, { lagMs }) => Math.max(oldest, lagMs ?? 0), 0)
-const isBehind = ({ lag }: PartitionFacts): boolean => (lag ?? 0) > 0
+const isBehind = ({ lag, markers }: PartitionFacts): boolean => (lag ?? 0) > markers
+const lagOf = (partitions: readonly PartitionFacts[]): number =>
+  sumOf(partitions.filter(isBehind).map(({ lag }) => lag!))
 const hasMembers = ({ members }: GroupFacts): boolean => (members?.length ?? 0) > 0
 const isRebalancing = ({ state }: GroupFacts): boolean => /Rebalance|Assigning|Reconciling/.test(state)
 /** A single change can be a user who has moved the offsets. */
@@ -50,6 +52,23 @@ const isAfterEnd = ({ committed, end }: PartitionFacts): boolean =>
   committed !== null && end !== null && committed > end
 const isStalled = (each: PartitionFacts): boolean =>
   isBehind(each) && each.committed !== null && !each.isBlocked && each.stalledMs >= stalledMsMin
+
+/**
+ * Divides the stalled partitions. Some clients read one partition after the other, so a partition only waits if its
+ * member advances through old records of another one.
+ */
+function stalls({ partitions }: GroupFacts): { stuck: PartitionFacts[]; waiting: PartitionFacts[] } {
+  const hasBacklog = ({ lag, lagMs }: PartitionFacts): boolean =>
+    lagMs === null ? lag! >= skew.lagMin : lagMs >= stalledMsMin
+  const advances = (each: PartitionFacts): boolean =>
+    isBehind(each) && each.committed !== null && !each.isBlocked && each.stalledMs < normalLagMs && hasBacklog(each)
+  const busy = new Set(partitions.filter(advances).map(({ memberId }) => memberId))
+  const found = partitions.filter(isStalled)
+  return {
+    stuck: found.filter(({ memberId }) => !busy.has(memberId)),
+    waiting: found.filter(({ memberId }) => busy.has(memberId)),
+  }
+}
 
 function unsubscribed(group: GroupFacts): PartitionFacts[] {
   if (!hasMembers(group) || group.subscribedTopics === undefined || isRebalancing(group)) return []
@@ -61,9 +80,9 @@ function unsubscribed(group: GroupFacts): PartitionFacts[] {
 function unexplained(group: GroupFacts): PartitionFacts[] {
   if (isRebalancing(group)) return []
   if (group.state === "Empty" && !keepsCommitting(group)) return []
-  const left = new Set(unsubscribed(group))
+  const left = new Set([...unsubscribed(group), ...stalls(group).stuck])
   return group.partitions.filter(
-    (each) => isBehind(each) && each.committed !== null && !each.isBlocked && !isStalled(each) && !left.has(each),
+    (each) => isBehind(each) && each.committed !== null && !each.isBlocked && !left.has(each),
   )
 }
 
@@ -131,7 +150,7 @@ const repeatedRebalances: Rule = ({ events = [], nowMs }) => {
 }
 
 const stalled: Rule = (group) => {
-  const found = group.partitions.filter(isStalled).sort((a, b) => b.stalledMs - a.stalledMs)
+  const found = stalls(group).stuck.sort((a, b) => b.stalledMs - a.stalledMs)
   if (found.length === 0 || isRebalancing(group)) return false
   const owners = new Set(found.map(({ memberId }) => memberId))
   const names = (group.members ?? []).filter(({ id }) => owners.has(id)).map(({ name, host }) => `${name} at ${host}`)
@@ -143,6 +162,13 @@ const stalled: Rule = (group) => {
   ]
   const text = sentences.filter(Boolean).join(" ")
   return { title: "A member does not commit", tone: isLong ? "bad" : "warn", text, records: recordsOf(found) }
+}
+
+const busyMember: Rule = (group) => {
+  const { waiting } = stalls(group)
+  if (waiting.length === 0 || isRebalancing(group)) return false
+  const text = `The offset does not move in ${placesText(waiting)}, but the same member advances in another partition. Some clients read one partition after the other.`
+  return { title: "A member is busy with another partition", tone: null, text, records: recordsOf(waiting) }
 }
 
 const openTransaction: Rule = ({ partitions, transactionalIds = [] }) => {
@@ -185,7 +211,7 @@ const speed: Rule = (group) => {
   const lag = lagOf(found)
   const trend = trendOf(group)
   if (trend === undefined) {
-    const text = `The lag is ${plural(lag, "record")}. The console needs ${durationText(trendMsMin)} to see whether it grows.`
+    const text = `The lag is ${plural(lag, "record")}. Watch it for ${durationText(trendMsMin)} to see whether it grows.`
     return { title: "Behind", tone: null, text }
   }
   const { produced, committed, overMs } = trend
@@ -222,7 +248,7 @@ const idleMembers: Rule = (group) => {
 
 const onlyMarkers: Rule = ({ partitions }) => {
   const found = partitions.filter(({ markers }) => markers > 0)
-  const text = `Only transaction markers or aborted records follow the committed offset in ${placesText(found)}. Other tools show a lag of ${countText(sumOf(found.map(({ markers }) => markers)))} for them, but there is nothing to read.`
+  const text = `Only transaction markers or aborted records follow the committed offset in ${placesText(found)}. They count as a lag of ${countText(sumOf(found.map(({ markers }) => markers)))}, but there is nothing to read.`
   return found.length > 0 && { title: "Only transaction markers", tone: null, text }
 }
 
@@ -251,6 +277,7 @@ const rules: readonly Rule[] = [
   upToDate,
   openTransaction,
   speed,
+  busyMember,
   onePartition,
   noCommit,
   idleMembers,
@@ -274,6 +301,6 @@ const tones: readonly Finding["tone"][] = ["bad", "warn", "good", null]
 export function findingsOf(group: GroupFacts): Finding[] {
   const findings = (group.type === "share" ? shareRules : rules).flatMap((rule) => rule(group) || [])
   if (findings.length > 0) return findings.sort((a, b) => tones.indexOf(a.tone) - tones.indexOf(b.tone))
-  const text = `This ${group.type} group has no committed offsets and no assigned partitions that the console can see.`
+  const text = `This ${group.type} group has no committed offsets and no assigned partitions that you may see.`
   return [{ title: "No offsets", tone: null, text }]
 }

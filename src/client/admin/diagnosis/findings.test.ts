@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import type { GroupEvent, Member } from "../../shared/groups.js"
+import type { GroupEvent, Member } from "./types.js"
 import type { GroupFacts, PartitionFacts } from "./facts.js"
 import { findingsOf } from "./findings.js"
 
@@ -108,8 +108,8 @@ test("a member that does not commit is named with its partitions and the record 
 
 test("a trend needs enough time and more than the change of one commit", () => {
   const behind = [partition(0, 60_000)]
-  assert.match(textOf(behind), /needs 10 s to see/)
-  assert.match(textOf(behind, perSecond(100, 10, 9000)), /needs 10 s to see/)
+  assert.match(textOf(behind), /for 10 s to see/)
+  assert.match(textOf(behind, perSecond(100, 10, 9000)), /for 10 s to see/)
   assert.deepEqual(titles(behind, perSecond(100, 50)), ["Slower than the producers"])
   assert.deepEqual(titles(behind, perSecond(100, 50, 10_000)), ["Behind"])
   assert.match(
@@ -167,4 +167,15 @@ test("a finding stays short with 10,000 partitions and members", () => {
   const found = findings(partitions, { members: indexes.map((index) => member(`m${index}`)) })
   assert.match(found[0]!.text, /and 9995 more have not advanced in 10,000 partitions/)
   assert.ok(JSON.stringify(found).length < 1000)
+})
+
+test("a member that works through another partition is slow, and one with nothing else to do is stuck", () => {
+  const waiting = partition(1, 1000, { stalledMs: 60_000 })
+  const trend = { overMs: 60_000, produced: 0, committed: 180, advances: 12 }
+  assert.deepEqual(titles([partition(0, 800), waiting], { trend }), [
+    "Catching up",
+    "A member is busy with another partition",
+  ])
+  for (const other of [partition(0, 5, { lagMs: 2000 }), partition(0, 800, { memberId: "b" })])
+    assert.equal(titles([other, waiting], { trend })[0], "A member does not commit")
 })

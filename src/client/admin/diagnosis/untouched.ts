@@ -37,6 +37,11 @@ export class Untouched {
     }
     return [...sums.values()]
       .filter(({ count }) => count > 0)
-      .map(({ example, lag }) => ({ ...example, partition: -1, lag: example.lag === null ? null : lag }))
+      .map(({ example, lag }) => ({
+        ...example,
+        partition: -1,
+        lag: example.lag === null ? null : lag,
+        markers: example.markers > 0 ? lag : 0,
+      }))
   }
 }

@@ -1,5 +1,5 @@
 /** Limits the time of one call, and pauses its work every few milliseconds so that the broker can serve requests. */
-import type { Env } from "../../env/env.js"
+import type { Env } from "../env/env.js"
 
 /** The cost of one record can be a microsecond or many milliseconds, so the steps of `WorkSlices` do not fit. */
 const sliceMs = 3

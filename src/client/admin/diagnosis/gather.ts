@@ -1,11 +1,11 @@
 /** Collects the facts of any number of groups, with a constant number of requests per broker. */
-import type { DetailedGroup } from "../../../client/admin/group-details.js"
-import type { GroupMember, ListedGroup } from "../../../client/admin/groups.js"
-import { nameOf, type Result } from "../../../client/admin/routing.js"
-import { perUser, type UserClients } from "../../handler.js"
-import { WorkTime } from "../../records/work-time.js"
-import type { Member, Place } from "../../shared/groups.js"
-import { quickAdmin } from "../requests.js"
+import { partitionLag } from "../../../base/lag.js"
+import type { DetailedGroup } from "../group-details.js"
+import type { GroupMember, ListedGroup } from "../groups.js"
+import { nameOf, type Result } from "../routing.js"
+import { WorkTime } from "../../../observe/work-time.js"
+import { type Inquirer, perUser, quickAdmin } from "./inquirer.js"
+import type { Member, Place } from "./types.js"
 import type { GroupFacts, PartitionFacts } from "./facts.js"
 import { type Log, readLogs } from "./logs.js"
 import { type NextRecord, nextRecords } from "./next-records.js"
@@ -56,7 +56,7 @@ type Offsets = Result<
 >
 
 /** In the order of the groups. A share group has start offsets in the place of commits. */
-async function offsetsOf(clients: UserClients, groups: readonly KnownGroup[]): Promise<Offsets[]> {
+async function offsetsOf(clients: Inquirer, groups: readonly KnownGroup[]): Promise<Offsets[]> {
   const admin = quickAdmin(clients)
   const idsOf = (isShare: boolean) =>
     groups.flatMap(({ groupId, type }) => ((type === "share") === isShare ? groupId : []))
@@ -68,7 +68,7 @@ async function offsetsOf(clients: UserClients, groups: readonly KnownGroup[]): P
   return groups.map(({ groupId }) => byId.get(groupId)!)
 }
 
-export async function gather(clients: UserClients, groups: readonly KnownGroup[], scope: Scope): Promise<GroupFacts[]> {
+export async function gather(clients: Inquirer, groups: readonly KnownGroup[], scope: Scope): Promise<GroupFacts[]> {
   const commits = await offsetsOf(clients, groups)
   const work = new WorkTime(clients.env)
   const offsets = commits.map((each) => (each.error === undefined ? each.offsets : []))
@@ -99,7 +99,7 @@ export async function gather(clients: UserClients, groups: readonly KnownGroup[]
   })
   const partial = new Map<string, Reading[]>()
   const wanted: Reading[] = []
-  const lagAt = ({ log, offset }: Reading) => log.end - offset
+  const lagAt = ({ log, offset }: Reading) => partitionLag(log, offset)
   const want = (some: Iterable<Reading>) => {
     for (const each of some) if (lagAt(each) > 0 && lagAt(each) <= scope.fetchedLagMax) wanted.push(each)
   }
@@ -154,21 +154,21 @@ function factsOf(
   const { topic, partition, start, end, stable, leader } = log
   const { offset: first = offset, timestamp = -1 } = next ?? {}
   const isKnown = end >= 0
-  const distance = Math.min(Math.max(0, end - offset), unfinished ?? Number.POSITIVE_INFINITY)
-  const lag = first >= end ? 0 : distance
+  const lag = partitionLag(log, offset, unfinished)
+  const isWaiting = lag > 0 && first < end
   return {
     topic,
     partition,
     committed,
     end: isKnown ? end : null,
     lag: isKnown ? lag : null,
-    next: lag > 0 ? first : null,
-    lagMs: isKnown && lag === 0 ? 0 : timestamp < 0 ? null : Math.max(0, nowMs - timestamp),
+    next: isWaiting ? first : null,
+    lagMs: isKnown && !isWaiting ? 0 : timestamp < 0 ? null : Math.max(0, nowMs - timestamp),
     memberId,
     hasLeader: leader >= 0,
     lost: isKnown && committed !== null ? Math.max(0, start - committed) : 0,
-    markers: distance - lag,
-    isBlocked: lag > 0 && offset <= stable && first >= stable,
+    markers: isWaiting ? 0 : lag,
+    isBlocked: isWaiting && offset <= stable && first >= stable,
     stalledMs: 0,
   } satisfies PartitionFacts
 }

@@ -5,13 +5,12 @@
  * of fewer partitions. The results are kept, and a later call continues with the partitions that are left.
  */
 import { byTopic } from "../../../base/group-by.js"
-import { Position } from "../../../client/consumer/position.js"
+import { Position } from "../../consumer/position.js"
 import { Errors } from "../../../protocol/errors.js"
 import { fetch } from "../../../protocol/messages/fetch.js"
 import { batchEnd } from "../../../protocol/record-batch.js"
-import { perUser, type UserClients } from "../../handler.js"
-import { WorkTime } from "../../records/work-time.js"
-import { askBroker, withoutResult } from "../brokers.js"
+import { WorkTime } from "../../../observe/work-time.js"
+import { askBroker, type Inquirer, perUser, withoutResult } from "./inquirer.js"
 import type { Log } from "./logs.js"
 
 const rounds = [
@@ -45,7 +44,7 @@ interface Search extends Unread {
 const keptOf = perUser(() => new Map<string, Search>())
 
 /** `wanted` is in the order of importance. */
-export async function nextRecords(clients: UserClients, wanted: readonly Unread[]): Promise<NextRecord[]> {
+export async function nextRecords(clients: Inquirer, wanted: readonly Unread[]): Promise<NextRecord[]> {
   const kept = keptOf(clients)
   const nowMs = clients.env.clock.monotonicMs()
   if (kept.size > keptMax) kept.clear()
@@ -78,7 +77,7 @@ export async function nextRecords(clients: UserClients, wanted: readonly Unread[
 }
 
 /** False: the broker does not respond. */
-async function read(clients: UserClients, leader: number, searches: readonly Search[], bytes: number) {
+async function read(clients: Inquirer, leader: number, searches: readonly Search[], bytes: number) {
   const topics = byTopic(searches.map((search) => ({ ...search.log, search, from: search.found.offset })))
   const request = {
     maxWaitMs: 0,

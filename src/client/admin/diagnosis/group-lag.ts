@@ -4,13 +4,14 @@
  * A partition without a commit counts from its first record. Deleted records do not count. For a share group, the start
  * offset takes the place of the commit, and finished records after it do not count.
  */
-import type { ClientError } from "../errors.js"
-import { listGroupOffsets } from "./group-offsets.js"
-import { describeGroups, type GroupMember } from "./groups.js"
-import { listOffsets } from "./records.js"
-import type { CallOptions, Routing, TopicPartition } from "./routing.js"
-import { listShareGroupOffsets } from "./share-groups.js"
-import { describeTopics } from "./topics.js"
+import { partitionLag } from "../../../base/lag.js"
+import type { ClientError } from "../../errors.js"
+import { listGroupOffsets } from "../group-offsets.js"
+import { describeGroups, type GroupMember } from "../groups.js"
+import { listOffsets } from "../records.js"
+import type { CallOptions, Routing, TopicPartition } from "../routing.js"
+import { listShareGroupOffsets } from "../share-groups.js"
+import { describeTopics } from "../topics.js"
 
 export type PartitionLag = TopicPartition & {
   /** -1n: nothing is committed. */
@@ -33,7 +34,6 @@ export interface GroupLagOptions extends CallOptions {
 /** Such topics are left out: they are deleted, or the user may not describe them. */
 const absentTopic = new Set(["UNKNOWN_TOPIC_OR_PARTITION", "TOPIC_AUTHORIZATION_FAILED"])
 const keyOf = ({ topic, partition }: TopicPartition): string => `${topic}/${partition}`
-const larger = (a: bigint, b: bigint): bigint => (a > b ? a : b)
 
 /** Sorted by topic and partition. Errors: BrokerError, such as GROUP_ID_NOT_FOUND; ConnectionError; TimeoutError. */
 export async function groupLag(
@@ -65,7 +65,7 @@ export async function groupLag(
     const [start, end] = [found[index]!, found[partitions.length + index]!]
     if (end.error !== undefined) return { ...place, error: end.error }
     if (start.error !== undefined) return { ...place, error: start.error }
-    const distance = larger(0n, end.offset - larger(committed, start.offset))
-    return { ...place, end: end.offset, lag: lag >= 0n && lag < distance ? lag : distance }
+    const log = { start: Number(start.offset), end: Number(end.offset) }
+    return { ...place, end: end.offset, lag: BigInt(partitionLag(log, Number(committed), Number(lag))) }
   })
 }

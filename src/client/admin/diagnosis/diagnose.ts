@@ -1,0 +1,80 @@
+/** Finds the reasons for the lag of one group, for `ottla group explain` and the console. */
+import { durationText } from "../../../base/format.js"
+import { notAwaited } from "../../../protocol/messages/explain-group.js"
+import { eventText, generationWord } from "../group-events.js"
+import type { GroupExplanation } from "../groups.js"
+import { nameOf } from "../routing.js"
+import type { GroupFacts } from "./facts.js"
+import { findingsOf } from "./findings.js"
+import { gather, type KnownGroup } from "./gather.js"
+import { type Inquirer, quickAdmin, readable, withoutResult } from "./inquirer.js"
+import type { Finding, Place } from "./types.js"
+
+/** Only Ottla's coordinators give an explanation. Errors: ClientError. */
+export async function diagnose(
+  clients: Inquirer,
+  group: KnownGroup,
+  explaining: GroupExplanation | Promise<GroupExplanation | undefined> | undefined,
+): Promise<{ facts: GroupFacts; findings: Finding[] }> {
+  const [[gathered], explanation] = await Promise.all([
+    gather(clients, [group], { fetchedLagMax: Number.POSITIVE_INFINITY }),
+    explaining,
+  ])
+  const facts = explanation === undefined ? gathered! : explained(gathered!, explanation)
+  const blocked = facts.partitions.filter(({ isBlocked }) => isBlocked)
+  const transactionalIds = await transactionsIn(clients, blocked).catch(withoutResult)
+  return { facts, findings: findingsOf({ ...facts, transactionalIds }) }
+}
+
+/** The time of the last commit shows a member that is stuck without a second observation. */
+function explained(facts: GroupFacts, { groupType, members, events, topics }: GroupExplanation): GroupFacts {
+  const stateOf = new Map(members.map((each) => [each.memberId, each]))
+  const commitOf = new Map(
+    topics.flatMap(({ name: topic, partitions }) =>
+      partitions.map((each) => [nameOf({ topic, partition: each.partitionIndex }), each] as const),
+    ),
+  )
+  // A member may have had its partitions only since the last event.
+  const quietMs = facts.nowMs - (events.at(-1)?.timestampMs ?? facts.nowMs)
+  return {
+    ...facts,
+    members:
+      facts.members?.map((member) => {
+        const own = stateOf.get(member.id)
+        if (own === undefined) return member
+        const isAwaited = own.lateByMs !== notAwaited && !own.state.startsWith("waits")
+        return { ...member, state: own.state, isAwaited, sinceHeartbeatMs: own.sinceLastHeartbeatMs }
+      }) ?? null,
+    partitions: facts.partitions.map((each) => {
+      const commit = commitOf.get(nameOf(each))
+      if (commit?.committedOffset !== (each.committed ?? -1)) return each
+      const lagMs = each.lagMs ?? (commit.lag > 0 && commit.lagMs >= 0 ? commit.lagMs : null)
+      const waitingMs = Math.min(facts.nowMs - commit.commitTimestampMs, lagMs ?? 0, quietMs)
+      return { ...each, lagMs, stalledMs: Math.max(each.stalledMs, each.memberId === null ? 0 : waitingMs) }
+    }),
+    events: events.toReversed().map((event) => ({
+      atMs: event.timestampMs,
+      type: event.type,
+      reason: event.reason,
+      text: eventText(event, generationWord(groupType), durationText),
+    })),
+  }
+}
+
+/** The ids of the oldest open transaction of each partition. */
+async function transactionsIn(clients: Inquirer, places: readonly Place[]): Promise<string[]> {
+  if (places.length === 0) return []
+  const [described, open] = await Promise.all([
+    quickAdmin(clients).describeProducers(await readable(clients, places)),
+    quickAdmin(clients).listTransactions({ states: ["Ongoing"] }),
+  ])
+  const oldest = new Set(
+    described.map(
+      (each) =>
+        (each.error === undefined ? each.producers : [])
+          .filter(({ transactionStartOffset }) => transactionStartOffset !== undefined)
+          .sort((a, b) => Number(a.transactionStartOffset! - b.transactionStartOffset!))[0]?.producerId,
+    ),
+  )
+  return open.filter(({ producerId }) => oldest.has(producerId)).map(({ transactionalId }) => transactionalId)
+}

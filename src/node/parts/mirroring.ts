@@ -1,0 +1,38 @@
+/** Creates a broker's side of exact mirrors: the copying of records, and the links that copy everything else. */
+import { hasOwnRetention } from "../../client/admin/mirror-rules.js"
+import { Mirroring, type MirroringOptions } from "../../replication/mirror/mirroring.js"
+import type { ConnectionSecurity } from "../../security/connection-security.js"
+import { MirrorLinks } from "../mirror/links.js"
+import type { BrokerPart, PartContext } from "./part.js"
+
+export interface MirroringPart extends BrokerPart<"mirrorProgress" | "mirrorTasks" | "syncMirror"> {
+  /** It must see each change of a replica's role when it happens. */
+  readonly copying: Pick<Mirroring, "look" | "apply">
+}
+
+/** `security`: of connections to the brokers of this cluster. */
+export function mirroringPart(
+  { node, logs, replicas, metadata, endpointOf, services, onBroken }: PartContext,
+  { connect, report }: Pick<MirroringOptions, "connect" | "report">,
+  security: ConnectionSecurity | undefined,
+): MirroringPart {
+  const { env, nodeId, clusterId } = node
+  const tiering = () => services().tiered?.tiering
+  const copying = new Mirroring({ env, clusterId, logs, replicas, connect, hasOwnRetention, tiering, report, onBroken })
+  const address = () => endpointOf(nodeId)!
+  const links = new MirrorLinks({ env, nodeId, metadata, address, security, isCutOff: () => services().isCutOff() })
+  return {
+    copying,
+    services: {
+      mirrorProgress: (topic, partition) => copying.progress(topic, partition),
+      mirrorTasks: (mirror) => links.tasks(mirror),
+      syncMirror: (request) => links.sync(request),
+    },
+    onMetadata: () => links.onMetadata(),
+    collect: (samples) => copying.collect(samples),
+    stop() {
+      links.stop()
+      copying.stop()
+    },
+  }
+}
