@@ -20,6 +20,9 @@ interface Member {
 
 const partitions = [0, 1, 2, 3]
 
+/** A rebalance must not need the session timeout of kafkajs, which is 30 s. */
+const beforeSessionEnds = { withinMs: 25_000 }
+
 const countOf = ({ joined }: Member, topic: string): number => joined?.memberAssignment[topic]?.length ?? 0
 
 class Group {
@@ -65,15 +68,15 @@ async function rollingDeployment({ group, first, second, topics: [topic], send }
   const what = `from ${first} to ${second}`
   const old = await group.join(first, [topic])
   await send(topic, "before")
-  await until(`${what}: the old member reads`, () => old.values.length >= 4)
+  await until(`${what}: the old member reads`, () => old.values.length >= 4, beforeSessionEnds)
   const next = await group.join(second, [topic])
-  await until(`${what}: both have partitions`, () => countOf(old, topic) === 2 && countOf(next, topic) === 2)
+  await until(`${what}: both have partitions`, () => countOf(old, topic) === 2 && countOf(next, topic) === 2, beforeSessionEnds)
   expectEqual([old.joined?.isLeader, next.joined?.groupProtocol], [true, "RoundRobinAssigner"], what)
   await send(topic, "during")
-  await until(`${what}: both read`, () => old.values.length >= 6 && next.values.length >= 2)
+  await until(`${what}: both read`, () => old.values.length >= 6 && next.values.length >= 2, beforeSessionEnds)
   await old.consumer.disconnect()
   await send(topic, "after")
-  await until(`${what}: the new member reads all partitions`, () => next.values.length >= 6)
+  await until(`${what}: the new member reads all partitions`, () => next.values.length >= 6, beforeSessionEnds)
   const all = [...old.values, ...next.values]
   expectEqual([all.length, new Set(all).size, old.problems, next.problems], [12, 12, [], []], `${what}: messages`)
 }
@@ -85,10 +88,10 @@ async function differentSubscriptions({ group, first, second, topics: [one, two]
   await send(two, "two")
   // kafkajs assigns the leader's topics to all members, and no other topics.
   const expected = first === "kafkajs" ? [2, 0, 0, ["unsubscribed topics"]] : [4, 0, 4, []]
-  await until(`${what}: the leader has joined again`, () => countOf(leader, one) === expected[0])
+  await until(`${what}: the leader has joined again`, () => countOf(leader, one) === expected[0], beforeSessionEnds)
   expectEqual([countOf(leader, one), countOf(other, one), countOf(other, two), other.problems], expected, what)
   await leader.consumer.disconnect()
-  await until(`${what}: the other member reads its topic`, () => other.values.length >= 4)
+  await until(`${what}: the other member reads its topic`, () => other.values.length >= 4, beforeSessionEnds)
 }
 
 /** `modules`: the URL of each library. Returns the number of groups. */

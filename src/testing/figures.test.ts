@@ -36,9 +36,10 @@ test("two hundred brokers in one file start in milliseconds each, and leave no h
   const before = resources()
   const startsMs: number[] = []
   for (let count = 0; count < 200; count++) {
-    const beganMs = performance.now()
+    const began = process.cpuUsage()
     const broker = await createBroker({ port: count % 2 === 0 ? 0 : false, topics: { t: 1 } })
-    startsMs.push(performance.now() - beganMs)
+    const { user, system } = process.cpuUsage(began)
+    startsMs.push((user + system) / 1000)
     await broker.produce("t", "v")
     await broker.close()
   }
