@@ -70,7 +70,11 @@ async function rollingDeployment({ group, first, second, topics: [topic], send }
   await send(topic, "before")
   await until(`${what}: the old member reads`, () => old.values.length >= 4, beforeSessionEnds)
   const next = await group.join(second, [topic])
-  await until(`${what}: both have partitions`, () => countOf(old, topic) === 2 && countOf(next, topic) === 2, beforeSessionEnds)
+  await until(
+    `${what}: both have partitions`,
+    () => countOf(old, topic) === 2 && countOf(next, topic) === 2,
+    beforeSessionEnds,
+  )
   expectEqual([old.joined?.isLeader, next.joined?.groupProtocol], [true, "RoundRobinAssigner"], what)
   await send(topic, "during")
   await until(`${what}: both read`, () => old.values.length >= 6 && next.values.length >= 2, beforeSessionEnds)

@@ -18,6 +18,7 @@ export interface LoadTarget {
    * acknowledgement takes 100 ms (p99) without any fault.
    */
   readonly isLight: boolean
+  readonly hasLibrdkafka: boolean
 }
 
 /** Time between two records of a producer to the same partition. */
@@ -34,22 +35,18 @@ export async function loadClients(target: LoadTarget): Promise<ClientCommand[]> 
     args: [join(programs, program), name, bootstrap, topic, String(partitions), String(waitMs)],
   })
   const reader = (command: ClientCommand): ClientCommand => ({ ...command, isReader: true })
-  const librdkafka = await nodeRdkafkaAddon()
-  const producer = node("librdkafka", "rdkafka-producer.js", tickMs, librdkafka)
-  const firstReader = reader(node("librdkafka-reader", "rdkafka-reader.js", 0, librdkafka))
-  if (target.isLight) return [producer, firstReader]
+  const clients = [node("ottla", "ottla-producer.js", tickMs), reader(node("ottla-reader", "ottla-reader.js", 0))]
+  if (target.hasLibrdkafka) {
+    const folder = await nodeRdkafkaAddon()
+    const producer = node("librdkafka", "rdkafka-producer.js", tickMs, folder)
+    clients.unshift(producer, reader(node("librdkafka-reader", "rdkafka-reader.js", 0, folder)))
+  }
+  if (target.isLight) return clients.slice(0, 2)
+  clients.push(node("kafkajs", "kafkajs-producer.js", kafkajsTickMs, await npmPackages("npm", ["kafkajs@2.2.4"])))
   // The kcat of Linux distributions does not support leader epochs (KIP-320). If a node has missed a leader change,
   // kcat may still treat it as the leader. It then requests newer records from that node, and exits because they do not
   // exist there.
-  const kcat = target.hasStaleLeaders ? [] : [kcatReader(target)]
-  return [
-    producer,
-    node("ottla", "ottla-producer.js", tickMs),
-    node("kafkajs", "kafkajs-producer.js", kafkajsTickMs, await npmPackages("npm", ["kafkajs@2.2.4"])),
-    firstReader,
-    reader(node("ottla-reader", "ottla-reader.js", 0)),
-    ...kcat,
-  ]
+  return target.hasStaleLeaders ? clients : [...clients, kcatReader(target)]
 }
 
 interface KcatRecord {

@@ -77,6 +77,7 @@ export async function playRounds(plan: RoundsPlan, options: Options): Promise<Ro
     await cluster.start()
     const loaded = await LoadedTopic.start(cluster, `topic-${topicNumber}`, partitions, {
       hasStaleLeaders,
+      hasLibrdkafka: options.without !== "librdkafka",
       isLight: options.clients !== undefined,
     })
     const bank =

@@ -69,7 +69,7 @@ export class LoadedTopic {
     cluster: Cluster,
     topic: string,
     partitions: number,
-    load: Pick<LoadTarget, "hasStaleLeaders" | "isLight">,
+    load: Pick<LoadTarget, "hasStaleLeaders" | "isLight" | "hasLibrdkafka">,
   ): Promise<LoadedTopic> {
     const loaded = new LoadedTopic(cluster, topic, partitions)
     await loaded.view.ask((client) => client.createTopic(topic, partitions, {}, nodeCount))

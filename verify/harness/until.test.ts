@@ -13,5 +13,8 @@ test("a wait fails after its time limit, with the last state", async () => {
   await assert.rejects(eventually("a login", refuse, { withinMs: 0 }), /not within 0 ms: a login: Error: refused/)
   const world = { nowMs: 0 }
   const wait = { withinMs: 100, pass: async () => (world.nowMs += 60), state: () => `at ${world.nowMs}` }
-  await assert.rejects(untilSimulated(world, "a leader", () => false, wait), /not within 100 ms: a leader: at 120/)
+  await assert.rejects(
+    untilSimulated(world, "a leader", () => false, wait),
+    /not within 100 ms: a leader: at 120/,
+  )
 })

@@ -44,12 +44,15 @@ test("a blocked HTTP thread fails no probe, and the metrics have each series of 
 })
 
 test("blocked brokers are not reported as ready", async (t) => {
+  const controller = `127.0.0.1:${await freePort()}`
   const { url, order } = await watchedServer(
     t,
     "--brokers",
     "2",
     "--set",
-    `listeners=PLAINTEXT://127.0.0.1:${await freePort()}`,
+    `listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://${controller}`,
+"--set",
+`controller.quorum.voters=1@${controller}`,
   )
   assert.equal(await statusOf(`${url}/topics`), 200)
   await order("block brokers")
