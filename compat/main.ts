@@ -178,8 +178,8 @@ npm run compat -- streams-kill-loop [--rounds N] [--seed N] [--protocol streams|
 npm run compat -- tiered-kill-loop [--store minio|seaweedfs|versitygw] [--rounds N] [--seed N]
 npm run compat -- power-cut [--cuts N] [--seed N] [--nodes 1|3] [--partitions N] [--load-ms MS] [--settings NAME=VALUE,...]
 npm run compat -- small-disk [--partitions N] [--overlay yes]
-npm run compat -- cluster-kill-loop [--rounds N] [--seconds S] [--seed N] [--partitions N] [--faults leader,controller,...] [--clients few|bank] [--network namespaces|proxies] [--journal FILE]
-npm run compat -- cluster-power-cut [--cuts N] [--seconds S] [--seed N] [--clients few|bank] [--faults power-one,power-pair,power-all,dead-disk,full-disk] [--journal FILE]
+npm run compat -- cluster-kill-loop [--rounds N] [--seconds S] [--seed N] [--partitions N] [--faults leader,controller,...] [--clients few|bank] [--without librdkafka] [--network namespaces|proxies] [--journal FILE]
+npm run compat -- cluster-power-cut [--cuts N] [--seconds S] [--seed N] [--clients few|bank] [--without librdkafka] [--faults power-one,power-pair,power-all,dead-disk,full-disk] [--journal FILE]
 npm run compat -- cluster-tools [--only WORDS]
 npm run compat -- librdkafka-suite [--against kafka] [--groups core,admin,cluster] [--tests 0001,0002] [--update] [--logs DIR] [--seconds S]
 

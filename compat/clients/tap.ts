@@ -14,7 +14,9 @@ import { kcat } from "./kcat.js"
 import { nodeRdkafka } from "./node-rdkafka.js"
 import { platformaticKafka } from "./platformatic-kafka.js"
 
-const clients: readonly Check[] = [kafkajs, kafkajsGroups, platformaticKafka, nodeRdkafka, kcat, kafkaPython, franzGo]
+/** Only the full run builds addons. */
+const addons: readonly Check[] = process.env.OTTLA_COMPAT_FULL === "1" ? [nodeRdkafka] : []
+const clients: readonly Check[] = [kafkajs, kafkajsGroups, platformaticKafka, ...addons, kcat, kafkaPython, franzGo]
 
 interface Exchange {
   readonly api: string
@@ -36,7 +38,7 @@ export const tap: Check = {
     const exchanges = lines.map((line) => JSON.parse(line) as Exchange)
     const unread = exchanges.filter((each) => each.unread !== null || each.outcome === "unasked")
     expect(unread.length === 0, `ottla tap could not decode: ${JSON.stringify(unread.slice(0, 3))}`)
-    return `${exchanges.length} exchanges of ${clients.length} clients`
+    return `${exchanges.length} exchanges of ${clients.map(({ name }) => name).join(", ")}`
   },
 }
 

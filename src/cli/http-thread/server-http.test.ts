@@ -51,8 +51,8 @@ test("blocked brokers are not reported as ready", async (t) => {
     "2",
     "--set",
     `listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://${controller}`,
-"--set",
-`controller.quorum.voters=1@${controller}`,
+    "--set",
+    `controller.quorum.voters=1@${controller}`,
   )
   assert.equal(await statusOf(`${url}/topics`), 200)
   await order("block brokers")
