@@ -36,7 +36,8 @@ export async function recordAgeMs(
   if (tiering !== undefined && offset < partition.log.localStartOffset)
     return ageOf(tiering.replicaOf(partition).maxTimestampAt(offset))
   for (let skipped = 0; offset < partition.highWatermark; skipped++) {
-    const batch = await batchAt(partition, offset)
+    // The log may be deleted, or its disk fail, in the meantime.
+    const batch = await batchAt(partition, offset).catch(() => undefined)
     if (batch === undefined) return -1
     // At the limit, an age that is too large is better than an alert that stays silent.
     if (batch.hasRecords || skipped === skippedBatchesMax) return ageOf(timestampOf(batch.header))
