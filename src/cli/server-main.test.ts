@@ -7,9 +7,9 @@ import { watchedServer } from "./fixtures/watched-server.js"
 
 const startFilesMax = 8
 const features = [
-  /^(console|registry|schema|streams|mirror|kafkajs|testing|sim)\//,
+  /^(console|registry|schema|streams|mirror(?!\/exact\/links\.ts)|kafkajs|testing|sim)\//,
   /^cli\/(main|server-machine|(?!record-threads).*\/)/,
-  /^(gateway\/gateway|http\/api|client\/core|node\/mirror\/link|env\/node\/objects\/s3-store)\.ts/,
+  /^(gateway\/gateway|http\/api|client\/core|env\/node\/objects\/s3-store)\.ts/,
   /^security\/(tls\/|sasl\/oauth-server)/,
 ]
 

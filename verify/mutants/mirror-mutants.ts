@@ -121,6 +121,6 @@ export const mirrorMutants: readonly Mutant[] = [
   mutant(
     "copies a group's offset beyond the end of the log",
     '"hasGroup":true',
-    edit("node/mirror/offset-decision", "Math.max(start, Math.min(end, source))", "source"),
+    edit("mirror/offset-decision", "Math.max(start, Math.min(end, source))", "source"),
   ),
 ]

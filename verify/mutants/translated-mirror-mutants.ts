@@ -7,7 +7,7 @@ import type { Mutant } from "./mutants.js"
 
 const one = (name: string, file: string, find: string, replace: string): Mutant => ({
   name: `translated mirror: ${name}`,
-  edits: [{ file: `mirror/${file}`, find, replace }],
+  edits: [{ file: `mirror/translated/${file}`, find, replace }],
   workload: "translated-mirror",
   story: '"guarantee":"exactly_once"',
 })
@@ -21,8 +21,8 @@ export const translatedMirrorMutants: readonly Mutant[] = [
   one(
     "gives up a task after an error",
     "session.js",
-    "if (task !== void 0) task.problem = problem;",
-    "if (problem !== null) return;",
+    "if (problem !== null) counters.errors++;",
+    "if (problem !== null) repeated.stop();",
   ),
   one("copies aborted records", "source-reader.js", "aborted.passes(bytes, at, end) || ", ""),
   one(

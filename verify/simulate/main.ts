@@ -7,7 +7,7 @@
 import { writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
-import { loadMirrorLinks } from "../../src/node/mirror/links.js"
+import { loadMirrorLinks } from "../../src/mirror/exact/links.js"
 import { type LargeArguments, largeUsage, planOf, runLarge } from "../large-cluster/command.js"
 import { mutants } from "../mutants/mutants.js"
 import { inOrder, type JobAnswer, SeedProcess } from "./jobs.js"

@@ -6,7 +6,7 @@
  */
 import assert from "node:assert/strict"
 import { ClientError } from "../../src/client/errors.js"
-import { Place, type Running } from "../../src/mirror/fixtures/two-clusters.js"
+import { Place, type Running } from "../../src/mirror/translated/fixtures/two-clusters.js"
 import { SeededRandom } from "../../src/sim/random.js"
 import type { World } from "../../src/sim/world.js"
 import type { FaultAction } from "../../src/testing/faults.js"

@@ -1,7 +1,7 @@
 /** Finds out whether a mirror is exact or translated. */
 import type { MirrorMode, Mirrors, MirrorSummary } from "../../client/admin/mirror-types.js"
 import { ClientError } from "../../client/errors.js"
-import { translatedMirrors } from "../../mirror/index.js"
+import { translatedMirrors } from "../../mirror/translated/index.js"
 import { NotFoundError } from "../errors.js"
 import type { Session } from "../session.js"
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { inTwoClusters, sourceNode } from "../../node/mirror/fixtures/two-clusters.js"
+import { inTwoClusters, sourceNode } from "../../mirror/exact/fixtures/two-clusters.js"
 import { changeMirror } from "./mirror-requests.js"
 import { Routing } from "./routing.js"
 

@@ -2,7 +2,7 @@
 import { hasOwnRetention } from "../../client/admin/mirror-rules.js"
 import { Mirroring, type MirroringOptions } from "../../replication/mirror/mirroring.js"
 import type { ConnectionSecurity } from "../../security/connection-security.js"
-import { MirrorLinks } from "../mirror/links.js"
+import { MirrorLinks } from "../../mirror/exact/links.js"
 import type { BrokerPart, PartContext } from "./part.js"
 
 export interface MirroringPart extends BrokerPart<"mirrorProgress" | "mirrorTasks" | "syncMirror"> {
