@@ -252,7 +252,7 @@ test("a server that starts with a formatted directory has the chosen cluster id"
     `Formatting metadata directory ${join(broker.directory, "new")}.\n`,
   )
   // The script replaces itself with the broker (exec), so a signal to the script reaches the broker.
-  const line = `"${bin("server-start")}" ${config} > $DIR/start & p=$!; until grep -q ready $DIR/start; do :; done; kill -TERM $p; wait $p; cat $DIR/start`
+  const line = `"${bin("server-start")}" ${config} --override ottla.http.listeners= > $DIR/start & p=$!; until grep -q ready $DIR/start; do :; done; kill -TERM $p; wait $p; cat $DIR/start`
   const started = await broker.shell(line)
   assert.equal(started.code, 0, started.err)
   assert.match(started.out, /^ottla is ready: node 7 at /)
