@@ -7,7 +7,7 @@
  */
 import { isValidTopicName, type BrokerId } from "../base/ids.js"
 import { type BrokerLayers, brokerConfigText, type ConfigValues, topicConfigText } from "../config/config-layers.js"
-import type { ConfigEntry } from "../config/config-entry.js"
+import type { Setting } from "../config/config-entry.js"
 import { configEntry, type ConfigScope, isKeySetting } from "../config/config-tables.js"
 import {
   type DescribedConfig,
@@ -96,8 +96,8 @@ export class ConfigView {
     return brokerConfigText(this.#layers(), name)
   }
 
-  brokerNumber(name: string): number {
-    return Number(brokerConfigText(this.#layers(), name))
+  brokerNumber(name: string, image: MetadataImage = this.image()): number {
+    return Number(brokerConfigText(this.#layers(image), name))
   }
 
   /** The settings of a resource. `topicOverrides` replaces the settings of a topic that is being created. */
@@ -190,7 +190,7 @@ const scopes: Readonly<Record<number, ConfigScope>> = {
   [resourceTypes.clientMetrics]: "client-metrics",
 }
 
-function entryOf(resourceType: number, name: string): ConfigEntry | undefined {
+function entryOf(resourceType: number, name: string): Setting | undefined {
   const scope = scopes[resourceType]
   return scope === undefined ? undefined : configEntry(scope, name)
 }
@@ -202,7 +202,7 @@ export function configProblem(resourceType: number, name: string, value: string)
     const kind = { [resourceTypes.topic]: "topic ", [resourceTypes.group]: "group " }[resourceType] ?? ""
     return `Unknown ${kind}config name: ${name}`
   }
-  if (resourceType === resourceTypes.broker && (entry.updateMode ?? "read-only") === "read-only") {
+  if (resourceType === resourceTypes.broker && entry.updateMode === "read-only") {
     return `Cannot update these configs dynamically: [${name}]`
   }
   if (isKeySetting(name))

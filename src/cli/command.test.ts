@@ -176,6 +176,16 @@ test("group commands seek, describe, reset, explain and delete", async () => {
     await fails(`ottla group ${verb} g`, 3, /^ottla: there is no group g\n$/)
 })
 
+test("config set says when a change has no effect or needs a restart", async () => {
+  const changes = "num.io.threads=16 ssl.client.auth=none num.recovery.threads.per.data.dir=9 max.connections=5000"
+  const { code, err } = await broker.shell(`ottla config set broker/1 ${changes} --dry-run`)
+  assert.equal(code, 0, err)
+  assert.match(err, /num\.io\.threads has no effect/)
+  assert.match(err, /ssl\.client\.auth has no effect, also after a restart/)
+  assert.match(err, /data\.dir takes effect when the broker is restarted/)
+  assert.doesNotMatch(err, /max\.connections/)
+})
+
 test("config get, set and unset work, and suggest the closest name for a misspelt setting", async () => {
   await ok("ottla topic create settings")
   const [set] = await rows("ottla config set topic/settings segment.bytes=64MiB -o json")

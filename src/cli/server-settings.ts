@@ -4,7 +4,7 @@ import { dirname, isAbsolute, resolve } from "node:path"
 import { parseProperties, propertiesText } from "../config/properties.js"
 import { loadServerConfig, type ServerConfig } from "../config/server-config.js"
 import { UsageError } from "./errors.js"
-import { isSupported } from "../config/supported-configs.js"
+import { isSupported } from "../config/config-tables.js"
 import { providedSettings } from "./config-providers.js"
 
 export interface SettingsFlags {

@@ -2,17 +2,35 @@ import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { test } from "node:test"
-import type { ConfigEntry } from "./config-entry.js"
+import type { Setting } from "./config-entry.js"
+import { brokerConfigFamily } from "./config-layers.js"
 import { type ConfigScope, configEntry, configTables } from "./config-tables.js"
-import { configDescriptions } from "./descriptions.js"
 import { parseConfig } from "./parse.js"
-import { supportedConfigs } from "./supported-configs.js"
 
 /** Kafka 4.3.1's settings, read from its ConfigDef objects. */
-const kafka = JSON.parse(readFileSync(join(process.cwd(), "src/config/testdata/configs.json"), "utf8")) as (Record<
-  string,
-  unknown
-> & { scope: ConfigScope; name: string; required?: boolean; default?: string | null })[]
+const kafka = JSON.parse(readFileSync(join(process.cwd(), "src/config/testdata/configs.json"), "utf8")) as (Setting & {
+  scope: ConfigScope
+  required?: boolean
+})[]
+
+/** What Kafka declares too, by name. */
+const factsOf = (scope: ConfigScope, entries: readonly Setting[]): Map<string, unknown[]> =>
+  new Map(
+    entries.map((entry) => [
+      entry.name,
+      [
+        entry.type,
+        entry.default,
+        entry.valid,
+        entry.emptyAllowed ?? true,
+        entry.nullAllowed ?? false,
+        entry.serverDefault,
+        entry.internal,
+        entry.dynamicOnly,
+        scope === "broker" ? entry.updateMode : entry.synonyms,
+      ],
+    ]),
+  )
 
 for (const scope of ["broker", "topic", "group", "client-metrics"] as const) {
   test(`the ${scope} settings equal Kafka's, and new ones have a prefix`, () => {
@@ -22,14 +40,14 @@ for (const scope of ["broker", "topic", "group", "client-metrics"] as const) {
     const ours = configTables[scope].filter(
       ({ name }) => !/^(ottla\.|confluent\.|mirror\.|rsm\.|rlmm\.|super\.users$|allow\.everyone\.)/.test(name),
     )
-    assert.deepEqual(ours, theirs)
+    assert.deepEqual(factsOf(scope, ours), factsOf(scope, theirs))
+    for (const { name, synonyms } of scope === "broker" ? theirs : [])
+      if (synonyms !== undefined) assert.deepEqual(new Set(brokerConfigFamily(name)), new Set([name, ...synonyms]))
     assert.equal(new Set(configTables[scope].map(({ name }) => name)).size, configTables[scope].length)
   })
 
   test(`every ${scope} setting has a description of one sentence`, () => {
-    const names = configTables[scope].map(({ name }) => name)
-    assert.deepEqual(Object.keys(configDescriptions[scope]).sort(), names.sort())
-    for (const text of Object.values(configDescriptions[scope])) assert.match(text, /^[A-Z`].*[^.]\.$/)
+    for (const { text } of configTables[scope]) assert.match(text, /^[A-Z`].*[^.]\.$/)
   })
 
   test(`every default of a ${scope} setting is valid`, () => {
@@ -44,13 +62,13 @@ for (const scope of ["broker", "topic", "group", "client-metrics"] as const) {
 }
 
 test("references between settings are valid", () => {
-  const references = (entry: ConfigEntry) => [
+  const references = (entry: Setting) => [
     ...(entry.serverDefault === undefined ? [] : [entry.serverDefault]),
     ...(entry.synonyms ?? []).map((synonym) => synonym.split(" * ")[0]!),
   ]
   const names = [...configTables.broker, ...configTables.topic, ...configTables.group].flatMap(references)
   assert.deepEqual(
-    [...names, ...supportedConfigs].filter((name) => configEntry("broker", name) === undefined),
+    names.filter((name) => configEntry("broker", name) === undefined),
     [],
   )
 })

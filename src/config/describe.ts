@@ -3,7 +3,7 @@
  *
  * Source: Kafka's ConfigHelper in 4.3.1.
  */
-import type { ConfigEntry, ConfigType } from "./config-entry.js"
+import type { ConfigType, Setting } from "./config-entry.js"
 import {
   type BrokerLayers,
   brokerConfigSynonyms,
@@ -14,8 +14,7 @@ import {
   configSources,
   topicConfigText,
 } from "./config-layers.js"
-import { type ConfigScope, configEntry, configTables, withoutListener } from "./config-tables.js"
-import { configDescriptions } from "./descriptions.js"
+import { configEntry, configTables, withoutListener } from "./config-tables.js"
 
 /** Codes of DescribeConfigs. */
 export const configTypeCodes: Readonly<Record<ConfigType, number>> = {
@@ -45,8 +44,7 @@ export interface DescribedConfig {
 }
 
 function described(
-  scope: ConfigScope,
-  entry: ConfigEntry,
+  entry: Setting,
   value: string | null,
   synonyms: readonly ConfigSynonym[],
   readOnly: boolean,
@@ -59,12 +57,12 @@ function described(
     isSensitive,
     source: synonyms[0]?.source ?? configSources.default,
     type: configTypeCodes[entry.type],
-    documentation: configDescriptions[scope][withoutListener(entry.name) ?? entry.name]!,
+    documentation: entry.text,
     synonyms: isSensitive ? synonyms.map((synonym) => ({ ...synonym, value: null })) : synonyms,
   }
 }
 
-const isHidden = (entry: ConfigEntry): boolean => entry.internal === true || entry.dynamicOnly === true
+const isHidden = (entry: Setting): boolean => entry.internal === true || entry.dynamicOnly === true
 
 /** The settings of a topic. `names` selects some of them; null selects all. */
 export function describeTopic(
@@ -80,7 +78,7 @@ export function describeTopic(
       const synonyms = entry.serverDefault === undefined ? [] : brokerConfigSynonyms(layers, entry.serverDefault)
       const own = overrides.get(entry.name)
       if (own !== undefined) synonyms.unshift({ name: entry.name, value: own, source: configSources.topic })
-      return described("topic", entry, topicConfigText(layers, overrides, entry.name), synonyms, false)
+      return described(entry, topicConfigText(layers, overrides, entry.name), synonyms, false)
     })
 }
 
@@ -107,7 +105,6 @@ export function describeBroker(layers: BrokerLayers, names: readonly string[] | 
     .filter((entry) => (names === null || names.includes(entry.name)) && (!isHidden(entry) || isSet(entry.name)))
     .map((entry) =>
       described(
-        "broker",
         entry,
         brokerConfigText(layers, entry.name),
         brokerConfigSynonyms(layers, entry.name),
@@ -126,7 +123,7 @@ export function describeClusterDefault(
     const entry = configEntry("broker", name)
     if (entry === undefined || (names !== null && !names.includes(name))) continue
     const synonyms = [{ name, value, source: configSources.dynamicDefaultBroker }]
-    found.push(described("broker", entry, value, synonyms, entry.updateMode === "read-only"))
+    found.push(described(entry, value, synonyms, entry.updateMode === "read-only"))
   }
   return found
 }
@@ -147,7 +144,7 @@ export function describeGroup(
       const own = overrides.get(entry.name)
       if (own !== undefined) synonyms.unshift({ name: entry.name, value: own, source: configSources.group })
       const fallback = entry.serverDefault === undefined ? entry.default : brokerConfigText(layers, entry.serverDefault)
-      return described("group", entry, own ?? fallback ?? null, synonyms, false)
+      return described(entry, own ?? fallback ?? null, synonyms, false)
     })
 }
 
@@ -161,6 +158,6 @@ export function describeClientMetrics(
     .map((entry) => {
       const own = overrides.get(entry.name)
       const synonyms = own === undefined ? [] : [{ name: entry.name, value: own, source: configSources.clientMetrics }]
-      return described("client-metrics", entry, own ?? entry.default ?? null, synonyms, false)
+      return described(entry, own ?? entry.default ?? null, synonyms, false)
     })
 }

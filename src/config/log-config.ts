@@ -6,7 +6,7 @@
  */
 import type { CompressionType } from "../protocol/batch-header.js"
 import { type BrokerLayers, type ConfigValues, topicConfigText } from "./config-layers.js"
-import type { SubjectStrategy } from "./topic-configs.js"
+import type { SubjectStrategy } from "./settings/per-topic.js"
 
 /**
  * When a record counts for the high watermark. `flush`: when it is on the disk. `replicated`: when it is appended, as
@@ -79,7 +79,6 @@ export interface LogConfig {
   readonly minCleanableDirtyRatio: number
   readonly minCompactionLagMs: number
   readonly maxCompactionLagMs: number
-  readonly preallocate: boolean
 }
 
 /** Kafka 4.3's defaults with Ottla's flush policy. */
@@ -115,7 +114,6 @@ export const defaultLogConfig: LogConfig = {
   minCleanableDirtyRatio: 0.5,
   minCompactionLagMs: 0,
   maxCompactionLagMs: 2 ** 63,
-  preallocate: false,
 }
 
 /**
@@ -185,6 +183,5 @@ export function logConfigOf(layers: BrokerLayers, overrides: ConfigValues): LogC
     minCleanableDirtyRatio: number("min.cleanable.dirty.ratio"),
     minCompactionLagMs: number("min.compaction.lag.ms"),
     maxCompactionLagMs: number("max.compaction.lag.ms"),
-    preallocate: flag("preallocate"),
   }
 }

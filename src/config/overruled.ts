@@ -1,4 +1,5 @@
 /** Finds settings in a node's file that have no effect, because the cluster has another value. */
+import { ignoresStoredValue } from "./config-entry.js"
 import { type BrokerLayers, brokerConfigFamily } from "./config-layers.js"
 import { configEntry } from "./config-tables.js"
 
@@ -14,7 +15,8 @@ export interface OverruledSetting {
 export function overruledSettings(layers: BrokerLayers): OverruledSetting[] {
   const found: OverruledSetting[] = []
   for (const [name, fileValue] of layers.static) {
-    if (configEntry("broker", name)?.type === "password") continue
+    const entry = configEntry("broker", name)
+    if (entry !== undefined && (entry.type === "password" || ignoresStoredValue(entry))) continue
     const family = brokerConfigFamily(name)
     for (const member of family.slice(0, family.indexOf(name) + 1)) {
       const own = layers.dynamicBroker.get(member)

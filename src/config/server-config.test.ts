@@ -69,7 +69,8 @@ test("values have their types, and defaults come from Kafka's table", () => {
   const config = loaded("auto.create.topics.enable=false\nnum.partitions=3\nlog.dirs=/a, /b")
   assert.equal(config.bool("auto.create.topics.enable"), false)
   assert.equal(config.int("num.partitions"), 3)
-  assert.equal(config.long("log.retention.bytes"), -1)
+  // @ts-expect-error: a live setting has no fixed value.
+  assert.throws(() => config.long("log.retention.bytes"), /can change while the node runs/)
   assert.equal(config.string("broker.rack"), null)
   assert.deepEqual(config.logDirs, ["/a", "/b"])
   assert.throws(() => config.int("no.such.setting"), RangeError)

@@ -3,12 +3,11 @@
  * settings of a node.
  *
  * The caller reads the file. Unknown names, invalid values and settings without effect are returned as warnings or
- * errors. `ottlaDefaults` has the defaults that differ from Kafka's, such as the loopback address, the data folder and
- * node id 1.
+ * errors.
  */
 import { closestName } from "../base/closest-name.js"
-import { type BrokerLayers, brokerConfigText, type ConfigValues } from "./config-layers.js"
-import { configEntry, configTables } from "./config-tables.js"
+import type { ConfigValues } from "./config-layers.js"
+import { configEntry, configTables, type FixedName, isSupported } from "./config-tables.js"
 import { groupLimitErrors } from "./group-limits.js"
 import { type HttpAllowed, resolveHttpAllowed } from "./http-allowed.js"
 import { type HttpListener, resolveHttpListeners } from "./http-listeners.js"
@@ -18,20 +17,7 @@ import { parseProperties } from "./properties.js"
 import { type QuorumConfig, resolveQuorum } from "./quorum.js"
 import { resolveTieredStorage } from "./tiered-storage.js"
 import { timingErrors, unreachableTimeout } from "./timing-checks.js"
-import { isSupported } from "./supported-configs.js"
 import { resolveSecurity, type SecurityConfig } from "./security.js"
-
-/** Used where Kafka has no default, or one that does not fit a single machine. */
-export const ottlaDefaults: Readonly<Record<string, string>> = {
-  "process.roles": "broker,controller",
-  "node.id": "1",
-  listeners: "PLAINTEXT://127.0.0.1:9092",
-  "controller.listener.names": "CONTROLLER",
-  "log.dirs": "data",
-  // A dead broker is detected within two seconds instead of nine. A broken connection is always noticed at once.
-  "broker.heartbeat.interval.ms": "500",
-  "broker.session.timeout.ms": "2000",
-}
 
 export interface ServerConfig {
   readonly nodeId: number
@@ -49,15 +35,17 @@ export interface ServerConfig {
   readonly httpAllowed: HttpAllowed
   /** Explicit values and Ottla's own defaults, as DescribeConfigs returns them. The static layer of `BrokerLayers`. */
   readonly values: ConfigValues
-  /** The value of a setting, or its default. An unknown name or another type is a defect of the caller. */
-  int(name: string): number
+  /**
+   * The value of a setting at the start, or its default. Errors: RangeError for an unknown name, and for a live
+   * setting, whose current value `ConfigView` has.
+   */
+  int<Name extends string>(name: FixedName<Name>): number
   /** Rounded beyond 2^53. */
-  long(name: string): number
-  double(name: string): number
-  bool(name: string): boolean
+  long<Name extends string>(name: FixedName<Name>): number
+  bool<Name extends string>(name: FixedName<Name>): boolean
   /** Null: no value. */
-  string(name: string): string | null
-  list(name: string): readonly string[]
+  string<Name extends string>(name: FixedName<Name>): string | null
+  list<Name extends string>(name: FixedName<Name>): readonly string[]
 }
 
 export interface LoadedConfig {
@@ -123,7 +111,8 @@ export function loadServerConfig(input: {
   }
 
   const config = new Values(values)
-  errors.push(...groupLimitErrors(config), ...timingErrors(config))
+  errors.push(...groupLimitErrors({ int: (name) => Number(config.initial(name)), list: (name) => config.list(name) }))
+  errors.push(...timingErrors(config))
   if (errors.length === 0) resolveTieredStorage(config, errors, warnings)
   const nodeId = resolveNodeId(values, config, errors)
   const roles = config.list("process.roles")
@@ -203,38 +192,41 @@ function resolveNodeId(values: ConfigValues, config: Values, errors: string[]): 
 }
 
 class Values {
-  readonly #layers: BrokerLayers
-
   readonly values: ConfigValues
 
   constructor(given: ConfigValues) {
-    const withDefaults = new Map(Object.entries(ottlaDefaults))
+    const withDefaults = new Map<string, string>()
+    for (const { name, ottlaDefault } of configTables.broker)
+      if (ottlaDefault !== undefined) withDefaults.set(name, ottlaDefault)
     for (const [name, value] of given) withDefaults.set(name, value)
     if (given.has("log.dir") && !given.has("log.dirs")) withDefaults.delete("log.dirs")
     // Times that were chosen for a network apply as in Apache Kafka.
     const hasOwnTimes = given.has("broker.session.timeout.ms") || given.has("broker.heartbeat.interval.ms")
     if (hasOwnTimes && !given.has(unreachableTimeout)) withDefaults.set(unreachableTimeout, "0")
     this.values = withDefaults
-    this.#layers = { dynamicBroker: new Map(), dynamicDefaultBroker: new Map(), static: withDefaults }
+  }
+
+  /** Also for live settings, because the start checks their first values. */
+  initial(name: string): string | null {
+    const entry = configEntry("broker", name)
+    if (entry === undefined) throw new RangeError(`${name} is not a broker setting`)
+    return this.values.get(name) ?? entry.unsetValue ?? entry.default ?? null
   }
 
   string(name: string): string | null {
-    if (configEntry("broker", name) === undefined) throw new RangeError(`${name} is not a broker setting`)
-    return brokerConfigText(this.#layers, name)
+    if (configEntry("broker", name)?.effect === "live")
+      throw new RangeError(`${name} can change while the node runs: read it from ConfigView`)
+    return this.initial(name)
   }
 
-  double(name: string): number {
+  int(name: string): number {
     const text = this.string(name)
     if (text === null) throw new RangeError(`${name} has no value`)
     return Number(text)
   }
 
-  int(name: string): number {
-    return this.double(name)
-  }
-
   long(name: string): number {
-    return this.double(name)
+    return this.int(name)
   }
 
   bool(name: string): boolean {

@@ -239,9 +239,12 @@ export const isFileRegion = (payload: Payload): payload is FileRegion => "file" 
 export interface Network {
   /**
    * Resolves when connections are accepted. `port` 0 selects a free port. Rejects with a `NetworkError` (EADDRINUSE,
-   * EADDRNOTAVAIL, EACCES).
+   * EADDRNOTAVAIL, EACCES). `backlog`: the number of connections that may wait to be accepted.
    */
-  listen(address: { host: string; port: number }, accept: (connection: Connection) => void): Promise<Listener>
+  listen(
+    address: { host: string; port: number; backlog?: number },
+    accept: (connection: Connection) => void,
+  ): Promise<Listener>
   connect(address: { host: string; port: number }): Promise<Connection>
 }
 

@@ -10,9 +10,9 @@ import { type ConnectionLimits, type HandledRequest, type InboundFrame, ServerCo
 import type { SecureConnection } from "../env/tls.js"
 
 export interface ServerLimits extends ConnectionLimits {
-  /** `max.connections`. Above this number, new connections are closed immediately. */
-  readonly connectionsMax: number
-  /** `connections.max.idle.ms`. */
+  /** Above this number, new connections are closed immediately. Undefined: the hook `admit` limits them. */
+  readonly connectionsMax?: number
+  /** `connections.max.idle.ms`. Negative: no limit. */
   readonly idleMs: number
   /** How long a frame may be incomplete. */
   readonly frameMs: number
@@ -20,8 +20,13 @@ export interface ServerLimits extends ConnectionLimits {
 
 /** The steps before the first request of a connection, in this order. */
 export interface ServerHooks {
-  /** False closes the connection. `openFromAddress` does not include it. */
-  admit?(address: string, listenerName: string, openFromAddress: number): boolean | Promise<boolean>
+  /** False closes the connection. The counts do not include it. */
+  admit?(
+    address: string,
+    listenerName: string,
+    openFromAddress: number,
+    openByListener: ReadonlyMap<string, number>,
+  ): boolean | Promise<boolean>
   /** Undefined: the listener has no TLS. Resolves with undefined if the handshake has failed. */
   encrypt?(connection: Connection, listenerName: string): Promise<SecureConnection | undefined> | undefined
   opened?(connection: ServerConnection, certificate: Buffer | undefined): void
@@ -34,6 +39,7 @@ export class Server {
   /** Accepted connections that wait for a hook. */
   readonly #opening = new Set<Connection>()
   readonly #countsByAddress = new Map<string, number>()
+  readonly #countsByListener = new Map<string, number>()
   readonly #shared = new SharedReceiveBuffer()
   readonly #listeners: Listener[] = []
   #sweep: Timer | undefined
@@ -61,7 +67,7 @@ export class Server {
    * `NetworkError`.
    */
   async listen(
-    address: { host: string; port: number },
+    address: { host: string; port: number; backlog?: number },
     listenerName = "",
     memory = this.memory,
   ): Promise<{ host: string; port: number }> {
@@ -77,24 +83,26 @@ export class Server {
   /** Runs to its end at once, unless a hook has to wait. */
   async #accept(plain: Connection, listenerName: string, memory: RequestMemory): Promise<void> {
     const { env, pool, limits, handle, hooks } = this
-    if (this.#closed || this.#connections.size + this.#opening.size >= limits.connectionsMax) return plain.destroy()
+    if (this.#closed || this.#connections.size + this.#opening.size >= (limits.connectionsMax ?? Infinity))
+      return plain.destroy()
     const address = plain.remoteAddress
-    const admission = hooks.admit?.(address, listenerName, this.#countsByAddress.get(address) ?? 0) ?? true
-    this.#count(address, 1)
+    const admission =
+      hooks.admit?.(address, listenerName, this.#countsByAddress.get(address) ?? 0, this.#countsByListener) ?? true
+    this.#count(address, listenerName, 1)
     this.#opening.add(plain)
     const isAdmitted = typeof admission === "boolean" ? admission : await admission
     const handshake = isAdmitted && !this.#closed ? hooks.encrypt?.(plain, listenerName) : undefined
     const secure = handshake && (await handshake)
     this.#opening.delete(plain)
     // A failed handshake closes its connection itself, after it has sent the reason.
-    if (handshake !== undefined && secure === undefined) return this.#count(address, -1)
+    if (handshake !== undefined && secure === undefined) return this.#count(address, listenerName, -1)
     if (!isAdmitted || this.#closed) {
-      this.#count(address, -1)
+      this.#count(address, listenerName, -1)
       return (secure ?? plain).destroy()
     }
     const gone = (connection: ServerConnection) => {
       this.#connections.delete(connection)
-      this.#count(address, -1)
+      this.#count(address, listenerName, -1)
     }
     const connection = new ServerConnection(
       secure ?? plain,
@@ -112,7 +120,8 @@ export class Server {
     connection.start()
   }
 
-  #count(address: string, change: number): void {
+  #count(address: string, listenerName: string, change: number): void {
+    this.#countsByListener.set(listenerName, (this.#countsByListener.get(listenerName) ?? 0) + change)
     const count = (this.#countsByAddress.get(address) ?? 0) + change
     if (count > 0) this.#countsByAddress.set(address, count)
     else this.#countsByAddress.delete(address)
@@ -120,10 +129,10 @@ export class Server {
 
   #sweepIdle(): void {
     const nowMs = this.env.clock.monotonicMs()
+    const idleMs = this.limits.idleMs < 0 ? Infinity : this.limits.idleMs
     for (const connection of this.#connections) {
       // A muted connection is not read, so its end would not be noticed.
-      const idle =
-        (connection.pendingRequests === 0 || connection.isMuted) && nowMs - connection.lastActiveMs > this.limits.idleMs
+      const idle = (connection.pendingRequests === 0 || connection.isMuted) && nowMs - connection.lastActiveMs > idleMs
       const stuck = connection.frameSinceMs > 0 && nowMs - connection.frameSinceMs > this.limits.frameMs
       if (idle || (stuck && !connection.isMuted)) connection.destroy()
     }

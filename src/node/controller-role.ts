@@ -78,7 +78,7 @@ export class ControllerRole {
         nodeId: node.nodeId,
         supported: supportedFeatures,
         metadataVersionNeeded,
-        staticMinInsyncReplicas: () => config.string("min.insync.replicas") ?? "1",
+        staticMinInsyncReplicas: () => config.values.get("min.insync.replicas") ?? "1",
         kraftVersion: () => quorum.kraftVersion,
       },
       upgradeVoters: () => quorum.upgradeVoters(),
@@ -165,7 +165,7 @@ export class ControllerRole {
           resourceType: resourceTypes.broker,
           resourceName: "",
           name: "min.insync.replicas",
-          value: config.string("min.insync.replicas") ?? "1",
+          value: config.values.get("min.insync.replicas") ?? "1",
         },
       },
     ]

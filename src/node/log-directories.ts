@@ -26,10 +26,7 @@ import { clusterMetadataTopic } from "../broker/internal-topics.js"
 export async function openDirectories(
   env: Env,
   config: ServerConfig,
-  options: Pick<
-    LogManagerOptions,
-    "configOf" | "metadataDirectory" | "newClusterId" | "onDirectoryFailed" | "cleanerSettings"
-  >,
+  options: Omit<LogManagerOptions, "directories" | "nodeId">,
 ): Promise<LogManager> {
   const made: string[] = []
   for (const path of config.logDirs) if (!(await isFormatted(env, path))) made.push(path)
@@ -38,11 +35,13 @@ export async function openDirectories(
     nodeId: config.nodeId,
     foreignTopics: new Set([clusterMetadataTopic]),
     hotCacheBytes: config.long("ottla.hot.cache.bytes"),
-    recoveriesPerDirectory: Math.max(8, config.int("num.recovery.threads.per.data.dir")),
     retentionCheckIntervalMs: config.long("log.retention.check.interval.ms"),
-    checkpointIntervalMs: config.int("log.flush.offset.checkpoint.interval.ms"),
+    checkpointIntervalMs: Math.min(
+      // One checkpoint writes both files. 0 disables an interval.
+      config.int("log.flush.offset.checkpoint.interval.ms") || Infinity,
+      config.int("log.flush.start.offset.checkpoint.interval.ms") || Infinity,
+    ),
     highWatermarkCheckpointIntervalMs: config.long("replica.high.watermark.checkpoint.interval.ms"),
-    producerIdExpirationMs: config.int("producer.id.expiration.ms"),
     producerIdExpirationCheckIntervalMs: config.int("producer.id.expiration.check.interval.ms"),
     ...options,
   })

@@ -10,7 +10,7 @@ import type { BrokerId, Uuid } from "../base/ids.js"
 import { Authorizer } from "../broker/access/authorizer.js"
 import type { ListenerEndpoint } from "../config/listeners.js"
 import type { ServerConfig } from "../config/server-config.js"
-import { DiskError, type Env } from "../env/env.js"
+import { DiskError, type Env, type Timer } from "../env/env.js"
 import { resultWithin } from "../env/waiting.js"
 import { emptyImage, type Endpoint, type MetadataImage } from "../metadata/image.js"
 import { decodeRecord, encodeRecord, type MetadataRecord } from "../metadata/records.js"
@@ -102,6 +102,7 @@ export class Node {
   readonly #metadataEvents: PacedEvents
   #snapshotting: Promise<void> = Promise.resolve()
   #isSnapshotting = false
+  #snapshotTimer: Timer | undefined
   #actedOnOffset = -1
   /** Until then requests of clients wait. */
   #becomeReady: () => void = () => {}
@@ -242,7 +243,6 @@ export class Node {
         pipelinedRequestsMax,
         inFlightBytesMax: inFlightBytesPerConnectionMax,
         queuedReplyBytesMax,
-        connectionsMax: config.int("max.connections"),
         idleMs: config.long("connections.max.idle.ms"),
         frameMs: frameTimeoutMs,
       },
@@ -283,6 +283,10 @@ export class Node {
         ...(newClusterId !== undefined && { newClusterId }),
         configOf: (topic) => node!.#configs.logConfig(topic),
         cleanerSettings: () => cleanerSettingsOf(config, (name) => node!.#configs.brokerNumber(name)),
+        producerIdExpirationMs: () => node!.#configs.brokerNumber("producer.id.expiration.ms"),
+        // The logs are opened before the quorum reports what is committed.
+        recoveriesPerDirectory: () =>
+          node!.#configs.brokerNumber("num.recovery.threads.per.data.dir", node!.#machine.head),
         onDirectoryFailed: (_directory, reason) => {
           if (node !== undefined) node.#onDirectoryFailed(reason)
         },
@@ -444,6 +448,7 @@ export class Node {
     this.#removedTopicIds = undefined
     this.#isReady = true
     this.#becomeReady()
+    this.#snapshotRegularly()
     this.#logOverruledSettings()
   }
 
@@ -547,7 +552,7 @@ export class Node {
       // Clients of other listeners must not use up the memory that nodes need.
       const isForNodes = [interBrokerListenerName, ...controllerListenerNames].includes(name)
       const bound = await this.#server.listen(
-        { host, port },
+        { host, port, backlog: this.config.int("socket.listen.backlog.size") },
         name,
         isForNodes ? new RequestMemory(requestBytesMax) : undefined,
       )
@@ -581,6 +586,15 @@ export class Node {
     this.#logOverruledSettings()
     if (this.metadataLog.bytesSinceSnapshot > this.config.long("metadata.log.max.record.bytes.between.snapshots"))
       this.#snapshot(image)
+  }
+
+  #snapshotRegularly(): void {
+    const intervalMs = this.config.long("metadata.log.max.snapshot.interval.ms")
+    if (intervalMs === 0 || this.#stopped !== undefined) return
+    this.#snapshotTimer = this.env.timers.after(intervalMs, () => {
+      if (this.metadataLog.bytesSinceSnapshot > 0 && !this.#isFatal) this.#snapshot(this.#machine.committed)
+      this.#snapshotRegularly()
+    })
   }
 
   #snapshot(image: MetadataImage): void {
@@ -625,6 +639,7 @@ export class Node {
   }
 
   async #stop(): Promise<void> {
+    this.#snapshotTimer?.cancel()
     this.#membership?.stop()
     await this.#broker?.leave(() => this.metadataLog.describe().voters)
     await this.#server.stopAccepting()

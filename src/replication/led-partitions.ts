@@ -33,7 +33,7 @@ export class LedPartitions {
   }
 
   #checkLater(): void {
-    if (this.#stopped || !Number.isFinite(this.lagTimeMaxMs)) return
+    if (this.#stopped || this.lagTimeMaxMs <= 0 || !Number.isFinite(this.lagTimeMaxMs)) return
     this.#check = this.env.timers.after(this.lagTimeMaxMs / lagChecksPerLagTime, () => {
       this.#check = undefined
       for (const partition of this.#replicated) partition.maybeShrinkIsr()

@@ -42,15 +42,15 @@ export interface LogManagerOptions {
   readonly indexCacheBytes?: number
   readonly openFilesMax?: number
   /** `num.recovery.threads.per.data.dir` */
-  readonly recoveriesPerDirectory?: number
+  readonly recoveriesPerDirectory?: () => number
   /** `log.retention.check.interval.ms` */
   readonly retentionCheckIntervalMs?: number
-  /** `log.flush.offset.checkpoint.interval.ms` */
+  /** `log.flush.offset.checkpoint.interval.ms`. Infinity: no regular checkpoints. */
   readonly checkpointIntervalMs?: number
-  /** `replica.high.watermark.checkpoint.interval.ms` */
+  /** `replica.high.watermark.checkpoint.interval.ms`. 0 or less: no regular checkpoints. */
   readonly highWatermarkCheckpointIntervalMs?: number
   /** `producer.id.expiration.ms` and `producer.id.expiration.check.interval.ms` */
-  readonly producerIdExpirationMs?: number
+  readonly producerIdExpirationMs?: () => number
   readonly producerIdExpirationCheckIntervalMs?: number
   /** The settings `log.cleaner.*`, which can change. */
   readonly cleanerSettings?: () => CleanerSettings
@@ -62,17 +62,18 @@ export const logManagerDefaults = {
   hotCacheBytes: 128 * 1024 * 1024,
   indexCacheBytes: 32 * 1024 * 1024,
   openFilesMax: 4096,
-  recoveriesPerDirectory: 8,
   retentionCheckIntervalMs: 300_000,
   checkpointIntervalMs: 60_000,
   highWatermarkCheckpointIntervalMs: 5_000,
-  producerIdExpirationMs: 86_400_000,
+  producerIdExpirationMs: (): number => 86_400_000,
   producerIdExpirationCheckIntervalMs: 600_000,
   cleanerSettings: () => defaultCleanerSettings,
 } as const
 
 /** `log.cleaner.backoff.ms` may be 0. */
 const cleanerPauseMsMin = 100
+/** Files for Kafka have small numbers, because there each recovery needs a thread. */
+const recoveriesPerDirectoryMin = 8
 
 export interface CreateLogOptions {
   readonly topicId: Uuid
@@ -164,7 +165,7 @@ export class LogManager {
       table: this.#table,
       configOf: options.configOf,
       foreignTopics: options.foreignTopics,
-      recoveriesPerDirectory: options.recoveriesPerDirectory,
+      recoveriesPerDirectory: Math.max(recoveriesPerDirectoryMin, options.recoveriesPerDirectory?.() ?? 0),
       removeFolder: (directory, name) => this.#removeFolderLater(directory, name, 0),
       setAside: (log, directory, reason) => this.#setAside(log, directory, reason),
     })
@@ -177,11 +178,16 @@ export class LogManager {
       () => this.cleaner.run(),
     )
     this.#work.every(clockWindowMs, () => this.#saveClock())
-    this.#work.every(options.checkpointIntervalMs, () => this.checkpoint())
-    this.#work.every(options.highWatermarkCheckpointIntervalMs, async () => {
-      await this.#nameNewLogs()
-      await this.checkpointHighWatermarks()
-    })
+    if (Number.isFinite(options.checkpointIntervalMs))
+      this.#work.every(options.checkpointIntervalMs, () => this.checkpoint())
+    const savesHighWatermarks = options.highWatermarkCheckpointIntervalMs > 0
+    this.#work.every(
+      (savesHighWatermarks ? options : logManagerDefaults).highWatermarkCheckpointIntervalMs,
+      async () => {
+        await this.#nameNewLogs()
+        if (savesHighWatermarks) await this.checkpointHighWatermarks()
+      },
+    )
     this.#work.every(options.producerIdExpirationCheckIntervalMs, async () => this.expireProducers())
   }
 
@@ -489,7 +495,8 @@ export class LogManager {
   }
 
   expireProducers(): void {
-    for (const log of this.logs()) log.expireProducers(this.options.producerIdExpirationMs, this.#trustedClock.wallMs())
+    const expirationMs = this.options.producerIdExpirationMs()
+    for (const log of this.logs()) log.expireProducers(expirationMs, this.#trustedClock.wallMs())
   }
 
   #online(): LogDirectory[] {

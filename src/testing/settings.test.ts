@@ -1,7 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { configTables } from "../config/config-tables.js"
-import { isSupported } from "../config/supported-configs.js"
+import { configTables, isSupported } from "../config/config-tables.js"
 import { watchedBroker } from "./fixtures/watched-broker.js"
 import { createBroker, simulate } from "./index.js"
 import { ignoredSettings } from "./settings.js"

@@ -3,8 +3,7 @@
  *
  * `loadServerConfig` checks names and values when a node starts.
  */
-import { configEntry, withoutListener } from "../config/config-tables.js"
-import { isSupported } from "../config/supported-configs.js"
+import { configEntry, withoutListener, isSupported } from "../config/config-tables.js"
 
 export type TestSettings = Readonly<Record<string, string | number | boolean>>
 

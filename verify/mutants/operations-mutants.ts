@@ -194,8 +194,8 @@ const clockMutants: readonly Mutant[] = [
     },
     {
       file: "storage/log-manager.js",
-      find: "log.expireProducers(this.options.producerIdExpirationMs, this.#trustedClock.wallMs())",
-      replace: "log.expireProducers(this.options.producerIdExpirationMs, this.env.clock.wallMs())",
+      find: "log.expireProducers(expirationMs, this.#trustedClock.wallMs())",
+      replace: "log.expireProducers(expirationMs, this.env.clock.wallMs())",
     },
   ),
   one(

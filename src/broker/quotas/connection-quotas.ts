@@ -1,7 +1,7 @@
 /**
  * Decides whether a new connection is served at once, later or not at all. This happens before the TLS handshake.
  *
- * Listeners of controllers have no limits. Source: KIP-402, KIP-612.
+ * Listeners of controllers have only the limit `max.connections`, and their own count. Source: KIP-402, KIP-612.
  */
 import type { ServerConfig } from "../../config/server-config.js"
 import type { MetadataImage } from "../../metadata/image.js"
@@ -15,10 +15,18 @@ const addressWaitMsMax = 1000
 /** The same for the rate of the broker. Clients give up after about this time. */
 const brokerWaitMsMax = 10_000
 
+type Limit = "max.connections" | "max.connections.per.ip" | "max.connection.creation.rate" | "connection_creation_rate"
+
 export class ConnectionQuotas {
   readonly #rate: TokenBucket
-  readonly #refused = { "max.connections.per.ip": 0, "max.connection.creation.rate": 0, connection_creation_rate: 0 }
+  readonly #refused: Record<Limit, number> = {
+    "max.connections": 0,
+    "max.connections.per.ip": 0,
+    "max.connection.creation.rate": 0,
+    connection_creation_rate: 0,
+  }
   #configs: MetadataImage["configs"] | undefined
+  #connectionsMax = 0
   #perAddressMax = 0
   #overridesText = ""
   readonly #overrides = new Map<string, number>()
@@ -31,28 +39,37 @@ export class ConnectionQuotas {
   }
 
   /** `open`: the number of other connections from this address. */
-  admit(address: string, listenerName: string, open: number): boolean | Promise<boolean> {
+  admit(
+    address: string,
+    listenerName: string,
+    open: number,
+    openByListener: ReadonlyMap<string, number>,
+  ): boolean | Promise<boolean> {
     const { controllerListenerNames, interBrokerListenerName, advertised } = this.listeners
-    if (controllerListenerNames.includes(listenerName)) return true
     const { env, quotas } = this.node
     if (this.node.image().configs !== this.#configs) this.#readSettings()
     const ip = hostAddress(address) ?? address
+    const isForControllers = controllerListenerNames.includes(listenerName)
+    // Clients must not use up the connections and the rate that brokers need.
+    const isForBrokers = listenerName === interBrokerListenerName && advertised.length > 1
+    let openOfRole = 0
+    for (const [name, count] of openByListener)
+      if (controllerListenerNames.includes(name) === isForControllers) openOfRole += count
+    const counted = isForBrokers ? (openByListener.get(listenerName) ?? 0) : openOfRole
+    if (counted >= this.#connectionsMax) return this.#refuse("max.connections", ip)
+    if (isForControllers) return true
     if (open >= (this.#overrides.get(ip) ?? this.#perAddressMax)) return this.#refuse("max.connections.per.ip", ip)
     const account = quotas.account("connection_creation_rate", { ip })
     const addressWaitMs = account?.bucket.waitMs(1) ?? 0
     if (addressWaitMs > 0) quotas.noteThrottle(account!, { ip }, addressWaitMs)
     if (addressWaitMs > addressWaitMsMax) return this.#refuse("connection_creation_rate", ip)
-    // Clients must not use up the rate that brokers need.
-    const rate = listenerName === interBrokerListenerName && advertised.length > 1 ? undefined : this.#rate
+    const rate = isForBrokers ? undefined : this.#rate
     if (rate !== undefined && rate.waitMs(1) > brokerWaitMsMax) return this.#refuse("max.connection.creation.rate", ip)
     const waitMs = Math.max(account?.bucket.take(1) ?? 0, rate?.take(1) ?? 0)
     return waitMs === 0 || new Promise((resolve) => env.timers.after(waitMs, () => resolve(true)))
   }
 
-  #refuse(
-    limit: "max.connections.per.ip" | "max.connection.creation.rate" | "connection_creation_rate",
-    address: string,
-  ): false {
+  #refuse(limit: Limit, address: string): false {
     const count = ++this.#refused[limit]
     // Logs the 1st, 2nd, 4th, 8th and so on.
     if (Number.isInteger(Math.log2(count)))
@@ -63,7 +80,9 @@ export class ConnectionQuotas {
   #readSettings(): void {
     const { configs, env } = this.node
     this.#configs = this.node.image().configs
-    this.#rate.perSecond = configs.brokerNumber("max.connection.creation.rate")
+    // Kafka delays a connection by at most a second, also with a rate of 0.
+    this.#rate.perSecond = Math.max(1, configs.brokerNumber("max.connection.creation.rate"))
+    this.#connectionsMax = configs.brokerNumber("max.connections")
     this.#perAddressMax = configs.brokerNumber("max.connections.per.ip")
     const text = configs.brokerText("max.connections.per.ip.overrides") ?? ""
     if (text === this.#overridesText) return

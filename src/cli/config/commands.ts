@@ -37,7 +37,7 @@ const set = buildCommand({
   docs: {
     brief: "Change settings",
     fullDescription:
-      "Changes all given settings or none. Sizes and durations may have units.\nExamples:\n  ottla config set topic/orders retention.ms=7d segment.bytes=64MiB --dry-run\n  ottla config set broker log.cleaner.threads=2",
+      "Changes all given settings or none. Sizes and durations may have units.\nExamples:\n  ottla config set topic/orders retention.ms=7d segment.bytes=64MiB --dry-run\n  ottla config set broker max.connections=5000",
   },
   parameters: {
     flags: { ...listing, dryRun, yes },

@@ -52,7 +52,11 @@ export const alter = (flags: AlterFlags, name: string): Promise<void> =>
     }
     const exitCode = printChanges([{ name, done, data, error }], flags.output, say)
     if (error !== undefined) await sayMeant("topic", changes, say)
-    else await sayOverwritten({ admin, say }, before!.configs, changes)
+    else {
+      await sayOverwritten({ admin, say }, before!.configs, changes)
+      const { sayEffects } = await import("../config/effects.js")
+      await sayEffects({ admin, say }, "topic", changes)
+    }
     sayHowToTier([error], say)
     return exitCode
   })

@@ -138,6 +138,7 @@ export function place(
   const { brokers, machines, someAreCordoned } = usableOf(image.brokers)
   const impossible = (reason: string) =>
     failure(Errors.INVALID_REPLICATION_FACTOR, `Unable to replicate the partition ${factor} time(s): ${reason}`)
+  if (factor <= 0) return impossible(`Invalid replication factor ${factor}: the replication factor must be positive.`)
   if (factor > brokers.length)
     return impossible(
       `The target replication factor of ${factor} cannot be reached because only ${brokers.length} broker(s) are registered${someAreCordoned ? " with a log directory that is not cordoned" : ""}.`,

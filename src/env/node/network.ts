@@ -12,7 +12,7 @@ import type { Native } from "./native.js"
 import { RegionBuffers } from "./region-buffers.js"
 
 /** Number of connections that the kernel accepts before the program does. The kernel has its own limit. */
-const backlog = 4096
+const defaultBacklog = 4096
 /** Time between log lines about missing file descriptors. */
 const complaintIntervalMs = 1000
 
@@ -25,11 +25,11 @@ export class NodeNetwork implements Network {
   ) {}
 
   async listen(
-    { host, port }: { host: string; port: number },
+    { host, port, backlog = defaultBacklog }: { host: string; port: number; backlog?: number },
     accept: (connection: Connection) => void,
   ): Promise<Listener> {
     try {
-      const listeners = await listenAtEach(host, port, (address, at) => this.#listenAt(address, at, accept))
+      const listeners = await listenAtEach(host, port, (address, at) => this.#listenAt(address, at, backlog, accept))
       return {
         host: listeners[0]!.host,
         port: listeners[0]!.port,
@@ -42,7 +42,12 @@ export class NodeNetwork implements Network {
     }
   }
 
-  #listenAt(address: string, wantedPort: number, accept: (connection: Connection) => void): Promise<Listener> {
+  #listenAt(
+    address: string,
+    wantedPort: number,
+    backlog: number,
+    accept: (connection: Connection) => void,
+  ): Promise<Listener> {
     const server = net.createServer({ pauseOnConnect: true, noDelay: true, allowHalfOpen: true })
     let complainedMs = Number.NEGATIVE_INFINITY
     server.on("connection", (socket) => {

@@ -30,9 +30,6 @@ import { ListenerCertificates } from "./listener-certificates.js"
 import { NodeLinks } from "./node-links.js"
 import { hostAddress } from "../../security/ip-address.js"
 
-/** Largest request before a login, unless `sasl.server.max.receive.size` is set. */
-export const loginFrameBytesMax = 65_536
-
 interface Metadata {
   readonly committed: MetadataImage
   /** Includes the records that are not known to be committed. */
@@ -163,11 +160,13 @@ export class NodeSecurity {
         begin: await this.#mechanism(name, mechanism, image),
         sessionMsMax: Number(settingsOf(name, mechanism)("connections.max.reauth.ms") ?? 0),
       })
+    const sizeSetting = "sasl.server.max.receive.size"
+    const loginBytesMax = Number(settingsOf(name)(sizeSetting) ?? this.config.int(sizeSetting))
     return {
       env: this.env,
       name,
       mechanisms,
-      frameBytesMax: Number(settingsOf(name)("sasl.server.max.receive.size") ?? loginFrameBytesMax),
+      frameBytesMax: loginBytesMax === -1 ? this.config.int("socket.request.max.bytes") : loginBytesMax,
       failureDelayMs: this.config.int("connection.failed.authentication.delay.ms"),
       ownPrincipals: isBetweenNodes ? ownPrincipals : new Set(),
       failedLogins: this.#failedLogins,

@@ -1,0 +1,30 @@
+/** Declares the broker settings of the HTTP API, the console and the schema registry. */
+import { restart } from "../config-entry.js"
+
+export const httpSettings = [
+  restart("ottla.console.enable", "boolean", "true", {
+    text: "Serves the web console on the listeners of the HTTP API.",
+  }),
+  restart("ottla.console.password", "password", null, {
+    text: "Password of the console, for a cluster without SASL. If it is set, the console needs a login on this machine too.",
+  }),
+  restart("ottla.console.read.only", "boolean", "false", {
+    text: "The console refuses all changes. The HTTP API still accepts them.",
+  }),
+  restart("ottla.http.allowed.hosts", "list", "", {
+    text: "Host names of the HTTP API besides `localhost`, such as those that a proxy forwards: `kafka.example.com` or `*.example.com`.",
+  }),
+  restart("ottla.http.allowed.origins", "list", "", {
+    text: "Origins of web pages that may use the HTTP API: `https://app.example.com` or `https://*.example.com`.",
+  }),
+  restart("ottla.http.body.bytes.max", "int", "4194304", {
+    text: "Largest body of an HTTP request.",
+    valid: "[1024,...]",
+  }),
+  restart("ottla.http.listeners", "list", "http://127.0.0.1:8082", {
+    text: "Addresses of the HTTP API, as `http://host:port` or `https://host:port`, separated by commas; empty disables it.",
+  }),
+  restart("ottla.registry.topic", "string", "_schemas", {
+    text: "Topic in which the schema registry stores its schemas.",
+  }),
+] as const

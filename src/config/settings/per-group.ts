@@ -1,0 +1,86 @@
+/** Declares the settings of a group. */
+import { live } from "../config-entry.js"
+
+export const perGroupSettings = [
+  live("consumer.assignment.interval.ms", "int", "1000", {
+    text: "Shortest time between two assignments of the group.",
+    valid: "[0,...]",
+    serverDefault: "group.consumer.assignment.interval.ms",
+  }),
+  live("consumer.heartbeat.interval.ms", "int", "5000", {
+    text: "Time between heartbeats of the members.",
+    valid: "[1,...]",
+    serverDefault: "group.consumer.heartbeat.interval.ms",
+  }),
+  live("consumer.session.timeout.ms", "int", "45000", {
+    text: "A member is removed after this time without a heartbeat.",
+    valid: "[1,...]",
+    serverDefault: "group.consumer.session.timeout.ms",
+  }),
+  live("share.assignment.interval.ms", "int", "1000", {
+    text: "Shortest time between two assignments of the share group.",
+    valid: "[0,...]",
+    serverDefault: "group.share.assignment.interval.ms",
+  }),
+  live("share.auto.offset.reset", "string", "latest", {
+    text: "Where a new share group starts: `latest`, `earliest` or `by_duration:` with an ISO 8601 duration.",
+    valid: "[latest, earliest, by_duration:PnDTnHnMn.nS]",
+  }),
+  live("share.delivery.count.limit", "int", "5", {
+    text: "How often a record is delivered before it is given up.",
+    valid: "[2,...]",
+    serverDefault: "group.share.delivery.count.limit",
+  }),
+  live("share.heartbeat.interval.ms", "int", "5000", {
+    text: "Time between heartbeats of the members of the share group.",
+    valid: "[1,...]",
+    serverDefault: "group.share.heartbeat.interval.ms",
+  }),
+  live("share.isolation.level", "string", "read_uncommitted", {
+    text: "Whether a share group reads records of open and aborted transactions.",
+    valid: "[read_committed, read_uncommitted]",
+  }),
+  live("share.partition.max.record.locks", "int", "2000", {
+    text: "Largest number of records of a partition that are being processed.",
+    valid: "[100,...]",
+    serverDefault: "group.share.partition.max.record.locks",
+  }),
+  live("share.record.lock.duration.ms", "int", "30000", {
+    text: "How long a consumer may process a record.",
+    valid: "[1000,...]",
+    serverDefault: "group.share.record.lock.duration.ms",
+  }),
+  live("share.renew.acknowledge.enable", "boolean", "true", {
+    text: "Allows a consumer to extend the time for a record.",
+  }),
+  live("share.session.timeout.ms", "int", "45000", {
+    text: "A member of the share group is removed after this time without a heartbeat.",
+    valid: "[1,...]",
+    serverDefault: "group.share.session.timeout.ms",
+  }),
+  live("streams.assignment.interval.ms", "int", "1000", {
+    text: "Shortest time between two assignments of the streams group.",
+    valid: "[0,...]",
+    serverDefault: "group.streams.assignment.interval.ms",
+  }),
+  live("streams.heartbeat.interval.ms", "int", "5000", {
+    text: "Time between heartbeats of the members of the streams group.",
+    valid: "[1,...]",
+    serverDefault: "group.streams.heartbeat.interval.ms",
+  }),
+  live("streams.initial.rebalance.delay.ms", "int", "3000", {
+    text: "How long a new streams group waits for more members before its first assignment.",
+    valid: "[0,...]",
+    serverDefault: "group.streams.initial.rebalance.delay.ms",
+  }),
+  live("streams.num.standby.replicas", "int", "0", {
+    text: "Number of standby copies of each task.",
+    valid: "[0,...]",
+    serverDefault: "group.streams.num.standby.replicas",
+  }),
+  live("streams.session.timeout.ms", "int", "45000", {
+    text: "A member of the streams group is removed after this time without a heartbeat.",
+    valid: "[1,...]",
+    serverDefault: "group.streams.session.timeout.ms",
+  }),
+] as const
