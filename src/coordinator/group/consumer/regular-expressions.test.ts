@@ -19,11 +19,15 @@ function resolved(regex: string, names: readonly string[]): string[] {
   return [...resolution.topics.get(regex)!].sort()
 }
 
-test("an expression must match the whole name, and never matches internal topics", () => {
+test("an expression must match the whole name, and matches internal topics like others", () => {
   assert.deepEqual(resolved("foo", ["foo", "foobar", "barfoo"]), ["foo"])
   assert.deepEqual(resolved("foo|bar.*", ["foo", "foobar", "bar", "barfoo"]), ["bar", "barfoo", "foo"])
-  assert.deepEqual(resolved(".*", ["a", "__consumer_offsets", "__transaction_state"]), ["a"])
-  assert.deepEqual(resolved("__consumer_offsets", ["__consumer_offsets"]), [])
+  assert.deepEqual(resolved(".*", ["a", "__consumer_offsets", "__transaction_state"]), [
+    "__consumer_offsets",
+    "__transaction_state",
+    "a",
+  ])
+  assert.deepEqual(resolved("__consumer_offsets", ["__consumer_offsets"]), ["__consumer_offsets"])
 })
 
 test("the syntax is that of RE2", () => {

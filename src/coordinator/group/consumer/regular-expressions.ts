@@ -11,14 +11,6 @@ export const portionCostMax = 20_000
 /** Minimum time between two resolutions after metadata changes, as in Kafka. */
 export const regexRefreshMinIntervalMs = 10_000
 
-/** The pattern `.*` matches these names, but subscriptions do not include them. */
-const internalTopics: ReadonlySet<string> = new Set([
-  "__consumer_offsets",
-  "__transaction_state",
-  "__remote_log_metadata",
-  "__share_group_state",
-])
-
 /** Matches expressions against the topics of one metadata image that a member may describe, in steps. */
 export class RegexResolution {
   readonly topics = new Map<string, Set<string>>()
@@ -48,7 +40,6 @@ export class RegexResolution {
       const next = this.#names.next()
       if (next.done === true) return true
       const name = next.value
-      if (internalTopics.has(name)) continue
       for (const each of this.#compiled) {
         cost += name.length * each.compiled.cost
         if (each.compiled.matches(name) && this.seesTopic(name)) each.topics.add(name)
