@@ -95,7 +95,8 @@ test("an unknown path and a wrong method are problems with a remedy", () =>
     assert.equal(wrong.headers.get("allow"), "POST")
     const slash = await g.refused(g.get("/topics/t/"), 404, "path")
     assert.match(slash.json.remedy as string, /: \/topics\/t$/)
-    for (const path of ["/topics/a%2Fb", "/topics//t", "/topics/a%00"]) await g.refused(g.get(path), 400, "path")
+    await g.refused(g.get("/topics//t"), 400, "path")
+    for (const path of ["/topics/a%2Fb", "/topics/%2E%2E", "/topics/a%00"]) await g.refused(g.get(path), 400, "topic")
   }))
 
 test("HEAD responds like GET, but takes no records and opens no stream", () =>

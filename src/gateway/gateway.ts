@@ -131,8 +131,8 @@ export class Gateway {
   }
 
   /** See `HttpApi.fetch`. */
-  fetch(request: Request, socket?: SimpleRequest["socket"]): Promise<Response> {
-    return this.#api.fetch(request, socket)
+  fetch(request: Request, socket?: SimpleRequest["socket"], sentUrl?: string): Promise<Response> {
+    return this.#api.fetch(request, socket, sentUrl)
   }
 
   /** See `HttpApi.answerPlain`. */

@@ -27,10 +27,12 @@ const pollTimeoutMsDefault = 1_000
 export const subscribedTopicsMax = 1_000
 
 const ndjson = "application/x-ndjson"
+/** The longest text of Kafka's protocol. */
+const groupNameLengthMax = 32_767
 export const groupNameSchema = v.pipe(
   v.string(),
   v.minLength(1),
-  v.maxLength(249, "group: a name has at most 249 characters"),
+  v.maxLength(groupNameLengthMax, `group: a name has at most ${groupNameLengthMax} characters`),
 )
 const params = v.strictObject({ group: groupNameSchema })
 const consumerIdSchema = v.pipe(

@@ -320,6 +320,6 @@ const unknownConsumer = (group: string, consumerId: string | undefined): Problem
       consumerId === undefined
         ? `this gateway has no consumer of ${group}`
         : `this gateway has no consumer ${consumerId} of ${group}, or its lease has ended`,
-    remedy: `subscribe: POST /consumers/${group}/subscribe with {"topics": [...]}`,
+    remedy: `subscribe: POST /consumers/${encodeURIComponent(group)}/subscribe with {"topics": [...]}`,
     kafka: "UNKNOWN_MEMBER_ID",
   })

@@ -16,13 +16,16 @@ import type { Admission, Gate, Sender } from "./gate.js"
 import { type Mount, type MountedAnswer, type MountedRequest, targetOf } from "./mount.js"
 import type { Occupancy } from "./occupancy.js"
 import { openApiDocument } from "./openapi.js"
-import { checkOrigin, checkPath, type OriginRules } from "./origin.js"
+import { checkOrigin, type OriginRules, routedPath } from "./origin.js"
 import { headerOf, senderOf, type SimpleAnswer, type SimpleRequest, SimpleRoutes } from "./simple-requests.js"
 import { defect, Problem, problemOf, stopping, storedOf, storingProblem } from "./problem.js"
 import { cutBody, readWhole } from "./request-body.js"
 import { plainProblem, problemAnswer, responseOf, type Route } from "./route.js"
 
 type AnyMount = Mount<MountedAnswer>
+
+/** A path with the encoded name `.` or `..`, which `Request` resolves like a folder. */
+const dotName = /^[^?]*\/(%2e){1,2}([/?]|$)/i
 
 export interface HttpApiOptions extends OriginRules {
   readonly version: string
@@ -39,7 +42,9 @@ export interface HttpApiOptions extends OriginRules {
 }
 
 export class HttpApi {
-  readonly #app = new Hono<{ Bindings: { socket: SimpleRequest["socket"] } }>()
+  readonly #app = new Hono<{ Bindings: { socket: SimpleRequest["socket"]; path: string } }>({
+    getPath: (_request, options) => options!.env!.path,
+  })
   readonly #counts = new Map<Route | AnyMount, RouteCounts>()
   readonly #plainRoutes: SimpleRoutes
   #isStopping = false
@@ -53,19 +58,19 @@ export class HttpApi {
     this.#serve()
   }
 
-  /** Answers one request. Never rejects. */
-  async fetch(request: Request, socket?: SimpleRequest["socket"]): Promise<Response> {
+  /** Answers one request. `sentUrl`: as in the first line of the request. Never rejects. */
+  async fetch(request: Request, socket?: SimpleRequest["socket"], sentUrl = ""): Promise<Response> {
     const { bodyBytesMax, openMount, allowed } = this.options
-    const { path, query } = targetOf(request.url)
+    const { path, query } = targetOf((dotName.test(sentUrl) ? sentUrl : request.url).split("#", 1)[0]!)
     const header = (name: string) => request.headers.get(name) ?? undefined
     const mount = this.#ownerOf(path, header)
     const cors = corsOf(mount !== undefined && mount === openMount ? nothingAllowed : allowed, request.method, header)
     let response: Response
     try {
-      if (mount === undefined) checkPath(path)
-      checkOrigin(request, this.options, () => this.#isPage(path))
+      const routed = mount === undefined ? routedPath(path) : path
+      checkOrigin(request, this.options, () => this.#isPage(routed))
       if (cors.isPreflight) response = new Response(null, { status: 204 })
-      else if (mount === undefined) response = await this.#app.fetch(request, { socket })
+      else if (mount === undefined) response = await this.#app.fetch(request, { socket, path: routed })
       else {
         const target = { method: request.method, path, query, header }
         const readBody = (taken: Taken) => readWhole(request, bodyBytesMax, taken)

@@ -47,10 +47,16 @@ function foreignOrigin(origin: string, setting: string | undefined): Problem {
   return refused("header Origin", `pages of ${origin} must not use this API`, remedy)
 }
 
-/** Errors: Problem 400. */
-export function checkPath(path: string): void {
-  if (path.includes("//") || (path.includes("%") && /%(2f|5c|00|2e)/i.test(path)))
-    throw refused("path", "the path has an empty part, or an encoded separator", "write the path without them", 400)
+/**
+ * Returns the one form of a path that the router and all checks use. Only letters, digits and `-._~` are decoded, so an
+ * encoded separator stays a part of a name. Errors: Problem 400.
+ */
+export function routedPath(path: string): string {
+  if (path.includes("//")) throw refused("path", "the path has an empty part", "write a slash in a name as %2F", 400)
+  return path.replace(/%([\da-f]{2})?/gi, (_, code: string = "25") => {
+    const character = String.fromCharCode(Number.parseInt(code, 16))
+    return /[\w.~-]/.test(character) ? character : `%${code}`
+  })
 }
 
 /** Errors: Problem 403. `isPage`: a GET of the path shows something and changes nothing. */

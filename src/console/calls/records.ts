@@ -13,7 +13,7 @@ import { subjectsOf } from "../records/schemas.js"
 import { filterLengthMax, pageRecordsMax, type RecordCalls, recordFormats } from "../shared/records.js"
 
 const int32Max = 0x7fffffff
-const nameLengthMax = 1000
+const nameLengthMax = 32_767
 
 const whole = (min: number, max: number) => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
 const textUpTo = (lengthMax: number) => v.pipe(v.string(), v.maxLength(lengthMax))

@@ -10,7 +10,7 @@ export function httpListener(
   api: Pick<HttpApi, "fetch" | "answerPlain">,
   { keepsGlobals = false } = {},
 ): HttpListenerFunction {
-  const listener = getRequestListener((request, { incoming }) => api.fetch(request, incoming.socket), {
+  const listener = getRequestListener((request, { incoming }) => api.fetch(request, incoming.socket, incoming.url), {
     overrideGlobalObjects: !keepsGlobals,
     // HTTP/1.0 requests have no host name. Health checks of load balancers use it, browsers do not.
     hostname: "localhost",

@@ -3,7 +3,7 @@ import * as v from "valibot"
 import { referencesMax } from "../../../client/schema/references.js"
 import { schemaTypes } from "../../../schema/format.js"
 
-const nameLengthMax = 4000
+const nameLengthMax = 32_767
 
 export const name = v.pipe(v.string(), v.maxLength(nameLengthMax))
 export const subject = v.pipe(name, v.nonEmpty())
