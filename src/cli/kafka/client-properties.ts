@@ -186,3 +186,6 @@ export function unusedText(properties: ClientProperties): string | undefined {
     ? undefined
     : `WARN These configurations '[${unused.join(", ")}]' were supplied but are not used yet.`
 }
+
+/** The default of Java's clients: a broker with `auto.create.topics.enable` creates the topics that they name. */
+export const createsTopics: readonly [string, string] = ["allow.auto.create.topics", "true"]

@@ -1,9 +1,11 @@
 /**
  * `kafka-console-consumer.sh`: reads records and prints them.
  *
- * Without a group id, it reads the partitions itself and creates no group. `record-formatter.ts` formats the records.
+ * Without a group id, it reads the partitions itself and creates no group. It waits for topics and partitions that do
+ * not exist yet. `record-formatter.ts` formats the records.
  */
 import { once } from "node:events"
+import { setTimeout } from "node:timers/promises"
 import type { Consumer } from "../../client/consumer/consumer.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { ConsumerConfig, GroupConsumerConfig } from "../../client/options.js"
@@ -11,12 +13,12 @@ import { CommandError, exitCodes } from "../errors.js"
 import { locate } from "../../client/admin/positions.js"
 import { parsePosition } from "../position.js"
 import type { Session } from "../session.js"
-import { partitionsOf } from "../topic/change.js"
 import {
   type ClientProperties,
   clientOptionsOf,
   clientProperties,
   consumerConfigOf,
+  createsTopics,
   groupConfigOf,
   propertiesFile,
 } from "./client-properties.js"
@@ -79,14 +81,19 @@ export async function consoleConsumer(args: readonly string[]): Promise<void> {
     const { env } = session
     const stopping = new AbortController()
     whenAskedToStop(() => stopping.abort())
-    const topics = await topicsOf(session, options)
-    const config = consumerConfigOf(properties)
-    const reading =
-      groupId === undefined
-        ? await readAlone(session, topics, partition, offset, config).then((first) =>
-            options.has("include") ? withLaterTopics(first, session, options, { topics, config, properties }) : first,
-          )
-        : readAsMember(session, { ...config, ...groupConfigOf(properties), groupId, topics })
+    const config = { ...consumerConfigOf(properties), maxBlockMs: Infinity }
+    const begin: Begin = async (topics, previous) => {
+      if (groupId !== undefined) {
+        await previous?.reading.finish()
+        return readAsMember(session, { ...config, ...groupConfigOf(properties), groupId, topics })
+      }
+      if (previous === undefined) return readAlone(session, topics, partition, offset, config)
+      const added = topics.filter((topic) => !previous.topics.has(topic))
+      return inTurns(previous.reading, await readAlone(session, added, undefined, "earliest", config))
+    }
+    const reading = options.has("include")
+      ? await readMatching(session, required(options, "include"), properties, begin)
+      : await begin([required(options, "topic")])
     const linesOf = (records: readonly ConsumerRecord[]) =>
       Buffer.concat(
         records.map((record) => {
@@ -139,7 +146,7 @@ function consumerProperties(options: Options): ClientProperties {
   )
   if (options.has("from-beginning")) given.set("auto.offset.reset", "earliest")
   if (options.has("isolation-level")) given.set("isolation.level", required(options, "isolation-level"))
-  return new Map([["client.id", "console-consumer"], ...given])
+  return new Map([["client.id", "console-consumer"], ...(options.has("topic") ? [createsTopics] : []), ...given])
 }
 
 export function formatterOf(options: Options): ReturnType<typeof recordFormatter> {
@@ -150,16 +157,6 @@ export function formatterOf(options: Options): ReturnType<typeof recordFormatter
   for (const name of ["key-deserializer", "value-deserializer"])
     if (options.has(name)) given.push([name.replace("-", "."), required(options, name)])
   return recordFormatter(options.value("formatter") ?? defaultFormatter, new Map(given))
-}
-
-/** Errors: CommandError if no topic matches --include. */
-async function topicsOf({ admin }: Session, options: Options): Promise<string[]> {
-  const pattern = options.value("include")
-  if (pattern === undefined) return [required(options, "topic")]
-  const isIncluded = matcher(pattern)
-  const names = (await admin.listTopics()).map(({ name }) => name).filter(isIncluded)
-  if (names.length === 0) throw new CommandError(`no topic matches ${pattern}`)
-  return names
 }
 
 interface Reading {
@@ -174,57 +171,77 @@ async function readAlone(
   offset: string | undefined,
   config: Partial<ConsumerConfig>,
 ): Promise<Reading> {
-  const wanted = partition === undefined ? undefined : [partition]
-  const partitions = (await Promise.all(topics.map((topic) => partitionsOf({ admin }, topic, wanted)))).flat()
-  // With `topics`, the consumer also reads partitions that are added later.
-  const growing = partition === undefined ? topics : []
+  const existing = (await admin.describeTopics(topics)).flatMap((topic) => {
+    if (topic.error?.code === "UNKNOWN_TOPIC_OR_PARTITION") return []
+    if (topic.error !== undefined) throw topic.error
+    return topic.partitions.map((each) => ({ topic: topic.name, partition: each.partition }))
+  })
+  const partitions = existing.filter((each) => partition === undefined || each.partition === partition)
   const position = parsePosition(offset ?? (config.from === "earliest" ? "earliest" : "latest"), env.clock.wallMs())
-  const consumer = client.consumer({ from: "earliest", ...config, partitions, topics: growing })
+  // With `topics`, the consumer also reads partitions that are added later.
+  const source = partition === undefined ? { partitions, topics } : { partitions: [{ topic: topics[0]!, partition }] }
+  // All records of a partition that does not exist yet are newer than the start of this command.
+  const from = partitions.length === 0 ? "earliest" : (config.from ?? "earliest")
+  const consumer = client.consumer({ ...config, ...source, from })
   for (const each of await locate(admin, partitions, position)) consumer.seek(each.topic, each.partition, each.offset)
+  if (partitions.length === 0 && position.kind === "offset") consumer.seek(topics[0]!, partition!, position.count)
   return { poll: (options) => consumer.poll(options), finish: () => consumer.close() }
 }
+
+/** Begins to read `topics`. The result replaces `previous`, which reads some of them. */
+type Begin = (
+  topics: readonly string[],
+  previous?: { readonly reading: Reading; readonly topics: ReadonlySet<string> },
+) => Promise<Reading>
 
 /** Time between searches for new topics: the default of `metadata.max.age.ms`. */
 const lookAgainMs = 300_000
 
-/** Also reads topics that match --include and are created later, from their beginning. */
-function withLaterTopics(
-  first: Reading,
-  session: Session,
-  options: Options,
-  begun: {
-    readonly topics: readonly string[]
-    readonly config: Partial<ConsumerConfig>
-    readonly properties: ClientProperties
-  },
-): Reading {
-  const { client, env } = session
-  const intervalMs = clientOptionsOf(begun.properties).metadataMaxAgeMs ?? lookAgainMs
-  const known = new Set(begun.topics)
-  const readings = [first]
+/** Reads the topics that match --include, also those that are created later. */
+async function readMatching(
+  { admin, env }: Session,
+  pattern: string,
+  properties: ClientProperties,
+  begin: Begin,
+): Promise<Reading> {
+  const intervalMs = clientOptionsOf(properties).metadataMaxAgeMs ?? lookAgainMs
+  const isIncluded = matcher(pattern)
+  const matching = async (): Promise<string[]> => (await admin.listTopics()).map(({ name }) => name).filter(isIncluded)
+  let topics = new Set(await matching())
+  let reading = topics.size === 0 ? noReading : await begin([...topics])
   let lookedMs = env.clock.monotonicMs()
-  const view = async () => {
-    lookedMs = env.clock.monotonicMs()
-    const topics = (await topicsOf(session, options)).filter((name) => !known.has(name))
-    if (topics.length === 0) return
-    for (const name of topics) known.add(name)
-    const consumer = client.consumer({ ...begun.config, from: "earliest", topics })
-    readings.push({ poll: (polled) => consumer.poll(polled), finish: () => consumer.close() })
-  }
   return {
-    poll: async (polled = {}) => {
-      if (env.clock.monotonicMs() - lookedMs >= intervalMs) await view()
-      for (const reading of [...readings]) {
-        const records = await reading.poll({ ...polled, timeoutMs: lookIntervalMs / readings.length })
-        if (records.length === 0) continue
-        // Moves this reading to the end of the list, so that the others are polled first next time.
-        readings.push(readings.splice(readings.indexOf(reading), 1)[0]!)
-        return records
+    poll: async (options) => {
+      if (env.clock.monotonicMs() - lookedMs >= intervalMs) {
+        lookedMs = env.clock.monotonicMs()
+        const all = new Set([...topics, ...(await matching())])
+        if (all.size > topics.size) reading = await begin([...all], { reading, topics })
+        topics = all
       }
-      return []
+      return reading.poll(options)
+    },
+    finish: () => reading.finish(),
+  }
+}
+
+const noReading: Reading = { poll: (options) => setTimeout(options?.timeoutMs, []), finish: async () => {} }
+
+/** Polls two readings, and begins with the other one each time. */
+function inTurns(one: Reading, other: Reading): Reading {
+  if (one === noReading) return other
+  const both = [one, other]
+  return {
+    poll: async (options) => {
+      both.reverse()
+      // An idle reading must not delay the records of the other one.
+      for (const reading of both) {
+        const records = await reading.poll({ ...options, timeoutMs: 0 })
+        if (records.length > 0) return records
+      }
+      return options?.timeoutMs === 0 ? [] : both[0]!.poll(options)
     },
     finish: async () => {
-      for (const reading of readings) await reading.finish()
+      for (const reading of both) await reading.finish()
     },
   }
 }

@@ -4,7 +4,13 @@ import { CommandError, exitCodes } from "../errors.js"
 import { linesOf } from "../records/lines.js"
 import { PacedSender, type SendOutcome } from "../records/paced-sender.js"
 import type { Session } from "../session.js"
-import { type ClientProperties, clientProperties, producerConfigOf, propertiesFile } from "./client-properties.js"
+import {
+  type ClientProperties,
+  clientProperties,
+  producerConfigOf,
+  propertiesFile,
+  createsTopics,
+} from "./client-properties.js"
 import { OptionError, type Options, propertiesOf, readOptions, required } from "./options.js"
 import { exceptionText, withCluster } from "./tool.js"
 
@@ -90,7 +96,7 @@ export async function consoleProducer(args: readonly string[]): Promise<void> {
 function producerProperties(options: Options): ClientProperties {
   const given = new Map([
     ["client.id", "console-producer"],
-    ["allow.auto.create.topics", "true"],
+    createsTopics,
     ...clientProperties(options, { files: ["producer.config"], properties: ["producer-property"] }),
   ])
   for (const [option, property] of Object.entries(shortForms))

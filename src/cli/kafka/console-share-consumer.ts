@@ -4,7 +4,7 @@ import type { Delivery } from "../../client/index.js"
 import { CommandError, exitCodes } from "../errors.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
 import type { Session } from "../session.js"
-import { clientProperties } from "./client-properties.js"
+import { clientProperties, createsTopics } from "./client-properties.js"
 import { formatterOf, formatterOptions, timeoutText, withGroupId } from "./console-consumer.js"
 import { numberOf, OptionError, readOptions } from "./options.js"
 import { withCluster } from "./tool.js"
@@ -35,7 +35,7 @@ export async function consoleShareConsumer(args: readonly string[]): Promise<voi
   if (options.has("reject") && options.has("release"))
     throw new OptionError("At most one of --reject and --release may be specified.")
   const given = clientProperties(options, { files: ["consumer-config"], properties: ["consumer-property"] })
-  const properties = new Map([["client.id", name], ["group.id", name], ...withGroupId(given, options)])
+  const properties = new Map([["client.id", name], ["group.id", name], createsTopics, ...withGroupId(given, options)])
   const format = formatterOf(options)
   const limit = (option: string): number => {
     const value = numberOf(options, option) ?? -1
@@ -60,7 +60,7 @@ export async function consoleShareConsumer(args: readonly string[]): Promise<voi
     const stopping = new AbortController()
     whenAskedToStop(() => stopping.abort())
     const { signal } = stopping
-    const queue = client.queue({ group: properties.get("group.id")!, topics: [topic] })
+    const queue = client.queue({ group: properties.get("group.id")!, topics: [topic], maxBlockMs: Infinity })
     const warn = (error: Error) => process.stderr.write(`WARN ${error.message}\n`)
     let count = 0
     try {

@@ -1,7 +1,7 @@
 /** `kafka-consumer-perf-test.sh`: measures how fast records are read. */
 import { CommandError } from "../errors.js"
 import type { Session } from "../session.js"
-import { clientProperties, consumerConfigOf, groupConfigOf } from "./client-properties.js"
+import { clientProperties, consumerConfigOf, groupConfigOf, createsTopics } from "./client-properties.js"
 import { matcher, numberOf, OptionError, readOptions } from "./options.js"
 import { print, withCluster } from "./tool.js"
 
@@ -36,7 +36,7 @@ export async function consumerPerfTest(args: readonly string[]): Promise<void> {
   const isDetailed = options.has("show-detailed-stats")
   const reportMs = numberOf(options, "reporting-interval") ?? 5000
   const timeoutMs = numberOf(options, "timeout") ?? 10_000
-  const properties = clientProperties(options, { files: ["consumer.config"] })
+  const properties = new Map([createsTopics, ...clientProperties(options, { files: ["consumer.config"] })])
   const consume = async ({ client, admin, env }: Session) => {
     const isMeant = matcher(options.value("topic") ?? options.value("include")!)
     const topics = options.has("topic")

@@ -14,6 +14,7 @@ import {
   producerConfigOf,
   readText,
   transactionConfigOf,
+  createsTopics,
 } from "./client-properties.js"
 import { numberOf, OptionError, type Options, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
@@ -46,7 +47,10 @@ export async function producerPerfTest(args: readonly string[]): Promise<void> {
     throw new OptionError(`Cannot parse argument '${required(options, "throughput")}' of option throughput`)
   const reportMs = numberOf(options, "reporting-interval") ?? 5000
   const payloadOf = payloads(options)
-  const properties = clientProperties(options, { files: ["producer.config"], properties: ["producer-props"] })
+  const properties = new Map([
+    createsTopics,
+    ...clientProperties(options, { files: ["producer.config"], properties: ["producer-props"] }),
+  ])
   const config = producerConfigOf(new Map([["client.id", "perf-producer-client"], ...properties]))
   const transactional = transactionsOf(options, properties)
   const produce = async ({ client, env }: Session) => {

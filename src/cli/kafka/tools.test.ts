@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { after, before, test } from "node:test"
+import { Client } from "../../client/index.js"
 import { RunningBroker, runProgram } from "../fixtures/command.js"
 
 /** These tests run the scripts in bin/kafka as users do. The expected output was compared with Apache Kafka 4.3. */
@@ -285,4 +286,43 @@ test("kafka-producer-perf-test sends in transactions, and kafka-transactions des
   await prints("transactions", "forceTerminateTransaction --transactionalId kx-id", "")
   await fails("transactions", "forceTerminateTransaction", /transactionalId/)
   await fails("transactions", "show", /Invalid command show/)
+})
+
+test("the console consumers wait for a topic that does not exist yet, and print its first record", async () => {
+  const client = new Client({ bootstrap: broker.bootstrap })
+  const [admin, producer] = [client.admin(), client.producer()]
+  const has = async (topic: string): Promise<boolean> => (await admin.listTopics()).some(({ name }) => name === topic)
+  const printsFirst = async (topic: string, line: string): Promise<void> => {
+    let hasEnded = false
+    const consuming = run("console-consumer", `${line} --max-messages 1`).finally(() => {
+      hasEnded = true
+    })
+    // The consumer creates the topic.
+    while (!hasEnded && !(await has(topic)));
+    await producer.send({ topic, value: "first" })
+    const { out, err } = await consuming
+    assert.equal(out, "first\n", err)
+  }
+  try {
+    await printsFirst("later-1", "--topic later-1")
+    await printsFirst("later-2", "--topic later-2 --partition 0")
+    // This group shows that the consumer has looked for topics.
+    await admin.createTopics([{ name: "match-1" }])
+    const matching = prints(
+      "console-consumer",
+      "--include match-.* --group matching --from-beginning --max-messages 1 --command-property metadata.max.age.ms=200",
+      "first\n",
+    )
+    const hasGroup = async (): Promise<boolean> => JSON.stringify(await admin.listGroups()).includes("matching")
+    while ((await Promise.race([matching, hasGroup()])) === false);
+    await producer.send({ topic: "match-2", value: "first" })
+    await matching
+    for (const line of ["--include absent.*", "--topic absent --command-property allow.auto.create.topics=false"])
+      await prints("console-consumer", `${line} --timeout-ms 300`, "")
+    await prints("console-share-consumer", "--topic later-3 --timeout-ms 1000", "")
+    await prints("verifiable-producer", "--topic later-4 --max-messages 1", /producer_send_success/)
+    assert.deepEqual([await has("absent"), await has("later-3")], [false, true])
+  } finally {
+    await client.close()
+  }
 })

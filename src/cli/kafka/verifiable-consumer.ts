@@ -6,7 +6,7 @@
  */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Session } from "../session.js"
-import { clientProperties, consumerConfigOf, groupConfigOf } from "./client-properties.js"
+import { clientProperties, consumerConfigOf, groupConfigOf, createsTopics } from "./client-properties.js"
 import { numberOf, OptionError, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 import { stopSignals } from "../run-until-stopped.js"
@@ -45,7 +45,7 @@ export async function verifiableConsumer(args: readonly string[]): Promise<void>
   const topic = required(options, "topic")
   const groupId = required(options, "group-id")
   const max = numberOf(options, "max-messages") ?? -1
-  const properties = clientProperties(options, { files: ["consumer.config"] })
+  const properties = new Map([createsTopics, ...clientProperties(options, { files: ["consumer.config"] })])
   if (options.value("group-instance-id") === "None") throw new OptionError("--group-instance-id None: omit this option")
   for (const [option, property] of Object.entries(shortForms))
     if (options.has(option)) properties.set(property, required(options, option))
@@ -61,6 +61,7 @@ export async function verifiableConsumer(args: readonly string[]): Promise<void>
     autoCommit: isAutomatic,
     groupId,
     topics: [topic],
+    maxBlockMs: Infinity,
   }
   const consume = async ({ client, env }: Session) => {
     const stopping = new AbortController()

@@ -6,7 +6,7 @@
 import { BrokerError } from "../../client/index.js"
 import { PacedSender } from "../records/paced-sender.js"
 import type { Session } from "../session.js"
-import { clientProperties, producerConfigOf } from "./client-properties.js"
+import { clientProperties, producerConfigOf, createsTopics } from "./client-properties.js"
 import { numberOf, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 import { stopSignals } from "../run-until-stopped.js"
@@ -30,7 +30,7 @@ export async function verifiableProducer(args: readonly string[]): Promise<void>
   const createMs = numberOf(options, "message-create-time") ?? -1
   const keys = numberOf(options, "repeating-keys")
   const prefix = options.has("value-prefix") ? `${required(options, "value-prefix")}.` : ""
-  const properties = clientProperties(options, { files: ["producer.config"] })
+  const properties = new Map([createsTopics, ...clientProperties(options, { files: ["producer.config"] })])
   properties.set("acks", options.value("acks") ?? properties.get("acks") ?? "-1")
   const config = producerConfigOf(properties)
   const produce = async ({ client, env }: Session) => {
