@@ -34,7 +34,14 @@ export interface GroupState {
   metadata: Buffer
 }
 
-export interface Assigner {
+/** In the first release, `Assigner` and `PartitionAssigner` were the type of the entries of `PartitionAssigners`. */
+interface MaybeNamed {
+  /** Only the entries of `PartitionAssigners` have it. */
+  // biome-ignore lint/suspicious/noExplicitAny: no other optional type can be read as a string
+  readonly assignorName?: any
+}
+
+export interface Assigner extends MaybeNamed {
   name: string
   version: number
   /** Called on the leader of the group. `topics`: the leader's own topics. */
@@ -49,7 +56,9 @@ export interface AssignerParts {
   logger: Logger
 }
 
-export type PartitionAssigner = (config: AssignerParts) => Assigner
+export interface PartitionAssigner extends MaybeNamed {
+  (config: AssignerParts): Assigner
+}
 
 /** An assignor of Kafka's Java client. */
 export interface NamedAssigner {
@@ -78,23 +87,25 @@ const roundRobin: PartitionAssigner = ({ cluster }) => ({
   },
 })
 
-/** kafkajs only has `roundRobin`, and only this one can be called. */
-export const PartitionAssigners: {
-  readonly roundRobin: PartitionAssigner & NamedAssigner
-  readonly range: NamedAssigner
-  readonly sticky: NamedAssigner
-  readonly cooperativeSticky: NamedAssigner
-} = {
+const namedAssigners = {
   roundRobin: Object.assign(roundRobin, { assignorName: "roundrobin" } as const),
   range: { assignorName: "range" },
   sticky: { assignorName: "sticky" },
   cooperativeSticky: { assignorName: "cooperative-sticky" },
-}
+} satisfies Record<string, NamedAssigner>
+
+/**
+ * kafkajs only has `roundRobin`, and only this one can be called. None has the methods of an `Assigner`. The type has
+ * them so that a program can declare an entry as `Assigner` or `PartitionAssigner`.
+ */
+export const PartitionAssigners = namedAssigners as Readonly<
+  Record<keyof typeof namedAssigners, NamedAssigner & PartitionAssigner & Assigner>
+>
 
 /** Calls the factories. Errors: those of a factory; KafkaJSNonRetriableError for an entry that is no assigner. */
 export function assignorsOf(
   parts: AssignerParts,
-  entries: readonly (PartitionAssigner | NamedAssigner)[] = [PartitionAssigners.roundRobin],
+  entries: readonly (PartitionAssigner | NamedAssigner | Assigner)[] = [PartitionAssigners.roundRobin],
 ): GroupAssignor[] {
   if (entries.length === 0) throw new KafkaJSNonRetriableError("partitionAssigners: add at least one assigner")
   return entries.flatMap((entry) => {

@@ -61,6 +61,17 @@ export class KafkaJSConnectionError extends KafkaJSError {
 
 export class KafkaJSSASLAuthenticationError extends KafkaJSNonRetriableError {
   override name = "KafkaJSSASLAuthenticationError"
+  override readonly retriable: boolean
+  /** The second argument is the cause, or options as for KafkaJSError. */
+  constructor(error: Error | string, options?: { retriable?: boolean; cause?: unknown })
+  constructor(error: Error | string, cause?: unknown)
+  constructor(error: Error | string, given?: unknown) {
+    const isOptions =
+      given?.constructor === Object && Object.keys(given).every((key) => key === "cause" || key === "retriable")
+    const { cause, retriable = false }: { retriable?: boolean; cause?: unknown } = isOptions ? given : { cause: given }
+    super(error, cause)
+    this.retriable = retriable
+  }
 }
 
 export class KafkaJSTimeout extends KafkaJSError {
