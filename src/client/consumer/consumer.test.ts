@@ -52,7 +52,7 @@ test("stored records are read in order, and new ones when they arrive", () =>
     assert.deepEqual(await later, values.slice(200))
   }))
 
-test("all partitions of a topic are read, and partitions that are added later are read from the beginning", () =>
+test("all partitions of a topic are read", () =>
   inWorld({ consumer: { from: "latest" } }, async (t, client, read) => {
     await t.createTopic("t", 3)
     const producer = client.producer()
@@ -62,6 +62,22 @@ test("all partitions of a topic are read, and partitions that are added later ar
     await t.passTime(1000)
     await producer.sendAll([0, 1, 2].map((partition) => ({ topic: "t", partition, value: `new ${partition}` })))
     assert.deepEqual((await found).sort(), ["new 0", "new 1", "new 2"])
+  }))
+
+test("partitions that are added later are read from the beginning", () =>
+  inWorld({ consumer: { from: "latest" } }, async (t, client, read) => {
+    await t.createTopic()
+    const consumer = read()
+    assert.deepEqual(await consumer.poll({ timeoutMs: 1_000 }), [])
+    await client.admin().createPartitions([{ name: "t", count: 2 }])
+    await using other = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` })
+    await other.producer().send({ topic: "t", partition: 1, value: "early" })
+    assert.throws(() => consumer.position("t", 1), /is not read/)
+    const records = await consumer.poll({ timeoutMs: 310_000 })
+    assert.deepEqual(
+      records.map(({ value }) => String(value)),
+      ["early"],
+    )
   }))
 
 test("reading starts at an offset, at a time or at the end", () =>

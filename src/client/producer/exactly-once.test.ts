@@ -168,3 +168,24 @@ test("a consumer that commits by itself is refused", async () => {
     await assert.rejects(own.producer({ transactionalId: "p" }).process(consumer, copy), refusal)
   })
 })
+
+test("after an abort, seekToCommitted returns the records after the committed offset again", async () => {
+  await simulate({ seed: 1, topics: { in: 1 } }, async (world) => {
+    await using client = world.client()
+    await client.producer().sendAll(["a", "b", "c"].map((value) => ({ topic: "in", value })))
+    const consumer = consumerOf(client)
+    const producer = client.producer({ transactionalId: "copy" })
+    const next = async (): Promise<string> => String((await consumer.poll({ max: 1, timeoutMs: 30_000 }))[0]?.value)
+    for (const [value, end] of [
+      ["a", "commit"],
+      ["b", "abort"],
+    ] as const) {
+      assert.equal(await next(), value)
+      const transaction = await producer.begin()
+      await transaction.sendOffsets(consumer)
+      await transaction[end]()
+    }
+    consumer.seekToCommitted()
+    assert.deepEqual([await next(), await next()], ["b", "c"])
+  })
+})
