@@ -1,0 +1,30 @@
+/** Lists the released commits, builds them, and finds their stored names. */
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+import { fileURLToPath, pathToFileURL } from "node:url"
+import type { Processes } from "../../bench/processes.js"
+import { buildCommit, findCommit } from "../../bench/regression/release.js"
+import { Names } from "./names.js"
+
+/** Oldest first. The hashes are complete, because git cannot fetch a short one. */
+export const releases: readonly string[] = [
+  "ebdbab772e0a225af68d44746cd0dbfa97229d9e",
+  "67cfb061b0ba998e75bbf4636823b9636cf9d5a2",
+]
+
+export const checkout: string = fileURLToPath(new URL("../../..", import.meta.url))
+
+export const shortName = (release: string): string => release.slice(0, 7)
+
+export const namesFile = (name: string): string => join(checkout, "verify/promises", `${name}.txt`)
+
+export const storedNames = (name: string): Names => Names.parse(readFileSync(namesFile(name), "utf8"))
+
+/** Returns the root of the build. A commit that the clone lacks is fetched from origin. Errors: ProcessError. */
+export async function buildRelease(runner: Pick<Processes, "run">, release: string): Promise<string> {
+  const hash = await findCommit(runner, checkout, release)
+  return buildCommit(runner, checkout, join(checkout, "bench/.work"), hash)
+}
+
+export const importFrom = <Module>(root: string, path: string): Promise<Module> =>
+  import(pathToFileURL(join(root, path)).href)

@@ -1,0 +1,12 @@
+/** Makes the modules of the command line export their private tables, which a released build cannot be changed to do. */
+import type { LoadHook } from "node:module"
+
+const fields = ["routes", "tools", "short", "actions"].map(
+  (name) => `${name}: typeof ${name} === "undefined" ? undefined : ${name}`,
+)
+
+export const load: LoadHook = async (url, context, next) => {
+  const loaded = await next(url, context)
+  if (!url.includes("/build/src/cli/") || loaded.format !== "module") return loaded
+  return { ...loaded, source: `${loaded.source}\nexport const privateTables = { ${fields.join(", ")} }` }
+}
