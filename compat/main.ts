@@ -54,6 +54,7 @@ import { clusterPowerCut } from "./cluster/power-cut.js"
 import { clusterTools } from "./cluster/tools.js"
 import { manualRecovery } from "./cluster/manual.js"
 import { unreachableBroker } from "./cluster/unreachable.js"
+import { upgradeChecks } from "./upgrade/checks.js"
 import { MovingCluster } from "./cluster/moving-cluster.js"
 import { killLoop, powerCut } from "./crashes/loop.js"
 import { librdkafkaSuite } from "./librdkafka/suite.js"
@@ -139,6 +140,7 @@ const checks: readonly Check[] = [
   unreachableBroker,
   busyCluster,
   manualRecovery,
+  ...upgradeChecks,
 ]
 
 /** Longer tests with options of their own. */

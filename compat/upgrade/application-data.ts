@@ -1,0 +1,98 @@
+/** Writes and checks the data of the registry, of mirrors, of stream applications and of SQL, since 67cfb06. */
+import { join } from "node:path"
+import { fileURLToPath } from "node:url"
+import type { NewSchema, SchemaRegistry } from "ottla/client"
+import { eventually } from "../../verify/harness/until.js"
+import { expect, expectEqual } from "../work.js"
+import { type DataKind, numbered, type Stage, succeeded, waitFor } from "./stage.js"
+
+const schemas: DataKind = async (old) => {
+  const login = { username: "root", password: "the password of root" }
+  await old.admin.setUser({ name: login.username, password: login.password })
+  const registryOf = ({ library, cluster }: Stage): SchemaRegistry =>
+    new library.SchemaRegistry({ url: `http://${cluster.address(1, "http")}`, ...login })
+  await eventually("the registry knows the user", () => registryOf(old).subjects(), { everyMs: 1_000 })
+  const bySubject: Record<string, NewSchema> = {
+    avro: { schemaType: "AVRO", schema: '{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}' },
+    json: { schemaType: "JSON", schema: '{"type":"object"}' },
+    protobuf: { schemaType: "PROTOBUF", schema: 'syntax = "proto3"; message Order { int64 id = 1; }' },
+    deleted: { schemaType: "AVRO", schema: '"string"' },
+  }
+  const ids = new Map<string, number>()
+  for (const [subject, schema] of Object.entries(bySubject))
+    ids.set(subject, await registryOf(old).register(subject, schema))
+  await registryOf(old).setConfig({ compatibilityLevel: "FULL" }, "avro")
+  await registryOf(old).deleteSubject("deleted")
+  return async (now) => {
+    const registry = registryOf(now)
+    const subjects = await registry.subjects()
+    expectEqual(subjects, ["avro", "json", "protobuf"], "subjects")
+    for (const subject of subjects)
+      expectEqual((await registry.lookUp(subject, bySubject[subject]!)).id, ids.get(subject), `id of ${subject}`)
+    expectEqual((await registry.config("avro")).compatibilityLevel, "FULL", "compatibility")
+    expect(
+      (await registry.register("new", { schemaType: "AVRO", schema: '"int"' })) > Math.max(...ids.values()),
+      "an id is used again",
+    )
+  }
+}
+
+const mirrorOf =
+  (mode: "exact" | "translated"): DataKind =>
+  async (old) => {
+    const topic = `mirrored-${mode}`
+    const sent: string[] = []
+    async function copy(stage: Stage, values: readonly string[]): Promise<void> {
+      await using source = stage.connect({ bootstrap: stage.cluster.source })
+      if (sent.length === 0) succeeded(await source.admin().createTopics([{ name: topic }]))
+      await source.producer().sendAll(values.map((value) => ({ topic, value })))
+      sent.push(...values)
+      const copied = async (): Promise<void> => {
+        if (stage === old) await stage.command("mirror", "start", mode, "--topic", topic)
+        await waitFor(`${topic} exists`, async () =>
+          (await stage.admin.listTopics()).some(({ name }) => name === topic),
+        )
+        await stage.expectValues(topic, sent)
+      }
+      if (mode === "exact") await copied()
+      else await stage.whileRunning(stage.commandLine("mirror", "run", mode), "SIGKILL", copied)
+    }
+    await old.command("mirror", "create", mode, "--source", old.cluster.source, "--mode", mode)
+    await copy(old, numbered(5, "before"))
+    return (now) => copy(now, numbered(5, "after"))
+  }
+
+const streamState: DataKind = async (old) => {
+  const program = fileURLToPath(new URL("./counting-app.js", import.meta.url))
+  const results = ["counts-memory", "counts-disk"]
+  const counts: string[] = []
+  async function countOneMore(stage: Stage, signal: NodeJS.Signals): Promise<void> {
+    await stage.send("words", ["word"])
+    counts.push(String(counts.length + 1))
+    const args = [program, stage.root, stage.cluster.bootstrap, join(stage.cluster.folder, "state")]
+    await stage.whileRunning(args, signal, () => Promise.all(results.map((topic) => stage.expectValues(topic, counts))))
+  }
+  for (const topic of ["words", ...results]) await old.createTopic(topic)
+  // A stop writes the snapshots. After the kill, the changelogs are ahead of them.
+  await countOneMore(old, "SIGTERM")
+  await countOneMore(old, "SIGKILL")
+  return (now) => countOneMore(now, "SIGKILL")
+}
+
+const sqlDefinitions: DataKind = async (old) => {
+  await old.createTopic("sales")
+  await old.send("sales", ['{"total":20}'])
+  await old.command("query", "CREATE STREAM declared (total BIGINT) WITH (KAFKA_TOPIC = 'sales');")
+  return async (now) => {
+    const row = await now.command("query", "SELECT total + 1 AS n FROM declared;", "-o", "jsonl")
+    expectEqual(Object.values(JSON.parse(row)), [21], "row of the declared stream")
+  }
+}
+
+export const applicationData: Readonly<Record<string, DataKind>> = {
+  schemas,
+  "exact mirror": mirrorOf("exact"),
+  "translated mirror": mirrorOf("translated"),
+  "stream state": streamState,
+  "SQL definitions": sqlDefinitions,
+}
