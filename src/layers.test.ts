@@ -202,7 +202,9 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
 
 test("only env/node, the sockets of the HTTP API and the commands touch clock, timers, randomness, files and sockets", () => {
   const isFree = (path: string) =>
-    ["env/node/", "cli/", "console/web/", "../verify/harness/", sockets].some((folder) => path.startsWith(folder))
+    ["env/node/", "cli/", "console/web/", "../verify/harness/", "../verify/promises/", sockets].some((folder) =>
+      path.startsWith(folder),
+    )
   const found = [...sources, ...verification]
     .filter(({ path }) => !isFree(path) && !isTest(path))
     .flatMap(({ path, text }) => {

@@ -4,6 +4,7 @@
  * Three nodes of the release get every kind of data, and are killed together under load. Then one after the other is
  * killed and started with the current version, so each of them recovers a directory that the release did not close.
  */
+import { join } from "node:path"
 import { runOk } from "../../verify/harness/processes.js"
 import { buildRelease, checkout, importFrom, releases, shortName } from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
@@ -53,6 +54,7 @@ async function isInSync({ admin, cluster }: Stage): Promise<boolean> {
 
 async function upgradeFrom(release: string): Promise<string> {
   const root = await buildRelease(runner, release)
+  await compareTypes(release, root)
   const hasLaterFeatures = release !== releases[0]
   const kinds = hasLaterFeatures ? { ...firstData, ...brokerData, ...applicationData } : firstData
   await using cluster = await UpgradedCluster.create(hasLaterFeatures)
@@ -81,24 +83,16 @@ async function upgradeFrom(release: string): Promise<string> {
   }
 }
 
-async function compareTypes(release: string): Promise<undefined> {
-  // The compiler takes long to load.
-  const { typeBreaks } = await import("../../verify/promises/type-breaks.js")
-  const breaks = await typeBreaks(shortName(release), await buildRelease(runner, release), checkout)
-  expect(breaks.length === 0, `these changes break programs:\n${breaks.join("\n")}`)
+/** The compiler has its own process, because it would block checks that run at the same time. */
+async function compareTypes(release: string, root: string): Promise<void> {
+  const program = join(checkout, "build/verify/promises/print-type-breaks.js")
+  const breaks = await runOk(process.execPath, [program, shortName(release), root], { timeoutMs: buildTimeoutMs })
+  expect(breaks === "", `these changes of types break programs:\n${breaks}`)
 }
 
-export const upgradeChecks: readonly Check[] = releases.flatMap((release) => [
-  {
-    name: `upgrade-${shortName(release)}-types`,
-    about: "the exported types of a release",
-    needsBroker: false,
-    run: () => compareTypes(release),
-  },
-  {
-    name: `upgrade-${shortName(release)}`,
-    about: "three nodes of a release, upgraded under load",
-    needsBroker: false,
-    run: () => upgradeFrom(release),
-  },
-])
+export const upgradeChecks: readonly Check[] = releases.map((release) => ({
+  name: `upgrade-${shortName(release)}`,
+  about: "the types of a release, and three of its nodes upgraded under load",
+  needsBroker: false,
+  run: () => upgradeFrom(release),
+}))

@@ -1,4 +1,4 @@
-/** Counts the records of `words` in a store in memory and in one on the disk. Arguments: build, brokers, state folder. */
+/** Counts `words` in a store in memory and in one on the disk. Arguments: build, brokers, state folder. */
 import { importFrom } from "../../verify/promises/releases.js"
 
 const [root, bootstrap, stateDir] = process.argv.slice(2) as [string, string, string]

@@ -1,4 +1,4 @@
-/** Produces and consumes with the release's client during the upgrade, and checks that no record is lost or repeated. */
+/** Produces and consumes with the release's client during the upgrade, and checks that nothing is lost or repeated. */
 import { setTimeout as pause } from "node:timers/promises"
 import type { ConsumerRecord } from "ottla/client"
 import { expect, expectEqual } from "../work.js"

@@ -1,4 +1,4 @@
-/** `npm run promises`: stores the public names of each release. A file has only the names that its release has added. */
+/** `npm run promises`: stores the public names of each release. A file has only the names that are new in it. */
 import { writeFileSync } from "node:fs"
 import { Processes } from "../../bench/processes.js"
 import { publicNames } from "./public-names.js"

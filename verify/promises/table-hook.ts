@@ -1,4 +1,4 @@
-/** Makes the modules of the command line export their private tables, which a released build cannot be changed to do. */
+/** Makes the modules of the command line export their private tables, also in a released build. */
 import type { LoadHook } from "node:module"
 
 const fields = ["routes", "tools", "short", "actions"].map(
