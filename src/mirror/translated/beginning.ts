@@ -139,8 +139,9 @@ export class Beginning {
       return existing.topicId
     }
     const { replicationFactor } = settings
-    const [described] = all(await sourceSettings(from.admin, [source.name], settings.ownedSettings))
-    const configs = { ...described!.values, "message.timestamp.type": "CreateTime" }
+    const described = (await sourceSettings(from.admin, [source.name], settings.ownedSettings))[0]!
+    if (described.error !== undefined) throw described.error
+    const configs = { ...described.values, "message.timestamp.type": "CreateTime" }
     return all(await to.admin.createTopics([{ name, partitions: source.partitions, replicationFactor, configs }]))[0]!
       .topicId
   }
