@@ -1,5 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { ClientCore } from "../client/core.js"
+import { inConsoleWorld } from "../console/fixtures/console-world.js"
 import { loadRegistryCode } from "../registry/mount.js"
 import { inGatewayWorld } from "./fixtures/gateway-world.js"
 
@@ -82,3 +84,27 @@ test("encoding selects no other route, and does not let a link of another site t
     for (const path of ["/consumers/a%2Fb/poll", "/consumers/g/%70oll", "/%761/consumers/%2E/poll"])
       await g.refused(g.get(path, { headers }), 403, "header Sec-Fetch-Site")
   }))
+
+test("the console reaches groups, transactional ids and users with any name", () =>
+  inConsoleWorld(
+    async (c) => {
+      const { t } = c.g
+      await t.createTopic()
+      const client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:9092` })
+      for (const name of names) {
+        await client.admin().alterGroupOffsets(name, [{ topic: "t", partition: 0, offset: 0n }])
+        await client.admin().fenceProducers([name])
+        await c.call("security.setPassword", { name, password: "secret", isNew: true })
+        const answers = [
+          await c.call("groups.describe", { group: name }),
+          await c.call("transactions.describe", { id: name }),
+          await c.call("security.users", {}),
+        ]
+        for (const answer of answers) assert.ok(JSON.stringify(answer).includes(JSON.stringify(name)), name)
+        await c.call("groups.delete", { group: name })
+        await c.call("security.deleteUser", { name })
+      }
+      await client.close()
+    },
+    { settings: { ...settings, "transaction.state.log.num.partitions": "1" } },
+  ))
