@@ -4,7 +4,7 @@
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { BrokerProcess } from "../verify/harness/broker-process.js"
-import { KafkaProcess } from "../verify/harness/kafka-process.js"
+import type { KafkaProcess } from "../verify/harness/kafka-process.js"
 import type { CheckContext } from "./check.js"
 import { startKafka } from "./kafka.js"
 import { freePort, temporaryDirectory } from "./work.js"

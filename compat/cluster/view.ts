@@ -7,7 +7,7 @@
 import { describeQuorum } from "../../src/protocol/messages/describe-quorum.js"
 import { electLeaders } from "../../src/protocol/messages/elect-leaders.js"
 import { eventually } from "../../verify/harness/until.js"
-import { type Address, parseAddress, WireClient, withClient } from "../../verify/harness/wire-client.js"
+import { type Address, parseAddress, type WireClient, withClient } from "../../verify/harness/wire-client.js"
 
 export interface PartitionView {
   readonly partition: number

@@ -1,5 +1,5 @@
 /** Checks that Apache Kafka loads the metadata and the logs of a cluster that has mirrored another one. */
-import { KafkaProcess } from "../../verify/harness/kafka-process.js"
+import type { KafkaProcess } from "../../verify/harness/kafka-process.js"
 import type { Check } from "../check.js"
 import { startKafka } from "../kafka.js"
 import { replayJournalOf } from "../killed-directory.js"

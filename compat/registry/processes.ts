@@ -1,7 +1,7 @@
 /** Starts Ottla's schema registry as a child process: alone, or as a part of a broker. */
 import { BrokerProcess, readyLine, startOttla } from "../../verify/harness/broker-process.js"
 import type { CheckContext } from "../check.js"
-import { RunningTool } from "../../verify/harness/running-tool.js"
+import type { RunningTool } from "../../verify/harness/running-tool.js"
 import { Skip } from "../work.js"
 
 /** Resolves when `ottla registry` accepts requests. */

@@ -8,7 +8,7 @@ import { saslAuthenticate } from "../../src/protocol/messages/sasl-authenticate.
 import { saslHandshake } from "../../src/protocol/messages/sasl-handshake.js"
 import { saslLogin, type SaslOptions } from "../../src/security/sasl/logins.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
-import { KafkaProcess } from "../../verify/harness/kafka-process.js"
+import type { KafkaProcess } from "../../verify/harness/kafka-process.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
 import { startKafka } from "../kafka.js"
 import { freePort } from "../work.js"

@@ -8,7 +8,7 @@ import { shareGroupHeartbeat } from "../../src/protocol/messages/share-group-hea
 import { describeShareGroupOffsets } from "../../src/protocol/messages/share-group-offsets.js"
 import { buildBatch } from "../../src/protocol/record-batch.js"
 import { until } from "../../verify/harness/until.js"
-import { WireClient, withClient } from "../../verify/harness/wire-client.js"
+import { type WireClient, withClient } from "../../verify/harness/wire-client.js"
 import { expect } from "../work.js"
 
 export const [gap, accept, release, reject, renew] = [0, 1, 2, 3, 4]
