@@ -1,4 +1,4 @@
-/** Repeats one task of a mirror until it is stopped, and remembers its last success and its last error. Runs never overlap. */
+/** Repeats one task of a mirror until it is stopped, and remembers its last success and error. Runs never overlap. */
 import type { Env, Timer } from "../env/env.js"
 import { backoffMs } from "../env/waiting.js"
 

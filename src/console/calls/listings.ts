@@ -5,7 +5,7 @@ import { accept } from "../../client/admin/routing.js"
 import { ClientError } from "../../client/errors.js"
 import { listGroups } from "../../protocol/messages/list-groups.js"
 import { listTransactions } from "../../protocol/messages/list-transactions.js"
-import { type UserClients } from "../handler.js"
+import type { UserClients } from "../handler.js"
 import type { WithGaps } from "../shared/topics.js"
 import { isPassing, refused } from "./requests.js"
 

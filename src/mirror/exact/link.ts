@@ -4,7 +4,7 @@
  * Two brokers can run it for a moment. So each task compares both clusters again, and each change can be repeated.
  */
 import { mirrorClientId } from "../../broker/mirror-client.js"
-import { type PublishedMetadata } from "../../broker/published-metadata.js"
+import type { PublishedMetadata } from "../../broker/published-metadata.js"
 import type { MirrorTasks } from "../../broker/services.js"
 import { matching, type NameFilter } from "../../client/admin/mirror-rules.js"
 import { Routing } from "../../client/admin/routing.js"
