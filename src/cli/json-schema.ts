@@ -140,7 +140,17 @@ export const jsonKeys = {
   "group seek": ["name", "topic", "partition", "before", "after", "dryRun", "error", "message"],
   "group delete": ["name", "dryRun", "error", "message"],
   /** One object. Only Ottla's brokers support it. */
-  "group explain": ["groupId", "groupType", "groupState", "protocol", "generation", "members", "events", "topics"],
+  "group explain": [
+    "groupId",
+    "groupType",
+    "groupState",
+    "protocol",
+    "generation",
+    "members",
+    "events",
+    "topics",
+    "findings",
+  ],
   /** Rows of `events` in `group explain`. */
   "group explain event": [
     "timestampMs",

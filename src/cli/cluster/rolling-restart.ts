@@ -17,7 +17,7 @@ import type { ClusterState } from "../../client/admin/cluster-state.js"
 import { readState } from "./cluster-state.js"
 import { healthOf, lossOf } from "../../client/admin/diagnosis/health.js"
 import { version } from "../version.js"
-import { type Progress } from "./moves.js"
+import type { Progress } from "./moves.js"
 
 /** Nodes that stop and start together. */
 export interface Step {
