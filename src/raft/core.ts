@@ -7,6 +7,7 @@
  * asynchronous work are events too. Invariant: everything that depends on a vote, an epoch or a log position is sent
  * only after this vote, epoch or position is on the disk (R6). Source: KIP-595, KIP-853, KIP-996; Raft §5.2-5.4.
  */
+import { invariant } from "../base/assert.js"
 import type { BrokerId, Offset } from "../base/ids.js"
 import { type ErrorCode, Errors } from "../protocol/errors.js"
 import type { Effects } from "./effects.js"
@@ -262,6 +263,7 @@ export class RaftCore {
 
   /** `quorum-state` contains this now. The node's own vote counts from now on, and waiting messages may be sent. */
   onPersisted(election: ElectionState, nowMs: number): void {
+    invariant(election.leaderEpoch <= this.#node.epoch, "the stored epoch must not be ahead of the node")
     this.#node.persisted = election
     const role = this.#node.role
     if (role.kind === "candidate" && !this.#node.mustPersist && !this.#node.halted) {

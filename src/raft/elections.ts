@@ -132,6 +132,9 @@ export class Elections {
       "only a candidate whose vote is on the disk becomes leader",
     )
     const granting = [...role.votes].filter(([, granted]) => granted).map(([id]) => id)
+    invariant(this.node.election.votedId === this.node.self.id, "a leader must have voted for itself")
+    invariant(granting.length >= this.node.voters.majority, "a leader needs the votes of a majority")
+    invariant(this.node.log.lastEpoch < this.node.epoch, "a new leader must have a new epoch")
     this.node.pace.begin()
     this.node.enter({
       kind: "leader",

@@ -4,6 +4,7 @@
  *
  * `next-step.ts` has the rule that committed metadata is never removed. Source: KIP-595, KIP-630 (snapshots).
  */
+import { invariant } from "../base/assert.js"
 import { Errors } from "../protocol/errors.js"
 import { isSettled } from "./log-view.js"
 import { nextStep } from "./next-step.js"
@@ -90,6 +91,7 @@ export class Following {
         this.node.fetch.failed("refused by the node", nowMs)
         break
       case "cut":
+        invariant(step.offset >= this.node.highWatermark, "committed metadata must not be truncated")
         this.node.busy = "truncating"
         this.node.effects.now.truncateTo = step.offset
         break

@@ -54,7 +54,7 @@ export class NodeState {
   voters: VoterSet
   /** False: the voters come from the settings and cannot change (kraft.version 0). */
   isDynamic = false
-  election: ElectionState
+  #election: ElectionState
   /** The current content of `quorum-state`. */
   persisted: ElectionState
   role: Role = { kind: "unattached", deadlineMs: Number.POSITIVE_INFINITY }
@@ -88,10 +88,24 @@ export class NodeState {
     this.requests = new VoterRequests(timing.retryBackoffMs)
     this.fetch = new FetchPace(timing.retryBackoffMs)
     this.persisted = election
-    this.election = election
+    this.#election = election
     // A snapshot has committed records only.
     this.highWatermark = Math.max(log.logStartOffset, log.latestSnapshot?.endOffset ?? 0)
     this.knownCommitted = Math.max(this.highWatermark, committedOffset)
+  }
+
+  get election(): ElectionState {
+    return this.#election
+  }
+
+  set election(next: ElectionState) {
+    const { leaderEpoch, votedId, leaderId } = this.#election
+    invariant(next.leaderEpoch >= leaderEpoch, "an epoch must never decrease")
+    if (next.leaderEpoch === leaderEpoch) {
+      invariant(votedId === -1 || next.votedId === votedId, "a node votes once in an epoch")
+      invariant(leaderId === -1 || next.leaderId === -1 || next.leaderId === leaderId, "an epoch has one leader")
+    }
+    this.#election = next
   }
 
   get epoch(): number {
@@ -134,6 +148,7 @@ export class NodeState {
   }
 
   becomeFollower(epoch: number, leaderId: BrokerId, nowMs: number): void {
+    invariant(leaderId !== this.self.id, "a node must not follow itself")
     this.#newEpoch(epoch, leaderId)
     this.olderEpochSinceMs = undefined
     this.enter({
@@ -154,7 +169,6 @@ export class NodeState {
   }
 
   #newEpoch(epoch: number, leaderId: BrokerId): void {
-    invariant(epoch >= this.epoch, "an epoch must never decrease")
     if (epoch > this.epoch) this.suspicions = 0
     const { votedId, votedDirectoryId } = epoch > this.epoch ? noElection : this.election
     // The leader of an epoch is remembered, because no other node can win it.

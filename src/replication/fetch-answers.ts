@@ -252,6 +252,7 @@ export class FetchAnswers {
       const start = { ...answer.response, producers: Buffer.from(answer.response.producers) }
       answer.release()
       if (start.errorCode !== Errors.NONE || start.offset <= log.logEndOffset) return undefined
+      if (start.logStartOffset > start.offset) return undefined
       const fields = { partition: name, logEndOffset: log.logEndOffset, offset: start.offset }
       this.options.env.log.log("info", "a replica continues after the records that are in the object store", fields)
       return (own) => own.restartAfterRemote(start)

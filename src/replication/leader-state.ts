@@ -96,6 +96,7 @@ export class LeaderState {
     readonly epochStartOffset: Offset,
     readonly sinceMs: number,
   ) {
+    invariant(state.leader === nodeId, "only the leader in the metadata may lead")
     this.#state = state
     this.#assign(sinceMs)
   }
@@ -115,6 +116,7 @@ export class LeaderState {
 
   /** Newer metadata of the same leadership. It decides every proposal that was based on an older state. */
   update(state: PartitionImage, nowMs: number): void {
+    invariant(state.leaderEpoch === this.leaderEpoch, "positions of followers count only in their leader epoch")
     if (state.partitionEpoch > this.#state.partitionEpoch) this.#proposed = undefined
     for (const follower of this.#followers)
       if (this.isInSync(follower.brokerId) && !state.isr.includes(follower.brokerId)) follower.fallOut()
@@ -258,6 +260,7 @@ export class LeaderState {
     this.#proposed = this.#state.isr.filter(
       (brokerId) => this.follower(brokerId)?.isCaughtUp(logEndOffset, nowMs, lagTimeMaxMs) !== false,
     )
+    invariant(this.#proposed.length < this.#state.isr.length, "a shrinking in-sync set must lose a member")
     return this.#proposed
   }
 

@@ -5,6 +5,7 @@
  * The high watermark never decreases. `storage/log` has the records, and `leader-state` the rules of the in-sync set.
  * The methods here are called when one of them has changed.
  */
+import { invariant } from "../base/assert.js"
 import type { Offset } from "../base/ids.js"
 import type { ErrorCode } from "../protocol/errors.js"
 import type { Log } from "../storage/log.js"
@@ -117,7 +118,9 @@ export class PartitionOffsets {
     if (leadership === undefined || leadership.isUnderMinIsr(log.config.minInsyncReplicas)) return
     const offset = leadership.committableOffset(this.locallySafeOffset, log.writtenOffset, this.brokers)
     if (offset <= log.highWatermark) return
+    invariant(offset <= this.locallySafeOffset, "acknowledged records must be safe on the leader")
     log.updateHighWatermark(offset)
+    invariant(log.highWatermark === offset, "acknowledged records must be below the high watermark")
     this.acknowledged.reached(offset)
     this.readers.committed(offset)
   }
@@ -131,6 +134,7 @@ export class PartitionOffsets {
     const before = log.highWatermark
     if (offset <= before) return
     log.updateHighWatermark(offset)
+    invariant(log.highWatermark >= before, "only a truncation lowers the high watermark")
     if (log.highWatermark > before) this.readers.committed(log.highWatermark)
   }
 

@@ -4,6 +4,7 @@
  * Each request is checked against the leader epoch. `partition-offsets` has the high watermark and the requests that
  * wait for it, `storage/log` the records, and `leader-state` the rules of the in-sync set.
  */
+import { invariant } from "../base/assert.js"
 import type { BagEntry } from "../base/bag.js"
 import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset, Uuid } from "../base/ids.js"
 import { topicPartitionName } from "../base/ids.js"
@@ -100,6 +101,7 @@ export class Partition implements LogListener {
 
   /** The replica has moved to another log directory. The new log has the same records. */
   replaceLog(log: Log): void {
+    invariant(log.logEndOffset >= this.highWatermark, "a moved log must have all committed records")
     this.#log.listener = silentListener
     log.producers.awaitLike(this.#log.producers)
     this.#log = log
@@ -223,6 +225,7 @@ export class Partition implements LogListener {
       this.home.leadershipRefused(this)
       return
     }
+    invariant(this.#leader === undefined, "a leadership must end before the next one begins")
     this.#leader = new LeaderState(this.home.nodeId, this.#state, this.#log.logEndOffset, this.home.nowMs())
     this.offsets.advanceHighWatermark()
   }

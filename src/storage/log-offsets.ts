@@ -4,6 +4,8 @@
  * Invariants, except during a truncation: `syncedOffset <= flushedOffset, segmentOffset <= writtenOffset <=
  * logEndOffset`, and `logStartOffset <= highWatermark <= logEndOffset`.
  */
+import { invariant } from "../base/assert.js"
+
 export interface InitialOffsets {
   readonly logStartOffset: number
   readonly logEndOffset: number
@@ -42,6 +44,16 @@ export class LogOffsets {
     this.#segmentOffset = logEndOffset
     this.#syncedOffset = flushedOffset
     this.#highWatermark = Math.max(this.localStartOffset, Math.min(highWatermark, logEndOffset))
+  }
+
+  #check(): void {
+    invariant(this.#syncedOffset <= this.#flushedOffset, "synced records must count as flushed")
+    invariant(this.#syncedOffset <= this.#segmentOffset, "synced records must be in their segments")
+    invariant(this.#flushedOffset <= this.#writtenOffset, "flushed records must be written")
+    invariant(this.#segmentOffset <= this.#writtenOffset, "records in segments must count as written")
+    invariant(this.#writtenOffset <= this.#logEndOffset, "written records must be in the log")
+    invariant(this.#highWatermark <= this.#logEndOffset, "committed records must be in the log")
+    invariant(this.#logStartOffset <= this.#logEndOffset, "a log must not start after its end")
   }
 
   /** First offset that can be read. */
@@ -102,20 +114,26 @@ export class LogOffsets {
   }
 
   cleanedTo(offset: number): void {
+    invariant(offset <= this.#logEndOffset, "compacted records must be in the log")
     this.#firstDirtyOffset = offset
   }
 
   appendedTo(endOffset: number): void {
+    invariant(endOffset >= this.#logEndOffset, "an append must not shorten a log")
     this.#logEndOffset = endOffset
   }
 
   wroteTo(offset: number): void {
+    invariant(offset >= this.#writtenOffset, "only a truncation removes written records")
     this.#writtenOffset = offset
+    this.#check()
   }
 
   wroteSegmentTo(offset: number): void {
+    invariant(offset >= this.#segmentOffset, "segments must be written in order")
     this.#segmentOffset = offset
     this.#writtenOffset = Math.max(this.#writtenOffset, offset)
+    this.#check()
   }
 
   syncedTo(offset: number): void {
@@ -125,12 +143,16 @@ export class LogOffsets {
 
   flushedTo(offset: number): void {
     this.#flushedOffset = Math.max(this.#flushedOffset, Math.min(offset, this.#writtenOffset))
+    this.#check()
   }
 
   /** Undoes appends that neither a segment nor the journal has. */
   undoUnwritten(): void {
     this.#logEndOffset = this.#writtenOffset
     this.lowerHighWatermark(this.#logEndOffset)
+    // Deleted records can be unwritten too. New records must not get offsets below the start.
+    this.#logStartOffset = Math.min(this.#logStartOffset, this.#logEndOffset)
+    this.#check()
   }
 
   setHighWatermark(offset: number): void {
@@ -142,6 +164,8 @@ export class LogOffsets {
   }
 
   raiseStart(offset: number): void {
+    invariant(offset >= this.#logStartOffset, "deleted records must stay deleted")
+    invariant(offset <= this.#highWatermark, "only committed records may be deleted")
     this.#logStartOffset = offset
   }
 
@@ -163,9 +187,11 @@ export class LogOffsets {
   }
 
   truncatedTo(endOffset: number): void {
+    invariant(endOffset <= this.#logEndOffset, "a truncation must not extend a log")
     this.#endAt(endOffset)
     this.lowerHighWatermark(endOffset)
     this.#logStartOffset = Math.min(this.#logStartOffset, endOffset)
+    this.#check()
   }
 
   /** The log has no local records and continues at this offset. */
@@ -174,5 +200,6 @@ export class LogOffsets {
     this.#durableStartOffset = logStartOffset
     this.#endAt(offset)
     this.#highWatermark = offset
+    this.#check()
   }
 }

@@ -5,6 +5,7 @@
  * the file has its bytes, so that it can be undone if the disk is full. The writer also tells which files a sync must
  * include.
  */
+import { invariant } from "../base/assert.js"
 import { DiskError } from "../env/env.js"
 import type { PooledFile } from "./file-pool.js"
 import { bulkBytesMin } from "./flusher.js"
@@ -147,6 +148,7 @@ export class LogWriter implements JournaledLog {
   #addToJournal(): void {
     const common = this.#common
     const journal = common.journal!
+    invariant(this.#followsDurable, "an entry of the journal must follow durable records (J1)")
     const appends = this.#pending
     this.#pending = []
     this.#pendingBytes = 0

@@ -3,6 +3,8 @@
  *
  * Consumers of committed records read only up to the first record of the oldest of them.
  */
+import { invariant } from "../base/assert.js"
+
 export class UnstableTransactions {
   /** Offset of the marker by the transaction's first offset, in ascending order. -1: the transaction is open. */
   readonly #markers = new Map<number, number>()
@@ -12,6 +14,7 @@ export class UnstableTransactions {
   }
 
   ended(firstOffset: number, markerOffset: number): void {
+    invariant(this.#markers.has(firstOffset), "an open transaction must limit the last stable offset")
     this.#markers.set(firstOffset, markerOffset)
   }
 

@@ -5,6 +5,7 @@
  * It does no I/O. Each change that must survive a fail-over is added to a list, which `state-writer.ts` stores. An
  * acquisition is stored as "available" with its delivery count, so a release needs no write.
  */
+import { invariant } from "../../base/assert.js"
 import type { Offset } from "../../base/ids.js"
 import { type ErrorCode, Errors } from "../../protocol/errors.js"
 import type { DeliveryCounts } from "./delivery-counts.js"
@@ -117,6 +118,7 @@ export class DeliveryWindow {
     const unit: Unit = { last, size: last - first + 1 }
     this.#extendTo(last)
     this.runs.change(first, last, (run) => {
+      invariant(run.state === "unread", "a record is admitted once")
       run.unit = unit
       this.#move(run, "available")
     })
@@ -148,6 +150,7 @@ export class DeliveryWindow {
   /** For available records. */
   acquire(first: Offset, last: Offset, lock: Lock): void {
     this.runs.change(first, last, (run) => {
+      invariant(run.state === "available", "only an available record can be acquired")
       this.counts.delivered += sizeOf(run)
       if (run.deliveryCount++ > 0) this.counts.redelivered += sizeOf(run)
       this.#move(run, "acquired")
@@ -294,6 +297,7 @@ export class DeliveryWindow {
       this.sizes[run.state] -= sizeOf(run)
       if (run.notBeforeMs > 0) this.#delayedOpen -= sizeOf(run)
     }
+    invariant(this.#delayedOpen >= 0, "a delayed record was finished twice")
     this.#plainFrom = Math.max(this.#plainFrom, offset)
   }
 
@@ -306,6 +310,7 @@ export class DeliveryWindow {
   }
 
   #finish(run: Run, outcome: "accepted" | "archived"): void {
+    invariant(outcome === "archived" || run.state === "acquired", "only an acquired record can be accepted")
     const isJoined = run.last < this.#plainFrom
     const state = isJoined ? "archived" : outcome
     if (isJoined) run.deliveryCount = joinedDeliveryCount
@@ -317,6 +322,8 @@ export class DeliveryWindow {
   }
 
   #move(run: Run, state: RunState): void {
+    invariant(!isFinished(run) || state === "archived", "a finished record must not be delivered again")
+    invariant(this.sizes[run.state] >= sizeOf(run), "each record of a window must be counted in its state")
     this.sizes[run.state] -= sizeOf(run)
     this.sizes[state] += sizeOf(run)
     run.state = state

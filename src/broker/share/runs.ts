@@ -3,6 +3,7 @@
  *
  * Invariant: the runs cover `[start, end)` in order and without gaps. `delivery-window.ts` decides about the states.
  */
+import { invariant } from "../../base/assert.js"
 import type { Offset } from "../../base/ids.js"
 
 /** `unread`: no request has read these records since the state was loaded. They may be delayed or aborted. */
@@ -89,9 +90,11 @@ export class Runs {
 
   /** Moves the start forward, also beyond the end. Returns the removed runs. */
   removeBelow(offset: Offset): Run[] {
+    invariant(offset >= this.#start, "the start of a delivery window must not move back")
     const removed = this.all.splice(0, this.#split(offset))
     this.#start = offset
     this.#end = Math.max(this.#end, offset)
+    invariant((this.all[0]?.first ?? this.#end) === offset, "the runs must begin at the start of their window")
     return removed
   }
 

@@ -6,6 +6,7 @@
  * on a member of ISR or ELR, unless an unclean election gave it up. Source: Kafka's PartitionChangeBuilder; KIP-455,
  * 497, 841, 966.
  */
+import { invariant } from "../../base/assert.js"
 import type { BrokerId, Uuid } from "../../base/ids.js"
 import type { PartitionImage } from "../../metadata/image.js"
 import type { ValueOf } from "../../metadata/records.js"
@@ -93,6 +94,10 @@ export function changePartition(
   }
   // Without eligible leaders, the last member stays in the ISR, because only the ISR says which brokers may lead.
   if (isr.length === 0 && !rules.elrEnabled) isr = lastMembers(before, members.replicas, target)
+  const broken = brokenRule({ replicas: members.replicas, isr, elr, leader })
+  // Stored metadata is input. If it breaks a rule already, the controller must still be able to change it.
+  invariant(broken === undefined || brokenRule(before) !== undefined, broken!)
+  invariant(leader === noLeader || rules.canLead(leader), "a fenced broker must not lead")
   const change: PartitionChange = {}
   const shrinks = before.replicas.some((id) => !members.replicas.includes(id))
   // Replicas that knew a removed one as a follower must stop counting it, so the epoch rises. A smaller ISR needs no
@@ -110,6 +115,22 @@ export function changePartition(
   if (directories !== undefined) change.directories = directories
   return isEmpty(change) ? undefined : change
 }
+
+type Roles = Pick<PartitionImage, "replicas" | "isr" | "elr" | "leader">
+
+const isUnique = (ids: readonly BrokerId[]): boolean => ids.every((id, index) => ids.indexOf(id) === index)
+
+const invariants: readonly (readonly [meaning: string, holds: (roles: Roles) => boolean])[] = [
+  ["a partition must have a replica", ({ replicas }) => replicas.length > 0],
+  ["a broker has at most one replica of a partition", ({ replicas }) => isUnique(replicas)],
+  ["an in-sync broker must count once", ({ isr }) => isUnique(isr)],
+  ["an in-sync broker must have a replica", ({ isr, replicas }) => isr.every((id) => replicas.includes(id))],
+  ["an eligible leader must have a replica", ({ elr, replicas }) => elr.every((id) => replicas.includes(id))],
+  ["an eligible leader must not be in sync", ({ elr, isr }) => !elr.some((id) => isr.includes(id))],
+  ["a leader must be in sync", ({ leader, isr }) => leader === noLeader || isr.includes(leader)],
+]
+
+const brokenRule = (roles: Roles): string | undefined => invariants.find(([, holds]) => !holds(roles))?.[0]
 
 function isEmpty(change: PartitionChange): boolean {
   for (const _ in change) return false

@@ -6,6 +6,7 @@
  * late record or marker of the previous transaction is recognised (KIP-890).
  * Source: Kafka's TransactionCoordinator, TransactionMetadata; KIP-98, 360, 890.
  */
+import { invariant } from "../../base/assert.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { ProducerIdentity } from "../../replication/partition-transactions.js"
 import type { TransactionValue } from "./transaction-records.js"
@@ -72,18 +73,34 @@ const isSame = (a: ProducerIdentity, b: ProducerIdentity): boolean =>
   a.producerId === b.producerId && a.producerEpoch === b.producerEpoch
 
 /** The changes that every transition has. */
-const changed = (
+function changed(
   current: Transaction,
   transactionStatus: number,
   { nowMs }: Occasion,
   changes: Partial<Transaction>,
-): Transaction => ({
-  ...current,
-  previousProducerId: current.producerId,
-  transactionStatus,
-  transactionLastUpdateTimestampMs: nowMs,
-  ...changes,
-})
+): Transaction {
+  const next = {
+    ...current,
+    previousProducerId: current.producerId,
+    transactionStatus,
+    transactionLastUpdateTimestampMs: nowMs,
+    ...changes,
+  }
+  checkTransition(current, next)
+  return next
+}
+
+function checkTransition(current: Transaction, next: Transaction): void {
+  const [from, to] = [current.transactionStatus, next.transactionStatus]
+  const { ongoing, prepareCommit, prepareAbort, completeCommit, completeAbort } = statuses
+  const hasSameId = next.producerId === current.producerId
+  invariant((from === prepareCommit) === (to === completeCommit), "a decision to commit is final")
+  invariant((from === prepareAbort) === (to === completeAbort), "a decision to abort is final")
+  invariant(to !== prepareCommit || from === ongoing, "only an open transaction can be committed")
+  invariant(from !== ongoing || to === ongoing || isEnding(next), "an open transaction must end with markers")
+  invariant(from !== ongoing || hasSameId, "markers must have the producer id of their transaction")
+  invariant(!hasSameId || next.producerEpoch >= current.producerEpoch, "a fenced producer must stay fenced")
+}
 
 /**
  * InitProducerId: gives the transactional id to this producer, and fences all earlier ones. An open transaction is
@@ -288,6 +305,7 @@ function prepared(current: Transaction, isCommit: boolean, transactionVersion: n
 
 /** Aborts an open transaction that has exceeded its time, or whose producer is replaced. Its producer is fenced. */
 export function abortByCoordinator(current: Transaction, transactionVersion: number, occasion: Occasion): Decision {
+  invariant(current.transactionStatus === statuses.ongoing, "the coordinator aborts only open transactions")
   // With transaction version 2, the end of a transaction has a new epoch anyway.
   if (transactionVersion >= 2) return prepared(current, false, transactionVersion, occasion)
   const fenced = { ...current, producerEpoch: Math.min(current.producerEpoch + 1, epochMax), lastProducerEpoch: -1 }

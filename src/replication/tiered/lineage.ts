@@ -4,6 +4,7 @@
  * Two logs have the same record at an offset if it has the same leader epoch in both. After an unclean election a
  * segment can so belong to a log only up to some offset, and segments can overlap.
  */
+import { invariant } from "../../base/assert.js"
 import type { Offset } from "../../base/ids.js"
 import type { EpochEntry } from "../../storage/leader-epoch-cache.js"
 import type { RemoteSegment } from "../../storage/tiered/remote-segment.js"
@@ -74,6 +75,10 @@ export class Lineage {
     for (let from = offset; ; ) {
       const piece = this.piecesAt(log, from).find(({ segment }) => accepts(segment))
       if (piece === undefined) return
+      invariant(
+        piece.segment.startOffset <= from && piece.to <= piece.segment.endOffset,
+        "a piece must be in its segment",
+      )
       yield piece
       from = piece.to
     }

@@ -3,6 +3,7 @@
  *
  * The metadata names an object before its upload begins, so no object is ever unknown. Each try has a new key.
  */
+import { invariant } from "../../base/assert.js"
 import { ObjectStoreError } from "../../env/objects.js"
 import { backoffMs } from "../../env/waiting.js"
 import type { SegmentToCopy } from "../../storage/tiered/local-segments.js"
@@ -158,6 +159,7 @@ export class SegmentCopier {
     leaderEpoch: number,
     trailer: TrailerPlace | undefined,
   ): Promise<void> {
+    invariant(copying.state === segmentStates.copying, "only a segment that is being copied can be finished")
     const { trailerPosition, trailerBytes, trailerChecksum } = trailer ?? noTrailer
     const state = trailer === undefined ? segmentStates.deleting : segmentStates.copied
     const segment = { ...copying, state, trailerPosition, trailerBytes, trailerChecksum }

@@ -1,4 +1,5 @@
 /** Limits the age and the total memory of the records that the journal has and their segments do not. */
+import { invariant } from "../../base/assert.js"
 import type { Env, Timer } from "../../env/env.js"
 import type { JournaledLog, JournalLimits } from "./contract.js"
 
@@ -38,6 +39,7 @@ export class Backlogs {
   shrank(bytes: number): void {
     const wasFull = this.isFull
     this.#bytes -= bytes
+    invariant(this.#bytes >= 0, "the memory of a backlog was released twice")
     this.#relieve()
     if (wasFull) this.onRoom()
   }

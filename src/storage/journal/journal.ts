@@ -4,6 +4,7 @@
  * One round is written at a time, and the next one collects the appends that arrive meanwhile. `docs/architecture.md`
  * has the design and the invariants J1 to J7.
  */
+import { invariant } from "../../base/assert.js"
 import { DiskError } from "../../env/env.js"
 import { pause } from "../../env/waiting.js"
 import { isShortage } from "../resource-errors.js"
@@ -168,6 +169,7 @@ export class Journal {
   }
 
   #beginRound(): void {
+    invariant(this.#writing === undefined, "the journal writes one round at a time")
     const round = this.#next
     this.#next = this.#previous
     this.#previous = round

@@ -1,4 +1,5 @@
 /** Does what tiered storage needs from the files of one log: finds what can be copied, and removes what is copied. */
+import { invariant } from "../../base/assert.js"
 import type { Offset } from "../../base/ids.js"
 import type { File } from "../../env/env.js"
 import { batchLastOffset } from "../../protocol/batch-header.js"
@@ -74,6 +75,8 @@ export class LocalSegments {
       const slot = floorSegment(common.segments, offset)
       const segment = common.segments[slot]!
       const endOffset = common.segments[slot + 1]!.baseOffset
+      invariant(offset < endOffset, "a remote segment must not be empty")
+      invariant(endOffset <= this.parts.stableOffset(), "only stable records may be copied to the object store")
       const later = common.epochs.entries.filter(({ startOffset }) => startOffset > offset && startOffset < endOffset)
       const epoch = common.epochs.epochAt(offset)
       const position = await this.#positionOf(segment, offset)
@@ -135,6 +138,8 @@ export class LocalSegments {
         await disk.syncDirectory(common.path)
         if (!common.segments[count]!.nameDurable) await this.parts.deletion.ensureActiveFile()
         await writeLocalStart(disk, common.path, { offset, epochs: this.#epochsBelow(offset) })
+        invariant(offset > common.remoteBelow, "the local start must not move back")
+        invariant(offset <= common.syncedOffset, "a log must not end below its local start after a crash")
         common.remoteBelow = offset
         await this.parts.deletion.removeSegments(going)
       } catch (error) {
