@@ -17,7 +17,19 @@ import {
   untilResponds,
   voterSettings,
 } from "../verify/harness/kafka-process.js"
-import { freePort, onPath, repository, type RunResult, run, runOk, Skip, start, tail, workDirectory } from "./work.js"
+import {
+  freePort,
+  installer,
+  onPath,
+  repository,
+  run,
+  runOk,
+  type RunResult,
+  Skip,
+  start,
+  tail,
+  workDirectory,
+} from "./work.js"
 import { RunningTool } from "../verify/harness/running-tool.js"
 
 export { kafkaVersion }
@@ -94,19 +106,21 @@ ${list
 `
 
 /** Returns the folder with the jars. Downloads them if they are missing. Errors: `Skip`. */
-export async function jars(folder = "kafka", list: readonly string[] = artifacts): Promise<string> {
-  if (!onPath("java")) throw new Skip("java is missing")
-  const home = join(workDirectory, folder)
-  const libs = join(home, "libs")
-  if (jarsOf(list).every((jar) => existsSync(join(libs, jar)))) return libs
-  if (!onPath("mvn")) throw new Skip("mvn is missing")
-  mkdirSync(home, { recursive: true })
-  writeFileSync(join(home, "pom.xml"), pom(list))
-  const args = ["-q", "-B", "-f", join(home, "pom.xml"), "dependency:copy-dependencies", `-DoutputDirectory=${libs}`]
-  const result = await run("mvn", args, { timeoutMs: 600_000 })
-  if (result.code !== 0) throw new Skip(`mvn could not fetch Apache Kafka: ${tail(result.stdout, 2)}`)
-  return libs
-}
+export const jars = installer(
+  async (folder: string = "kafka", list: readonly string[] = artifacts): Promise<string> => {
+    if (!onPath("java")) throw new Skip("java is missing")
+    const home = join(workDirectory, folder)
+    const libs = join(home, "libs")
+    if (jarsOf(list).every((jar) => existsSync(join(libs, jar)))) return libs
+    if (!onPath("mvn")) throw new Skip("mvn is missing")
+    mkdirSync(home, { recursive: true })
+    writeFileSync(join(home, "pom.xml"), pom(list))
+    const args = ["-q", "-B", "-f", join(home, "pom.xml"), "dependency:copy-dependencies", `-DoutputDirectory=${libs}`]
+    const result = await run("mvn", args, { timeoutMs: 600_000 })
+    if (result.code !== 0) throw new Skip(`mvn could not fetch Apache Kafka: ${tail(result.stdout, 2)}`)
+    return libs
+  },
+)
 
 // The tools run for about a second, so these options are chosen for a fast start.
 export const javaOptions = [

@@ -4,12 +4,14 @@
  *
  * By default the broker is Ottla on a free port with a temporary directory. `--bootstrap` names another broker, and
  * `--cluster` starts three brokers whose leaders move. `--against kafka` starts Apache Kafka, to find out whether a
- * check itself is correct. A check that cannot run on this machine prints the reason and does not count as failed.
+ * check itself is correct. A check that cannot run on this machine prints the reason. That is a failure if it was
+ * selected by a name or a tier, unless `verify/skips.ts` allows it in a tier.
  */
 import { ownValue } from "../src/base/own-value.js"
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { inspect } from "node:util"
+import { unlistedSkip } from "../verify/skips.js"
 import type { Check, CheckContext } from "./check.js"
 import { answers } from "./answers/check.js"
 import { BrokerProcess } from "../verify/harness/broker-process.js"
@@ -62,7 +64,7 @@ import { exactMirrorChecks } from "./mirror/exact.js"
 import { migration } from "./mirror/migration.js"
 import { mirrorMaker } from "./mirror/mirror-maker.js"
 import { mirroredDirectory } from "./mirror/in-kafka.js"
-import { parseOptions } from "./options.js"
+import { parseOptions, positive } from "./options.js"
 import { registryClients } from "./registry/clients.js"
 import { registryKarapace } from "./registry/karapace.js"
 import { registryKillLoop } from "./registry/kill-loop.js"
@@ -75,6 +77,7 @@ import { ownClientChecks } from "./security/own-clients/check.js"
 import { shareChecks } from "./share/checks.js"
 import { streamsKillLoop } from "./streams-kill-loop.js"
 import { tieredKillLoopCommand, tieredStorageChecks } from "./tiered/checks.js"
+import { ciChecks, timedChecks } from "./tiers.js"
 import { transactionChecks } from "./transactions/checks.js"
 import { copierKillLoop } from "./transactions/copier.js"
 import { streamsJavaChecks } from "./transactions/streams-java.js"
@@ -172,7 +175,7 @@ const brokerSettings = {
   "group.share.min.record.lock.duration.ms": "1000",
 }
 
-const usage = `npm run compat [-- names...] [--cluster | --against kafka | --bootstrap HOST:PORT [--data-directory DIR]]
+const usage = `npm run compat [-- names... | --tier ci|release] [--jobs N] [--cluster | --against kafka | --bootstrap HOST:PORT [--data-directory DIR]]
 npm run compat -- kill-loop [--rounds N] [--seed N] [--nodes 1|3] [--partitions N] [--load-ms MS] [--settings NAME=VALUE,...] [--data-directory DIR]
 npm run compat -- copier-kill-loop [--kills N] [--seed N] [--against kafka]
 npm run compat -- java-streams-kill-loop [--kills N] [--seed N] [--against kafka]
@@ -216,10 +219,38 @@ async function startBroker(kind: Kind, dataDirectory: string, port?: number): Pr
   return BrokerProcess.start({ port: port ?? (await freePort()), dataDirectory, settings: brokerSettings })
 }
 
+function chosenChecks(): readonly Check[] {
+  if (options.tier === undefined)
+    return checks.filter(({ name, byNameOnly }) =>
+      byNameOnly ? words.includes(name) : words.length === 0 || words.some((word) => name.includes(word)),
+    )
+  if (options.tier === "release") return checks
+  if (options.tier !== "ci") throw new Error(`--tier ${options.tier}: use ci or release`)
+  const missing = ciChecks.filter((wanted) => !checks.some(({ name }) => name === wanted))
+  if (missing.length > 0) throw new Error(`compat/tiers.ts names checks that do not exist: ${missing.join(", ")}`)
+  return checks.filter(({ name }) => ciChecks.includes(name))
+}
+
+/** Undefined: this skip is no failure. */
+function skipFailure(name: string, reason: string): string | undefined {
+  if (words.includes(name)) return `it cannot run: ${reason}`
+  return options.tier === undefined ? undefined : unlistedSkip(name, reason)
+}
+
+/** The checks of the common broker run one after the other. Those with their own brokers run beside them. */
+async function inLanes(wanted: readonly Check[], lanes: number, run: (check: Check) => Promise<void>): Promise<void> {
+  const timed = wanted.filter(({ name }) => timedChecks.includes(name))
+  const own = wanted.filter((check) => check.needsBroker === false && !timed.includes(check))
+  const common = wanted.filter((check) => !own.includes(check) && !timed.includes(check))
+  const drain = async (...queues: Check[][]): Promise<void> => {
+    for (const queue of queues) while (queue.length > 0) await run(queue.shift()!)
+  }
+  await Promise.all([drain(common, own), ...Array.from({ length: lanes - 1 }, () => drain(own))])
+  await drain(timed)
+}
+
 async function runChecks(): Promise<boolean> {
-  const wanted = checks.filter(({ name, byNameOnly }) =>
-    byNameOnly ? words.includes(name) : words.length === 0 || words.some((word) => name.includes(word)),
-  )
+  const wanted = chosenChecks()
   if (wanted.length === 0) {
     const names = [...checks.map(({ name }) => name), ...Object.keys(commands)]
     process.stderr.write(`compat: there is no check or command "${words.join(" ")}"; use ${names.join(" ")}\n`)
@@ -249,7 +280,7 @@ async function runChecks(): Promise<boolean> {
     topic: (purpose) => `${purpose}-${run}`,
   }
   const counts = { PASS: 0, FAIL: 0, SKIP: 0 }
-  for (const check of wanted) {
+  await inLanes(wanted, positive(options, "jobs", 2), async (check) => {
     const startedMs = Date.now()
     let verdict: keyof typeof counts = "PASS"
     let note: string | undefined
@@ -268,8 +299,10 @@ async function runChecks(): Promise<boolean> {
       verdict = error instanceof Skip ? "SKIP" : "FAIL"
       note = error instanceof Error ? error.message : String(error)
       if (verdict === "FAIL" && process.env.OTTLA_COMPAT_TRACE === "1") note = inspect(error, { depth: 6 })
+      const failure = verdict === "SKIP" ? skipFailure(check.name, note) : undefined
+      if (failure !== undefined) [verdict, note] = ["FAIL", failure]
     }
-    if (broker !== undefined && !broker.isAlive) {
+    if (check.needsBroker !== false && broker !== undefined && !broker.isAlive) {
       verdict = "FAIL"
       note = `the broker ended by itself:\n${broker.lastLines}`
       broker = await startBroker(kind, dataDirectory!, broker.port)
@@ -278,10 +311,10 @@ async function runChecks(): Promise<boolean> {
     const seconds = ((Date.now() - startedMs) / 1000).toFixed(1)
     const suffix = note === undefined ? "" : `  ${note.replaceAll("\n", "\n      ")}`
     process.stdout.write(`${verdict} ${check.name} (${check.about}) ${seconds} s${suffix}\n`)
-  }
+  })
   if (broker?.isAlive) await broker.stop()
   process.stdout.write(`${counts.PASS} passed, ${counts.FAIL} failed, ${counts.SKIP} skipped\n`)
-  return counts.FAIL === 0
+  return counts.FAIL === 0 && counts.PASS > 0
 }
 
 let passed = false
@@ -289,10 +322,8 @@ try {
   const command = ownValue(commands, words[0] ?? "")
   passed = command === undefined ? await runChecks() : await command(options)
 } catch (error) {
-  if (error instanceof Skip) {
-    passed = true
-    process.stdout.write(`SKIP ${error.message}\n`)
-  } else process.stderr.write(`compat: ${error instanceof Error ? (error.stack ?? error.message) : error}\n`)
+  if (error instanceof Skip) process.stdout.write(`FAIL it cannot run: ${error.message}\n`)
+  else process.stderr.write(`compat: ${error instanceof Error ? (error.stack ?? error.message) : error}\n`)
 } finally {
   endEverything()
 }

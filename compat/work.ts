@@ -34,12 +34,25 @@ const shorten = (text: string | undefined): string =>
 export const onPath = (program: string): boolean =>
   spawnSync("sh", ["-c", `command -v ${program}`], { stdio: "ignore" }).status === 0
 
+/** Checks run at the same time. So an installer runs one call at a time, and once for the same arguments. */
+export function installer<Args extends unknown[], Result>(
+  install: (...args: Args) => Promise<Result>,
+): (...args: Args) => Promise<Result> {
+  const results = new Map<string, Promise<Result>>()
+  return (...args) => {
+    const key = JSON.stringify(args)
+    const result = results.get(key) ?? Promise.allSettled(results.values()).then(() => install(...args))
+    results.set(key, result)
+    return result
+  }
+}
+
 /**
  * Installs npm packages into a folder of the work directory, unless they are already there. Does not run their install
  * scripts.
  * Errors: `Skip` if the registry does not provide them.
  */
-export async function npmPackages(folder: string, packages: readonly string[]): Promise<string> {
+export const npmPackages = installer(async (folder: string, packages: readonly string[]): Promise<string> => {
   const directory = join(workDirectory, folder)
   const names = packages.map((one) => one.slice(0, one.lastIndexOf("@")))
   if (names.every((name) => existsSync(join(directory, "node_modules", name)))) return directory
@@ -50,4 +63,4 @@ export async function npmPackages(folder: string, packages: readonly string[]): 
   const result = await run("npm", args, { cwd: directory, timeoutMs: 300_000 })
   if (result.code !== 0) throw new Skip(`npm could not install ${packages.join(" ")}: ${tail(result.stderr, 2)}`)
   return directory
-}
+})

@@ -1,8 +1,16 @@
 // `npm test [-- words]`: builds, then runs all test files whose path contains all the words.
+// `--quick` omits files that start nodes or processes. `--long` runs the long series of seeds. With an option of Node,
+// such as --test-name-pattern, Node's own runner starts a process for each file.
 import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
+import { availableParallelism } from "node:os"
 import { join, relative } from "node:path"
 import { prepare, root, sourceFiles } from "./prepare.mjs"
+import { groupsOf, isQuick } from "./testing/plan.mjs"
+import { builtFile, runGroup } from "./testing/run.mjs"
+
+const processesMax = 8
+const slowestShown = 10
 
 prepare()
 // Commands must not reach the cluster of a developer's profile.
@@ -16,21 +24,53 @@ const files = sourceFiles(".test.ts")
   .map((file) => relative(root, file))
   .filter((file) => !needsPackages(file))
   .filter((file) => words.every((word) => file.includes(word)))
-  .map((file) => join("build", file.replace(/\.ts$/, ".js")))
+  .filter((file) => !options.includes("--quick") || isQuick(file))
 if (files.length === 0) {
   process.stderr.write(`ottla: no test file matches ${words.join(" ")}\n`)
   process.exit(1)
 }
-const reporter = process.env.CI || files.length > 1 ? "--test-reporter=dot" : "--test-reporter=spec"
-const reporters = [reporter, "--test-reporter-destination=stdout"]
-if (reporter.endsWith("dot"))
-  reporters.push(
-    `--test-reporter=${new URL("./summary-reporter.mjs", import.meta.url)}`,
-    "--test-reporter-destination=stdout",
-  )
-const result = spawnSync(
-  process.execPath,
-  ["--enable-source-maps", "--test", "--test-concurrency=2", ...reporters, ...options, ...files],
-  { cwd: root, stdio: "inherit" },
+if (options.includes("--long")) process.env.OTTLA_TEST_LONG = "1"
+const nodeOptions = options.filter((option) => option !== "--quick" && option !== "--long")
+if (nodeOptions.length > 0) {
+  const args = ["--enable-source-maps", "--test", ...nodeOptions, ...files.map(builtFile)]
+  process.exit(spawnSync(process.execPath, args, { cwd: root, stdio: "inherit" }).status ?? 1)
+}
+
+const { unlistedSkip } = await import("../build/verify/skips.js")
+const isStrict = process.env.OTTLA_SKIPS === "fail"
+const say = (text) => process.stdout.write(`${text}\n`)
+const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`
+const results = []
+const failures = []
+const skips = []
+
+function fileEnded(result) {
+  const { file, tests, output, ms } = result
+  const failuresBefore = failures.length
+  for (const { name, skip, failure } of tests) {
+    const reason = skip === true ? "no reason is given" : skip
+    const problem = failure ?? (skip && isStrict ? unlistedSkip(`${file}: ${name}`, reason) : undefined)
+    if (problem !== undefined) {
+      failures.push(`not ok: ${file}: ${name}`)
+      say(`\n${failures.at(-1)}\n  ${problem}\n${output}`)
+    } else if (skip !== undefined) skips.push(`skipped: ${file}: ${name} (${reason})`)
+  }
+  const verdict = failures.length > failuresBefore ? "FAILED" : "ok"
+  say(`[${results.push(result)}/${files.length}] ${verdict} ${file} (${tests.length} tests, ${seconds(ms)})`)
+}
+
+const groups = groupsOf(files)
+await Promise.all(
+  Array.from({ length: Math.min(processesMax, availableParallelism() + 1) }, async () => {
+    while (groups.length > 0) await runGroup(groups.shift(), fileEnded)
+  }),
 )
-process.exit(result.status ?? 1)
+if (files.length > slowestShown) {
+  say("\nslowest files:")
+  for (const { file, ms } of results.sort((a, b) => b.ms - a.ms).slice(0, slowestShown)) say(`  ${seconds(ms)} ${file}`)
+}
+for (const text of [...skips, ...failures]) say(text)
+const count = results.reduce((sum, { tests }) => sum + tests.length, 0)
+say(`\n# tests ${count}\n# pass ${count - failures.length - skips.length}\n# fail ${failures.length}`)
+say(`# skipped ${skips.length}\n# duration_ms ${Math.round(performance.now())}`)
+process.exitCode = failures.length === 0 ? 0 : 1

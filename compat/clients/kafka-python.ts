@@ -6,7 +6,7 @@
 import { existsSync, mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { exactPromises, type Check } from "../check.js"
-import { expect, onPath, run, runOk, Skip, tail, workDirectory } from "../work.js"
+import { expect, installer, onPath, run, runOk, Skip, tail, workDirectory } from "../work.js"
 
 const requirement = "kafka-python==2.2.15"
 
@@ -57,7 +57,7 @@ print("fine")
 `
 
 /** Returns the path of a Python interpreter that has the package installed. Errors: `Skip`. */
-export async function pythonWith(module: string, requirement: string): Promise<string> {
+export const pythonWith = installer(async (module: string, requirement: string): Promise<string> => {
   if (!onPath("python3")) throw new Skip("python3 is missing")
   const home = join(workDirectory, "python")
   const python = join(home, "bin/python")
@@ -71,7 +71,7 @@ export async function pythonWith(module: string, requirement: string): Promise<s
     if (installed.code !== 0) throw new Skip(`pip could not install ${requirement}: ${tail(installed.stderr, 1)}`)
   }
   return python
-}
+})
 
 export const kafkaPython: Check = {
   name: "kafka-python",

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { test } from "node:test"
 import { gunzipSync } from "node:zlib"
+import { byTier } from "../../verify/harness/series.js"
 import { SeededRandom } from "../random.js"
 import { repository } from "../work.js"
 import { anomalies, plant } from "./anomalies.js"
@@ -22,7 +23,7 @@ function recorded(): Recorder {
 }
 
 const topic = "kills-1"
-const seeds = Array.from({ length: 100 }, (_, index) => index + 1)
+const seeds = Array.from({ length: byTier(25, 100) }, (_, index) => index + 1)
 
 test("the checks find no violation in a cluster that has only lost its leader", () => {
   assert.deepEqual(violationsOf(recorded(), topic, 1), [])

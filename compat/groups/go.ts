@@ -7,7 +7,7 @@
  */
 import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { onPath, run, runOk, Skip, tail, workDirectory } from "../work.js"
+import { installer, onPath, run, runOk, Skip, tail, workDirectory } from "../work.js"
 import { membersDirectory } from "./javascript.js"
 import type { GroupClient } from "./scenarios.js"
 
@@ -18,24 +18,22 @@ export const modules = {
 }
 
 /** Builds the program in the folder `sources` and returns its path. Errors: `Skip`. */
-export async function goProgram(
-  name: string,
-  sources: string,
-  required: Readonly<Record<string, string>> = modules,
-): Promise<string> {
-  if (!onPath("go")) throw new Skip("go is missing")
-  const home = join(workDirectory, name)
-  mkdirSync(home, { recursive: true })
-  for (const file of readdirSync(sources)) copyFileSync(join(sources, file), join(home, file))
-  const requirements = Object.entries(required).map(([module, version]) => `require ${module} ${version}\n`)
-  writeFileSync(join(home, "go.mod"), `module compat/program\n\ngo 1.25.0\n\n${requirements.join("")}`)
-  const options = { cwd: home, timeoutMs: 300_000 }
-  const tidied = await run("go", ["mod", "tidy"], options)
-  if (tidied.code !== 0) throw new Skip(`go could not fetch the clients: ${tail(tidied.stderr, 1)}`)
-  const program = join(home, "program")
-  await runOk("go", ["build", "-o", program, "."], options)
-  return program
-}
+export const goProgram = installer(
+  async (name: string, sources: string, required: Readonly<Record<string, string>> = modules): Promise<string> => {
+    if (!onPath("go")) throw new Skip("go is missing")
+    const home = join(workDirectory, name)
+    mkdirSync(home, { recursive: true })
+    for (const file of readdirSync(sources)) copyFileSync(join(sources, file), join(home, file))
+    const requirements = Object.entries(required).map(([module, version]) => `require ${module} ${version}\n`)
+    writeFileSync(join(home, "go.mod"), `module compat/program\n\ngo 1.25.0\n\n${requirements.join("")}`)
+    const options = { cwd: home, timeoutMs: 300_000 }
+    const tidied = await run("go", ["mod", "tidy"], options)
+    if (tidied.code !== 0) throw new Skip(`go could not fetch the clients: ${tail(tidied.stderr, 1)}`)
+    const program = join(home, "program")
+    await runOk("go", ["build", "-o", program, "."], options)
+    return program
+  },
+)
 
 const withClient = (name: string) => async () => {
   const command = await goProgram("go-member", join(membersDirectory, "go"))

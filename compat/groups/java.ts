@@ -7,7 +7,7 @@
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { javaClassPath, javaOptions, kafkaVersion } from "../kafka.js"
-import { onPath, runOk, Skip, workDirectory } from "../work.js"
+import { installer, onPath, runOk, Skip, workDirectory } from "../work.js"
 import { membersDirectory } from "./javascript.js"
 import type { GroupClient } from "./scenarios.js"
 
@@ -15,7 +15,7 @@ export const java: GroupClient = {
   name: "java",
   about: `Apache Kafka's Java client ${kafkaVersion}`,
   protocols: ["classic", "classic cooperative", "consumer"],
-  async prepare() {
+  prepare: installer(async () => {
     const libraries = await javaClassPath()
     if (!onPath("javac")) throw new Skip("javac is missing")
     const classes = join(workDirectory, "java-member")
@@ -27,5 +27,5 @@ export const java: GroupClient = {
       command: "java",
       args: [...javaOptions, "-Xmx96m", "-cp", `${classes}:${libraries}`, "Member", ...args],
     })
-  },
+  }),
 }

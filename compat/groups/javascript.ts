@@ -7,7 +7,7 @@
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { nodeRdkafkaAddon } from "../clients/node-rdkafka.js"
-import { npmPackages, onPath, repository, run, Skip, tail } from "../work.js"
+import { installer, npmPackages, onPath, repository, run, Skip, tail } from "../work.js"
 import type { GroupClient } from "./scenarios.js"
 
 export const membersDirectory = join(repository, "compat/groups/members")
@@ -20,7 +20,7 @@ const node = (program: string, cwd: string) => (args: readonly string[]) => ({
 
 export const purePackages = () => npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@1.35.0"])
 
-export async function confluentAddon(): Promise<string> {
+export const confluentAddon = installer(async (): Promise<string> => {
   const name = "@confluentinc/kafka-javascript"
   const directory = await npmPackages("kafka-javascript", [`${name}@1.10.1`])
   const home = join(directory, "node_modules", name)
@@ -34,7 +34,7 @@ export async function confluentAddon(): Promise<string> {
   const built = await run("sh", ["-c", script], { cwd: home, timeoutMs: 1_800_000 })
   if (built.code !== 0) throw new Skip(`it does not build here: ${tail(built.stderr, 1)}`)
   return directory
-}
+})
 
 export const javascriptClients: readonly GroupClient[] = [
   {

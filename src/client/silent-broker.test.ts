@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../verify/harness/series.js"
 import { type ClusterWorld, clientPort, inClusterWorld } from "../node/fixtures/cluster-world.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
 import { simulate } from "../testing/index.js"
@@ -45,7 +46,7 @@ const underLoad = (seed: number, story: (scene: Scene) => Promise<void>): Promis
           sentAtMs.set(value, t.world.nowMs)
           await producer.send({ topic: "t", partition, value })
           sentMs = Math.max(sentMs, t.world.nowMs - sentAtMs.get(value)!)
-          await t.passTime(20)
+          await t.passTime(byTier(500, 20))
         }
       })
       const worst = () => {

@@ -103,7 +103,7 @@ const hasContainers =
 for (const first of Object.keys(modes))
   for (const second of Object.keys(modes))
     test(`a lock excludes a process in another network and process namespace: ${first}, then ${second}`, {
-      skip: !hasContainers,
+      skip: !hasContainers && "namespaces are not available",
     }, async () => {
       const root = mkdtempSync(join(tmpdir(), "ottla-lock-"))
       const path = join(root, ".lock")

@@ -4,6 +4,7 @@ import { createServer } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
+import { byTier } from "../../verify/harness/series.js"
 import { HttpServer } from "../http/sockets/server.js"
 import { simulate } from "../sim/world.js"
 import { networkConformance, type WithNetwork } from "./network.conformance.js"
@@ -26,7 +27,7 @@ const onMachine =
 networkConformance("real network", onMachine({}))
 networkConformance("real network without native calls", onMachine({ native: false }))
 networkConformance("simulated network", async (body) => {
-  for (let seed = 0; seed < 3; seed++) {
+  for (let seed = 0; seed < byTier(1, 3); seed++) {
     await simulate(seed, async (world) => {
       const { network, disk } = world.addNode("a").env
       await disk.makeDirectory("/root")

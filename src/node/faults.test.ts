@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../verify/harness/series.js"
 import { Errors } from "../protocol/errors.js"
 import { deleteRecords } from "../protocol/messages/delete-records.js"
 import { describeLogDirs } from "../protocol/messages/describe-log-dirs.js"
@@ -32,7 +33,7 @@ test("a full metadata log refuses changes, keeps its content, and continues when
 })
 
 test("snapshots are written while topics change, and a crash at any time keeps all confirmed changes", async () => {
-  for (let seed = 1; seed <= 12; seed++) {
+  for (let seed = 1; seed <= byTier(4, 12); seed++) {
     await inBrokerWorld(
       async (t) => {
         const there = new Set<string>()

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../verify/harness/series.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
 import { describeQuorum } from "../protocol/messages/describe-quorum.js"
 import { metadata } from "../protocol/messages/metadata.js"
@@ -90,7 +91,7 @@ const summary = (all: readonly number[]): string => {
 
 test("a killed node is noticed at once, whatever it led", async (context) => {
   const all: number[] = []
-  for (const seed of [1, 2]) {
+  for (const seed of byTier([1], [1, 2])) {
     await underLoad(seed, async (t, pulses) => {
       for (let round = 0; round < 4; round++) {
         const id = await victim(t, round)
@@ -107,7 +108,7 @@ test("a killed node is noticed at once, whatever it led", async (context) => {
 
 test("a silent node is noticed within two seconds", async (context) => {
   const all: number[] = []
-  for (const seed of [1, 2]) {
+  for (const seed of byTier([1], [1, 2])) {
     await underLoad(seed, async (t, pulses) => {
       for (let round = 0; round < 4; round++) {
         const id = await victim(t, round)
@@ -123,7 +124,7 @@ test("a silent node is noticed within two seconds", async (context) => {
 
 test("a hanging disk of a leader or the controller delays producers for three seconds at most", async (context) => {
   const all: number[] = []
-  for (const seed of [1, 2]) {
+  for (const seed of byTier([1], [1, 2])) {
     await underLoad(seed, async (t, pulses) => {
       for (let round = 0; round < 4; round++) {
         const id = await victim(t, round)

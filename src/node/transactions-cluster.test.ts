@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../verify/harness/series.js"
 import { ClientCore } from "../client/core.js"
 import { coordinatorPartition } from "../coordinator/coordinator-key.js"
 import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
@@ -123,7 +124,7 @@ class Transfer {
   }
 }
 
-for (const seed of [1, 2, 3, 4])
+for (const seed of byTier([1, 2], [1, 2, 3, 4]))
   test(`a transaction counts in all partitions or in none while nodes are killed (seed ${seed})`, () =>
     inClusterWorld(
       ids,

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../verify/harness/series.js"
 import { SeededRandom } from "../sim/random.js"
 import { drawLife, liveOnce } from "./fixtures/quorum-life.js"
 import { inQuorumWorld } from "./fixtures/quorum-world.js"
 
-const seeds = Number(process.env.OTTLA_RAFT_SEEDS ?? 200)
+const seeds = Number(process.env.OTTLA_RAFT_SEEDS ?? byTier(20, 200))
 const firstSeed = Number(process.env.OTTLA_RAFT_FIRST_SEED ?? 1)
 
 test("in random runs of a quorum Raft's invariants hold, and it recovers from the faults", async () => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../verify/harness/series.js"
 import { Gateway } from "../gateway/gateway.js"
 import { clientPort, inClusterWorld } from "../node/fixtures/cluster-world.js"
 import { joinGroup } from "../protocol/messages/join-group.js"
@@ -155,7 +156,7 @@ test("each node sees a change as soon as another has acknowledged it", () =>
     }
   }))
 
-for (let seed = 1; seed <= Number(process.env.REGISTRY_SEEDS ?? 8); seed++)
+for (let seed = 1; seed <= Number(process.env.REGISTRY_SEEDS ?? byTier(1, 8)); seed++)
   test(`no id is lost or given twice while brokers crash and registries are cut off, seed ${seed}`, () =>
     inClusterWorld(
       [1, 2, 3],

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../verify/harness/series.js"
 import { describeLogDirs } from "../protocol/messages/describe-log-dirs.js"
 import { deleteRecords } from "../protocol/messages/delete-records.js"
 import { Errors } from "../protocol/errors.js"
@@ -54,7 +55,7 @@ async function load(t: BrokerWorld, count: number): Promise<string[]> {
 }
 
 test("a replica moves to another directory under load without lost, duplicate or reordered records", async () => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (let seed = 1; seed <= byTier(2, 8); seed++) {
     await inBrokerWorld(
       async (t) => {
         await t.createTopic()

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../verify/harness/series.js"
 import { SeededRandom } from "../sim/random.js"
 import { inReplicationWorld, type ReplicationTest } from "./fixtures/replication-test.js"
 
-const seeds = Number(process.env.OTTLA_REPLICATION_SEEDS ?? 30)
+const seeds = Number(process.env.OTTLA_REPLICATION_SEEDS ?? byTier(4, 30))
 
 /** Produces until `stopped` returns true, and adds the acknowledged values to the truth. */
 function produceForEver(t: ReplicationTest, random: SeededRandom, stopped: () => boolean): Promise<unknown> {

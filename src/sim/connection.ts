@@ -6,11 +6,11 @@
  * yet read by the peer never exceed the window.
  */
 import { invariant } from "../base/assert.js"
+import { crc32c } from "../base/crc32c.js"
 import { type Connection, isFileRegion, NetworkError, type Payload, type Receiver } from "../env/env.js"
 import type { Incarnation, Machine } from "./machine.js"
 import type { SimulatedNetwork } from "./network.js"
 import type { StreamTap } from "./wire-tap.js"
-import { hashBytes } from "./trace.js"
 
 interface Queued {
   readonly payload: Payload | undefined
@@ -128,7 +128,7 @@ export class SimulatedConnection implements Connection {
     const last = payloads.length - 1
     if (last < 0) this.#queue.push({ payload: undefined, hash: 0, done: 0, sent })
     for (const [index, payload] of payloads.entries()) {
-      const hash = isFileRegion(payload) ? 0 : hashBytes(payload)
+      const hash = isFileRegion(payload) ? 0 : crc32c(payload)
       this.#queue.push({ payload, hash, done: 0, sent: index === last ? sent : undefined })
       this.#queuedBytes += payload.length
     }
@@ -237,7 +237,7 @@ export class SimulatedConnection implements Connection {
       if (!this.#open || head.done < (head.payload?.length ?? 0)) return
       this.#queue.shift()
       if (head.payload !== undefined && !isFileRegion(head.payload))
-        invariant(hashBytes(head.payload) === head.hash, "a buffer that was given to send changed before it was sent")
+        invariant(crc32c(head.payload) === head.hash, "a buffer that was given to send changed before it was sent")
       head.sent?.()
     }
   }
@@ -290,7 +290,7 @@ export class SimulatedConnection implements Connection {
     const delayNs = sendingNs + this.network.latencyNs(this.machine, this.peer.machine) + heldUpNs
     this.#lastArrivalNs = Math.max(this.#lastArrivalNs + 1, scheduler.nowNs + delayNs)
     if (heldUpNs > 0) this.#heldUpUntilNs = this.#lastArrivalNs
-    const payload = "bytes" in packet ? hashBytes(packet.bytes) : -1
+    const payload = "bytes" in packet ? crc32c(packet.bytes) : -1
     const what = "bytes" in packet ? this.peer.#arrivalLabel : `end to ${this.peer.machine.name}`
     scheduler.after(
       this.#lastArrivalNs - scheduler.nowNs,

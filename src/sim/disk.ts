@@ -19,13 +19,13 @@
  * with its name. A sync of the file system covers data and names.
  */
 import { invariant } from "../base/assert.js"
+import { crc32c } from "../base/crc32c.js"
 import { type Disk, DiskError, type File, type FileStat, type FileSystem } from "../env/env.js"
 import type { MachineClock } from "./clock.js"
 import { Inode, pageBytes, type PowerCut, type SyncSnapshot } from "./inode.js"
 import { Folder, Names, parts, type Place } from "./names.js"
 import type { SeededRandom } from "./random.js"
 import type { Owner, Scheduler } from "./scheduler.js"
-import { hashBytes } from "./trace.js"
 import { ErrorReports, WriteErrors } from "./write-errors.js"
 
 export interface DiskOptions {
@@ -723,7 +723,7 @@ class SimulatedFile implements File {
     let hash = position | 0
     for (const bytes of buffers) {
       length += bytes.length
-      hash = Math.imul(hash ^ hashBytes(bytes), 0x01000193)
+      hash = Math.imul(hash ^ crc32c(bytes), 0x01000193)
     }
     const apply = (count: number) => {
       this.inode.modifiedMs = this.disk.clock.wallMs()
@@ -741,7 +741,7 @@ class SimulatedFile implements File {
       () => {
         if (this.readOnly) throw new DiskError("EBADF", "write", this.path)
         let now = position | 0
-        for (const bytes of buffers) now = Math.imul(now ^ hashBytes(bytes), 0x01000193)
+        for (const bytes of buffers) now = Math.imul(now ^ crc32c(bytes), 0x01000193)
         invariant(now === hash, `${this.path}: a buffer changed while its write was in flight`)
         const fault = this.disk.faultOf("write", this.path, position, position + length)
         if (fault !== undefined) {

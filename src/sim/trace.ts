@@ -9,18 +9,6 @@ import { hashText } from "./random.js"
 /** Maximum number of text lines for a failure report; older lines are dropped. */
 const linesMax = 200_000
 
-export function hashBytes(bytes: Uint8Array, from = 0, to = bytes.length): number {
-  let hash = (to - from) | 0
-  let at = from
-  for (; at + 4 <= to; at += 4) {
-    const word = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
-    hash = Math.imul(hash ^ word, 0x01000193)
-    hash ^= hash >>> 15
-  }
-  for (; at < to; at++) hash = Math.imul(hash ^ bytes[at]!, 0x01000193)
-  return hash >>> 0
-}
-
 export class Trace {
   #high = 0x12345678
   #low = 0x9abcdef0 | 0

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../verify/harness/series.js"
 import { markerBatch } from "../replication/partition-transactions.js"
 import { inLogWorld, type LogWorld, startMs } from "./fixtures/log-world.js"
 
@@ -117,7 +118,7 @@ test("the last stable offset is not below the start of the log", () =>
   }))
 
 test("a power cut at any time loses no aborted transaction whose marker is still in the log", async () => {
-  for (let seed = 1; seed <= 300; seed++)
+  for (let seed = 1; seed <= byTier(100, 300); seed++)
     await inLogWorld(
       async (t) => {
         const count = 4 + t.world.random.int(8)

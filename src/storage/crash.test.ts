@@ -6,6 +6,7 @@
  */
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../verify/harness/series.js"
 import { batchBaseOffset, batchLastOffset, batchLastSequence, batchProducerId } from "../protocol/batch-header.js"
 import { batchesIn } from "../protocol/record-batch.js"
 import { simulate } from "../sim/world.js"
@@ -221,12 +222,12 @@ async function crashAt(
   return result
 }
 
-/** Runs all points if requested, else a part of them, which differs between the kinds of crash. */
-const everyPoint = process.env.OTTLA_CRASH_EVERY_POINT === "1"
+/** Runs all points in the long series, else a part of them, which differs between the kinds of crash. */
+const everyPoint = byTier(false, true)
 
 const variants: [string, number, LogWorldOptions][] = [
-  ["read from memory", 3, {}],
-  ["read from files", 7, { manager: { hotCacheBytes: 0, openFilesMax: 2, indexCacheBytes: 0 } }],
+  ["read from memory", 13, {}],
+  ["read from files", 23, { manager: { hotCacheBytes: 0, openFilesMax: 2, indexCacheBytes: 0 } }],
 ]
 
 for (const [name, stride, options] of variants)

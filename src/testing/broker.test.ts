@@ -93,15 +93,15 @@ test("close frees the port", async () => {
   assert.equal(second.bootstrap, first.bootstrap)
 })
 
-test("a broker starts in a few milliseconds", async () => {
+test("the start of a broker does not wait for a timer", async () => {
   const tookMs: number[] = []
   for (let round = 0; round < 21; round++) {
-    const startedMs = performance.now()
+    const before = performance.eventLoopUtilization()
     const broker = await createBroker()
-    tookMs.push(performance.now() - startedMs)
+    tookMs.push(performance.eventLoopUtilization(before).idle)
     await broker.close()
   }
-  // 5 ms on an idle machine. The test only shows that the start does not wait for a timer, so the fastest start counts.
+  // Only idle time counts, because a busy machine makes the work itself slow.
   const fastestMs = Math.min(...tookMs)
   assert.ok(fastestMs < 40, `${fastestMs} ms`)
 })

@@ -4,6 +4,7 @@
  * Tests only the storage: a record counts as acknowledged once it is flushed, as with the `flush` policy and one
  * replica. Producers are idempotent and repeat batches that were open at a crash.
  */
+import { crc32c } from "../../src/base/crc32c.js"
 import { defaultLogConfig, type LogConfig } from "../../src/config/log-config.js"
 import { DiskError, isFileRegion } from "../../src/env/env.js"
 import { batchBaseOffset, batchLastOffset } from "../../src/protocol/batch-header.js"
@@ -18,7 +19,6 @@ import { OffsetsNeverGoBack } from "../checkers/offsets-never-go-back.js"
 import { History, ViolationError } from "../history.js"
 import type { SimulatedNode } from "../../src/sim/node.js"
 import { SeededRandom } from "../../src/sim/random.js"
-import { hashBytes } from "../../src/sim/trace.js"
 import type { World } from "../../src/sim/world.js"
 import type { Workload } from "./workload.js"
 
@@ -362,7 +362,7 @@ class LogRun {
         `${state.name}: the first attempt of a batch is refused as a duplicate of offset ${result.baseOffset}`,
       )
     if (!result.duplicate) {
-      const fact = { baseOffset: result.baseOffset, nextOffset: result.lastOffset + 1, hash: hashBytes(bytes) }
+      const fact = { baseOffset: result.baseOffset, nextOffset: result.lastOffset + 1, hash: crc32c(bytes) }
       this.files.appended(state.name, fact)
     }
     const producer = state.producers[index]!
@@ -463,7 +463,7 @@ class LogRun {
     const bytes = Buffer.concat(parts)
     for (const { start, end } of batchesIn(bytes)) {
       const baseOffset = batchBaseOffset(bytes, start)
-      see({ baseOffset, nextOffset: batchLastOffset(bytes, start) + 1, hash: hashBytes(bytes, start, end) })
+      see({ baseOffset, nextOffset: batchLastOffset(bytes, start) + 1, hash: crc32c(bytes, start, end) })
       for (const record of recordsOf(bytes, start)) {
         if (record.offset < offset) continue
         const value = record.key?.toString("latin1") ?? "nothing"

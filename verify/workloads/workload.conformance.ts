@@ -5,6 +5,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Inode } from "../../src/sim/inode.js"
+import { byTier } from "../harness/series.js"
 import { runSeed, type Workload } from "./workload.js"
 
 export function workloadConformance(
@@ -13,7 +14,7 @@ export function workloadConformance(
   seeds: { readonly good: number; readonly lying?: number },
 ): void {
   test(`seeds of the ${name} workload pass, and two runs of a seed have one trace`, async () => {
-    for (let seed = 1; seed <= seeds.good; seed++) {
+    for (let seed = 1; seed <= byTier(1, seeds.good); seed++) {
       const first = await runSeed(workload, String(seed))
       const second = await runSeed(workload, String(seed))
       assert.equal(first.error, undefined, `seed ${seed}`)
@@ -26,14 +27,15 @@ export function workloadConformance(
   if (lying === undefined) return
   test(`a disk that forgets what it synced is found out by the ${name} workload`, async () => {
     const { finishSync } = Inode.prototype
+    const wanted = byTier(1, 3)
     let found = 0
     try {
       Inode.prototype.finishSync = () => {}
-      for (let seed = 1; seed <= lying; seed++)
+      for (let seed = 1; seed <= lying && found < wanted; seed++)
         if ((await runSeed(workload, String(seed))).error !== undefined) found += 1
     } finally {
       Inode.prototype.finishSync = finishSync
     }
-    assert.ok(found >= 3, `found in ${found} of ${lying} seeds`)
+    assert.ok(found >= wanted, `found in ${found} of ${lying} seeds`)
   })
 }

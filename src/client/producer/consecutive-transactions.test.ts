@@ -1,6 +1,7 @@
 /** Tests that a producer can start its next transaction at once, while the markers of the last one are written. */
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../verify/harness/series.js"
 import { simulate } from "../../testing/index.js"
 
 test("transactions that follow each other at once all succeed, for several producers on the same brokers", async () => {
@@ -9,7 +10,7 @@ test("transactions that follow each other at once all succeed, for several produ
     const errors: string[] = []
     const run = async (transactionalId: string, partition: number) => {
       const producer = own.producer({ transactionalId, lingerMs: 0 })
-      for (let i = 0; i < 200; i++)
+      for (let i = 0; i < byTier(30, 200); i++)
         await producer
           .transaction(async (tx) => {
             const sent = [partition, partition + 4].map((to) => tx.send({ topic: "t", partition: to, value: `${i}` }))

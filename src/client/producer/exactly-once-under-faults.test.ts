@@ -1,10 +1,11 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../verify/harness/series.js"
 import { type SimulatedWorld, simulate } from "../../testing/index.js"
 import { TransactionError } from "../errors.js"
 
 const partitions = 3
-const seeds = Number(process.env.SEEDS ?? 3)
+const seeds = Number(process.env.SEEDS ?? byTier(1, 3))
 const seed = Number(process.env.SEED ?? 1)
 
 const mistake = new Error("mistake")

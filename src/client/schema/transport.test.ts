@@ -19,7 +19,7 @@ function transportWith(options: RegistryOptions, answer: (url: string) => number
     if (status === undefined) throw new NetworkError("ECONNREFUSED", "nothing listens")
     return { status, body: Buffer.from("{}") }
   }
-  const random = { int: (below: number) => below } as Random
+  const random = { int: (below: number) => below >> 1 } as Random
   return { sent, pausesMs, send: webTransport({ web: { request }, timers, random }, options) }
 }
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../verify/harness/series.js"
 import { describeQuorum } from "../../protocol/messages/describe-quorum.js"
 import { type ClusterWorld, inClusterWorld } from "../fixtures/cluster-world.js"
 
@@ -18,7 +19,7 @@ async function quorumOf(t: ClusterWorld, id: number) {
 const votersOf = async (t: ClusterWorld, id: number) =>
   (await quorumOf(t, id)).currentVoters.map(({ replicaId }) => replicaId).sort()
 
-for (let seed = 1; seed <= 10; seed++) {
+for (let seed = 1; seed <= byTier(3, 10); seed++) {
   test(`three new nodes with the same bootstrap servers form one cluster of three voters (seed ${seed})`, async () => {
     await inClusterWorld(
       ids,
@@ -54,7 +55,7 @@ test("later starts need only two of three nodes", async () => {
   })
 })
 
-for (let seed = 1; seed <= 10; seed++) {
+for (let seed = 1; seed <= byTier(3, 10); seed++) {
   test(`power cuts during the formation leave one cluster (seed ${seed})`, async () => {
     await inClusterWorld(
       ids,

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../verify/harness/series.js"
 import { ClientCore } from "../../client/core.js"
 import { standardAuthorizer } from "../../config/security.js"
 import { loadServerConfig } from "../../config/server-config.js"
@@ -66,7 +67,7 @@ test("controllers that use SCRAM form a cluster, start again after a power cut, 
     assert.ok(t.hasLogged(/node-1 warn login refused.*wrong password/))
   }))
 
-for (const seed of [1, 2, 3])
+for (const seed of byTier([1], [1, 2, 3]))
   test(`three rolling restarts secure all listeners of a running cluster without a failed record, seed ${seed}`, () =>
     inClusterWorld(
       [1, 2, 3, 4],

@@ -1,6 +1,7 @@
 /** Crashes a node at the disk operations of a compaction, and compares the log with a model. */
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../verify/harness/series.js"
 import { simulate } from "../../sim/world.js"
 import { LogWorld } from "../fixtures/log-world.js"
 import { compactedWorld, KeyedLog } from "./fixtures/keyed-log.js"
@@ -55,7 +56,7 @@ async function crashAt(point: number, how: "kill" | "power", when: "before" | "a
 }
 
 /** Runs all points if requested, else a part of them, which differs between the kinds of crash. */
-const everyPoint = process.env.OTTLA_CRASH_EVERY_POINT === "1"
+const everyPoint = byTier(false, true)
 
 for (const [how, stride] of [
   ["kill", 13],

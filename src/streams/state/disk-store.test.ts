@@ -7,6 +7,7 @@ import { join } from "node:path"
 import { type TestContext, test } from "node:test"
 import { fileURLToPath } from "node:url"
 import fc from "fast-check"
+import { byTier } from "../../../verify/harness/series.js"
 import { hangMs } from "../../../verify/harness/until.js"
 import { int32 } from "../binary.js"
 import { batchEntriesMax } from "./disk-store.js"
@@ -49,7 +50,7 @@ test("a store on the disk behaves like a sorted map through commits, rollbacks a
     await disk.store.close(false)
     assert.deepEqual(disk.problems, [])
   })
-  await fc.assert(check, { seed: 1, numRuns: 60 })
+  await fc.assert(check, { seed: 1, numRuns: byTier(15, 60) })
 })
 
 test("an iteration continues while its entries move to the file, and a queue is emptied in linear time", async (t) => {

@@ -4,9 +4,9 @@
  * The checks need no earlier observations: a batch is complete, its checksum is correct, the first one contains the
  * requested offset, and the others follow without gaps.
  */
+import { crc32c } from "../../../src/base/crc32c.js"
 import { batchBaseOffset, batchLastOffset } from "../../../src/protocol/batch-header.js"
 import { batchesIn, hasValidChecksum, recordsOf } from "../../../src/protocol/record-batch.js"
-import { hashBytes } from "../../../src/sim/trace.js"
 import type { Model, ReadableRecord, TopicModel } from "./model.js"
 
 export interface ReadPart {
@@ -43,7 +43,7 @@ export function takeIn(
         )
         break
       }
-      const hash = hashBytes(records!, start, end)
+      const hash = crc32c(records!, start, end)
       model.history.observe({
         kind: "batch",
         partition: name,

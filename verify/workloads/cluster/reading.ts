@@ -4,9 +4,9 @@
  * The checks need no earlier operations: a batch is complete, its checksum is correct, the first one contains the
  * requested offset, and the others follow without gaps.
  */
+import { crc32c } from "../../../src/base/crc32c.js"
 import { batchBaseOffset, batchLastOffset, isControlBatch } from "../../../src/protocol/batch-header.js"
 import { batchesIn, hasValidChecksum, recordsOf } from "../../../src/protocol/record-batch.js"
-import { hashBytes } from "../../../src/sim/trace.js"
 import type { ClusterModel, ClusterTopic } from "./model.js"
 
 export interface ReadPart {
@@ -44,7 +44,7 @@ export function takeIn(
         break
       }
       isFirst = false
-      history.batch(topic.numberOf(partition), baseOffset, batchEndOffset, hashBytes(records!, start, end))
+      history.batch(topic.numberOf(partition), baseOffset, batchEndOffset, crc32c(records!, start, end))
       if (!isControlBatch(records!, start))
         for (const { offset, key } of recordsOf(records!, start)) {
           if (offset < position) continue

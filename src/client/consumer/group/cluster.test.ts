@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../../verify/harness/series.js"
 import { type ClusterWorld, clientPort, inClusterWorld } from "../../../node/fixtures/cluster-world.js"
 import { createTopics } from "../../../protocol/messages/create-topics.js"
 import { findCoordinator } from "../../../protocol/messages/find-coordinator.js"
@@ -76,7 +77,7 @@ for (const { name, config } of protocols) {
       const sent: Promise<unknown>[] = []
       let index = 0
       const produceFor = async (ms: number) => {
-        for (const endMs = t.world.nowMs + ms; t.world.nowMs < endMs; await t.passTime(20))
+        for (const endMs = t.world.nowMs + ms; t.world.nowMs < endMs; await t.passTime(byTier(200, 20)))
           sent.push(producer.send({ topic: "t", partition: index % 4, value: `v${index++}` }))
       }
       for (const how of ["kill", "power", "stop"] as const) {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../../verify/harness/series.js"
 import { seededInt } from "../../../protocol/testdata/random.js"
 import { type GroupConfig, type GroupWorld, inGroupWorld, type Member } from "./fixtures/group-world.js"
 
@@ -31,7 +32,7 @@ async function run(t: GroupWorld, member: Member, int: (below: number) => number
 }
 
 for (const { name, configs } of protocols)
-  for (const seed of [1, 2])
+  for (const seed of byTier([1], [1, 2]))
     test(`${name}, seed ${seed}: while members join, leave, die and pause, every record is processed in the order of its partition`, () =>
       inGroupWorld({ partitions: 5, seed, virtualMsMax: 7_200_000 }, async (t) => {
         const int = seededInt(seed)
@@ -46,7 +47,7 @@ for (const { name, configs } of protocols)
         }
         come()
         come()
-        t.produceSteadily(25)
+        t.produceSteadily(byTier(100, 25))
         for (let step = 0; step < 14; step++) {
           await t.passTime(int(4) === 0 ? 15_000 : int(3_000))
           const at = int(living.length)
@@ -72,5 +73,5 @@ for (const { name, configs } of protocols)
         await t.stopProducing()
         await t.until("all is read", () => t.missing().length === 0, 200_000)
         t.checkOrder()
-        assert.ok(t.sentCount > 500)
+        assert.ok(t.sentCount > byTier(125, 500))
       }))

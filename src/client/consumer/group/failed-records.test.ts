@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../../verify/harness/series.js"
 import { simulate, type SimulatedWorld } from "../../../testing/index.js"
 import type { ConsumerRecord } from "../record.js"
 import type { RunOptions } from "./group-consumer.js"
@@ -138,7 +139,7 @@ test("invalid options of retries are refused by their names", () =>
   }))
 
 test("while brokers fail, every record is processed or is a dead letter", async () => {
-  await simulate({ seeds: 2, brokers: 3, topics: { t: 3, dead: 2 } }, async ({ broker, client, faults }) => {
+  await simulate({ seeds: byTier(1, 2), brokers: 3, topics: { t: 3, dead: 2 } }, async ({ broker, client, faults }) => {
     const values = Array.from({ length: 200 }, (_, index) => index)
     await broker.produce("t", ...values.map((value) => ({ key: `k${value % 20}`, value: `${value}` })))
     const done = new Set<number>()

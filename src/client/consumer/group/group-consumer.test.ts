@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../../verify/harness/series.js"
 import { type GroupWorld, type GroupStory, inGroupWorld } from "./fixtures/group-world.js"
 
 const protocols: readonly { name: string; config: GroupStory["consumer"] }[] = [
@@ -44,7 +45,7 @@ for (const { name, config } of protocols) {
     story({ partitions: 4 }, async (t) => {
       const a = t.member("a")
       await t.settled([a])
-      t.produceSteadily(5)
+      t.produceSteadily(byTier(25, 5))
       await t.passTime(2_000)
       const b = t.member("b")
       await t.settled([a, b])
@@ -63,7 +64,7 @@ for (const { name, config } of protocols) {
       const a = t.member("a")
       const b = t.member("b")
       await t.settled([a, b])
-      t.produceSteadily(20)
+      t.produceSteadily(byTier(100, 20))
       await t.passTime(1_000)
       b.kill()
       await t.settled([a], 90_000)
@@ -77,7 +78,7 @@ for (const { name, config } of protocols) {
       const a = t.member("a")
       const b = t.member("b")
       await t.settled([a, b])
-      t.produceSteadily(50)
+      t.produceSteadily(byTier(200, 50))
       await t.passTime(1_000)
       b.node.pause(70_000)
       await t.settled([a], 90_000)
@@ -93,7 +94,7 @@ for (const { name, config } of protocols) {
       const a = t.member("a")
       const b = t.member("b")
       await t.settled([a, b])
-      t.produceSteadily(20)
+      t.produceSteadily(byTier(100, 20))
       for (const how of ["kill", "power", "kill"] as const) {
         await t.passTime(4_000)
         await t.world.crash(how)

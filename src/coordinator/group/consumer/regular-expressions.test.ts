@@ -84,11 +84,11 @@ test("expressions that cause exponential backtracking in other engines take no l
     const compiled = compileRegex(regex)
     assert.ok(typeof compiled !== "string", regex)
     compiled.matches(name)
-    const startMs = performance.now()
+    const before = process.cpuUsage()
     for (let round = 0; round < 20; round++)
       assert.equal(compiled.matches(`${name}${round}`.slice(0, 249)), regex === "(a+)+$")
     // A high limit, because test machines can be busy. A backtracking engine would need years.
-    assert.ok(performance.now() - startMs < 1000, regex)
+    assert.ok(process.cpuUsage(before).user < 2e6, regex)
   }
 })
 

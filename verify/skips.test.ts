@@ -1,0 +1,18 @@
+import assert from "node:assert/strict"
+import { spawnSync } from "node:child_process"
+import { test } from "node:test"
+import { unlistedSkip } from "./skips.js"
+
+test("a skip is allowed only with the listed name and the listed reason", () => {
+  assert.equal(unlistedSkip("unreachable-broker", "network namespaces are not available: not root"), undefined)
+  assert.match(unlistedSkip("unreachable-broker", "ip is missing")!, /does not allow/)
+  assert.match(unlistedSkip("kcat", "network namespaces are not available")!, /does not allow/)
+})
+
+test("a check or command that is called by its name fails if it cannot run", () => {
+  for (const name of ["librdkafka-suite", "kcat"]) {
+    const { status, stdout } = spawnSync(process.execPath, ["build/compat/main.js", name], { env: { PATH: "" } })
+    assert.match(String(stdout), /FAIL .*it cannot run/)
+    assert.equal(status, 1)
+  }
+})

@@ -1,0 +1,38 @@
+/**
+ * Lists the tests and checks that may be skipped in CI and in the release check. Any other skip is a failure there.
+ *
+ * A missing program is no reason: `.ci/run` installs it.
+ */
+
+interface AllowedSkip {
+  /** Matches the name of a check, or "file: name" of a test. */
+  readonly name: RegExp
+  /** Matches the reason that it gives. A skip for another reason fails. */
+  readonly says: RegExp
+  readonly because: string
+}
+
+const allowedSkips: readonly AllowedSkip[] = [
+  {
+    name: /^src\/env\/node\/(page-cache|send-regions)\.test/,
+    says: /removed from the page cache|no such reads/,
+    because: "this depends on the file system of the temporary folder",
+  },
+  {
+    name: /^(src\/env\/disk\.test|unreachable-broker$)/,
+    says: /namespaces are not available/,
+    because: "most containers cannot create namespaces",
+  },
+  {
+    name: /^unreachable-broker$/,
+    says: /too busy/,
+    because: "a controller that runs late waits longer on purpose, so the measured time says nothing",
+  },
+  { name: /^registry-karapace$/, says: /OTTLA_COMPAT_KARAPACE/, because: "Karapace must be installed by hand" },
+]
+
+/** Returns the text of the failure, or undefined if the skip is listed. */
+export function unlistedSkip(name: string, reason: string): string | undefined {
+  if (allowedSkips.some((skip) => skip.name.test(name) && skip.says.test(reason))) return undefined
+  return `it was skipped (${reason}), and verify/skips.ts does not allow that`
+}
