@@ -256,10 +256,10 @@ const declaredRows: readonly Row[] = [
     figures: [
       { id: "start/time", work: "start to first metadata answer", unit: "ms", better: "less", absolute: 300 },
       { id: "start/resident", work: "resident memory then", unit: "MB", better: "less", absolute: 90 },
-      time("start/release", `start of the last release, ${releaseCommit.slice(0, 7)}`),
+      time("start/release", `start of the first release, ${releaseCommit.slice(0, 7)}`),
       {
         id: "start/ratio",
-        work: "start, divided by that of the last release",
+        work: "start, divided by that of the first release",
         unit: "ratio",
         better: "less",
         absolute: 1.1,

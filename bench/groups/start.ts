@@ -1,6 +1,6 @@
 /**
  * Reports how long a broker needs from the start of its process to the first Metadata response, and its memory use
- * then. `systems.ts` measures both. Ottla's last release starts in turn with the other systems.
+ * then. `systems.ts` measures both. Ottla's first release starts in turn with the other systems.
  */
 import { join } from "node:path"
 import { type Context, alternate, onFreshServer, reportFailure } from "../context.js"
@@ -15,9 +15,9 @@ async function lastRelease(context: Context): Promise<System[]> {
   try {
     const hash = await findCommit(processes, root, releaseCommit)
     const build = await buildCommit(processes, root, join(root, "bench", ".work"), hash)
-    return [{ ...ottla(build), title: "the last release" }]
+    return [{ ...ottla(build), title: "the first release" }]
   } catch (error) {
-    reportFailure(context, "start, the last release", error)
+    reportFailure(context, "start, the first release", error)
     return []
   }
 }

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:regression`: fails if a row needs more CPU per GB than in the last release.
+ * `npm run bench:regression`: fails if a row needs more CPU per GB than in the first release.
  *
  * It compares CPU time and not rates, because other programs on the machine change rates much more. Exit codes: 0 no
  * regression, or a system without /proc; 1 a regression, or the measurement failed; 2 a wrong argument.
@@ -25,7 +25,7 @@ import { measureUntilDecided, medianRatio, type Pair, ratioOf, verdictOf } from 
 
 const usage = `npm run bench:regression [-- rows...] [--against COMMIT] [--build DIR] [--strict]
 
---against  the commit to compare with; default: the last release, ${releaseCommit.slice(0, 7)}
+--against  the commit to compare with; default: the first release, ${releaseCommit.slice(0, 7)}
 --build    a built checkout to measure; default: this one
 --strict   also compares elapsed time and resident memory, and allows 10 % instead of 15 %; needs a quiet machine
 rows: ${rows.map(({ name }) => name).join(", ")}`

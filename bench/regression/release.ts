@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { ProcessError, type Processes } from "../processes.js"
 
-/** The last release. The hash is complete, because git cannot fetch a short one. */
+/** The first release. The hash is complete, because git cannot fetch a short one. */
 export const releaseCommit = "ebdbab772e0a225af68d44746cd0dbfa97229d9e"
 
 const fetchTimeoutMs = 120_000

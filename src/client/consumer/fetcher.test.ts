@@ -64,6 +64,7 @@ async function withBrokers(
     const cluster = {
       topic: () => ({ topicId: "", errorCode: 0, partitions: [{ leaderId: 1, leaderEpoch: 1 }] }),
       addressOf: (nodeId: number) => (brokers.has(nodeId) ? { host: "h", port: nodeId } : undefined),
+      options: { retryBackoffMaxMs: 200 },
       refresh() {},
       onRefreshed() {},
       leaderMoved: () => false,
@@ -152,5 +153,17 @@ test("if the log of the leader diverges, only the records that were read ahead f
       await world.sleep(100)
       const rest = [1, 2, 3].map(() => String(position.next()?.value))
       assert.deepEqual(rest, ["b", "c", "new"])
+    },
+  ))
+
+test("no pause after a failed fetch exceeds retryBackoffMaxMs", () =>
+  withBrokers(
+    () => {
+      throw new Error("the connection is closed")
+    },
+    async ({ world, fetcher, asked }) => {
+      fetcher.add("t", 0, 0)
+      await world.sleep(4_000)
+      assert.ok(asked.length >= 19 && asked.length <= 22, `${asked.length} requests`)
     },
   ))
