@@ -49,7 +49,9 @@ export class LogTruncation {
   async truncateTo(offset: number): Promise<void> {
     if (offset >= this.#common.logEndOffset) return
     await this.#writer.exclusively(async () => {
-      const { segments, logStartOffset, remoteBelow } = this.#common
+      const { segments, logStartOffset, logEndOffset, remoteBelow } = this.#common
+      // A full disk may have undone the appends meanwhile.
+      if (offset >= logEndOffset) return
       // The state at an offset in the object store is unknown here, so the log is fetched again from its start.
       if (offset < Math.max(segments[0]!.baseOffset, remoteBelow)) return this.#empty(Math.min(offset, logStartOffset))
       this.#common.distrustFrom(offset)

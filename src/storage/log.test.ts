@@ -566,3 +566,29 @@ test("retention deletes no young segment whose size is not known yet after a res
     assert.ok(t.log.segmentCount > 2)
     assert.equal(await t.log.deleteOldSegments(startMs + 1000), 0)
   }))
+
+for (const isTruncated of [true, false])
+  test(`after a full disk has undone an append behind a gap, records in the gap are kept${isTruncated ? ", with a truncation" : ""}`, () =>
+    inLogWorld(
+      async (t) => {
+        const replicate = (baseOffset: number) => {
+          const batch = records(10)
+          batch.writeBigInt64BE(BigInt(baseOffset))
+          assert.ok(t.log.append(batch, { origin: "replication", leaderEpoch: 0, nowMs: startMs }).ok)
+        }
+        replicate(0)
+        await t.log.flush()
+        t.disk.intercept = ({ kind, path }) =>
+          kind === "write" && path.endsWith(".log") ? { error: "ENOSPC" } : undefined
+        replicate(100)
+        await (isTruncated ? t.log.truncateTo(100) : t.log.flush())
+        assert.equal(t.log.logEndOffset, 10)
+        t.disk.intercept = undefined
+        await t.world.sleep(10_000)
+        replicate(10)
+        await t.log.flush()
+        await t.crash("power")
+        assert.deepEqual([t.log.logEndOffset, t.log.baseOffsets], [20, [0, 10]])
+      },
+      { config: { cleanupPolicy: { compact: true, delete: false } } },
+    ))

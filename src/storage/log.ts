@@ -46,6 +46,7 @@ import { ReadPositions } from "./read-positions.js"
 import { SegmentDeletion } from "./segment-deletion.js"
 import { SegmentIndexes } from "./segment-indexes.js"
 import { SegmentSeals } from "./segment-seals.js"
+import { relativeOffsetMax } from "./segment.js"
 import { LocalSegments } from "./tiered/local-segments.js"
 import type { LocalStartState } from "./tiered/local-start.js"
 import { TimestampLookup } from "./timestamp-lookup.js"
@@ -339,8 +340,11 @@ export class Log {
 
     const baseOffset = batchBaseOffset(bytes)
     const lastOffset = nextOffset - 1
-    if (this.#common.active.shouldRoll(this.#common.config, bytes.length, lastOffset, maxTimestamp, options.nowMs))
-      this.#seals.rollTo(baseOffset, options.nowMs)
+    if (this.#common.active.shouldRoll(this.#common.config, bytes.length, lastOffset, maxTimestamp, options.nowMs)) {
+      // A gap belongs to the new segment. If the append is undone, the next one can have an offset in the gap.
+      const { logEndOffset } = this.#common
+      this.#seals.rollTo(lastOffset - logEndOffset > relativeOffsetMax ? baseOffset : logEndOffset, options.nowMs)
+    }
     const segment = this.#common.active
     const mark = segment.mark()
     segment.append(bytes, this.#common.config.indexIntervalBytes)
