@@ -234,7 +234,7 @@ function chosenChecks(): readonly Check[] {
 /** Undefined: this skip is no failure. */
 function skipFailure(name: string, reason: string): string | undefined {
   if (words.includes(name)) return `it cannot run: ${reason}`
-  return options.tier === undefined ? undefined : unlistedSkip(name, reason)
+  return options.tier === undefined && process.env.OTTLA_SKIPS !== "fail" ? undefined : unlistedSkip(name, reason)
 }
 
 /** The checks of the common broker run one after the other. Those with their own brokers run beside them. */
@@ -251,9 +251,10 @@ async function inLanes(wanted: readonly Check[], lanes: number, run: (check: Che
 
 async function runChecks(): Promise<boolean> {
   const wanted = chosenChecks()
-  if (wanted.length === 0) {
+  const unknown = words.filter((word) => !wanted.some(({ name }) => name.includes(word)))
+  if (unknown.length > 0) {
     const names = [...checks.map(({ name }) => name), ...Object.keys(commands)]
-    process.stderr.write(`compat: there is no check or command "${words.join(" ")}"; use ${names.join(" ")}\n`)
+    process.stderr.write(`compat: there is no check or command "${unknown.join(" ")}"; use ${names.join(" ")}\n`)
     return false
   }
   let broker: AnyBroker | undefined

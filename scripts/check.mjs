@@ -1,4 +1,4 @@
-// `npm run check [-- steps]`: everything a change must pass, or the steps named.
+// `npm run check [-- steps]`: the checks that need only Node, or the steps named.
 // `release` runs these steps and the long ones, and a skip that verify/skips.ts does not list is a failure.
 import { spawnSync } from "node:child_process"
 import { join } from "node:path"

@@ -31,13 +31,14 @@ if (files.length === 0) {
 }
 if (options.includes("--long")) process.env.OTTLA_TEST_LONG = "1"
 const nodeOptions = options.filter((option) => option !== "--quick" && option !== "--long")
+const isStrict = process.env.OTTLA_SKIPS === "fail"
 if (nodeOptions.length > 0) {
+  if (isStrict) throw new Error(`OTTLA_SKIPS=fail does not work with ${nodeOptions.join(" ")}`)
   const args = ["--enable-source-maps", "--test", ...nodeOptions, ...files.map(builtFile)]
   process.exit(spawnSync(process.execPath, args, { cwd: root, stdio: "inherit" }).status ?? 1)
 }
 
 const { unlistedSkip } = await import("../build/verify/skips.js")
-const isStrict = process.env.OTTLA_SKIPS === "fail"
 const say = (text) => process.stdout.write(`${text}\n`)
 const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`
 const results = []
@@ -46,10 +47,11 @@ const skips = []
 
 function fileEnded(result) {
   const { file, tests, output, ms } = result
+  if (tests.length === 0) tests.push({ name: "the file", failure: "it has no test" })
   const failuresBefore = failures.length
   for (const { name, skip, failure } of tests) {
     const reason = skip === true ? "no reason is given" : skip
-    const problem = failure ?? (skip && isStrict ? unlistedSkip(`${file}: ${name}`, reason) : undefined)
+    const problem = failure ?? (skip !== undefined && isStrict ? unlistedSkip(`${file}: ${name}`, reason) : undefined)
     if (problem !== undefined) {
       failures.push(`not ok: ${file}: ${name}`)
       say(`\n${failures.at(-1)}\n  ${problem}\n${output}`)

@@ -28,6 +28,11 @@ const allowedSkips: readonly AllowedSkip[] = [
     says: /too busy/,
     because: "a controller that runs late waits longer on purpose, so the measured time says nothing",
   },
+  {
+    name: /^src\/console\/browser\/overview/,
+    says: /other tests have created topics|it starts its own brokers/,
+    because: "these tests do not apply when the check console-kafka runs them with Apache Kafka",
+  },
   { name: /^registry-karapace$/, says: /OTTLA_COMPAT_KARAPACE/, because: "Karapace must be installed by hand" },
 ]
 

@@ -324,7 +324,7 @@ export async function librdkafkaSuite(options: Readonly<Record<string, string>>)
         timeoutMs: 1000 * positive(options, "seconds", 600),
       })
       counts[verdict] += 1
-      if (verdict === "failed" && passing.has(id)) regressed.push(id)
+      if (verdict !== "passed" && passing.has(id)) regressed.push(id)
       if (verdict === "passed" && !passing.has(id)) fresh.push(id)
       const reason = explained.get(id)
       const listed = passing.has(id)
@@ -350,5 +350,5 @@ export async function librdkafkaSuite(options: Readonly<Record<string, string>>)
   process.stdout.write(
     `${counts.passed} passed, ${counts.failed} failed (${regressed.length} of them listed as passing${regressed.length > 0 ? `: ${regressed.join(" ")}` : ""}), ${counts["skipped itself"]} skipped themselves\n`,
   )
-  return regressed.length === 0
+  return regressed.length === 0 && counts.passed + counts.failed > 0
 }
