@@ -65,7 +65,7 @@ ottla server start --config server.properties          # the same command of the
 | stored, restart | With these commands or in the file. The next start uses the value. |
 | restart | In the file or on the command line of the node, with a restart. If Kafka can change the setting while it runs, the commands store a value, but Ottla never uses it. |
 
-\`ottla config set\` says when a change has no effect or needs a restart. 0 and -1 mean what they mean in Kafka: \`connections.max.idle.ms=-1\` keeps idle connections, and an interval of 0 disables regular checkpoints or snapshots.
+\`ottla config set\` says when a change has no effect or needs a restart. 0 and -1 mean what they mean in Kafka: \`connections.max.idle.ms=-1\` keeps idle connections, and an interval of 0 disables regular checkpoints or snapshots. Some values that Kafka refuses, such as \`log.retention.ms=0\`, give a warning at the start.
 
 ${generated("src/config/settings")}
 

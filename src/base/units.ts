@@ -70,7 +70,10 @@ export function durationMs(text: string): number | undefined {
 
 /** Converts a value with a unit to Kafka's format if the setting is a size or a duration. Other values stay. */
 export function plainSettingValue(name: string, value: string): string | undefined {
-  if (name.endsWith(".ms") && /^\s*([\d.]+\s*[a-z]|\+?PT?\d)/i.test(value)) return durationMs(value)?.toFixed(0)
+  if (name.endsWith(".ms") && /^\s*([\d.]+\s*[a-z]|\+?PT?\d)/i.test(value))
+    return durationMs(value)
+      ?.toFixed(3)
+      .replace(/\.000$/, "")
   if (name.endsWith(".bytes") && /^[\d.]+\s*[a-z]+$/i.test(value)) return sizeBytes(value)?.toString()
   return value
 }

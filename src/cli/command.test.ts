@@ -184,6 +184,8 @@ test("config set says when a change has no effect or needs a restart", async () 
   assert.match(err, /ssl\.client\.auth has no effect, also after a restart/)
   assert.match(err, /data\.dir takes effect when the broker is restarted/)
   assert.doesNotMatch(err, /max\.connections/)
+  assert.match((await broker.shell("ottla config set broker log.retention.hours=1")).err, /into the settings file/)
+  assert.match((await broker.shell("ottla topic create p -c preallocate=true --dry-run")).err, /has no effect/)
 })
 
 test("config get, set and unset work, and suggest the closest name for a misspelt setting", async () => {

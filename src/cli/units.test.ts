@@ -156,6 +156,7 @@ test("options, settings, times, the console and the client accept the same durat
 
 test("a retention that can mean months is refused", () => {
   refused((text) => settingValue("retention.ms", text), "1M", "3 months", "P1M")
+  assert.equal(Number(settingValue("retention.ms", "0.4ms")), 0.4, "a fraction is not rounded to 0")
 })
 
 test("a time of ten digits stays milliseconds, with a warning", (t) => {

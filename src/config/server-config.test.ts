@@ -231,3 +231,10 @@ test("an unreachable broker keeps its session if the times of sessions are set, 
   assert.equal(valueWith("broker.heartbeat.interval.ms=1000"), 0)
   assert.equal(valueWith(`broker.session.timeout.ms=9000\n${name}=1500`), 1500)
 })
+
+test("0 and -1 give a warning where Apache Kafka refuses them", () => {
+  const warningsOf = (properties: string) => loadServerConfig({ properties }).warnings.join()
+  assert.match(warningsOf("log.retention.hours=0"), /deletes records at once/)
+  assert.match(warningsOf("log.roll.ms=-1"), /does not start/)
+  assert.equal(warningsOf("log.retention.ms=-1\nlog.roll.jitter.ms=0"), "")
+})

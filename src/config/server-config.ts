@@ -59,6 +59,13 @@ export interface LoadedConfig {
 /** Settings of plugins, which are not in the tables. */
 const openPrefixes = ["listener.name.", "rsm.config.", "rlmm.config.", "config.providers."]
 
+/** These are only warnings, because earlier releases of Ottla started with them. */
+const refusedByKafka: readonly (readonly [setting: RegExp, effect: string])[] = [
+  [/^log\.retention\.(ms|minutes|hours)=0$/, "it deletes records at once; -1 keeps them"],
+  [/^connections\.max\.idle\.ms=0$/, "use a positive time, or -1 for no limit"],
+  [/^(log\.roll\.ms|log\.cleaner\.dedupe\.buffer\.size)=[-0]|^log\.roll\.jitter\.ms=-/, "use a positive value"],
+]
+
 /**
  * Loads the text of `server.properties` and the settings of the command line, `overrides`, which have priority.
  *
@@ -105,6 +112,8 @@ export function loadServerConfig(input: {
       if (!parsed.ok) errors.push(parsed.message)
       else {
         if (!isSupported(name)) warnings.push(notYet(name))
+        const effect = refusedByKafka.find(([pattern]) => pattern.test(`${name}=${parsed.text}`))?.[1]
+        if (effect !== undefined) warnings.push(`Apache Kafka does not start with ${name}=${parsed.text}: ${effect}`)
         values.set(name, parsed.text ?? "")
       }
     }

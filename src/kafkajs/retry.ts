@@ -1,3 +1,4 @@
+/** The retry options of kafkajs. For requests, Ottla's client uses only `initialRetryTime` and `maxRetryTime`. */
 export interface RetryOptions {
   /** Longest pause between two attempts, in milliseconds. Default: 30,000. */
   maxRetryTime?: number

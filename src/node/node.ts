@@ -177,7 +177,7 @@ export class Node {
       kraftVersion: () => metadataLog.kraftVersion,
       quotas: this.#quotas,
     }
-    this.#connectionQuotas = new ConnectionQuotas(node, config.listeners)
+    this.#connectionQuotas = new ConnectionQuotas(node, config)
     const listenerName = (connection: RequestConnection): string =>
       connection.listenerName ?? config.listeners.interBrokerListenerName
     const onFatal = (reason: string) => this.#fatal(reason)

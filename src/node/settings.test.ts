@@ -147,3 +147,11 @@ for (const [name, what, probe, byValue] of meanings)
       inBrokerWorld(async (t) => assert.equal(await probe(t, { [name]: value }, context), expected), {
         notStarted: true,
       }))
+
+test("a start with the largest max.connections ends a lock-out by a stored value", () =>
+  inBrokerWorld(async (t) => {
+    await t.alter(4, "", { "max.connections": "0" })
+    assert.equal(await servedOf(t, 1), 0)
+    await t.restart({ "max.connections": "2147483647" })
+    assert.equal(await servedOf(t, 5), 5)
+  }))

@@ -186,7 +186,7 @@ export const metrics = {
   ottla_group_lag_records: metric(
     "gauge",
     ["node", "group", "topic", "partition"],
-    "Records that a group has not committed, or a share group not finished. Only the group's coordinator reports its lag, so the sum over all nodes equals `ottla group lag`.",
+    "Records that a group has not committed, or a share group not finished. Only the group's coordinator reports its lag, so the sum over all nodes equals `ottla group lag`, unless a node has more than 10,000 such series.",
   ),
   ottla_group_lag_seconds: metric(
     "gauge",
@@ -196,14 +196,14 @@ export const metrics = {
   ottla_group_lag_sum_records: metric(
     "gauge",
     ["node", "group"],
-    "Lag of a group in all partitions, also those whose series are dropped. Use it for alerts.",
+    "Lag of a group in all partitions, also those whose series are dropped. Use it for alerts, together with the unknown partitions. A partition without a commit counts from its first record.",
   ),
   ottla_group_lag_max_records: metric("gauge", ["node", "group"], "Largest lag of a group in one partition."),
   ottla_group_lag_max_seconds: metric("gauge", ["node", "group"], "Largest measured lag of a group in time."),
   ottla_group_lag_unknown_partitions: metric(
     "gauge",
     ["node", "group"],
-    "Partitions that are missing in the lag of a group, because a broker has not responded within 2 seconds.",
+    "Partitions that are missing in the lag of a group, because they have no leader, or it has not responded within 2 seconds.",
   ),
   ottla_share_sessions: metric("gauge", ["node"], "Members of share groups that fetch from this broker."),
   ottla_share_locked_records: metric(

@@ -15,6 +15,9 @@ const addressWaitMsMax = 1000
 /** The same for the rate of the broker. Clients give up after about this time. */
 const brokerWaitMsMax = 10_000
 
+/** If the settings of the node itself have this `max.connections`, a stored value does not apply. */
+const unlimited = "2147483647"
+
 type Limit = "max.connections" | "max.connections.per.ip" | "max.connection.creation.rate" | "connection_creation_rate"
 
 export class ConnectionQuotas {
@@ -33,7 +36,7 @@ export class ConnectionQuotas {
 
   constructor(
     private readonly node: NodeServices,
-    private readonly listeners: ServerConfig["listeners"],
+    private readonly config: ServerConfig,
   ) {
     this.#rate = new TokenBucket(node.env.clock, 0, 1000)
   }
@@ -45,7 +48,7 @@ export class ConnectionQuotas {
     open: number,
     openByListener: ReadonlyMap<string, number>,
   ): boolean | Promise<boolean> {
-    const { controllerListenerNames, interBrokerListenerName, advertised } = this.listeners
+    const { controllerListenerNames, interBrokerListenerName, advertised } = this.config.listeners
     const { env, quotas } = this.node
     if (this.node.image().configs !== this.#configs) this.#readSettings()
     const ip = hostAddress(address) ?? address
@@ -56,7 +59,10 @@ export class ConnectionQuotas {
     for (const [name, count] of openByListener)
       if (controllerListenerNames.includes(name) === isForControllers) openOfRole += count
     const counted = isForBrokers ? (openByListener.get(listenerName) ?? 0) : openOfRole
-    if (counted >= this.#connectionsMax) return this.#refuse("max.connections", ip)
+    // A stored limit must not stop the quorum, or prevent its own removal.
+    const ownMax = this.config.values.get("max.connections")
+    const max = isForControllers || ownMax === unlimited ? Number(ownMax ?? unlimited) : this.#connectionsMax
+    if (counted >= max) return this.#refuse("max.connections", ip)
     if (isForControllers) return true
     if (open >= (this.#overrides.get(ip) ?? this.#perAddressMax)) return this.#refuse("max.connections.per.ip", ip)
     const account = quotas.account("connection_creation_rate", { ip })

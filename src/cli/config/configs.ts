@@ -94,11 +94,9 @@ const change = (
     }))
     const exitCode = printChanges(altered!.error === undefined ? results : results.slice(0, 1), flags.output, say)
     if (altered!.error !== undefined) await sayMeant(resource.type, changes, say)
-    else {
-      await sayOverwritten({ admin, say }, before!.configs, changes)
-      const { sayEffects } = await import("./effects.js")
-      await sayEffects({ admin, say }, resource.type, changes)
-    }
+    else await sayOverwritten({ admin, say }, before!.configs, changes)
+    const { sayEffects } = await import("./effects.js")
+    await sayEffects({ admin, say }, resource.type, changes, altered!.error !== undefined)
     sayHowToTier([altered!.error], say)
     return exitCode
   })

@@ -72,6 +72,8 @@ export const lag = (flags: LagFlags, groupIds: readonly string[]): Promise<void>
     const rows = (await Promise.all(groups.map(({ groupId }) => lagRows(admin, groupId)))).flat()
     const none = groups.length === 0 ? "" : "no offsets are committed, and there are no members"
     printListing(listingOf(rows, none), flags.output)
+    if (rows.some(({ end }) => end === null))
+      say("some partitions have no leader that responds; see ottla cluster health")
     return exitCodeOfAll(known.map(({ error }) => error))
   })
 

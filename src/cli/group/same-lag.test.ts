@@ -181,3 +181,16 @@ test("when series are dropped, each group keeps its sum and maximum, and a group
     )
     assert.ok(metric("max_seconds", last)[0]! > 0)
   }))
+
+test("a partition without a leader does not delay the lag of the others for long", () =>
+  inCluster(3, async (t, client) => {
+    const admin = client.admin()
+    await admin.createTopics([{ name: "t", partitions: 3, replicationFactor: 1 }])
+    await client.producer().sendAll(oneInEach("t"))
+    await commit(admin, "t", [0])
+    t.crash(3, "kill")
+    await t.passTime(5000)
+    const beganMs = t.world.nowMs
+    assert.deepEqual((await admin.groupLag("t")).map(({ lag }) => lag).sort(), [1n, 1n, undefined])
+    assert.ok(t.world.nowMs - beganMs < 3000)
+  }))

@@ -181,6 +181,7 @@ export function unusedText(properties: ClientProperties): string | undefined {
       Object.values(fields as Record<string, readonly [string, unknown]>).map(([name]) => name),
     ),
   )
+  known.add("exclude.internal.topics")
   const unused = [...properties.keys()].filter((name) => !known.has(name) && !needless.test(name))
   return unused.length === 0
     ? undefined

@@ -206,7 +206,9 @@ async function readMatching(
 ): Promise<Reading> {
   const intervalMs = clientOptionsOf(properties).metadataMaxAgeMs ?? lookAgainMs
   const isIncluded = matcher(pattern)
-  const matching = async (): Promise<string[]> => (await admin.listTopics()).map(({ name }) => name).filter(isIncluded)
+  const includeInternal = properties.get("exclude.internal.topics")?.toLowerCase() === "false"
+  const matching = async (): Promise<string[]> =>
+    (await admin.listTopics({ includeInternal })).map(({ name }) => name).filter(isIncluded)
   let topics = new Set(await matching())
   let reading = topics.size === 0 ? noReading : await begin([...topics])
   let lookedMs = env.clock.monotonicMs()

@@ -86,6 +86,14 @@ export const create = (flags: CreateFlags, names: readonly string[]): Promise<vo
       }
     })
     const exitCode = printChanges(changes, flags.output, say)
+    if (config.length > 0) {
+      const { sayEffects } = await import("../config/effects.js")
+      await sayEffects(
+        { admin, say },
+        "topic",
+        config.map(([name]) => ({ name })),
+      )
+    }
     if (made.some(({ error }) => error !== undefined)) {
       await sayMeant(
         "topic",

@@ -1,3 +1,10 @@
+/**
+ * Sends admin requests to the right broker and retries them.
+ *
+ * A request goes to any broker, to the controller, to one broker, to the leaders of partitions or to the coordinators
+ * of groups. Several items are combined into one request per broker. Each item has its own outcome, and only items that
+ * may still succeed are retried. Most requests use the "admin" connections of the client.
+ */
 import type { Uuid } from "../../base/ids.js"
 import type { Env } from "../../env/env.js"
 import { backoffMs, pause } from "../../env/waiting.js"

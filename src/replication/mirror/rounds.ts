@@ -1,3 +1,4 @@
+/** Combines the questions of many partitions into few requests: one is in progress, and the next takes all others. */
 import type { Timers } from "../../env/env.js"
 
 /** Bounds a request, and a decision of the controller. */

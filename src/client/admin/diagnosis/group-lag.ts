@@ -4,6 +4,7 @@
  * A partition without a commit counts from its first record. Deleted records do not count. For a share group, the start
  * offset takes the place of the commit, and finished records after it do not count.
  */
+import { groupBy } from "../../../base/group-by.js"
 import { partitionLag } from "../../../base/lag.js"
 import type { ClientError } from "../../errors.js"
 import { listGroupOffsets } from "../group-offsets.js"
@@ -33,6 +34,8 @@ export interface GroupLagOptions extends CallOptions {
 
 /** Such topics are left out: they are deleted, or the user may not describe them. */
 const absentTopic = new Set(["UNKNOWN_TOPIC_OR_PARTITION", "TOPIC_AUTHORIZATION_FAILED"])
+/** A partition that has no leader for longer is offline, and must not delay the lag of the others. */
+const electionMsMax = 2000
 const keyOf = ({ topic, partition }: TopicPartition): string => `${topic}/${partition}`
 
 /** Sorted by topic and partition. Errors: BrokerError, such as GROUP_ID_NOT_FOUND; ConnectionError; TimeoutError. */
@@ -50,19 +53,26 @@ export async function groupLag(
     : listGroupOffsets)(routing, groupId, options)
   const known = [...commits, ...members.flatMap((member) => [...member.assignment, ...member.targetAssignment])]
   const names = [...new Set([...topics, ...known.map(({ topic }) => topic)])].sort()
+  const leaderless = new Set<string>()
   const partitions = (await describeTopics(routing, names, options)).flatMap((each) => {
-    if (each.error === undefined) return each.partitions.map(({ partition }) => ({ topic: each.name, partition }))
-    if (absentTopic.has(each.error.code)) return []
-    throw each.error
+    if (each.error !== undefined && absentTopic.has(each.error.code)) return []
+    if (each.error !== undefined) throw each.error
+    for (const { partition, leader } of each.partitions)
+      if (leader < 0) leaderless.add(keyOf({ topic: each.name, partition }))
+    return each.partitions.map(({ partition }) => ({ topic: each.name, partition }))
   })
-  const queries = (["earliest", "latest"] as const).flatMap((at) => partitions.map((each) => ({ ...each, at })))
-  const found = await listOffsets(routing, queries, options)
+  const briefly = { ...options, timeoutMs: Math.min(options.timeoutMs ?? electionMsMax, electionMsMax) }
+  const calls = [...groupBy(partitions, (each) => leaderless.has(keyOf(each)))].map(([isLeaderless, some]) => {
+    const queries = (["earliest", "latest"] as const).flatMap((at) => some.map((each) => ({ ...each, at })))
+    return listOffsets(routing, queries, isLeaderless ? briefly : options)
+  })
+  const found = groupBy((await Promise.all(calls)).flat(), keyOf)
   const commitOf = new Map(commits.map((each) => [keyOf(each), each]))
   const readerOf = new Map(members.flatMap((member) => member.assignment.map((each) => [keyOf(each), member] as const)))
-  return partitions.map((each, index): PartitionLag => {
+  return partitions.map((each): PartitionLag => {
     const { offset: committed = -1n, leaderEpoch = -1, lag = -1n } = commitOf.get(keyOf(each)) ?? {}
     const place = { ...each, committed, leaderEpoch, member: readerOf.get(keyOf(each)) }
-    const [start, end] = [found[index]!, found[partitions.length + index]!]
+    const [start, end] = [found.get(keyOf(each))![0]!, found.get(keyOf(each))![1]!]
     if (end.error !== undefined) return { ...place, error: end.error }
     if (start.error !== undefined) return { ...place, error: start.error }
     const log = { start: Number(start.offset), end: Number(end.offset) }

@@ -1,3 +1,10 @@
+/**
+ * The interface between a group membership and the rest of the consumer, for both group protocols.
+ *
+ * A membership only decides. `membership-loop.ts` carries out its decisions: at most one request and one change of
+ * partitions at a time. The current time is an argument of each call. Invariant: the program gets records of a
+ * partition only between its `assign` and `revoke`.
+ */
 import type { Api, RequestInputOf, ResponseOf } from "../../../protocol/message.js"
 import type { ClientError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"

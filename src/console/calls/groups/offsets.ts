@@ -1,4 +1,5 @@
 /** Plans, sets and deletes the committed offsets of a group. */
+import { partitionLag } from "../../../base/lag.js"
 import { quickAdmin } from "../../../client/admin/diagnosis/inquirer.js"
 import { locate, offsetOf, type Position } from "../../../client/admin/positions.js"
 import { nameOf, type Result } from "../../../client/admin/routing.js"
@@ -40,7 +41,7 @@ export async function planOffsets(clients: UserClients, move: OffsetMove): Promi
       before: before === undefined ? null : Number(before),
       after: Number(after),
       skipped: before === undefined ? null : Number(after - within(before)),
-      lag: Math.max(0, Number(end - after)),
+      lag: partitionLag({ start: Number(each.start), end: Number(end) }, Number(after)),
     }
   })
 }
