@@ -195,7 +195,11 @@ export class Inode {
       if (random.chance(0.5) && (anyLost || !last)) this.#store(page, bytes)
       else {
         this.#lost.add(page)
-        if (keepsUnwritten && page * pageBytes >= this.#durableSize) this.#unwritten.add(page)
+        if (keepsUnwritten && page * pageBytes >= this.#durableSize) {
+          // An unwritten block reads as zeros, also if an early write-back has stored the page.
+          this.#store(page, Buffer.alloc(0))
+          this.#unwritten.add(page)
+        }
         anyLost = true
       }
     }

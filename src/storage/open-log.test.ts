@@ -324,3 +324,24 @@ test("a power cut during a truncation of several segments leaves no sign of a lo
       { seed: renames },
     )
 })
+
+test("no record is written to a refused block that has only zeros, and so looks as if the disk had it", async () => {
+  for (let seed = 0; seed < 10; seed++)
+    await inLogWorld(
+      async (t) => {
+        t.append()
+        await t.log.flush()
+        t.disk.options.syncErrorChance = 1
+        t.append(1, { records: [{ value: Buffer.alloc(5000) }] })
+        assert.equal(await t.log.flush(), false)
+        t.disk.heal()
+        await t.crash("kill")
+        t.append()
+        assert.ok(await t.log.flush())
+        await t.restart()
+        await t.crash("power")
+        assert.deepEqual((await t.read(2)).offsets, [2], `seed ${seed}`)
+      },
+      { seed, config: { segmentBytes: 1 << 20 }, disk: { writeBackChance: 0 } },
+    )
+})

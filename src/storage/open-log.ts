@@ -33,7 +33,7 @@ import { ProducerState } from "./producer-state.js"
 import { cleanedSuffix, deletedSuffix, floorSegment, Segment, segmentName, segmentSuffixes } from "./segment.js"
 import { isShortage } from "./resource-errors.js"
 import { persistAborted, persistIndexes } from "./segment-files.js"
-import { copyToNewFile, durableUpTo, syncEarlierWrites, writeAgain } from "./tail.js"
+import { copyToNewFile, durableUpTo, endsInZeroBlock, syncEarlierWrites, writeAgain } from "./tail.js"
 import { type LocalStart, localStartFile, readLocalStart } from "./tiered/local-start.js"
 import { TimeIndex } from "./time-index.js"
 
@@ -66,7 +66,7 @@ interface TailStart {
   readonly offset: number
 }
 
-/** Records were moved to another file: the folder must be read again. */
+/** The log continues in another file: the folder must be read again. */
 class TailMoved extends Error {}
 
 /** The log cannot be served in this state. An operator or another replica must help. */
@@ -380,6 +380,12 @@ class LogOpening {
       }
     }
     const active = segments.at(-1)!
+    const hasTail = expected > recoveryPoint
+    if (hasTail && (await this.#withFile(active, (file) => endsInZeroBlock(file, active.writtenBytes)))) {
+      // The zeros are safe, but further records in their block might be lost. So these get a new file.
+      await this.#startEmptyAt(expected)
+      throw new TailMoved()
+    }
     active.sealed = false
     active.indexesDurable = false
     this.#logEndOffset = expected

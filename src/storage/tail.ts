@@ -45,6 +45,14 @@ export async function durableUpTo(disk: Disk, file: File, from: number, to: numb
   return to
 }
 
+/** Whether the file ends inside a block that has only zeros. Such a block looks the same if the disk has refused it. */
+export async function endsInZeroBlock(file: File, end: number): Promise<boolean> {
+  const bytes = Buffer.alloc(end % mediumBlockBytes)
+  if (bytes.length === 0) return false
+  await file.read(bytes, 0, bytes.length, end - bytes.length)
+  return bytes.every((byte) => byte === 0)
+}
+
 /**
  * Writes a part of the file again to the same place, for systems that cannot tell what the disk has. The next
  * successful sync makes it durable.

@@ -130,8 +130,8 @@ const logAndBrokerMutants: readonly Mutant[] = [
   one(
     "rolls to one offset too far",
     "storage/log.js",
-    "this.#seals.rollTo(baseOffset, options.nowMs);",
-    "this.#seals.rollTo(baseOffset + 1, options.nowMs);",
+    "? baseOffset : logEndOffset, options.nowMs);",
+    "? baseOffset : logEndOffset + 1, options.nowMs);",
   ),
   one(
     "takes back an append but not the log's end when the disk is full",

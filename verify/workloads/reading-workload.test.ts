@@ -1,12 +1,11 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { byTier } from "../harness/series.js"
 import { readingWorkload } from "./reading-workload.js"
 import { runSeed } from "./workload.js"
 
 test("seeds of the reading workload pass, and two runs of a seed have one trace", async () => {
   let errors = 0
-  for (let seed = 1; seed <= byTier(2, 5); seed++) {
+  for (let seed = 1; seed <= 5; seed++) {
     const first = await runSeed(readingWorkload, String(seed))
     const second = await runSeed(readingWorkload, String(seed))
     assert.equal(first.error, undefined, `seed ${seed}`)
