@@ -114,7 +114,7 @@ export function readRecords(
       if (request.fetchOffset >= log.localStartOffset) return { ...frame, records: result, aborted }
       // The segment was removed meanwhile, and its aborted transactions with it.
       result.release()
-      return frame
+      return request.fetchOffset < log.logStartOffset ? failedRead(Errors.OFFSET_OUT_OF_RANGE) : frame
     }
     const aborted = log.abortedTransactions(request.fetchOffset, result.nextOffset)
     return aborted instanceof Promise ? aborted.then(withAborted) : withAborted(aborted)
