@@ -80,7 +80,7 @@ test("the HTTP server refuses malformed requests, incomplete or too long bodies,
   assert.match(await raw("GET /healthz HTTP/1.0\r\n\r\n"), /^HTTP\/1\.1 200/)
   for (const [bytes, status] of [
     ["FOO / HTTP/1.1\r\n\r\n", 400],
-    [`GET / HTTP/1.1\r\nhost: localhost\r\nx: ${"x".repeat(17_000)}\r\n\r\n`, 431],
+    [`GET / HTTP/1.1\r\nhost: localhost\r\nx: ${"x".repeat(132_000)}\r\n\r\n`, 431],
     ["GET / HTTP/1.1\r\nhost: localhost\r\nexpect: a lot\r\n\r\n", 417],
   ] as const)
     assert.match(await raw(bytes), new RegExp(`^HTTP/1\\.1 ${status} [\\s\\S]*application/problem\\+json`))

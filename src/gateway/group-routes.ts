@@ -28,11 +28,14 @@ export const subscribedTopicsMax = 1_000
 
 const ndjson = "application/x-ndjson"
 /** The longest text of Kafka's protocol. */
-const groupNameLengthMax = 32_767
+const groupNameBytesMax = 32_767
 export const groupNameSchema = v.pipe(
   v.string(),
   v.minLength(1),
-  v.maxLength(groupNameLengthMax, `group: a name has at most ${groupNameLengthMax} characters`),
+  v.check(
+    (name) => Buffer.byteLength(name) <= groupNameBytesMax,
+    `group: a name has at most ${groupNameBytesMax} bytes`,
+  ),
 )
 const params = v.strictObject({ group: groupNameSchema })
 const consumerIdSchema = v.pipe(

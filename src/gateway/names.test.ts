@@ -19,7 +19,7 @@ const names = [
   "a b+c?d#e;f&g",
   "grüße 注文 🙂",
   "__proto__",
-  "x".repeat(5000),
+  "é".repeat(16_000),
 ]
 const encoded = (name: string): string => encodeURIComponent(name).replaceAll(".", "%2E")
 const settings = { "offsets.topic.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1" }

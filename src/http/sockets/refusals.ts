@@ -57,7 +57,7 @@ export const headersTooLarge = refusal(
   431,
   "Request Header Fields Too Large",
   "headers-too-large",
-  "path and headers are longer than 16 KiB",
+  "path and headers are longer than 128 KiB",
   "send fewer or shorter headers",
 )
 export const tooSlow = refusal(

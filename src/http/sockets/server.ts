@@ -31,7 +31,8 @@ const headersTimeoutMs = 10_000
 /** Time limit for a whole body. The gateway limits streams of lines itself, which may take longer. */
 const bodyTimeoutMsDefault = 300_000
 const keepAliveTimeoutMs = 60_000
-const headerBytesMax = 16 << 10
+/** The longest name of a group needs 96 KiB in a path. */
+const headerBytesMax = 128 << 10
 const headersMax = 100
 
 const linesType = /^\s*application\/x-ndjson\s*(;|$)/i
