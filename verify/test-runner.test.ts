@@ -31,8 +31,10 @@ const faults = {
   "an error while it loads": 'throw new Error("x")',
   "an exit with code 0": 'test("a", () => process.exit(0))',
   "a promise that never settles": 'test("a", () => new Promise(() => {}))',
-  "an unhandled rejection": 'test("a", async () => { Promise.reject(new Error("x")); await new Promise(setImmediate) })',
-  "an error in a timer": 'test("a", () => new Promise((end) => setImmediate(() => { setImmediate(end); throw new Error("x") })))',
+  "an unhandled rejection":
+    'test("a", async () => { Promise.reject(new Error("x")); await new Promise(setImmediate) })',
+  "an error in a timer":
+    'test("a", () => new Promise((end) => setImmediate(() => { setImmediate(end); throw new Error("x") })))',
   "a failure in a suite": 'describe("s", () => test("a", () => { throw 1 }))',
 }
 

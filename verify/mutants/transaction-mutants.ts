@@ -142,8 +142,8 @@ export const transactionMutants: readonly Mutant[] = [
   one(
     "the end of the newest transaction ends all open ones",
     unstable,
-    "limit the last stable offset\");\n    this.#markers.set(firstOffset, markerOffset);",
-    "limit the last stable offset\");\n    for (const each of this.#markers.keys()) this.#markers.set(each, markerOffset);",
+    'limit the last stable offset");\n    this.#markers.set(firstOffset, markerOffset);',
+    'limit the last stable offset");\n    for (const each of this.#markers.keys()) this.#markers.set(each, markerOffset);',
   ),
   one(
     "does not list aborted transactions that began before the requested offset",
