@@ -1,8 +1,8 @@
 import assert from "node:assert/strict"
+import { execFileSync } from "node:child_process"
 import { readdirSync, readFileSync } from "node:fs"
 import { basename } from "node:path"
 import { test } from "node:test"
-import { Script } from "node:vm"
 import { watchedServer } from "./fixtures/watched-server.js"
 
 const startFilesMax = 8
@@ -35,7 +35,10 @@ test("a start loads few files, and no feature that can wait for its first use", 
 
 test("V8 accepts the cached code of the start", () => {
   assert.ok(sourcesOf(precompiled).includes("node/node.ts"))
-  assert.equal(new Script(textOf(precompiled), { cachedData: readFileSync(`dist/${cache}`) }).cachedDataRejected, false)
+  // V8 refuses the code in a process with other options, such as this one.
+  const options = `{ cachedData: fs.readFileSync("dist/${cache}") }`
+  const isRejected = `new vm.Script(fs.readFileSync("dist/${precompiled}", "utf8"), ${options}).cachedDataRejected`
+  assert.match(execFileSync(process.execPath, ["-p", isRejected], { encoding: "utf8" }), /false/)
 })
 
 test("the code of the start exports no variable that changes, because other files get copies", () => {
