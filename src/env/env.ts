@@ -9,6 +9,7 @@
 import type { X509Certificate } from "node:crypto"
 import type { Uuid } from "../base/ids.js"
 import type { Objects } from "./objects.js"
+import type { Resources } from "./resources.js"
 import type { Tls, TlsMaterial } from "./tls.js"
 
 export interface Env {
@@ -20,6 +21,8 @@ export interface Env {
   readonly log: Logger
   /** Undefined in environments that run no broker. */
   readonly objects?: Objects
+  /** Undefined in environments that run no broker, and where nothing is limited. */
+  readonly resources?: Resources
   /** Undefined in the simulator. */
   readonly tls?: Tls
   /** Undefined in the simulator. */

@@ -16,6 +16,7 @@ import { emptyImage, type Endpoint, type MetadataImage } from "../metadata/image
 import { decodeRecord, encodeRecord, type MetadataRecord } from "../metadata/records.js"
 import { replayBatch } from "../metadata/replay.js"
 import { snapshotRecords } from "../metadata/snapshot.js"
+import type { Condition } from "../observe/conditions.js"
 import { Samples, type Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
 import { WorkSlices } from "../observe/work-slices.js"
@@ -38,6 +39,7 @@ import { ControllerRole } from "./controller-role.js"
 import { findCluster } from "./formation/cluster-formation.js"
 import { watchForForeignCluster } from "./formation/foreign-cluster.js"
 import { cleanerSettingsOf, findMetadataDirectory, openDirectories } from "./log-directories.js"
+import { directoryConditions } from "./directory-conditions.js"
 import { collectCleaner, collectDirectories } from "./node-metrics.js"
 import { appliedWaitMs } from "../broker/published-metadata.js"
 import { ClientQuotas } from "../broker/quotas/client-quotas.js"
@@ -384,6 +386,11 @@ export class Node {
     collectCleaner(samples, this.logs.cleaner)
     await this.#broker?.collect(samples)
     return samples.finish()
+  }
+
+  /** The resources of this node that are near their end or have ended. */
+  conditions(): Condition[] {
+    return [...directoryConditions(this.logs)]
   }
 
   /** The conditions for serving clients. */

@@ -1,0 +1,24 @@
+/** Defines what a node reports about a resource that is near its end or has ended. */
+
+export type ConditionKind =
+  | "disk-space"
+  | "disk-slow"
+  | "directory-failed"
+  | "metadata-behind"
+  | "file-descriptors"
+  | "memory"
+  | "event-loop"
+  | "connections"
+  | "request-memory"
+  | "producer-entries"
+  | "metric-series"
+
+export interface Condition {
+  readonly kind: ConditionKind
+  /** `near`: everything still works. `reached`: the node refuses or delays work. */
+  readonly level: "near" | "reached"
+  /** The state with its figures, and the directory or the client that it is about. */
+  readonly text: string
+  /** What the operator can do. */
+  readonly remedy: string
+}
