@@ -6,9 +6,10 @@
  */
 import type { Env, LogLevel } from "../env/env.js"
 import { type ClockOptions, MachineClock, SimulatedClock, SimulatedTimers } from "./clock.js"
-import { type DiskOptions, IncarnationDisk, SimulatedDisk } from "./disk.js"
+import { type DiskOptions, SimulatedDisk } from "./disk.js"
 import type { PowerCut } from "./inode.js"
 import { Incarnation, type Machine } from "./machine.js"
+import { IncarnationDisk } from "./process-disk.js"
 import type { SeededRandom } from "./random.js"
 import type { World } from "./world.js"
 
