@@ -18,6 +18,8 @@ export interface WorkerTask {
   readonly overrides: Overrides
   readonly insecure: boolean
   readonly json: boolean
+  /** The number of brokers in the process. */
+  readonly nodes: number
 }
 
 export interface ReadyBroker {

@@ -4,13 +4,14 @@
  * Exit codes: 0 stopped; 1 could not start, had to stop because of an error, or did not stop cleanly; 2 invalid
  * settings.
  */
-import { availableParallelism, hostname } from "node:os"
+import { hostname } from "node:os"
 import { Node, StartError } from "../node/node.js"
 import { startError } from "../node/start-checks.js"
 import { loadServerConfig, type ServerConfig } from "../config/server-config.js"
 import type { Env, LogLevel } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { withObjects } from "../env/node/objects/index.js"
+import { NodeResources, processLimits } from "../env/node/resources.js"
 import type { ProbeSource } from "../gateway/gateway.js"
 import { outliveReaders } from "./broken-pipe.js"
 import { addressesOf } from "./broker-addresses.js"
@@ -66,15 +67,17 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
   // Keeps the process alive while the node waits for other nodes.
   setInterval(() => {}, 2 ** 30)
   const log = { json: options.log === "json", level: options.logLevel ?? "info" }
-  const env = withObjects(createNodeEnv(log))
-  for (const warning of warnings) env.log.log("warn", warning)
+  const base = withObjects(createNodeEnv(log))
+  for (const warning of warnings) base.log.log("warn", warning)
   let count = 1
   try {
-    count = await brokersToRun(env, config, options.brokers, availableParallelism())
+    const limits = processLimits()
+    count = await brokersToRun(base, config, options.brokers, limits.cores)
+    const env: Env = { ...base, resources: new NodeResources(count, limits) }
     const http = await HttpGateway.listen(env, httpSettings(config, options.insecure))
     setCollectorFlags()
     const running = await (count === 1
-      ? startNode(env, config, options)
+      ? startNode(env, config, options, limits.cores)
       : startMachine(env, config, input, options, count))
     runUntilStopped(env, () => http.close().then(running.stop))
     const endpoints = running.brokers.flatMap((broker) => broker.endpoints)
@@ -97,8 +100,8 @@ function reasonText({ message }: Error): string {
     : `${taken} is in use, perhaps by another broker; choose another port with --set listeners=PLAINTEXT://127.0.0.1:9192, or ottla dev --port 9192`
 }
 
-async function startNode(env: Env, config: ServerConfig, { insecure }: StartOptions): Promise<Running> {
-  const recordThreads = new NodeRecordThreads(env.log, availableParallelism() - 1)
+async function startNode(env: Env, config: ServerConfig, { insecure }: StartOptions, cores: number): Promise<Running> {
+  const recordThreads = new NodeRecordThreads(env.log, cores - 1)
   const node = await Node.start({ ...env, recordThreads }, config, {
     hostname: hostname(),
     insecure,
@@ -129,6 +132,7 @@ async function startMachine(
     overrides: { ...input.overrides, ...overrides },
     insecure,
     json: log === "json",
+    nodes: count,
   }))
   const { Machine } = await import("./server-machine.js")
   const machine = new Machine(tasks, env.log)

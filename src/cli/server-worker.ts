@@ -5,6 +5,7 @@ import { Node, StartError } from "../node/node.js"
 import { loadServerConfig } from "../config/server-config.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { withObjects } from "../env/node/objects/index.js"
+import { NodeResources } from "../env/node/resources.js"
 import type { FromWorker, ToWorker, WorkerTask } from "./server-machine.js"
 
 const send = (message: FromWorker) => parentPort?.postMessage(message)
@@ -22,7 +23,7 @@ async function run(task: WorkerTask): Promise<void> {
     ...(task.properties !== undefined && { properties: task.properties }),
     overrides: task.overrides,
   })
-  const env = withObjects(createNodeEnv({ json: task.json }))
+  const env = { ...withObjects(createNodeEnv({ json: task.json })), resources: new NodeResources(task.nodes) }
   const textOf = (error: unknown) => (error instanceof Error ? (error.stack ?? error.message) : String(error))
   try {
     const node = await Node.start(env, config!, {

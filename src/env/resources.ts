@@ -16,4 +16,6 @@ export interface Resources {
   readonly nodes: number
   /** Also works when no descriptor is free. */
   used(): ResourceFigures
+  /** The heap after the last full collection, so without garbage. */
+  retainedHeapBytes?(): number
 }

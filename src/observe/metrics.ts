@@ -39,6 +39,13 @@ export const metrics = {
     ["node", "limit"],
     "New connections that were closed because of a limit.",
   ),
+  ottla_budget_used: metric("gauge", ["node", "budget"], "Use of a budget: connections, bytes or entries."),
+  ottla_budget_limit: metric("gauge", ["node", "budget"], "Size of a budget. Missing if it has no limit."),
+  ottla_budget_refused_total: metric(
+    "counter",
+    ["node", "budget"],
+    "Connections, requests and batches that a budget has refused.",
+  ),
   ottla_quota_throttles_total: metric("counter", ["node", "quota"], "Requests and connections that exceeded a quota."),
   ottla_quota_throttle_seconds_total: metric(
     "counter",
