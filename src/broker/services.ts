@@ -38,6 +38,8 @@ import type { ShareStateClient } from "./share/state-client.js"
 import type { StreamsTopicCreation } from "./streams-topic-creation.js"
 import type { TopicCreation } from "./topic-creation.js"
 import type { TransactionConfirmations } from "./transaction-confirmations.js"
+import type { ConnectPeer, PeerAddress } from "../net/peer.js"
+import type { Condition } from "../observe/conditions.js"
 import type { Audit } from "../security/audit.js"
 import type { Identity } from "../security/identity.js"
 import type { TokenRules } from "../controller/rules/delegation-tokens.js"
@@ -60,6 +62,7 @@ export interface NodeServices {
   image(): MetadataImage
   /** `kraft.version` of the quorum, as this node knows it. */
   kraftVersion(): number
+  conditions(): readonly Condition[]
 }
 
 /** For APIs on listeners of controllers. */
@@ -131,13 +134,16 @@ export interface TieredServices {
   readonly segments: SegmentCoordinator
 }
 
-/** What DescribeLoad reports about the process. */
+/** What DescribeLoad and DescribeConditions need to know about the process. */
 export interface NodeFacts {
   readonly incarnationId: Uuid
   readonly counts: RequestCounts
   connections(): Iterable<RequestConnection>
   /** The leader of the metadata quorum. -1: unknown. */
   controllerId(): BrokerId
+  /** Of the nodes that vote in the quorum. */
+  voterAddresses(): readonly (PeerAddress & { readonly id: BrokerId })[]
+  readonly connectController: ConnectPeer
 }
 
 /** Settings that do not change while the broker runs. */

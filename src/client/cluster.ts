@@ -51,14 +51,16 @@ const noLeaderEpoch = -1
  * Source: `MetadataResponse.hasReliableLeaderEpochs`.
  */
 const reliableEpochsVersion = 9
+/** A broker that had the newest metadata can fall behind too. */
+const preferredMs = 30_000
 
 /**
  * Selects one of the shared connections to a broker. A broker responds to the requests of a connection in order, so a
  * slow request delays the requests behind it. 0: the general connection. Other numbers: further connections of
  * producers with many requests. "admin": requests of admin clients, which neither wait for produce requests nor delay
- * them. "own": connections of one producer (`ownLane`).
+ * them. "health": requests that test whether a broker responds. "own": connections of one producer (`ownLane`).
  */
-export type Lane = number | "admin" | `own ${number}`
+export type Lane = number | "admin" | "health" | `own ${number}`
 
 const connectionName = (broker: string, lane: Lane): string => (lane === 0 ? broker : `${broker} lane ${lane}`)
 
@@ -77,6 +79,7 @@ export class Cluster {
   #refreshedMs = Number.NEGATIVE_INFINITY
   #views = 0
   #ownLanes = 0
+  #preferred = { name: "", untilMs: 0 }
   #timer: Timer | undefined
   #isClosed = false
   readonly #reachability: Reachability | undefined
@@ -304,6 +307,8 @@ export class Cluster {
       const at = this.env.random.int(left)
       ;[known[at], known[left - 1]] = [known[left - 1]!, known[at]!]
     }
+    if (lane === "admin" && this.env.clock.monotonicMs() < this.#preferred.untilMs)
+      known.sort(([a], [b]) => Number(b === this.#preferred.name) - Number(a === this.#preferred.name))
     const bootstrap = this.options.bootstrap.map((address) => [`${address.host}:${address.port}`, address] as const)
     const all: (readonly [string, PeerAddress])[] = [...known, ...bootstrap]
     const isSilent = ([, address]: (typeof all)[number]) => this.#connections.isSilent(address)
@@ -372,6 +377,11 @@ export class Cluster {
     } finally {
       if (api.isUnlisted) peer.close()
     }
+  }
+
+  /** For a while, `askAny` sends the requests of admin clients to this broker first. */
+  prefer(nodeId: number): void {
+    this.#preferred = { name: `${nodeId}`, untilMs: this.env.clock.monotonicMs() + preferredMs }
   }
 
   /** Ids of the known brokers in ascending order. Empty before the first metadata response. */

@@ -69,7 +69,6 @@ export interface BrokerRoleOptions extends NodeFacts {
   readonly brokerSecurity: ConnectionSecurity | undefined
   /** To the source of a mirror. */
   readonly connectSource: (security: ConnectionSecurity | undefined) => ConnectPeer
-  readonly connectController: ConnectPeer
   readonly certificates: ListenerCertificates
   /** The controller on this node, if there is one. */
   readonly local: LocalController | undefined

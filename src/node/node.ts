@@ -177,6 +177,7 @@ export class Node {
       audit: security.audit,
       image: () => this.#machine.committed,
       kraftVersion: () => metadataLog.kraftVersion,
+      conditions: () => this.conditions(),
       quotas: this.#quotas,
     }
     this.#connectionQuotas = new ConnectionQuotas(node, config)
@@ -230,6 +231,7 @@ export class Node {
           local: this.#controller?.local,
           majoritySilenceMs: () => metadataLog.majoritySilenceMs,
           voters: () => metadataLog.voters.ids,
+          voterAddresses: () => metadataLog.describe().voters,
           listenerName,
           counts: this.#counts,
           connections: () => this.#server.connections,

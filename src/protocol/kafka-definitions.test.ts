@@ -87,6 +87,7 @@ const ownFields = [
   "BrokerRegistrationResponse.warnings",
   "CreateTopicsRequest.requestId",
   "DescribeClusterRequest.asksForLoad",
+  "DescribeClusterResponse.describesConditions",
   "DescribeClusterResponse.describesLoad",
   "DescribeQuorumResponse.clocks",
   "EnvelopeRequest.requestId",

@@ -39,6 +39,7 @@ import { deleteTopics } from "../../protocol/messages/delete-topics.js"
 import { describeAcls } from "../../protocol/messages/describe-acls.js"
 import { describeClientQuotas } from "../../protocol/messages/describe-client-quotas.js"
 import { describeCluster } from "../../protocol/messages/describe-cluster.js"
+import { describeConditions } from "../../protocol/messages/describe-conditions.js"
 import { describeConfigs } from "../../protocol/messages/describe-configs.js"
 import { describeDelegationToken } from "../../protocol/messages/describe-delegation-token.js"
 import { describeDeliveries } from "../../protocol/messages/describe-deliveries.js"
@@ -253,6 +254,7 @@ const checkedByHandler: readonly Api[] = [
 const commonRules: readonly Entry[] = [
   ...rules([apiVersions, saslHandshake, saslAuthenticate, ...checkedByHandler], nothing),
   rule(describeAcls, cluster("describe")),
+  rule(describeConditions, nodeOr(cluster("describe")), onlyCode),
   rule(listConfigResources, cluster("describeConfigs")),
 ]
 

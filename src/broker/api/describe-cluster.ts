@@ -31,6 +31,7 @@ export const describeBrokersHandler = handler(describeCluster, (services, reques
     errorCode: Errors.NONE,
     brokers: brokersOf(services.image(), listenerName, version >= 2 && request.includeFencedBrokers),
     describesLoad: request.asksForLoad,
+    describesConditions: request.asksForLoad,
     ...authorized(accessOf(services, context), request),
   }
 })

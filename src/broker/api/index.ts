@@ -13,6 +13,7 @@ import { brokerRules, controllerRules } from "../access/request-rules.js"
 import { audited } from "../audited-changes.js"
 import { forwardedApis } from "../forwarding.js"
 import type { ApiHandler, ControllerServices } from "../services.js"
+import { brokerConditionsHandler, controllerConditionsHandler } from "./describe-conditions.js"
 import { describePositionsHandler } from "./describe-positions.js"
 import { envelopeHandler } from "./envelope.js"
 import { quorumHandlers } from "./quorum.js"
@@ -163,6 +164,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     readLocalStartHandler,
     describeRemoteLogsHandler,
     describeLoadHandler,
+    brokerConditionsHandler,
   ]
   return guarded(handlers.map(audited), brokerRules)
 }
@@ -206,6 +208,7 @@ export function controllerHandlers(): readonly ApiHandler<Api, ControllerService
     unregisterBrokerHandler,
     updateFeaturesHandler,
     introduceNodeHandler,
+    controllerConditionsHandler,
   ]
   return guarded(handlers.map(audited), controllerRules)
 }

@@ -11,6 +11,7 @@ import {
   type QuorumState,
   quorumStateOf,
 } from "../../client/admin/cluster-state.js"
+import { type ClusterHealth, diagnoseCluster } from "../../client/admin/diagnosis/cluster-health.js"
 import { type Admin, ClientError, type QuorumDescription } from "../../client/index.js"
 import { expectNoHiddenTopic, expectPermitted } from "./permissions.js"
 
@@ -19,6 +20,10 @@ const machineSetting = "ottla.machine.id"
 const describedTopicsMax = 500
 /** Time limit for a question to one broker. */
 export const brokerTimeoutMs = 5_000
+
+/** Errors: as `readState`. */
+export const readHealth = (admin: Admin): Promise<ClusterHealth<ClusterState>> =>
+  diagnoseCluster(admin, readState, brokerTimeoutMs)
 
 /** Errors: CommandError if ACLs hide a part of the state, unless `acceptHidden` is set. */
 export async function readState(admin: Admin, { acceptHidden = false } = {}): Promise<ClusterState> {

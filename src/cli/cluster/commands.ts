@@ -47,7 +47,7 @@ const health = buildCommand({
   docs: {
     brief: "Check the health of the cluster",
     fullDescription:
-      "Reports partitions without a leader, below min.insync.replicas or with replicas out of sync, fenced brokers, a metadata quorum without a leader or with voters that lag, settings without effect and clocks that differ. Exit code 0: healthy, 1: not healthy.\nExample: ottla cluster health -b 10.0.0.1:9092 -o json",
+      "Reports partitions without a leader, below min.insync.replicas or with replicas out of sync, brokers that are fenced or do not respond, disks, memory and other resources of a node that are near their end, a metadata quorum without a leader or with voters that lag, settings without effect and clocks that differ. Exit code 0: healthy, 1: not healthy.\nExample: ottla cluster health -b 10.0.0.1:9092 -o json",
   },
   parameters: { flags: common, aliases },
   loader: async () => {

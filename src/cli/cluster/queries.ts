@@ -2,8 +2,8 @@
 import type { Admin } from "../../client/index.js"
 import { sizeText, table } from "../text.js"
 import type { ClusterState, VoterState } from "../../client/admin/cluster-state.js"
-import { brokerTimeoutMs, readQuorum, readState } from "./cluster-state.js"
-import { healthOf, isUnderReplicated, some } from "../../client/admin/diagnosis/health.js"
+import { brokerTimeoutMs, readHealth, readQuorum, readState } from "./cluster-state.js"
+import { isUnderReplicated, some } from "../../client/admin/diagnosis/health.js"
 import { loadsOf } from "./plan.js"
 import { CommandError } from "../errors.js"
 import type { Session, CommandResult } from "./session.js"
@@ -13,9 +13,8 @@ import { warningsOf } from "./warnings.js"
 const affectedMax = 10
 
 export async function health({ admin }: Session): Promise<CommandResult> {
-  const state = await readState(admin)
-  const problems = healthOf(state)
-  const warnings = await warningsOf(admin, state)
+  const { state, problems, warnings: near } = await readHealth(admin)
+  const warnings = [...near.map(({ text }) => text), ...(await warningsOf(admin, state))]
   const data = {
     healthy: problems.length === 0,
     clusterId: state.clusterId,
@@ -29,7 +28,9 @@ export async function health({ admin }: Session): Promise<CommandResult> {
   const moving = data.reassigningPartitions
   const text = [
     `cluster ${state.clusterId}: ${some(state.brokers.length, "broker")}, ${some(state.partitions.length, "partition")}${moving > 0 ? `, ${moving} being reassigned` : ""}`,
-    ...problems.map(({ text, affected }) => {
+    ...problems.map((problem) => {
+      const { text, affected } = problem
+      if ("node" in problem) return `  ${text}`
       const names = affected.slice(0, affectedMax).join(", ")
       return `  ${text}${affected.length === 0 ? "" : `: ${names}${affected.length > affectedMax ? ", ..." : ""}`}`
     }),

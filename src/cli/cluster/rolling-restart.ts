@@ -14,7 +14,7 @@ import { describeError } from "../../client/cluster.js"
 import { type Admin, ClientError } from "../../client/index.js"
 import { CommandError } from "../errors.js"
 import type { ClusterState } from "../../client/admin/cluster-state.js"
-import { readState } from "./cluster-state.js"
+import { readHealth, readState } from "./cluster-state.js"
 import { healthOf, lossOf } from "../../client/admin/diagnosis/health.js"
 import { version } from "../version.js"
 import type { Progress } from "./moves.js"
@@ -144,7 +144,8 @@ async function untilHealthy(
     let problems: string[]
     let state: ClusterState | undefined
     try {
-      state = await readState(admin)
+      // The conditions of nodes do not count, because a restart is part of many remedies.
+      state = (await readHealth(admin)).state
       problems = healthOf(state).map(({ text }) => text)
       const missing = (before?.brokers ?? []).filter(({ id }) => !state!.brokers.some((broker) => broker.id === id))
       if (missing.length > 0) problems.push(`${nodes(missing.map(({ id }) => id))} missing`)

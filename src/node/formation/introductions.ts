@@ -55,6 +55,7 @@ export async function serveIntroductions(
     quotas: new ClientQuotas(env.clock, () => emptyImage, 0),
     image: () => emptyImage,
     kraftVersion: () => 0,
+    conditions: () => [],
   }
   const handlers: ApiHandler<Api, NodeServices>[] = [
     apiVersionsHandler(() => handlers.map(({ api }) => api)),

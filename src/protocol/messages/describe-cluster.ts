@@ -2,7 +2,8 @@
  * DescribeCluster: returns the brokers or controllers of the cluster (KIP-700).
  *
  * New in v1: the request selects brokers or controllers (KIP-919); v2: it can also ask for fenced brokers (KIP-1073).
- * Beyond Kafka: tag 10000 asks whether the broker supports DescribeLoad, which Apache Kafka would log as an error.
+ * Beyond Kafka: tag 10000 asks whether the broker supports DescribeLoad and DescribeConditions, which Apache Kafka
+ * would log as errors.
  */
 import { array, bool, int16, int32, int8, string } from "../field.js"
 import { api } from "../message.js"
@@ -36,5 +37,6 @@ export const describeCluster = api({
     }),
     clusterAuthorizedOperations: int32({ default: -(2 ** 31) }),
     describesLoad: bool({ taggedVersions: "0+", tag: 10_000 }),
+    describesConditions: bool({ taggedVersions: "0+", tag: 10_001 }),
   },
 })

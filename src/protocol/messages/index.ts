@@ -26,6 +26,7 @@ import { deleteGroups } from "./delete-groups.js"
 import { deleteRecords } from "./delete-records.js"
 import { deleteTopics } from "./delete-topics.js"
 import { describeCluster } from "./describe-cluster.js"
+import { describeConditions } from "./describe-conditions.js"
 import { describeConfigs } from "./describe-configs.js"
 import { describeDeliveries } from "./describe-deliveries.js"
 import { describeGroups } from "./describe-groups.js"
@@ -206,6 +207,7 @@ export const ottlaApis: readonly Api[] = [
   describeLoad,
   syncRemoteSegments,
   describePositions,
+  describeConditions,
   readLocalStart,
   describeRemoteLogs,
   describeDeliveries,

@@ -1,12 +1,13 @@
 /** Describes the brokers, the quorum and the health of a cluster. The rules are those of `ottla cluster health`. */
 import {
-  type PartitionState,
+  type ClusterState,
   type QuorumState,
   quorumStateOf,
   type VoterState,
 } from "../../../client/admin/cluster-state.js"
-import { healthOf, type Problem } from "../../../client/admin/diagnosis/health.js"
-import { answerMsMax, metadataOf } from "../../../client/admin/diagnosis/inquirer.js"
+import { diagnoseCluster, type NodeProblem } from "../../../client/admin/diagnosis/cluster-health.js"
+import type { Problem } from "../../../client/admin/diagnosis/health.js"
+import { answerMsMax, metadataOf, type TopicMetadata } from "../../../client/admin/diagnosis/inquirer.js"
 import { ClientError } from "../../../client/errors.js"
 import type { UserClients } from "../../handler.js"
 import type { Broker, ClusterSummary, HealthProblem, Quorum, QuorumNode } from "../../shared/cluster.js"
@@ -15,23 +16,32 @@ import { partitionStates } from "./partition-states.js"
 
 const namedTopicsMax = 10
 
+type ReadQuorum = QuorumState | { readonly reason: string; readonly isSilent?: true }
+
+/** The part of the cluster that a user may see. */
+interface VisibleState extends ClusterState {
+  readonly clusterId: string
+  readonly topics: readonly TopicMetadata[]
+  readonly read: ReadQuorum
+}
+
 /** Errors: ClientError. */
 export async function summaryOf(user: UserClients): Promise<ClusterSummary> {
-  const [cluster, { topics }, mayDescribe] = await Promise.all([
-    user.admin.describeCluster({ includeFenced: true, timeoutMs: answerMsMax }),
-    metadataOf(user, null, user.hasSecurity),
-    clusterAllows(user, "describe"),
-  ])
-  const read = mayDescribe ? await readQuorum(user) : { reason: "The quorum needs Describe on the cluster." }
+  const health = await diagnoseCluster(user.admin, () => readVisible(user), answerMsMax)
+  const { clusterId, topics, read } = health.state
   const hasQuorum = "voters" in read
-  const partitions = await partitionStates(user, topics, hasQuorum)
-  const brokers = brokersOf(cluster.brokers, partitions)
-  const state = { clusterId: cluster.clusterId, brokers: [], partitions, quorum: hasQuorum ? read : read.reason }
-  const found = healthOf(state).filter(({ kind }) => kind !== "no-quorum" || hasQuorum || "isSilent" in read)
-  const problems = [...brokerProblems(brokers), ...found.map(problemOf)]
+  const brokers = brokersOf(health.state)
+  const found = health.problems
+    .filter(({ kind }) => kind !== "fenced-broker")
+    .filter(({ kind }) => kind !== "no-quorum" || hasQuorum || "isSilent" in read)
+  const problems = [
+    ...brokerProblems(brokers),
+    ...found.map((each) => ("node" in each ? nodeProblemOf(each, true, brokers) : problemOf(each))),
+    ...health.warnings.map((each) => nodeProblemOf(each, false, brokers)),
+  ]
   const own = topics.filter((topic) => !isInternal(topic))
   return {
-    clusterId: cluster.clusterId,
+    clusterId,
     brokers,
     topics: own.length,
     partitions: own.reduce((sum, topic) => sum + topic.partitions.length, 0),
@@ -40,7 +50,24 @@ export async function summaryOf(user: UserClients): Promise<ClusterSummary> {
   }
 }
 
-async function readQuorum({ admin }: UserClients): Promise<QuorumState | { reason: string; isSilent?: true }> {
+async function readVisible(user: UserClients): Promise<VisibleState> {
+  const [{ clusterId, brokers }, { topics }, mayDescribe] = await Promise.all([
+    user.admin.describeCluster({ includeFenced: true, timeoutMs: answerMsMax }),
+    metadataOf(user, null, user.hasSecurity),
+    clusterAllows(user, "describe"),
+  ])
+  const read = mayDescribe ? await readQuorum(user) : { reason: "The quorum needs Describe on the cluster." }
+  return {
+    clusterId,
+    brokers: brokers.map((each) => ({ ...each, machine: `broker ${each.id}`, fenced: each.isFenced })),
+    partitions: await partitionStates(user, topics, "voters" in read),
+    quorum: "voters" in read ? read : read.reason,
+    topics,
+    read,
+  }
+}
+
+async function readQuorum({ admin }: UserClients): Promise<ReadQuorum> {
   try {
     return quorumStateOf(await admin.describeQuorum({ timeoutMs: answerMsMax }))
   } catch (error) {
@@ -51,13 +78,11 @@ async function readQuorum({ admin }: UserClients): Promise<QuorumState | { reaso
   }
 }
 
-type Listed = Awaited<ReturnType<UserClients["admin"]["describeCluster"]>>["brokers"]
-
-function brokersOf(listed: Listed, partitions: readonly PartitionState[]): Broker[] {
+function brokersOf({ brokers: listed, partitions }: ClusterState): Broker[] {
   const brokers = new Map<number, { -readonly [K in keyof Broker]: Broker[K] }>()
   const counts = { leaders: 0, replicas: 0 }
-  for (const { id, host, port, rack, isFenced } of listed)
-    brokers.set(id, { id, state: isFenced ? "fenced" : "running", address: addressOf({ host, port }), rack, ...counts })
+  for (const { id, host, port, rack, fenced } of listed)
+    brokers.set(id, { id, state: fenced ? "fenced" : "running", address: addressOf({ host, port }), rack, ...counts })
   for (const { leader, replicas } of partitions)
     for (const id of replicas) {
       if (!brokers.has(id)) brokers.set(id, { id, state: "missing", address: null, rack: null, ...counts })
@@ -81,12 +106,26 @@ function brokerProblems(brokers: readonly Broker[]): HealthProblem[] {
   return [{ isSevere: false, text, brokers: ids, topics: [], topicCount: 0, isOfQuorum: false }]
 }
 
+function nodeProblemOf({ node, text }: NodeProblem, isSevere: boolean, brokers: readonly Broker[]): HealthProblem {
+  const isBroker = brokers.some(({ id }) => id === node)
+  return {
+    isSevere,
+    text: sentence(text),
+    brokers: isBroker ? [node] : [],
+    topics: [],
+    topicCount: 0,
+    isOfQuorum: !isBroker,
+  }
+}
+
+const sentence = (text: string): string => `${text[0]!.toUpperCase()}${text.slice(1)}.`
+
 function problemOf({ kind, text, affected }: Problem): HealthProblem {
   const isOfQuorum = kind === "no-quorum" || kind === "quorum-lag"
   const topics = isOfQuorum ? [] : [...new Set(affected.map((name) => name.slice(0, name.lastIndexOf("-"))))]
   return {
     isSevere: kind === "no-quorum" || kind === "leaderless" || kind === "under-min-isr",
-    text: `${text[0]!.toUpperCase()}${text.slice(1)}${kind === "quorum-lag" ? `: ${affected.join(", ")}` : ""}.`,
+    text: sentence(kind === "quorum-lag" ? `${text}: ${affected.join(", ")}` : text),
     brokers: [],
     topics: topics
       .sort()

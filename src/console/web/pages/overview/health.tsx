@@ -24,7 +24,9 @@ export function Health({
   readonly disks: readonly BrokerDisks[]
 }) {
   const running = disks.filter(({ id }) => summary.brokers.some((each) => each.id === id && each.state === "running"))
-  const problems = [...summary.problems, ...running.flatMap(diskProblems)]
+  // A node that reports its own problems also names the remedy.
+  const unnamed = running.filter(({ id }) => !summary.problems.some(({ brokers }) => brokers.includes(id)))
+  const problems = [...summary.problems, ...unnamed.flatMap(diskProblems)]
   return (
     <section class="stack tight" aria-label="Health" aria-live="polite">
       {problems.length === 0 && (

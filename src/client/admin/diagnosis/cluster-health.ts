@@ -1,0 +1,53 @@
+/** Finds the problems of a cluster in its metadata and in the reports of its nodes, for commands and the console. */
+import type { Admin } from "../admin.js"
+import type { ClusterState } from "../cluster-state.js"
+import { healthOf, type Problem } from "./health.js"
+import { surveyNodes } from "./node-survey.js"
+
+/** A problem of one node. Its text names the node and the remedy. */
+export interface NodeProblem extends Omit<Problem, "kind"> {
+  /** `silent-broker`, or the kind of a condition. Newer nodes can have more kinds. */
+  readonly kind: string
+  readonly node: number
+}
+
+export interface ClusterHealth<State> {
+  readonly state: State
+  /** Empty: the cluster is healthy. */
+  readonly problems: readonly (NodeProblem | Problem)[]
+  /** Resources that are near their end. */
+  readonly warnings: readonly NodeProblem[]
+}
+
+/**
+ * `readState` reads with `admin`, which then asks the broker with the newest metadata. A broker that does not respond
+ * within `timeoutMs` is a problem. Errors: ClientError, and those of `readState`.
+ */
+export async function diagnoseCluster<State extends ClusterState>(
+  admin: Admin,
+  readState: (admin: Admin) => Promise<State>,
+  timeoutMs: number,
+): Promise<ClusterHealth<State>> {
+  const { reports, silent } = await surveyNodes(admin, timeoutMs)
+  const state = await readState(admin)
+  const problems: NodeProblem[] = []
+  const warnings: NodeProblem[] = []
+  for (const [node, { conditions }] of [...reports].sort(([a], [b]) => a - b))
+    for (const { kind, isReached, text, remedy } of conditions) {
+      const list = isReached ? problems : warnings
+      list.push(nodeProblem(kind, node, text, remedy))
+    }
+  for (const { id, fenced } of state.brokers) {
+    if (fenced || !silent.has(id)) continue
+    const text = `the broker does not respond (${silent.get(id)})`
+    problems.push(nodeProblem("silent-broker", id, text, "check its process, its log and the network to it"))
+  }
+  return { state, problems: [...healthOf(state), ...problems], warnings }
+}
+
+const nodeProblem = (kind: string, node: number, text: string, remedy: string): NodeProblem => ({
+  kind,
+  node,
+  text: `node ${node}: ${text}. Remedy: ${remedy}`,
+  affected: [String(node)],
+})
