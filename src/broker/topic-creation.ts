@@ -5,6 +5,7 @@
  * AutoTopicCreationManager.
  */
 import { Reader } from "../base/reader.js"
+import type { Env } from "../env/env.js"
 import { PeerError } from "../net/peer.js"
 import { Errors, type ErrorCode } from "../protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../protocol/message.js"
@@ -17,6 +18,7 @@ import type { PublishedMetadata } from "./published-metadata.js"
 import type { RequestContext } from "./services.js"
 
 export interface TopicCreationOptions {
+  readonly env: Env
   readonly channel: Pick<ControllerChannel, "request">
   readonly metadata: PublishedMetadata
   /** Resolves when this broker has applied all published metadata. */
@@ -34,8 +36,12 @@ export interface CreationFailure {
 
 /** Time limit for the controller and for receiving the result. */
 export const topicCreationTimeoutMs = 10_000
+/** Time between log lines about refused names. */
+const warningIntervalMs = 10_000
 
 export class TopicCreation {
+  #warnedMs = Number.NEGATIVE_INFINITY
+
   constructor(private readonly options: TopicCreationOptions) {}
 
   /**
@@ -55,10 +61,19 @@ export class TopicCreation {
       for (const { name } of topics)
         failures.set(name, { errorCode: Errors.LEADER_NOT_AVAILABLE, errorMessage: error.message })
     }
+    for (const failure of failures.values()) this.#warnOfName(failure)
     const made = topics.filter(({ name }) => !failures.has(name))
     await metadata.until((image) => made.every(({ name }) => image.topics.has(name)), topicCreationTimeoutMs)
     await applied()
     return failures
+  }
+
+  /** A response to Metadata has no field for the reason. */
+  #warnOfName({ errorCode, errorMessage }: CreationFailure): void {
+    const { clock, log } = this.options.env
+    if (errorCode !== Errors.INVALID_TOPIC_EXCEPTION || clock.monotonicMs() - this.#warnedMs < warningIntervalMs) return
+    this.#warnedMs = clock.monotonicMs()
+    log.log("warn", "a topic is not created automatically", { reason: errorMessage })
   }
 
   async #ask(topics: readonly TopicToCreate[], client: Client | undefined): Promise<ResponseOf<typeof createTopics>> {

@@ -3,25 +3,28 @@ import { test } from "node:test"
 import { loadServerConfig } from "../config/server-config.js"
 import { inBrokerWorld } from "../node/fixtures/broker-world.js"
 import { brokersOfMachine, brokersToRun } from "./machine-config.js"
+import { World } from "../sim/world.js"
 
-function machine(properties: string, count: number) {
+async function machine(properties: string, count: number) {
   const { config, errors } = loadServerConfig({ properties })
   assert.deepEqual(errors, [])
-  return brokersOfMachine(config!, count).map((overrides) => {
+  const world = new World(1)
+  const brokers = await world.run(() => brokersOfMachine(world.addNode("machine").env, config!, count))
+  return brokers.map((overrides) => {
     const loaded = loadServerConfig({ properties, overrides })
     assert.deepEqual(loaded.errors, [])
     return loaded.config!
   })
 }
 
-test("without configuration, all brokers of a machine use the first as controller, which keeps its id, port and data", () => {
-  const brokers = machine("", 3)
+test("without configuration, all brokers of a machine use the first as controller, which keeps its id, port and data", async () => {
+  const brokers = await machine("", 3)
   assert.deepEqual(
     brokers.map(({ nodeId, logDirs, isController }) => ({ nodeId, logDirs, isController })),
     [
       { nodeId: 1, logDirs: ["data"], isController: true },
-      { nodeId: 1001, logDirs: ["data-1001"], isController: false },
-      { nodeId: 2001, logDirs: ["data-2001"], isController: false },
+      { nodeId: 1001, logDirs: ["data/__cluster_metadata-1001"], isController: false },
+      { nodeId: 2001, logDirs: ["data/__cluster_metadata-2001"], isController: false },
     ],
   )
   assert.deepEqual(
@@ -32,7 +35,7 @@ test("without configuration, all brokers of a machine use the first as controlle
   assert.equal(new Set(brokers.map((each) => each.string("ottla.machine.id"))).size, 1)
 })
 
-test("further brokers on a machine of a cluster keep its voters and have ids that no other machine uses", () => {
+test("further brokers on a machine of a cluster keep its voters and have ids that no other machine uses", async () => {
   const properties = `node.id=2
 process.roles=broker,controller
 listeners=PLAINTEXT://10.0.0.2:9092,CONTROLLER://10.0.0.2:9093
@@ -40,7 +43,7 @@ advertised.listeners=PLAINTEXT://two.example:9092
 controller.quorum.voters=1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093
 log.dirs=/a/,/b
 metadata.log.dir=/m`
-  const [first, second] = machine(properties, 2)
+  const [first, second] = await machine(properties, 2)
   assert.equal(first!.listeners.listeners.length, 2)
   assert.equal(second!.nodeId, 1002)
   assert.deepEqual(
@@ -51,7 +54,7 @@ metadata.log.dir=/m`
     second!.listeners.advertised.map(({ host, port }) => [host, port]),
     [["two.example", 9102]],
   )
-  assert.deepEqual(second!.logDirs, ["/a-1002", "/b-1002"])
+  assert.deepEqual(second!.logDirs, ["/a/__cluster_metadata-1002", "/b/__cluster_metadata-1002"])
   assert.deepEqual(
     [first, second].map((each) => each!.string("metadata.log.dir")),
     ["/m", ""],
@@ -82,3 +85,21 @@ test("--brokers auto starts every broker that has partitions on the machine, and
     { notStarted: true },
   )
 })
+
+test("the folder of a broker is found beside log.dirs and inside it, and two of them are refused", () =>
+  inBrokerWorld(async (t) => {
+    const { env } = t.node
+    const config = loadServerConfig({ overrides: { "log.dirs": "/data" } }).config!
+    const folder = async () => (await brokersOfMachine(env, config, 2))[1]!["log.dirs"]
+    const beside = { "node.id": "1001", "log.dirs": "/data-1001" }
+    await t.restart(beside)
+    await t.createTopic()
+    await t.broker.stop()
+    assert.equal(await folder(), "/data-1001")
+    await env.disk.rename("/data-1001", "/data/__cluster_metadata-1001")
+    await t.start()
+    assert.equal(await folder(), "/data/__cluster_metadata-1001")
+    assert.equal(await brokersToRun(env, config, "auto", 1), 2)
+    await t.restart(beside)
+    await assert.rejects(folder(), /both belong to broker 1001/)
+  }))

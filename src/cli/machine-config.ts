@@ -12,7 +12,8 @@ import type { ServerConfig } from "../config/server-config.js"
 import { hasPartitions } from "../node/log-directories.js"
 import { StartError } from "../node/start-checks.js"
 import { DiskError, type Env } from "../env/env.js"
-import { lockDirectory, nodeIdOf } from "../storage/directory-identity.js"
+import { lockDirectory } from "../storage/directory-identity.js"
+import { belongsTo, directoriesOf, warnOfOutside } from "./machine-directories.js"
 
 /** Difference between the ids of two brokers of a machine, so that machines can have the ids 1, 2, 3. */
 export const brokerIdStride = 1000
@@ -37,10 +38,8 @@ export async function brokersToRun(
 ): Promise<number> {
   const count = Math.min(asked === "auto" ? cores : asked, brokersPerMachineMax)
   const left: { readonly id: number; readonly path: string }[] = []
-  for (let index = count; index < brokersPerMachineMax; index++) {
-    const id = config.nodeId + index * brokerIdStride
-    for (const path of directoriesOf(config, id)) if (await hasStoppedBroker(env, path, id)) left.push({ id, path })
-  }
+  for (const { nodeId: id, logDirs } of await furtherBrokers(env, config, count))
+    for (const path of logDirs) if (await hasStoppedBroker(env, path, id)) left.push({ id, path })
   const last = left.at(-1)
   if (last === undefined) return count
   const needed = (last.id - config.nodeId) / brokerIdStride + 1
@@ -53,7 +52,7 @@ export async function brokersToRun(
 
 /** Whether the directory belongs to a broker with partitions that does not run as another process. */
 async function hasStoppedBroker(env: Env, path: string, id: number): Promise<boolean> {
-  if ((await nodeIdOf(env, path)) !== id || !(await hasPartitions(env, path))) return false
+  if (!(await belongsTo(env, path, id)) || !(await hasPartitions(env, path))) return false
   try {
     await (await lockDirectory(env, path)).release()
     return true
@@ -63,24 +62,25 @@ async function hasStoppedBroker(env: Env, path: string, id: number): Promise<boo
   }
 }
 
-const directoriesOf = (config: ServerConfig, id: number): string[] =>
-  config.logDirs.map((directory) => `${directory.replace(/\/+$/, "")}-${id}`)
-
-/** The other brokers of this machine that have directories. */
-export async function furtherBrokers(env: Env, config: ServerConfig): Promise<{ nodeId: number; logDirs: string[] }[]> {
-  const found = []
-  for (let index = 1; index < brokersPerMachineMax; index++) {
-    const nodeId = config.nodeId + index * brokerIdStride
-    const logDirs = directoriesOf(config, nodeId)
-    if ((await nodeIdOf(env, logDirs[0]!)) === nodeId) found.push({ nodeId, logDirs })
-  }
-  return found
+/** The brokers of this machine that have directories, without the first `skipped` ones. */
+export async function furtherBrokers(
+  env: Env,
+  config: ServerConfig,
+  skipped = 1,
+): Promise<{ nodeId: number; logDirs: string[] }[]> {
+  const found = Array.from({ length: brokersPerMachineMax - skipped }, async (_, index) => {
+    const nodeId = config.nodeId + (skipped + index) * brokerIdStride
+    const logDirs = await directoriesOf(env, config, nodeId)
+    for (const path of logDirs) if (await belongsTo(env, path, nodeId)) return [{ nodeId, logDirs }]
+    return []
+  })
+  return (await Promise.all(found)).flat()
 }
 
 export type Overrides = Readonly<Record<string, string>>
 
 /** The settings that differ from those of the machine, for each broker. */
-export function brokersOfMachine(config: ServerConfig, count: number): Overrides[] {
+export async function brokersOfMachine(env: Env, config: ServerConfig, count: number): Promise<Overrides[]> {
   const { nodeId, listeners, quorum } = config
   const isAlone = quorum.voters.length === 0 && quorum.bootstrapServers.length === 0
   const controllerName = listeners.controllerListenerNames[0] ?? "CONTROLLER"
@@ -102,8 +102,10 @@ export function brokersOfMachine(config: ServerConfig, count: number): Overrides
       }),
   }
   const clientListeners = own.filter(({ name }) => !listeners.controllerListenerNames.includes(name))
-  const others = Array.from({ length: count - 1 }, (_, index): Overrides => {
+  const others = Array.from({ length: count - 1 }, async (_, index): Promise<Overrides> => {
     const id = nodeId + (index + 1) * brokerIdStride
+    const logDirs = await directoriesOf(env, config, id)
+    warnOfOutside(env, config, id, logDirs)
     const shifted = (endpoints: readonly ListenerEndpoint[]) =>
       endpoints
         .map((endpoint) =>
@@ -119,10 +121,10 @@ export function brokersOfMachine(config: ServerConfig, count: number): Overrides
       ...(config.values.has("advertised.listeners") && { "advertised.listeners": shifted(listeners.advertised) }),
       // This is the directory of the first broker. The others have the metadata log in their log directories.
       ...(config.values.has("metadata.log.dir") && { "metadata.log.dir": "" }),
-      "log.dirs": directoriesOf(config, id).join(","),
+      "log.dirs": logDirs.join(","),
     }
   })
-  return [first, ...others]
+  return [first, ...(await Promise.all(others))]
 }
 
 const endpointText = ({ name, host, port }: ListenerEndpoint): string =>

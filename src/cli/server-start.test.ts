@@ -122,11 +122,11 @@ test("a broker thread that ends is started again while the others continue", asy
   )
   assert.match(await ready(machine), /^ottla is ready: nodes 1, 1001 at /)
   // The disk of the second broker fails.
-  renameSync(`${data}-1001`, `${data}-gone`)
+  renameSync(`${data}/__cluster_metadata-1001`, `${data}-gone`)
   await machine.printed(/the thread of a broker has ended and is started again/)
   // The disk works again. A start in the meantime may have created a new folder.
-  rmSync(`${data}-1001`, { recursive: true, force: true })
-  renameSync(`${data}-gone`, `${data}-1001`)
+  rmSync(`${data}/__cluster_metadata-1001`, { recursive: true, force: true })
+  renameSync(`${data}-gone`, `${data}/__cluster_metadata-1001`)
   await machine.printed(/the thread of a broker runs again.*nodeId=1001/)
   assert.equal(machine.child.exitCode, null)
   assert.doesNotMatch(machine.stderr, /runs again.*nodeId=1\b/)

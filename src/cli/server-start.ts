@@ -127,7 +127,7 @@ async function startMachine(
   { insecure, log }: StartOptions,
   count: number,
 ): Promise<Running> {
-  const tasks = brokersOfMachine(config, count).map((overrides) => ({
+  const tasks = (await brokersOfMachine(env, config, count)).map((overrides) => ({
     properties: input.properties,
     overrides: { ...input.overrides, ...overrides },
     insecure,

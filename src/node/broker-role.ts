@@ -178,7 +178,7 @@ export class BrokerRole {
       return { bootstrap, security: options.brokerSecurity, topic: config.string("ottla.registry.topic") ?? undefined }
     })
     const applied = () => resultWithin(env.timers, appliedWaitMs, this.replicas.applied())
-    const topics = new TopicCreation({ channel: this.channel, metadata: this.#metadata, applied })
+    const topics = new TopicCreation({ env, channel: this.channel, metadata: this.#metadata, applied })
     const tiered = tieredStorageOf(config)
     const internalTopics = new InternalTopicCreation({
       topics,

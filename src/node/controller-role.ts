@@ -35,6 +35,8 @@ export interface ControllerRoleOptions {
   readonly patienceMs: () => number
   /** Records that `kafka-storage format` has written for a new cluster. */
   readonly bootstrapRecords: readonly MetadataRecord[] | undefined
+  /** See `TopicDefaults`. */
+  readonly ignoresCase: boolean
   readonly initialUsers: readonly MetadataRecord[]
   readonly listenerName: (connection: RequestConnection) => string
   readonly counts: RequestCounts
@@ -102,6 +104,7 @@ export class ControllerRole {
         replicationFactor: node.configs.brokerNumber("default.replication.factor"),
         configProblem: (name, value) => configProblem(resourceTypes.topic, name, value ?? ""),
         configConflict: (configs) => node.configs.rules.conflict(resourceTypes.topic, configs, new Map()),
+        ignoresCase: options.ignoresCase,
         newUuid: () => env.random.uuid(),
         randomInt: (below) => env.random.int(below),
       }),

@@ -18,7 +18,7 @@ import {
   isSameDirectory,
   refuseBackup,
 } from "../storage/directory-identity.js"
-import { parseFolderName } from "../storage/log-directory.js"
+import { parseFolderName } from "../storage/folder-names.js"
 import { LogManager, type LogManagerOptions } from "../storage/log-manager.js"
 import { clusterMetadataTopic } from "../broker/internal-topics.js"
 

@@ -12,7 +12,7 @@ import type { ListenerEndpoint } from "../config/listeners.js"
 import type { ServerConfig } from "../config/server-config.js"
 import { DiskError, type Env, type Timer } from "../env/env.js"
 import { resultWithin } from "../env/waiting.js"
-import { emptyImage, type Endpoint, type MetadataImage } from "../metadata/image.js"
+import { emptyImage, type Endpoint, type MetadataImage, topicById } from "../metadata/image.js"
 import { decodeRecord, encodeRecord, type MetadataRecord } from "../metadata/records.js"
 import { replayBatch } from "../metadata/replay.js"
 import { snapshotRecords } from "../metadata/snapshot.js"
@@ -195,6 +195,7 @@ export class Node {
           later,
           patienceMs: lateness.patienceMs,
           bootstrapRecords,
+          ignoresCase: logs.directories.some(({ holders }) => holders.ignoresCase),
           initialUsers: security.initialUsers,
           listenerName,
           counts: this.#counts,
@@ -286,6 +287,7 @@ export class Node {
         metadataDirectory,
         ...(newClusterId !== undefined && { newClusterId }),
         configOf: (topic) => node!.#configs.logConfig(topic),
+        topicNameOf: (topicId) => topicById(node!.#machine.head, topicId)?.name,
         cleanerSettings: () => cleanerSettingsOf(config, (name) => node!.#configs.brokerNumber(name)),
         producerIdExpirationMs: () => node!.#configs.brokerNumber("producer.id.expiration.ms"),
         // The logs are opened before the quorum reports what is committed.

@@ -8,6 +8,8 @@ import { topicPartitionName, type BrokerId, type Uuid, zeroUuid } from "../base/
 import type { LogConfig } from "../config/log-config.js"
 import { DiskError, type Env } from "../env/env.js"
 import type { PartitionImage, TopicImage } from "../metadata/image.js"
+import { FolderTakenError } from "../storage/folder-holders.js"
+import { parseFolderName } from "../storage/folder-names.js"
 import type { Log } from "../storage/log.js"
 import type { LogManager } from "../storage/log-manager.js"
 import type { DirectoryMoves } from "./directory-moves.js"
@@ -17,6 +19,8 @@ import type { DirectoryMoves } from "./directory-moves.js"
  * that wait together share these checkpoints.
  */
 export const concurrentDeletionsMax = 256
+/** Time between log lines about folders that other topics have. */
+const takenLogIntervalMs = 60_000
 
 export interface ReplicaLogsOptions {
   readonly env: Env
@@ -38,6 +42,7 @@ export class ReplicaLogs {
   /** The last piece of queued work on the disk. */
   #work: Promise<void> = Promise.resolve()
   #stopped = false
+  #takenLoggedMs = Number.NEGATIVE_INFINITY
 
   constructor(
     private readonly options: ReplicaLogsOptions,
@@ -89,12 +94,34 @@ export class ReplicaLogs {
       return log
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
+      if (error instanceof FolderTakenError) return this.#folderIsTaken(error)
       this.options.env.log.log("error", "a log could not be created", {
         partition: topicPartitionName(topic.name, index),
         error: error.message,
       })
       return "later"
     }
+  }
+
+  #folderIsTaken({ holder, message }: FolderTakenError): "later" {
+    const { clock, log } = this.options.env
+    this.enqueue(() => this.#setAsideUnknown(holder))
+    if (clock.monotonicMs() - this.#takenLoggedMs < takenLogIntervalMs) return "later"
+    this.#takenLoggedMs = clock.monotonicMs()
+    log.log("error", "a log could not be created", { error: message })
+    return "later"
+  }
+
+  /** A log of a topic that no longer exists gives up its folder, as it does for a new topic with exactly its name. */
+  async #setAsideUnknown(folder: string): Promise<void> {
+    const { logs, stateOf } = this.options
+    const { topic, partition } = parseFolderName(folder)!
+    const log = logs.get(topic, partition)
+    if (log === undefined || stateOf(topic, log.topicId, partition) !== undefined) return
+    // Without an id, it may belong to a topic that has not claimed it yet.
+    if (log.topicId === zeroUuid && log.logEndOffset > 0) return
+    const directory = logs.directoryOf(log)
+    await logs.setAside(log).catch((error: unknown) => directory.reportFailure(error))
   }
 
   /** Applies the metadata of the partition to its log. */

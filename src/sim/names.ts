@@ -6,17 +6,24 @@
  * all earlier changes that it depends on are written too.
  */
 import { Inode } from "./inode.js"
+import { type LetterCase, namesBy } from "./letter-case.js"
 import type { SeededRandom } from "./random.js"
 
 export type Named = Inode | Folder
 
 export class Folder {
-  readonly cached = new Map<string, Named>()
-  readonly durable = new Map<string, Named>()
+  readonly cached: Map<string, Named>
+  readonly durable: Map<string, Named>
   modifiedMs = 0
   /** Counts the visible changes of this folder. */
   changes = 0
-  constructor(readonly id: number) {}
+  constructor(
+    readonly id: number,
+    readonly letterCase: LetterCase,
+  ) {
+    this.cached = namesBy(letterCase)
+    this.durable = namesBy(letterCase)
+  }
 }
 
 export interface Place {
@@ -32,7 +39,8 @@ interface NameChange {
   readonly named: Named
 }
 
-const key = (place: Place) => `${place.folder.id}/${place.name}`
+const key = ({ folder, name }: Place) =>
+  `${folder.id}/${folder.letterCase === "distinguished" ? name : name.toLowerCase()}`
 const placesOf = (change: NameChange) => [change.remove, change.add].filter((place) => place !== undefined)
 
 export class Names {
@@ -41,12 +49,12 @@ export class Names {
   #nextId = 1
   #nextChangeId = 1
 
-  constructor() {
-    this.root = new Folder(0)
+  constructor(letterCase: LetterCase = "distinguished") {
+    this.root = new Folder(0, letterCase)
   }
 
   newFolder(): Folder {
-    return new Folder(this.#nextId++)
+    return new Folder(this.#nextId++, this.root.letterCase)
   }
 
   newInode(): Inode {
@@ -161,7 +169,7 @@ export class Names {
 
   /** Returns a copy of the names and contents that programs see. All of it is on the disk. */
   copy(): Names {
-    const copied = new Names()
+    const copied = new Names(this.root.letterCase)
     const copyFolder = (from: Folder, to: Folder) => {
       to.modifiedMs = from.modifiedMs
       for (const [name, named] of from.cached) {

@@ -13,8 +13,9 @@ import { DiskError, type Disk } from "../env/env.js"
 import { cleanerOffsetFile, logStartOffsetFile, readSmallFile, replaceFile } from "./checkpoint-files.js"
 import type { JournalEntry, LiveEntries } from "./journal/format.js"
 import { hasJournal } from "./journal/presence.js"
-import { readJournal, runsOf, withSegmentOf } from "./journal/replay.js"
-import { parseFolderName } from "./log-directory.js"
+import { readJournal, runsOf, spelledAsIn, withSegmentOf } from "./journal/replay.js"
+import { parseFolderName } from "./folder-names.js"
+import { FolderTakenError } from "./folder-holders.js"
 
 const chunkBytes = 4 * 1024 * 1024
 /** Tries to copy a log whose first segments are deleted each time. */
@@ -42,7 +43,7 @@ export async function copyLogs(disk: Disk, from: string, to: string, without: st
   }
   const copied = new Map<string, number>()
   let entries = await entriesIn(disk, from)
-  let waiting = (await disk.list(from)).filter((name) => {
+  let waiting = (await spelledAsIn(entries, disk, from, await disk.list(from))).filter((name) => {
     const folder = parseFolderName(name)
     return folder?.kind === "log" && folder.topic !== without
   })
@@ -51,6 +52,7 @@ export async function copyLogs(disk: Disk, from: string, to: string, without: st
     const completed: string[] = []
     for (const name of waiting) {
       if (copied.delete(name)) await disk.removeDirectory(`${to}/${name}`)
+      await refuseTakenFolder(disk, to, name)
       const bytes = await copyLog(disk, `${from}/${name}`, `${to}/${name}`)
       if (bytes === undefined) continue
       const added = await addEntries(disk, to, name, entries)
@@ -64,6 +66,13 @@ export async function copyLogs(disk: Disk, from: string, to: string, without: st
   }
   await disk.syncDirectory(to)
   return { logs: copied.size, bytes: [...copied.values()].reduce((sum, bytes) => sum + bytes, 0) }
+}
+
+/** The file system of the copy may ignore letter case, while that of the logs does not. */
+async function refuseTakenFolder(disk: Disk, to: string, name: string): Promise<void> {
+  if ((await disk.stat(`${to}/${name}`)) === undefined) return
+  const holder = (await disk.list(to)).find((each) => each.toLowerCase() === name.toLowerCase())
+  throw new FolderTakenError(`${to}/${name}`, holder ?? name)
 }
 
 const entriesIn = async (disk: Disk, path: string): Promise<LiveEntries> =>

@@ -5,7 +5,7 @@
  * operation fails in a way that leaves the content of the disk unknown, all logs go offline at once, and nothing is
  * tried again.
  */
-import { type TopicPartition, topicPartitionName, type Uuid } from "../base/ids.js"
+import type { Uuid } from "../base/ids.js"
 import { DiskError, type Env } from "../env/env.js"
 import {
   cleanerOffsetFile,
@@ -17,6 +17,7 @@ import {
   highWatermarkFile,
   logStartOffsetFile,
   type MetaProperties,
+  metaPropertiesFile,
   type OffsetCheckpoint,
   readDurableFile,
   readSmallFile,
@@ -27,6 +28,8 @@ import { type DirectoryIdentity, lockDirectory, readIdentity } from "./directory
 import type { FilePool } from "./file-pool.js"
 import type { Latency } from "../observe/latency.js"
 import { FileSystemSync } from "./file-system-sync.js"
+import { ignoresCase } from "../env/letter-case.js"
+import { FolderHolders } from "./folder-holders.js"
 import { Flusher } from "./flusher.js"
 import type { HotCache } from "./hot-cache.js"
 import type { IndexCache } from "./index-cache.js"
@@ -94,6 +97,7 @@ export class LogDirectory implements LogHome, JournalHome {
     readonly highWatermarks: ReadonlyMap<string, OffsetCheckpoint>,
     readonly firstDirtyOffsets: ReadonlyMap<string, OffsetCheckpoint>,
     lifeRecord: LifeRecord,
+    readonly holders: FolderHolders,
   ) {
     this.#lifeRecord = lifeRecord
     this.#writtenLifeRecord = lifeRecord
@@ -123,6 +127,7 @@ export class LogDirectory implements LogHome, JournalHome {
     try {
       fileSystem = await FileSystemSync.open(env, path)
       const properties = await readIdentity(env, path, identity)
+      const holders = new FolderHolders(path, await ignoresCase(env.disk, path, metaPropertiesFile))
       const clean = await readSmallFile(env.disk, `${path}/${cleanShutdownFile}`)
       const checkpoints = [recoveryPointFile, logStartOffsetFile, highWatermarkFile, cleanerOffsetFile]
       const [recoveryPoints, logStartOffsets, highWatermarks, firstDirtyOffsets] = await Promise.all(
@@ -147,6 +152,7 @@ export class LogDirectory implements LogHome, JournalHome {
         highWatermarks!,
         firstDirtyOffsets!,
         lives === undefined ? emptyLifeRecord : decodeLifeRecord(lives),
+        holders,
       )
     } catch (error) {
       await fileSystem?.close()
@@ -194,7 +200,7 @@ export class LogDirectory implements LogHome, JournalHome {
   /** See `LogFolders.make`. */
   async makeLogFolder(path: string, topicId: Uuid, neverInSync: boolean): Promise<readonly string[] | undefined> {
     await this.journal?.cancel(folderOf(path))
-    return this.#folders.make(path, topicId, neverInSync)
+    return this.holders.takeFor(folderOf(path), () => this.#folders.make(path, topicId, neverInSync))
   }
 
   /** Renames the folder of a log that writes nothing. Resolves when the new name is on the disk. */
@@ -203,6 +209,9 @@ export class LogDirectory implements LogHome, JournalHome {
     await this.env.disk.rename(path, `${this.path}/${name}`)
     await this.watched(() => whenHandlesAllow(this.env, () => this.env.disk.syncDirectory(this.path)))
     this.journal?.forget(folderOf(path))
+    // The name can be used again in another spelling, which would not cancel these entries.
+    if (this.holders.ignoresCase) await this.journal?.cancel(folderOf(path))
+    this.holders.release(folderOf(path))
   }
 
   /** See `LogFolders.settle`. */
@@ -476,48 +485,4 @@ async function readCheckpoint(env: Env, path: string, name: string): Promise<Map
   // checkpoints.
   if (entries === undefined) env.log.log("warn", "a checkpoint file is damaged and ignored", { path, name })
   return entries ?? new Map()
-}
-
-const partitionFolder = /^([a-zA-Z0-9._-]{1,249})-(\d{1,10})$/
-const uuidSuffix = /\.[0-9a-f]{32}-(delete|future|stray)$/
-
-export type FolderKind = "log" | "delete" | "future" | "stray"
-
-/**
- * What a folder's name tells about its log. Undefined: it is not a log's folder. The name of a folder that is to be
- * deleted may be shortened, so its partition is uncertain.
- */
-export function parseFolderName(name: string): (TopicPartition & { readonly kind: FolderKind }) | undefined {
-  const suffix = uuidSuffix.exec(name)
-  const match = partitionFolder.exec(suffix ? name.slice(0, suffix.index) : name)
-  const kind = (suffix?.[1] ?? "log") as FolderKind
-  if (match === null) return kind === "delete" ? { topic: "", partition: -1, kind } : undefined
-  return { topic: match[1]!, partition: Number(match[2]), kind }
-}
-
-const retiredSuffix = /\.[0-9a-f]{32}-(delete|stray)$/
-
-/**
- * The name that a folder had before its log was deleted or set aside, as far as it was kept. Other names are returned
- * unchanged.
- */
-export const nameBeforeRetirement = (name: string): string => name.replace(retiredSuffix, "")
-
-/** What `nameBeforeRetirement` may return for a partition's folder after its log was deleted or set aside. */
-export const namesAfterRetirement = (topic: string, partition: number): string[] =>
-  (["delete", "stray"] as const).map((kind) =>
-    nameBeforeRetirement(folderName(topic, partition, kind, Buffer.alloc(16))),
-  )
-
-/**
- * Kafka's name of a folder that is to be deleted or is not in use yet. It has at most 255 bytes, so long topic names
- * are shortened.
- */
-export function folderName(topic: string, partition: number, kind: "delete" | "future" | "stray", id: Buffer): string {
-  const tail = `.${id.toString("hex")}-${kind}`
-  const name = topicPartitionName(topic, partition)
-  const room = 255 - tail.length
-  return name.length <= room
-    ? name + tail
-    : `${topic.slice(0, room - String(partition).length - 1)}-${partition}${tail}`
 }

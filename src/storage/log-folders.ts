@@ -6,9 +6,18 @@
  */
 import type { Uuid } from "../base/ids.js"
 import { DiskError, type Env, type File } from "../env/env.js"
-import { encodePartitionMetadata, neverInSyncFile, partitionMetadataFile, replaceFile } from "./checkpoint-files.js"
+import {
+  decodePartitionMetadata,
+  encodePartitionMetadata,
+  neverInSyncFile,
+  partitionMetadataFile,
+  readSmallFile,
+  replaceFile,
+} from "./checkpoint-files.js"
 import type { FileSystemSync } from "./file-system-sync.js"
 import { syncFileSystemFilesMin } from "./flusher.js"
+import { folderName, parseFolderName } from "./folder-names.js"
+import { folderOf } from "./log-common.js"
 import { isShortage } from "./resource-errors.js"
 import { durableUpTo, syncEarlierWrites, writeAgain } from "./tail.js"
 
@@ -39,6 +48,7 @@ export class LogFolders {
    */
   async make(path: string, topicId: Uuid, neverInSync = false): Promise<readonly string[] | undefined> {
     const { disk } = this.env
+    await this.#setAsideLeftover(path, topicId)
     await disk.makeDirectory(path)
     // Written before the topic id, because a folder with a topic id counts as complete.
     if (neverInSync) await (await disk.open(`${path}/${neverInSyncFile}`, { create: true })).close()
@@ -82,6 +92,20 @@ export class LogFolders {
     }
     if (durable === undefined || durable === metadata.length) return disk.syncDirectory(path)
     await replaceFile(disk, path, partitionMetadataFile, metadata)
+  }
+
+  /** A creation or deletion that failed may have left the folder of another topic. No open log has it. */
+  async #setAsideLeftover(path: string, topicId: Uuid): Promise<void> {
+    const { disk, log, random } = this.env
+    const metadata = await readSmallFile(disk, `${path}/${partitionMetadataFile}`)
+    if (metadata === undefined || (decodePartitionMetadata(metadata) ?? topicId) === topicId) return
+    const { topic, partition } = parseFolderName(folderOf(path))!
+    const name = folderName(topic, partition, "stray", random.bytes(16))
+    log.log("warn", "the folder of an earlier topic is renamed: delete it when you do not need its records", {
+      path,
+      name,
+    })
+    await disk.rename(path, `${this.directory}/${name}`)
   }
 
   async #openMetadata(path: string): Promise<{ file: File; isNew: boolean }> {

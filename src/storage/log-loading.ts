@@ -12,7 +12,8 @@ import { decodePartitionMetadata, neverInSyncFile, partitionMetadataFile, readSm
 import { syncFileSystemFilesMin } from "./flusher.js"
 import type { Log } from "./log.js"
 import { withLost } from "./life-record.js"
-import { type LogDirectory, nameBeforeRetirement, namesAfterRetirement, parseFolderName } from "./log-directory.js"
+import { nameBeforeRetirement, namesAfterRetirement, parseFolderName } from "./folder-names.js"
+import type { LogDirectory } from "./log-directory.js"
 import type { LogTable } from "./log-table.js"
 import { openLog } from "./open-log.js"
 import { isShortage } from "./resource-errors.js"
@@ -27,6 +28,8 @@ export interface LogLoadingOptions {
   readonly env: Env
   readonly table: LogTable
   readonly configOf: (topic: string) => LogConfig
+  /** The name in the metadata. A file system that ignores case may list a folder in another spelling. */
+  readonly topicNameOf: ((topicId: Uuid) => string | undefined) | undefined
   readonly foreignTopics: ReadonlySet<string> | undefined
   /** `num.recovery.threads.per.data.dir` */
   readonly recoveriesPerDirectory: number
@@ -76,8 +79,9 @@ export class LogLoading {
     const deleted: string[] = []
     for (const name of names) {
       const folder = parseFolderName(name)
-      if (folder === undefined || foreignTopics?.has(folder.topic)) continue
-      if (folder.kind === "delete") deleted.push(name)
+      if (folder === undefined) continue
+      if (foreignTopics?.has(folder.topic)) directory.holders.take(name)
+      else if (folder.kind === "delete") deleted.push(name)
       else if (folder.kind !== "stray") waiting.push({ name, partition: folder, kind: folder.kind })
     }
     await this.#rememberLost(directory, names)
@@ -136,11 +140,12 @@ export class LogLoading {
    */
   async #rememberLost(directory: LogDirectory, names: readonly string[]): Promise<void> {
     const { env, foreignTopics } = this.options
-    const present = new Set(names.map(nameBeforeRetirement))
+    const { holders } = directory
+    const present = new Set(names.map((name) => holders.key(nameBeforeRetirement(name))))
     const lost = [...directory.recoveryPoints.values()].flatMap(({ topic, partition }) =>
       foreignTopics?.has(topic) ||
-      present.has(topicPartitionName(topic, partition)) ||
-      namesAfterRetirement(topic, partition).some((name) => present.has(name))
+      present.has(holders.key(topicPartitionName(topic, partition))) ||
+      namesAfterRetirement(topic, partition).some((name) => present.has(holders.key(name)))
         ? []
         : [{ topic, partition }],
     )
@@ -165,7 +170,12 @@ export class LogLoading {
 
   async #loadLog(directory: LogDirectory, folder: LogFolder, isOnMedium: boolean): Promise<void> {
     const { table, configOf } = this.options
-    const { name, partition: tp, kind } = folder
+    const {
+      name,
+      partition: tp,
+      kind,
+    } = directory.holders.ignoresCase ? await this.#spelled(directory, folder) : folder
+    directory.holders.take(name)
     const path = `${directory.path}/${name}`
     const names = await this.#listFolder(path)
     if (names === undefined) return
@@ -196,6 +206,17 @@ export class LogLoading {
     const namesake = table.namesakes().find((each) => each.name === key && each.topicId === topicId)
     if (namesake === undefined) return table.add(directory, log, "namesake")
     return this.#keepLater(directory, log, namesake, "namesake")
+  }
+
+  /** The folder under the name of the topic whose id it has, if that is another spelling of its listed name. */
+  async #spelled({ path, holders }: LogDirectory, folder: LogFolder): Promise<LogFolder> {
+    const { env, topicNameOf } = this.options
+    const { name, partition, kind } = folder
+    const file = `${path}/${name}/${partitionMetadataFile}`
+    const metadata = (await env.disk.stat(file)) && (await readSmallFile(env.disk, file))
+    const topic = metadata && topicNameOf?.(decodePartitionMetadata(metadata) ?? zeroUuid)
+    if (topic === undefined || holders.key(topic) !== holders.key(partition.topic)) return folder
+    return { name: topic + name.slice(topic.length), partition: { topic, partition: partition.partition }, kind }
   }
 
   /**

@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { DiskError } from "../env/env.js"
 import type { Log } from "./log.js"
-import { folderName, parseFolderName } from "./log-directory.js"
+import { folderName, parseFolderName } from "./folder-names.js"
 import { LogManager } from "./log-manager.js"
 import { inLogWorld, records, smallConfig, startMs, topicId } from "./fixtures/log-world.js"
 

@@ -17,7 +17,8 @@ import { IndexCache } from "./index-cache.js"
 import { replayFolder } from "./journal/replay.js"
 import { folderOf } from "./log-common.js"
 import type { Log } from "./log.js"
-import { folderName, LogDirectory } from "./log-directory.js"
+import { folderName } from "./folder-names.js"
+import { LogDirectory } from "./log-directory.js"
 import { LogLoading, takeOverStart } from "./log-loading.js"
 import { LogTable } from "./log-table.js"
 import { openLog } from "./open-log.js"
@@ -36,6 +37,8 @@ export interface LogManagerOptions {
   /** The cluster id for directories that belong to no cluster yet. Undefined: a new one. */
   readonly newClusterId?: Uuid
   readonly configOf: (topic: string) => LogConfig
+  /** See `LogLoadingOptions`. */
+  readonly topicNameOf?: (topicId: Uuid) => string | undefined
   /** Topics whose logs another module opens, such as the metadata log. */
   readonly foreignTopics?: ReadonlySet<string>
   readonly hotCacheBytes?: number
@@ -164,6 +167,7 @@ export class LogManager {
       env: this.env,
       table: this.#table,
       configOf: options.configOf,
+      topicNameOf: options.topicNameOf,
       foreignTopics: options.foreignTopics,
       recoveriesPerDirectory: Math.max(recoveriesPerDirectoryMin, options.recoveriesPerDirectory?.() ?? 0),
       removeFolder: (directory, name) => this.#removeFolderLater(directory, name, 0),
@@ -433,6 +437,7 @@ export class LogManager {
     if (future.neverInSync && current?.neverInSync === false) await this.cameIntoSync(future)
     // The new log gets the name before the old one loses it. So a crash in between leaves two complete copies, not
     // none.
+    directory.holders.take(key)
     await future.paused(async () => {
       await directory.renameFolder(future.path, key)
       future.moved(`${directory.path}/${key}`)

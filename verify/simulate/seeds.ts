@@ -44,7 +44,7 @@ export const workloads: readonly Workload[] = [
     warnings: async (admin) => warningsOf(admin, await readState(admin)),
     brokersOfMachine: async (env, config, asked, cores) => {
       const count = await brokersToRun(env, config, asked, cores)
-      return count === 1 ? [{}] : brokersOfMachine(config, count)
+      return count === 1 ? [{}] : brokersOfMachine(env, config, count)
     },
   }),
 ]

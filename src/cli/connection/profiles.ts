@@ -57,10 +57,20 @@ export const profileNames = (): string[] =>
 
 export const readProfile = (name: string): Map<string, string> => propertiesFile(existingPath(name))
 
-export const writeProfile = (name: string, properties: ClientProperties): void =>
+export function writeProfile(name: string, properties: ClientProperties): void {
+  refuseOtherSpelling(name)
   writePrivately(profilePath(name), formatProperties(Object.fromEntries(properties)))
+}
+
+function refuseOtherSpelling(name: string): void {
+  if (existsSync(profilePath(name)) && !profileNames().includes(name))
+    throw new UsageError(
+      `profile ${name}: another profile has this name in another letter case, which this file system ignores; see ottla profile list`,
+    )
+}
 
 export function deleteProfile(name: string): void {
+  refuseOtherSpelling(name)
   if (defaultProfile() === name) setDefaultProfile(undefined)
   inFolder(() => rmSync(existingPath(name)))
 }

@@ -7,6 +7,7 @@ import type { Env } from "../../env/env.js"
 import { Errors, errorByCode } from "../../protocol/errors.js"
 import type { Cluster } from "../cluster.js"
 import { type ClientError, ConfigError, TimeoutError } from "../errors.js"
+import { topicRefusal } from "../topic-refusal.js"
 
 export class MissingTopics {
   #sinceMs: number | undefined
@@ -30,7 +31,7 @@ export class MissingTopics {
       const info = errorByCode(this.cluster.topic(topic)?.errorCode ?? Errors.NONE)
       if (info?.code === Errors.TOPIC_AUTHORIZATION_FAILED) continue
       if (info !== undefined && info.code !== Errors.NONE && !info.retriable)
-        return new ConfigError(`topic ${topic}: ${info.message}`)
+        return new ConfigError(topicRefusal(topic, info.code))
     }
     const nowMs = this.env.clock.monotonicMs()
     if (missing.length === 0) this.#sinceMs = undefined

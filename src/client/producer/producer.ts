@@ -30,6 +30,7 @@ import { problemOf } from "./record-problems.js"
 import { Sender, type SenderEvents, type SenderOptions } from "./sender.js"
 import type { SenderTransactions } from "./sender-transactions.js"
 import { WaitingRecords } from "./waiting-records.js"
+import { topicRefusal } from "../topic-refusal.js"
 
 export interface ProducerRecord {
   readonly topic: string
@@ -278,7 +279,7 @@ export class Producer implements AsyncDisposable {
       const mayPass = info?.retriable === true || topic?.errorCode === Errors.TOPIC_AUTHORIZATION_FAILED
       if (topic !== undefined && topic.errorCode !== Errors.NONE && !mayPass) {
         delivery.failed(
-          notStored(new ClientError(info?.name ?? "UNKNOWN", `topic ${record.topic}: ${info?.message}`, false)),
+          notStored(new ClientError(info?.name ?? "UNKNOWN", topicRefusal(record.topic, topic.errorCode), false)),
         )
         this.cluster.forget(record.topic)
         return true

@@ -52,6 +52,8 @@ export class PartitionIndex {
   readonly #reassigning = new Set<Place>()
   /** Topic names by their `collisionName`. */
   readonly #names = new Map<string, string>()
+  /** Topic names by their lower case. */
+  readonly #spellings = new Map<string, Set<string>>()
   readonly load = new ReplicaLoad()
 
   /** Changes the sets to match this image. */
@@ -103,7 +105,21 @@ export class PartitionIndex {
     return this.#names.get(collisionName(name))
   }
 
+  /** A topic that has this name if letter case is ignored. */
+  spellingOf(name: string): string | undefined {
+    return this.#spellings.get(name.toLowerCase())?.values().next().value
+  }
+
+  #followSpelling(name: string, exists: boolean): void {
+    const key = name.toLowerCase()
+    const names = this.#spellings.get(key) ?? new Set<string>()
+    include(names, name, exists)
+    if (names.size > 0) this.#spellings.set(key, names)
+    else this.#spellings.delete(key)
+  }
+
   #followTopic(name: string, before: TopicImage | undefined, after: TopicImage | undefined): void {
+    if (before === undefined || after === undefined) this.#followSpelling(name, after !== undefined)
     if (before !== undefined && before.topicId !== after?.topicId) {
       const places = this.#places.get(name)!
       for (const [id, partition] of before.partitions.entries()) this.#replace(places[id]!, partition, undefined)
@@ -179,7 +195,7 @@ export class PartitionIndex {
   }
 }
 
-function include(places: Set<Place>, place: Place, isMember: boolean): void {
-  if (isMember) places.add(place)
-  else places.delete(place)
+function include<T>(members: Set<T>, member: T, isMember: boolean): void {
+  if (isMember) members.add(member)
+  else members.delete(member)
 }

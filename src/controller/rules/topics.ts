@@ -45,6 +45,8 @@ export interface TopicDefaults {
   /** The same for all settings of a topic together. */
   readonly configConflict: (configs: ReadonlyMap<string, string>) => string | undefined
   readonly admitPartitions?: AdmitPartitions
+  /** The file system of the controller ignores letter case. Those of the brokers are assumed to do the same. */
+  readonly ignoresCase?: boolean
   readonly newUuid: () => Uuid
   /** Returns a random number below its argument, to spread first replicas. */
   readonly randomInt: (below: number) => number
@@ -56,6 +58,7 @@ export interface TopicDefaults {
 interface Existing {
   readonly load: ReplicaLoad
   readonly collidingTopic: (name: string) => string | undefined
+  readonly spellingOf: (name: string) => string | undefined
 }
 
 function indexOf(image: MetadataImage, { index = new PartitionIndex() }: TopicDefaults): PartitionIndex {
@@ -104,6 +107,8 @@ export class TopicCreations {
   readonly #counts = new Map<string, number>()
   /** The new topic names, by their form for the check of collisions. */
   readonly #collisions = new Map<string, string>()
+  /** The new topic names and those of the cluster's own topics, by their lower case. */
+  readonly #spellings = new Map([metadataTopic, ...coordinatorTopics].map((name) => [name, name]))
 
   /** `requestId`: the same if the request is sent again. Topics that the first attempt created are then its result. */
   constructor(
@@ -131,6 +136,7 @@ export class TopicCreations {
     const existing: Existing = {
       load: new ReplicaLoad(index.load),
       collidingTopic: (name) => index.collidingTopic(name) ?? this.#collisions.get(collisionName(name)),
+      spellingOf: (name) => index.spellingOf(name) ?? this.#spellings.get(name.toLowerCase()),
     }
     while (!this.isDone && records.length < recordsMax && results.length < recordsMax)
       results.push(this.#decideOne(image, this.topics[this.#next++]!, defaults, existing, records))
@@ -164,6 +170,7 @@ export class TopicCreations {
       return failure(Errors.POLICY_VIOLATION, "Excessively large number of partitions per request.")
     if (defaults.admitPartitions?.(created.ok.result.numPartitions) === false) return throttled
     this.#collisions.set(collisionName(topic.name), topic.name)
+    this.#spellings.set(topic.name.toLowerCase(), topic.name)
     for (const replicas of created.ok.assignment) existing.load.count(replicas)
     records.push(...created.ok.records)
     return { ok: created.ok.result }
@@ -175,7 +182,7 @@ function createTopic(
   topic: CreatableTopic,
   topicId: Uuid,
   defaults: TopicDefaults,
-  { load, collidingTopic }: Existing,
+  { load, collidingTopic, spellingOf }: Existing,
 ): Outcome<{ records: MetadataRecord[]; assignment: readonly (readonly BrokerId[])[]; result: CreatedTopic }> {
   const { name } = topic
   if (!isValidTopicName(name)) return failure(Errors.INVALID_TOPIC_EXCEPTION, invalidTopicName(name))
@@ -184,6 +191,12 @@ function createTopic(
   if (collision !== undefined) {
     return failure(Errors.INVALID_TOPIC_EXCEPTION, `Topic '${name}' collides with existing topic: ${collision}`)
   }
+  const spelling = spellingOf(name) ?? name
+  if (defaults.ignoresCase === true && spelling !== name)
+    return failure(
+      Errors.INVALID_TOPIC_EXCEPTION,
+      `Topic '${name}' collides with topic '${spelling}': the file system of log.dirs ignores letter case, so both would have the same folders.`,
+    )
   for (const config of topic.configs) {
     if (config.value === null)
       return failure(Errors.INVALID_CONFIG, `Null value not supported for topic configs: ${config.name}`)

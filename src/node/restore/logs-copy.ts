@@ -22,7 +22,7 @@ import { backupFile, lockDirectory, promisedDirectoryId } from "../../storage/di
 import { replayJournal } from "../../storage/journal/replay.js"
 import { decodeLifeRecord, emptyLifeRecord, encodeLifeRecord, lifeRecordFile } from "../../storage/life-record.js"
 import { type CopiedLogs, copyLogs } from "../../storage/log-copy.js"
-import { folderName, parseFolderName } from "../../storage/log-directory.js"
+import { folderName, parseFolderName } from "../../storage/folder-names.js"
 import { CopyError, expectCopy, makeBackupFolder, parseAbout, writeAbout } from "./metadata-copy.js"
 import { RestoreRefused } from "./restore-metadata.js"
 

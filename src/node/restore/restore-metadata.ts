@@ -32,7 +32,7 @@ import {
   replaceFile,
 } from "../../storage/checkpoint-files.js"
 import { lockDirectory, promisedDirectoryId } from "../../storage/directory-identity.js"
-import { folderName } from "../../storage/log-directory.js"
+import { folderName } from "../../storage/folder-names.js"
 import { answerTimeoutMs, introductionOf, quorumServers } from "../formation/quorum-servers.js"
 import { expectCopy, readCopy } from "./metadata-copy.js"
 

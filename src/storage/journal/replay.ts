@@ -68,7 +68,8 @@ export async function replayJournal(env: Env, path: string, rememberLoss: () => 
     if (await reportLoss()) await markJournal(disk, path, false)
     return
   }
-  const segments = names.flatMap((name) => [...(entries.get(name)?.values() ?? [])])
+  const folders = await spelledAsIn(entries, disk, path, names)
+  const segments = folders.flatMap((name) => [...(entries.get(name)?.values() ?? [])])
   if (segments.length > 0) env.log.log("info", "replaying the journal", { path, segments: segments.length })
   const left = files.map(({ name }) => name)
   try {
@@ -84,6 +85,23 @@ export async function replayJournal(env: Env, path: string, rememberLoss: () => 
     }
   }
   await removeJournal(env, path, left)
+}
+
+/** The listed `names` of a log directory as the entries spell them. Some file systems list all names in lower case. */
+export async function spelledAsIn(
+  entries: LiveEntries,
+  disk: Disk,
+  path: string,
+  names: readonly string[],
+): Promise<string[]> {
+  const listed = new Set(names)
+  const spellings = new Map<string, string>()
+  for (const [name, segments] of entries) {
+    const lower = name.toLowerCase()
+    if (segments.size === 0 || listed.has(name) || !listed.has(lower) || (entries.get(lower)?.size ?? 0) > 0) continue
+    if ((await disk.stat(`${path}/${name}`)) !== undefined) spellings.set(lower, name)
+  }
+  return names.map((name) => spellings.get(name) ?? name)
 }
 
 /** Writes the entries of one folder whose log cannot do this itself. The journal stays. */

@@ -14,7 +14,8 @@ import type { KeptStore } from "./kept-store.js"
 import { type Lmdb, requireLmdb } from "./lmdb-file.js"
 import { MemoryBudget } from "./memory-budget.js"
 import { SnapshotStore } from "./snapshot-store.js"
-import { StateFolder } from "./state-folder.js"
+import { refuseSharedFiles } from "./shared-files.js"
+import { diskFailure, StateFolder } from "./state-folder.js"
 import { type CopyContext, type CopySource, StoreCopy } from "./store-copy.js"
 import { TaskStores } from "./task-stores.js"
 import { UndoableStore } from "./undoable-store.js"
@@ -46,6 +47,13 @@ export async function openLocalState(
     directory === undefined || stores.length === 0
       ? undefined
       : await StateFolder.open(env, `${directory}/${fileName(plan.applicationId)}/${options.thread}`, cleanupDelayMs)
+  if (folder !== undefined) {
+    const names = stores.map(({ name }) => name)
+    await refuseSharedFiles(env.disk, folder.path, plan.applicationId, names).catch(async (error: unknown) => {
+      await folder.close()
+      throw error instanceof ConfigError ? error : diskFailure(folder.path, error)
+    })
+  }
   return new ThreadState(env, cluster, plan, options, budget, buffers, folder, lmdb)
 }
 
