@@ -186,6 +186,11 @@ export interface Disk {
    */
   lock(path: string): Promise<{ release(): Promise<void> }>
   freeBytes(path: string): Promise<{ free: number; total: number }>
+  /**
+   * Makes a file hold exactly so many bytes of the disk, and creates it if it is missing. Its content has no meaning.
+   * After an error it may have grown by a part. Undefined: this disk needs no reserve.
+   */
+  allocate?(path: string, bytes: number): Promise<void>
 }
 
 export interface File {

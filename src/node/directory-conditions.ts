@@ -1,9 +1,18 @@
 /** Names the log directories of a node that need the attention of an operator. */
 import type { Condition } from "../observe/conditions.js"
 import type { LogManager } from "../storage/log-manager.js"
+import { ranks } from "../storage/space/rules.js"
+
+const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
 
 export function* directoryConditions(logs: LogManager): Iterable<Condition> {
-  for (const { path, failureReason, full } of logs.directories) {
+  for (const directory of logs.allDirectories) {
+    const { path, failureReason, space } = directory
+    const hasRecords = logs.directories.includes(directory)
+    const figures = `${mebibytes(space.freeBytes)} of ${mebibytes(space.sizeBytes)} free, ${mebibytes(space.reserveBytes)} in reserve`
+    const remedy = hasRecords
+      ? "lower the retention of a topic, delete a topic or other files, or enlarge the disk"
+      : "delete other files, or enlarge the disk"
     if (failureReason !== undefined)
       yield {
         kind: "directory-failed",
@@ -11,12 +20,16 @@ export function* directoryConditions(logs: LogManager): Iterable<Condition> {
         text: failureReason,
         remedy: "repair or replace the disk, and restart the node",
       }
-    else if (full)
+    else if (space.lacksSpace) {
+      const refused = space.takes(ranks.coordinator) ? "records" : "records, offsets of groups and transactions"
+      const effect = hasRecords ? `${refused} are refused` : "the metadata log has only the reserve left"
       yield {
         kind: "disk-space",
         level: "reached",
-        text: `the disk of ${path} is full: records are refused`,
-        remedy: "lower the retention of a topic, delete a topic, or enlarge the disk",
+        text: `the disk of ${path} is full (${figures}): ${effect}`,
+        remedy,
       }
+    } else if (space.isAlmostFull)
+      yield { kind: "disk-space", level: "near", text: `the disk of ${path} is almost full (${figures})`, remedy }
   }
 }

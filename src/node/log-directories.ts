@@ -34,6 +34,7 @@ export async function openDirectories(
     directories: config.logDirs,
     nodeId: config.nodeId,
     foreignTopics: new Set([clusterMetadataTopic]),
+    reserveBytes: config.long("ottla.log.dir.reserve.bytes"),
     hotCacheBytes: config.long("ottla.hot.cache.bytes"),
     retentionCheckIntervalMs: config.long("log.retention.check.interval.ms"),
     checkpointIntervalMs: Math.min(

@@ -51,6 +51,12 @@ export function collectDirectories(samples: Samples, logs: LogManager): void {
     samples.add("ottla_log_directory_online", failureReason === undefined ? 1 : 0, { directory: path })
     samples.add("ottla_sync_duration_seconds", syncLatency.counts(), { directory: path })
   }
+  for (const { path, space, full } of logs.allDirectories) {
+    samples.add("ottla_log_directory_free_bytes", space.freeBytes, { directory: path })
+    samples.add("ottla_log_directory_size_bytes", space.sizeBytes, { directory: path })
+    samples.add("ottla_log_directory_reserve_bytes", space.reserveBytes, { directory: path })
+    samples.add("ottla_log_directory_full", full ? 1 : 0, { directory: path })
+  }
 }
 
 export function collectCleaner(samples: Samples, { counts, uncleanable }: LogCleaner): void {

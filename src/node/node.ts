@@ -302,7 +302,7 @@ export class Node {
       await home.replayJournal().catch((error: unknown) => (isShortage(error) ? undefined : Promise.reject(error)))
       await security.openAuditLog(home.path)
       const { voters, bootstrapServers } = config.quorum
-      const metadataLog = await MetadataLog.open(env, home, {
+      const metadataLog = await MetadataLog.open(home.env, home, {
         nodeId: config.nodeId,
         directoryId: home.directoryId,
         clusterId: logs.clusterId,

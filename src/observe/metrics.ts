@@ -110,6 +110,14 @@ export const metrics = {
     ["node", "directory"],
     "1 if the log directory works, 0 if it has failed.",
   ),
+  ottla_log_directory_free_bytes: metric(
+    "gauge",
+    ["node", "directory"],
+    "Free space of the disk, without the reserve.",
+  ),
+  ottla_log_directory_size_bytes: metric("gauge", ["node", "directory"], "Size of the disk."),
+  ottla_log_directory_reserve_bytes: metric("gauge", ["node", "directory"], "Space that the reserve holds now."),
+  ottla_log_directory_full: metric("gauge", ["node", "directory"], "1 while records of users are refused."),
   ottla_sync_duration_seconds: metric("histogram", ["node", "directory"], "Time of a sync of a log directory."),
   ottla_remote_log_size_bytes: metric(
     "gauge",

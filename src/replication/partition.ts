@@ -346,7 +346,13 @@ export class Partition implements LogListener {
       return { ok: false, error: Errors.NOT_LEADER_OR_FOLLOWER, message: `${this.name} is moving or being truncated` }
     }
     const isCold = this.#state.replicas.length === 1 && !this.#wasRead && !this.offsets.readers.hasConsumers
-    const result = this.#log.append(batches, { origin: "replication", leaderEpoch: -1, isCold, ...options })
+    const result = this.#log.append(batches, {
+      origin: "replication",
+      leaderEpoch: -1,
+      isCold,
+      canWait: true,
+      ...options,
+    })
     if (result.ok) {
       this.traffic.bytesIn += batches.length
       this.traffic.recordsIn += result.lastOffset - result.baseOffset + 1

@@ -44,7 +44,12 @@ export async function copyLog(source: Log, target: Log, env: Env, isStopped: () 
     if (bytes.length === 0) return stopped(source, `no record could be read at ${offset}`)
     // The first batch may begin below the log start offset, if only a part of its records was deleted.
     if (source.logStartOffset > target.logEndOffset) await target.truncateFullyAndStartAt(batchBaseOffset(bytes))
-    const appended = target.append(bytes, { origin: "replication", leaderEpoch: -1, nowMs: env.clock.wallMs() })
+    const appended = target.append(bytes, {
+      origin: "replication",
+      leaderEpoch: -1,
+      canWait: true,
+      nowMs: env.clock.wallMs(),
+    })
     if (!appended.ok) return stopped(target, appended.message)
     // One part at a time, so that a fast source does not fill the memory.
     await target.written()

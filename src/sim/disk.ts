@@ -263,7 +263,7 @@ export class SimulatedDisk {
 
   get usedBytes(): number {
     let used = 0
-    for (const inode of this.names.inodes()) used += inode.size
+    for (const inode of this.names.inodes()) used += inode.size + inode.allocatedBytes
     return used
   }
 

@@ -35,6 +35,8 @@ export class Inode {
   writeErrors = new WriteErrors()
   /** Counts changes other than appends. When it changes, a checker that has read the file must read it again. */
   rewrites = 0
+  /** Space that `Disk.allocate` has given to the file. It has no content, and so costs no memory. */
+  allocatedBytes = 0
   #size = 0
   #durableSize = 0
   #cached: Buffer = Buffer.alloc(0)

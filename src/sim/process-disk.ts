@@ -79,7 +79,7 @@ export class IncarnationDisk implements Disk {
       const named = this.disk.names.find(path)
       if (named === undefined) return undefined
       const isDirectory = named instanceof Folder
-      return { size: isDirectory ? 0 : named.size, isDirectory, modifiedMs: named.modifiedMs }
+      return { size: isDirectory ? 0 : named.size + named.allocatedBytes, isDirectory, modifiedMs: named.modifiedMs }
     })
   }
 
@@ -212,6 +212,20 @@ export class IncarnationDisk implements Disk {
             this.disk.unlock(path)
           }),
       }
+    })
+  }
+
+  allocate(path: string, bytes: number): Promise<void> {
+    return this.#attempt("truncate", path, () => {
+      const { disk } = this
+      disk.checkHandles(path)
+      const place = this.#place("allocate", path)
+      const named = place.folder.cached.get(place.name) ?? disk.names.newInode()
+      if (named instanceof Folder) throw new DiskError("EISDIR", "allocate", path)
+      if (!place.folder.cached.has(place.name)) disk.names.add(place, named)
+      const growth = disk.take(Math.max(0, bytes - named.allocatedBytes))
+      named.allocatedBytes = Math.min(bytes, named.allocatedBytes + growth)
+      if (named.allocatedBytes < bytes) throw new DiskError("ENOSPC", "allocate", path)
     })
   }
 

@@ -22,6 +22,8 @@ export const partitionMetadataFile = "partition.metadata"
 export const neverInSyncFile = "never-in-sync"
 export const metaPropertiesFile = "meta.properties"
 export const cleanShutdownFile = ".kafka_cleanshutdown"
+/** A file of Ottla's own, which only holds disk space. */
+export const reserveFile = "disk-space.reserve"
 export const lockFile = ".lock"
 
 /** Enough for 100,000 partitions with names of the maximum length. */

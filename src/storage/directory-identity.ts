@@ -14,6 +14,7 @@ import {
   metaPropertiesFile,
   readDurableFile,
   replaceFile,
+  reserveFile,
 } from "./checkpoint-files.js"
 
 /** The directory cannot be used. The message tells what to do. */
@@ -168,7 +169,7 @@ async function readProperties(env: Env, path: string): Promise<MetaProperties | 
 }
 
 /** The files in a folder before it has any data of a cluster. The lock consists of several files. */
-const namesOfEmptyFolder = [metaPropertiesFile, `${metaPropertiesFile}.tmp`, promiseFile, "lost+found"]
+const namesOfEmptyFolder = [metaPropertiesFile, `${metaPropertiesFile}.tmp`, promiseFile, reserveFile, "lost+found"]
 
 const isUsed = async (env: Env, path: string): Promise<boolean> =>
   (await env.disk.list(path)).some((name) => !namesOfEmptyFolder.includes(name) && !name.startsWith(lockFile))

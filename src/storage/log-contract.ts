@@ -14,6 +14,8 @@ import type { Journal } from "./journal/journal.js"
 import type { LeaderEpochCache } from "./leader-epoch-cache.js"
 import type { ProducerState } from "./producer-state.js"
 import type { Segment } from "./segment.js"
+import type { DelayedRemovals } from "./space/delayed-removals.js"
+import type { DiskSpace } from "./space/disk-space.js"
 
 /** What a log needs from its log directory. */
 export interface LogHome {
@@ -21,8 +23,8 @@ export interface LogHome {
   readonly files: FilePool
   readonly hotCache: HotCache
   readonly indexCache: IndexCache
-  /** The disk is full: appends are refused until it has room. */
-  readonly full: boolean
+  readonly space: DiskSpace
+  readonly removals: DelayedRemovals
   /** The log has bytes that are not synced. */
   wantsSync(log: SyncedLog): void
   /** Resolves when no sync of the log is in progress. None will follow. */
@@ -75,6 +77,8 @@ export interface AppendOptions {
   readonly retainedBytes?: number | undefined
   /** No reader needs it soon: its memory is released as soon as it is written. */
   readonly isCold?: boolean
+  /** Batches of `replication` that no leader waits for. A full disk refuses them as early as those of producers. */
+  readonly canWait?: boolean
 }
 
 export type AppendResult =

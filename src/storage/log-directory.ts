@@ -41,11 +41,9 @@ import type { Log, LogHome, SyncedLog } from "./log.js"
 import { decodeLifeRecord, emptyLifeRecord, encodeLifeRecord, type LifeRecord, lifeRecordFile } from "./life-record.js"
 import { LogFolders } from "./log-folders.js"
 import { isFailedSync, isShortage, whenHandlesAllow } from "./resource-errors.js"
-
-/** Interval of the checks whether a full directory has room again. */
-export const roomProbeIntervalMs = 1000
-/** Appends resume when this number of bytes is free in addition to those of the refused write. */
-export const freeBytesMin = 1024 * 1024
+import { DelayedRemovals } from "./space/delayed-removals.js"
+import { DiskSpace } from "./space/disk-space.js"
+import { ranks } from "./space/rules.js"
 
 /** Logs that are closed at the same time. */
 export const logsClosedAtOnceMax = 16
@@ -54,6 +52,8 @@ export interface SharedByDirectories {
   readonly files: FilePool
   readonly hotCache: HotCache
   readonly indexCache: IndexCache
+  /** `ottla.log.dir.reserve.bytes` */
+  readonly reserveBytes?: number | undefined
 }
 
 export class LogDirectory implements LogHome, JournalHome {
@@ -66,10 +66,12 @@ export class LogDirectory implements LogHome, JournalHome {
   hasLeftJournal = false
   readonly logs = new Set<Log>()
   onFailed: (directory: LogDirectory, reason: string) => void = () => {}
+  /** Called about once a second while the disk is full. */
+  whileFull: () => void = () => {}
+  readonly removals: DelayedRemovals
 
   readonly #flusher: Flusher
   readonly #folders: LogFolders
-  #full = false
   #failureReason: string | undefined
   #closed = false
   /** The next run of `checkpoint`, shared by all callers until it begins. */
@@ -86,6 +88,7 @@ export class LogDirectory implements LogHome, JournalHome {
   private constructor(
     readonly env: Env,
     readonly path: string,
+    readonly space: DiskSpace,
     shared: SharedByDirectories,
     readonly properties: MetaProperties,
     readonly lock: { release(): Promise<void> },
@@ -108,6 +111,15 @@ export class LogDirectory implements LogHome, JournalHome {
     const limits = env.buggify?.("small journal", 0.8) ? smallJournalLimits : journalLimits
     this.journal = env.disk.isInMemory ? undefined : new Journal(this, limits)
     this.#folders = new LogFolders(env, path, fileSystem, (error) => this.fail(error))
+    this.removals = new DelayedRemovals(env.timers)
+    space.watch({
+      unwrittenBytes: () => [...this.logs].reduce((sum, log) => sum + log.unwrittenBytes, 0),
+      whileFull: () => {
+        this.journal?.diskIsFull()
+        this.removals.hurry()
+        this.whileFull()
+      },
+    })
   }
 
   /**
@@ -117,14 +129,16 @@ export class LogDirectory implements LogHome, JournalHome {
    * (EWOULDBLOCK: another process has the lock).
    */
   static async open(
-    env: Env,
+    plain: Env,
     path: string,
     shared: SharedByDirectories,
     identity: DirectoryIdentity,
   ): Promise<LogDirectory> {
-    const lock = await lockDirectory(env, path)
+    const lock = await lockDirectory(plain, path)
     let fileSystem: FileSystemSync | undefined
     try {
+      const space = await DiskSpace.open(plain, path, shared.reserveBytes)
+      const { env } = space
       fileSystem = await FileSystemSync.open(env, path)
       const properties = await readIdentity(env, path, identity)
       const holders = new FolderHolders(path, await ignoresCase(env.disk, path, metaPropertiesFile))
@@ -142,6 +156,7 @@ export class LogDirectory implements LogHome, JournalHome {
       return new LogDirectory(
         env,
         path,
+        space,
         shared,
         properties,
         lock,
@@ -165,8 +180,9 @@ export class LogDirectory implements LogHome, JournalHome {
     return this.properties.directoryId
   }
 
+  /** Records of users are refused now. */
   get full(): boolean {
-    return this.#full
+    return !this.space.takes(ranks.producer)
   }
 
   /** Why no log of this directory is served. Undefined: they are. */
@@ -206,7 +222,13 @@ export class LogDirectory implements LogHome, JournalHome {
   /** Renames the folder of a log that writes nothing. Resolves when the new name is on the disk. */
   async renameFolder(path: string, name: string): Promise<void> {
     await this.journal?.cancel(name)
-    await this.env.disk.rename(path, `${this.path}/${name}`)
+    try {
+      await this.env.disk.rename(path, `${this.path}/${name}`)
+    } catch (error) {
+      // The log will never sync its entries, so no checkpoint of the journal could end.
+      await this.journal?.cancel(folderOf(path))
+      throw error
+    }
     await this.watched(() => whenHandlesAllow(this.env, () => this.env.disk.syncDirectory(this.path)))
     this.journal?.forget(folderOf(path))
     // The name can be used again in another spelling, which would not cancel these entries.
@@ -232,35 +254,9 @@ export class LogDirectory implements LogHome, JournalHome {
   }
 
   reportFull(error: DiskError, wantedBytes: number): void {
-    if (this.#full || this.#failureReason !== undefined) return
-    this.#full = true
-    this.env.log.log(
-      "error",
-      "the log directory is full or has no free file handles: appends are refused until it has room",
-      {
-        path: this.path,
-        error: error.message,
-      },
-    )
+    if (this.#failureReason !== undefined) return
+    this.space.refused(error, wantedBytes)
     this.journal?.diskIsFull()
-    this.#probeRoom(wantedBytes)
-  }
-
-  #probeRoom(wantedBytes: number): void {
-    this.env.timers.after(roomProbeIntervalMs, () => {
-      if (this.#closed || this.#failureReason !== undefined) return
-      this.env.disk.freeBytes(this.path).then(
-        ({ free }) => {
-          if (free < wantedBytes + freeBytesMin) return this.#probeRoom(wantedBytes)
-          this.#full = false
-          this.env.log.log("info", "the log directory has room again: appends are accepted", { path: this.path, free })
-        },
-        (error: unknown) => {
-          if (isShortage(error)) this.#probeRoom(wantedBytes)
-          else this.fail(error)
-        },
-      )
-    })
   }
 
   /** Like `fail`, but if the disk is only full, the directory just refuses appends. */
@@ -285,6 +281,7 @@ export class LogDirectory implements LogHome, JournalHome {
     this.env.log.log("error", this.#failureReason)
     this.#flusher.stop()
     this.journal?.stop()
+    void this.space.close()
     for (const log of this.logs) log.goOffline(this.#failureReason)
     this.onFailed(this, this.#failureReason)
     // Any other error is a bug of this program.
@@ -444,8 +441,14 @@ export class LogDirectory implements LogHome, JournalHome {
   /** Unlocks the folder without changes: the checkpoints of logs that were never opened stay. */
   async release(): Promise<void> {
     await this.#closeLogs()
+    await this.#unlock()
+  }
+
+  async #unlock(): Promise<void> {
     this.#closed = true
     this.#flusher.stop()
+    this.removals.cancel()
+    await this.space.close()
     await this.fileSystem.close()
     await this.lock.release()
   }
@@ -468,10 +471,7 @@ export class LogDirectory implements LogHome, JournalHome {
         })
       }
     }
-    this.#closed = true
-    this.#flusher.stop()
-    await this.fileSystem.close()
-    await this.lock.release()
+    await this.#unlock()
   }
 }
 

@@ -23,6 +23,7 @@ import { LogLoading, takeOverStart } from "./log-loading.js"
 import { LogTable } from "./log-table.js"
 import { openLog } from "./open-log.js"
 import { RecurringWork } from "./recurring-work.js"
+import { EarlyCleanup } from "./space/early-cleanup.js"
 import { clockWindowMs, openTrustedClock, saveTrustedClock, TrustedClock } from "./trusted-clock.js"
 
 export interface LogManagerOptions {
@@ -41,6 +42,8 @@ export interface LogManagerOptions {
   readonly topicNameOf?: (topicId: Uuid) => string | undefined
   /** Topics whose logs another module opens, such as the metadata log. */
   readonly foreignTopics?: ReadonlySet<string>
+  /** `ottla.log.dir.reserve.bytes` */
+  readonly reserveBytes?: number
   readonly hotCacheBytes?: number
   readonly indexCacheBytes?: number
   readonly openFilesMax?: number
@@ -133,6 +136,7 @@ export class LogManager {
     const options = { ...logManagerDefaults, ...given } as LogManagerOptions & typeof logManagerDefaults
     const shared = {
       files: new FilePool(options.openFilesMax),
+      reserveBytes: options.reserveBytes,
       hotCache: new HotCache(options.hotCacheBytes),
       indexCache: new IndexCache(options.indexCacheBytes),
     }
@@ -176,6 +180,10 @@ export class LogManager {
     // The next process must not derive the time from files that this process writes while the wall clock is wrong.
     await Promise.all([this.#saveClock(), ...this.directories.map((directory) => loading.load(directory))])
     this.#loaded = true
+    for (const directory of this.directories) {
+      const cleanup = new EarlyCleanup(this.env.clock, this.#work, directory.logs, () => this.deleteOldSegments())
+      directory.whileFull = () => cleanup.start()
+    }
     this.#work.every(options.retentionCheckIntervalMs, () => this.deleteOldSegments())
     this.#work.every(
       () => Math.max(cleanerPauseMsMin, options.cleanerSettings().backoffMs),
@@ -200,7 +208,7 @@ export class LogManager {
   }
 
   /** Includes the directory of the metadata log. */
-  get #allDirectories(): ReadonlySet<LogDirectory> {
+  get allDirectories(): ReadonlySet<LogDirectory> {
     return new Set([...this.directories, this.metadataDirectory])
   }
 
@@ -363,7 +371,8 @@ export class LogManager {
   async setAside(log: Log): Promise<void> {
     const directory = this.directoryOf(log)
     // The folder must have the records that only the journal has.
-    if (!(await log.flush())) await directory.watched(() => replayFolder(this.env, directory.path, folderOf(log.path)))
+    if (!(await log.flush()))
+      await directory.watched(() => replayFolder(directory.env, directory.path, folderOf(log.path)))
     this.#table.remove(log)
     await this.#setAside(log, directory, `${log.name} is set aside`)
     await directory.watched(() => directory.checkpoint())
@@ -375,7 +384,7 @@ export class LogManager {
    */
   async assignTopicId(log: Log, topicId: Uuid): Promise<void> {
     await this.directoryOf(log).watched(() =>
-      replaceFile(this.env.disk, log.path, partitionMetadataFile, encodePartitionMetadata(topicId)),
+      replaceFile(this.directoryOf(log).env.disk, log.path, partitionMetadataFile, encodePartitionMetadata(topicId)),
     )
     log.assignTopicId(topicId)
   }
@@ -412,14 +421,15 @@ export class LogManager {
   }
 
   #removeFolderLater(directory: LogDirectory, name: string, delayMs: number): void {
-    this.#work.after(delayMs, async () => {
+    const remove = async (): Promise<void> => {
       if (directory.failureReason !== undefined) return
       try {
-        await this.env.disk.removeDirectory(`${directory.path}/${name}`)
+        await directory.env.disk.removeDirectory(`${directory.path}/${name}`)
       } catch (error) {
         this.env.log.log("warn", "a deleted log could not be removed", { name, error: String(error) })
       }
-    })
+    }
+    directory.removals.after(delayMs, () => this.#work.after(0, remove))
   }
 
   /**
@@ -478,7 +488,7 @@ export class LogManager {
   async #saveClock(): Promise<void> {
     const [directory] = this.#online()
     if (directory !== undefined)
-      await this.#guard(directory, () => saveTrustedClock(this.env, directory.path, this.#trustedClock))
+      await this.#guard(directory, () => saveTrustedClock(directory.env, directory.path, this.#trustedClock))
   }
 
   async checkpoint(): Promise<void> {
@@ -494,9 +504,8 @@ export class LogManager {
   }
 
   async checkpointHighWatermarks(): Promise<void> {
-    await Promise.all(
-      this.#online().map((directory) => this.#guard(directory, () => directory.checkpointHighWatermarks())),
-    )
+    const roomy = this.#online().filter(({ space }) => !space.isUsingReserve)
+    await Promise.all(roomy.map((directory) => this.#guard(directory, () => directory.checkpointHighWatermarks())))
   }
 
   expireProducers(): void {
@@ -505,7 +514,7 @@ export class LogManager {
   }
 
   #online(): LogDirectory[] {
-    return [...this.#allDirectories].filter((directory) => directory.failureReason === undefined)
+    return [...this.allDirectories].filter((directory) => directory.failureReason === undefined)
   }
 
   async #guard(directory: LogDirectory, task: () => Promise<void>): Promise<void> {
@@ -525,7 +534,7 @@ export class LogManager {
     if (this.#loaded) await this.#saveClock()
     // Checkpoints that are written without the logs would not name them, and their start offsets would be lost.
     await Promise.all(
-      [...this.#allDirectories].map((directory) => (this.#loaded ? directory.close(brokerEpoch) : directory.release())),
+      [...this.allDirectories].map((directory) => (this.#loaded ? directory.close(brokerEpoch) : directory.release())),
     )
   }
 }

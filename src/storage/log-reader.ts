@@ -16,6 +16,7 @@ import type { ReadResult } from "./log-contract.js"
 import type { ReadPositions } from "./read-positions.js"
 import { floorSegment, type Segment, segmentName } from "./segment.js"
 import type { SegmentIndexes } from "./segment-indexes.js"
+import { plainFile } from "./space/repeating-disk.js"
 
 interface FoundBatch {
   readonly position: number
@@ -140,7 +141,7 @@ export class LogReader {
     const bytes = run.position - position
     return {
       ok: true,
-      payloads: [{ file: pooled.file, position, length: bytes }],
+      payloads: [{ file: plainFile(pooled.file), position, length: bytes }],
       bytes,
       nextOffset: run.nextOffset,
       fromMemory: false,

@@ -20,6 +20,7 @@ import type { ProducerEntry } from "./producer-state.js"
 import type { Segment, SegmentMark } from "./segment.js"
 import type { SegmentSeals } from "./segment-seals.js"
 import { isShortage } from "./resource-errors.js"
+import { plainFile } from "./space/repeating-disk.js"
 
 /** Buffers of one gathered write: Linux accepts 1,024 in one call. */
 export const writeBuffersMax = 1024
@@ -28,6 +29,7 @@ export const writeBytesMax = 16 * 1024 * 1024
 
 /** An append that neither the journal nor its segment has, with the state that is needed to undo it. */
 export interface PendingAppend extends Unwritten {
+  readonly usesReserve: boolean
   readonly mark: SegmentMark
   readonly epochsBefore: readonly EpochEntry[] | undefined
   readonly producersBefore: readonly (readonly [producerId: number, entry: ProducerEntry | undefined])[] | undefined
@@ -85,6 +87,11 @@ export class LogWriter implements JournaledLog {
   /** Bytes written since the last sync began. */
   get unsyncedBytes(): number {
     return this.#unsyncedBytes
+  }
+
+  /** Accepted bytes that no segment has yet. */
+  get unwrittenBytes(): number {
+    return this.#backlog.blocks.reduce((sum, { buffer }) => sum + buffer.bytes.length, this.#pendingBytes)
   }
 
   /** How long the current write has been running. */
@@ -210,8 +217,11 @@ export class LogWriter implements JournaledLog {
       bytes += buffer.bytes.length
     }
     if (isBacklog) this.#backlog.writing(buffers.length)
+    // A backlog is acknowledged and cannot be refused any more.
+    const usesReserve = isBacklog || this.#pending.every((append) => append.usesReserve)
     const write = (pooled: PooledFile): void => {
-      pooled.file.write(buffers, segment.writtenBytes).then(
+      const file = usesReserve ? pooled.file : plainFile(pooled.file)
+      file.write(buffers, segment.writtenBytes).then(
         () => this.#written(segment, pooled, buffers.length, bytes, isBacklog),
         (error: unknown) => this.#writeFailed(error, segment, pooled, bytes),
       )

@@ -47,6 +47,7 @@ import { SegmentDeletion } from "./segment-deletion.js"
 import { SegmentIndexes } from "./segment-indexes.js"
 import { SegmentSeals } from "./segment-seals.js"
 import { relativeOffsetMax } from "./segment.js"
+import { rankOfAppend, rankOfTopic, ranks } from "./space/rules.js"
 import { LocalSegments } from "./tiered/local-segments.js"
 import type { LocalStartState } from "./tiered/local-start.js"
 import { TimestampLookup } from "./timestamp-lookup.js"
@@ -245,11 +246,19 @@ export class Log {
   /** Whether this log would accept an append now. */
   get takesAppends(): boolean {
     const { offlineReason, closing, appendsHeld, home } = this.#common
-    return offlineReason === undefined && !closing && appendsHeld === 0 && !home.full
+    return offlineReason === undefined && !closing && appendsHeld === 0 && home.space.takes(rankOfTopic(this.topic))
   }
 
   get segmentCount(): number {
     return this.#common.segments.length
+  }
+
+  get activeBytes(): number {
+    return this.#common.active.size
+  }
+
+  get unwrittenBytes(): number {
+    return this.#writer.unwrittenBytes
   }
 
   get baseOffsets(): number[] {
@@ -290,7 +299,9 @@ export class Log {
     if (this.#common.offlineReason !== undefined) return refuse(Errors.KAFKA_STORAGE_ERROR, this.#common.offlineReason)
     if (this.#common.closing || this.#common.appendsHeld > 0)
       return refuse(Errors.KAFKA_STORAGE_ERROR, `${this.#common.name} does not accept appends now`)
-    if (this.#common.home.full) return refuse(Errors.KAFKA_STORAGE_ERROR, "the log directory is full")
+    const { space } = this.#common.home
+    const rank = rankOfAppend(this.topic, bytes, origin === "replication" && !options.canWait)
+    if (!space.takes(rank)) return refuse(Errors.KAFKA_STORAGE_ERROR, space.reason)
     if (bytes.length > this.#common.config.segmentBytes) {
       if (batchBytes(bytes) < bytes.length) return this.#appendOneByOne(bytes, options)
       if (origin !== "replication")
@@ -360,7 +371,8 @@ export class Log {
       options.isCold,
     )
     this.#common.appendedTo(nextOffset)
-    this.#writer.add({ buffer, segment, mark, epochsBefore, producersBefore })
+    this.#writer.add({ buffer, segment, mark, epochsBefore, producersBefore, usesReserve: rank > ranks.follower })
+    space.accepted(bytes.length)
     return {
       ok: true,
       baseOffset,

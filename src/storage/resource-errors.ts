@@ -24,6 +24,10 @@ export const isShortage = (error: unknown): error is DiskError =>
 const isHandleShortage = (error: unknown): error is DiskError =>
   error instanceof DiskError && handleShortages.has(error.code)
 
+/** More free space on the disk would help. */
+export const isLackOfSpace = (error: unknown): error is DiskError & { code: "ENOSPC" | "EDQUOT" } =>
+  isShortage(error) && (error.code === "ENOSPC" || error.code === "EDQUOT")
+
 /** After such an error it is unknown what the disk has. */
 export const isFailedSync = (error: unknown): error is DiskError =>
   error instanceof DiskError && syncs.has(error.operation) && !isShortage(error)

@@ -188,7 +188,7 @@ export class SegmentDeletion {
    * "in order": a power cut restores no segment without those that follow it in `going`.
    */
   async removeSegments(going: readonly Segment[], order?: "in order"): Promise<void> {
-    const { disk, timers } = this.#common.home.env
+    const { disk } = this.#common.home.env
     await this.#common.journal?.cancel(this.#common.folder, going)
     this.#common.segments = this.#common.segments.filter((segment) => !going.includes(segment))
     this.#positions.clear()
@@ -212,7 +212,9 @@ export class SegmentDeletion {
       this.#common.home.files.retire(segment)
     }
     await disk.syncDirectory(this.#common.path)
-    timers.after(this.#common.config.fileDeleteDelayMs, () => {
+    this.#common.home.removals.after(this.#common.config.fileDeleteDelayMs, () => {
+      // A reader may have opened a file again, and an open file keeps its space.
+      for (const segment of going) this.#common.home.files.retire(segment)
       for (const path of paths) disk.unlink(path).catch(nothing)
     })
   }

@@ -168,6 +168,10 @@ export const logSettings = [
     text: "When a record is acknowledged: `flush` on disk, `replicated` in the operating system's cache, `memory` in the broker.",
     valid: "[flush, replicated, memory]",
   }),
+  restart("ottla.log.dir.reserve.bytes", "long", "-1", {
+    text: "Disk space that each log directory holds for metadata, offsets and deletions. Producers are refused when less than the same amount is free. -1: a tenth of a small disk, 64 MiB up to 256 GiB, and 1 GiB from 4 TiB on. 0: no reserve. At most a quarter of the disk is held.",
+    valid: "[-1,...]",
+  }),
   restart("ottla.hot.cache.bytes", "long", "134217728", {
     text: "Memory for recently written records, from which consumers and followers are served. Batches of 512 KiB or more are served from the page cache.",
     valid: "[0,...]",

@@ -16,6 +16,7 @@ import {
   mediumReadBytesMax,
   type OpenOptions,
 } from "../env.js"
+import { allocate } from "./allocation.js"
 import { directWriteFlags } from "./direct-writes.js"
 import { call, diskError, NodeFile } from "./file.js"
 import { lockDirectory } from "./lock.js"
@@ -226,6 +227,10 @@ export class NodeDisk implements Disk {
 
   lock(path: string): Promise<{ release(): Promise<void> }> {
     return lockDirectory(path, this.native)
+  }
+
+  allocate(path: string, bytes: number): Promise<void> {
+    return allocate(path, bytes, this.native)
   }
 
   async freeBytes(path: string): Promise<{ free: number; total: number }> {

@@ -57,9 +57,7 @@ export async function lockDirectory(path: string, native: Native | undefined): P
       if (named === undefined) throw held(path, holder)
       ends.push(() => closed(named))
     }
-    const text = `${process.pid}\n`
-    await call<void>("lock", path, (done) => fs.ftruncate(fd, 0, (error) => done(error, undefined)))
-    await call<number>("lock", path, (done) => fs.write(fd, text, 0, "latin1", done))
+    await writeHolder(fd, path)
     return { release }
   } catch (error) {
     await release()
@@ -76,6 +74,17 @@ async function openLocked(path: string): Promise<number> {
   } catch (error) {
     if (isMac && error instanceof DiskError && error.code === "EAGAIN") throw held(path, undefined)
     throw error
+  }
+}
+
+/** Overwrites the old id, which needs no new block. The locks also work without the id. */
+async function writeHolder(fd: number, path: string): Promise<void> {
+  const text = `${process.pid}\n`
+  try {
+    await call<number>("lock", path, (done) => fs.write(fd, text, 0, "latin1", done))
+    await call<void>("lock", path, (done) => fs.ftruncate(fd, text.length, (error) => done(error, undefined)))
+  } catch (error) {
+    if (!(error instanceof DiskError) || (error.code !== "ENOSPC" && error.code !== "EDQUOT")) throw error
   }
 }
 

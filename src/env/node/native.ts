@@ -1,5 +1,5 @@
 /**
- * Provides system calls that Node does not have: sendfile, send, preadv2, fadvise, syncfs, setsockopt and file locks.
+ * Provides system calls that Node does not have, such as sendfile, preadv2, fallocate, syncfs and file locks.
  *
  * They are called through the optional foreign-function package of the platform. Without it, everything works but is
  * slower: callers check for it and have an alternative.
@@ -40,6 +40,8 @@ export interface Native {
    * error, which the next read reports.
    */
   load(fd: number, position: number, count: number, done: () => void): void
+  /** Asks for blocks for the first `bytes` of the file. The size and the blocks of the file show the result. */
+  fallocate(fd: number, bytes: number): Promise<void>
   /** Selects Reno, the congestion control that every kernel has. If the system forbids this, nothing changes. */
   useReno(socketFd: number): void
   /**
@@ -93,6 +95,7 @@ function declareFunctions(): Native | undefined {
     const fadvise = libc.func("int posix_fadvise(int fd, int64_t offset, int64_t length, int advice)")
     const fcntl = libc.func("int fcntl(int fd, int command, ...)")
     const syncfs = libc.func("int syncfs(int fd)")
+    const fallocate = libc.func("int fallocate(int fd, int mode, int64_t offset, int64_t length)")
     const send = libc.func("int64_t send(int fd, void *bytes, size_t count, int flags)")
     const preadv2 = libc.func("int64_t preadv2(int fd, uintptr_t vector, int count, int64_t offset, int flags)")
     const setsockopt = libc.func("int setsockopt(int fd, int level, int option, void *value, uint32_t length)")
@@ -100,6 +103,7 @@ function declareFunctions(): Native | undefined {
     const offset = newOffset()
     return {
       load: loadWith(sendfile, fadvise),
+      fallocate: (fd, bytes) => new Promise((resolve) => fallocate.async(fd, 0, 0, bytes, () => resolve())),
       useReno: (fd) => void setsockopt(fd, tcpLevel, congestionOption, reno, reno.length),
       sendfile(socketFd, fileFd, position, count) {
         offset[0] = BigInt(position)

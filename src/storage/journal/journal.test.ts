@@ -316,7 +316,7 @@ test("a small disk fills with records, and its segments have room for all that t
       await t.manager.close()
       assert.deepEqual([t.manager.hasLeftJournal, journalFiles(t)], [false, []])
     },
-    { ...largeSegments, disk: { capacityBytes: 20e6 } },
+    { ...largeSegments, disk: { capacityBytes: 20e6 }, manager: { reserveBytes: 0 } },
   ))
 
 test("a replay writes records to a new file if the disk has refused their blocks before", () =>
