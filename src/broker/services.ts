@@ -28,6 +28,7 @@ import type { DoubtfulLeaders } from "./doubtful-leaders.js"
 import type { FetchSessions } from "./fetch-sessions.js"
 import type { InternalTopicCreation } from "./internal-topic-creation.js"
 import type { MetadataController } from "../controller/metadata-controller.js"
+import type { OutdatedMetadata } from "./outdated-metadata.js"
 import type { ProducerIds } from "./producer-ids.js"
 import type { ClientQuotas } from "./quotas/client-quotas.js"
 import type { RequestCounts } from "./request-counts.js"
@@ -113,6 +114,7 @@ export interface Services extends NodeServices {
   syncMirror(request: RequestOf<typeof syncMirror>): Promise<ResponseInputOf<typeof syncMirror>>
   /** Whether other brokers may lead this broker's partitions already. */
   isCutOff(): boolean
+  readonly outdatedMetadata: OutdatedMetadata
 }
 
 /** How the copying of a mirror's topics, settings, groups and ACLs goes. */

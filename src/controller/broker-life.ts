@@ -8,16 +8,11 @@
  */
 import type { BrokerEpoch, BrokerId, Uuid } from "../base/ids.js"
 import { pause } from "../env/waiting.js"
-import {
-  changesPerHeartbeat,
-  fenceBroker,
-  handOverLeaderships,
-  stepAside,
-  unregisterBroker,
-} from "./rules/broker-changes.js"
+import { changesPerHeartbeat, fenceBroker, stepAside, unregisterBroker } from "./rules/broker-changes.js"
 import { BrokerClocks } from "./rules/broker-clocks.js"
 import { BrokerSessions } from "./rules/broker-sessions.js"
 import type { ControllerView } from "./rules/controller-view.js"
+import { type Handicap, Handicaps } from "./rules/handicaps.js"
 import { type HeartbeatRequest, type HeartbeatResult, onHeartbeat, staleEpoch } from "./rules/heartbeat.js"
 import { type RegistrationRequest, registerBroker } from "./rules/registration.js"
 import type { Env, Timer } from "../env/env.js"
@@ -95,6 +90,7 @@ export class BrokerLife {
   /** Defined while this node is the active controller. */
   #sessions: BrokerSessions | undefined
   #unreachable: UnreachableBrokers | undefined
+  #handicaps = new Handicaps()
   #timer: Timer | undefined
   readonly #probings = new Map<BrokerId, Probing>()
   readonly #clocks = new BrokerClocks()
@@ -110,9 +106,13 @@ export class BrokerLife {
     return this.#sessions?.demoted(this.#nowMs()) ?? new Set()
   }
 
-  /** Brokers whose disk hangs. They leave in-sync sets that have enough other members. */
+  /** Brokers whose disk hangs, or that others cannot reach. They leave in-sync sets that have enough other members. */
   get stuck(): ReadonlySet<BrokerId> {
-    return this.#sessions?.stuck() ?? new Set()
+    return new Set([...(this.#sessions?.stuck() ?? []), ...this.#handicaps.isolated])
+  }
+
+  get handicaps(): ReadonlyMap<BrokerId, Handicap> {
+    return this.#handicaps.byBroker
   }
 
   /** A client has requested these leaders, so earlier reports that they were stuck are ignored. New reports count. */
@@ -129,6 +129,7 @@ export class BrokerLife {
     const { head } = this.#decisions
     const sessions = new BrokerSessions(this.options.timing)
     this.#sessions = sessions
+    this.#handicaps = new Handicaps()
     sessions.begin(head, this.#nowMs())
     // The last leader has been silent for this time, also as a broker.
     if (silent !== undefined) sessions.wasSilent(silent.id, silent.silentMs)
@@ -275,14 +276,13 @@ export class BrokerLife {
     const { brokerId } = request
     const nowMs = this.#nowMs()
     sessions.heard(brokerId, request.brokerEpoch, nowMs, request.currentMetadataOffset)
-    let view = before
-    const wasStuck = this.stuck.has(brokerId)
+    this.#handicaps.reported(before.image, brokerId, request)
     const isSlow = sessions.diskReported(brokerId, request.syncMs, nowMs)
     const isStuck = sessions.stallReported(brokerId, request.stalledMs, this.options.timing.handOverStallMs, nowMs)
     // If this process is constantly late, the others are late too, and their heartbeats may be in flight.
     const isDemoted = (isSlow || isStuck) && Math.max(request.stalledMs, request.syncMs) >= this.#patienceMs
-    if (isDemoted) sessions.demote(brokerId, nowMs)
-    if (isDemoted || wasStuck) view = this.#decisions.view(before.image)
+    if (isDemoted || this.#handicaps.isolated.has(brokerId)) sessions.demote(brokerId, nowMs)
+    const view = this.#decisions.view(before.image)
     const shutdownOffset = sessions.shutdownOffset(brokerId)
     const { records, result } = onHeartbeat(view, request, {
       shutdownOffset,
@@ -298,13 +298,12 @@ export class BrokerLife {
     return { records, response: result, isSettled }
   }
 
-  /** The leaderships of a stuck broker that the last decision has not moved. */
+  /** The roles of an impaired broker that the last decision has not moved. */
   async #handOverMore(sessions: BrokerSessions, { brokerId, brokerEpoch }: HeartbeatRequest): Promise<void> {
     if (this.#sessions !== sessions) return
     await this.#decisions.submitParts((view) => {
       const isPresent = staleEpoch(view, brokerId, brokerEpoch) === undefined
-      const change = view.stuck.has(brokerId) ? stepAside : handOverLeaderships
-      const records = isPresent && view.demoted.has(brokerId) ? change(view, brokerId) : []
+      const records = isPresent ? stepAside(view, brokerId) : []
       if (records.length === changesPerHeartbeat)
         this.options.later(() => void this.#handOverMore(sessions, { brokerId, brokerEpoch } as HeartbeatRequest))
       return { records, response: {} }
@@ -314,16 +313,20 @@ export class BrokerLife {
   #logChange(
     broker: BrokerRegistration,
     { state }: HeartbeatResult,
-    { stalledMs, syncMs }: HeartbeatRequest,
+    { stalledMs, syncMs, fullLogDirs }: HeartbeatRequest,
     isDemoted: boolean,
     records: number,
   ): void {
     if (records === 0) return
-    this.#env.log.log(isDemoted ? "warn" : "info", "the state of a broker has changed", {
+    const reason = this.#handicaps.isolated.has(broker.brokerId)
+      ? "its link to another broker is broken"
+      : fullLogDirs.length > 0 && "one of its log directories takes no records"
+    this.#env.log.log(isDemoted || reason ? "warn" : "info", "the state of a broker has changed", {
       brokerId: broker.brokerId,
       brokerEpoch: broker.brokerEpoch,
       state,
       records,
+      ...(reason && { reason }),
       ...(isDemoted && { stalledMs, syncMs }),
     })
   }

@@ -7,6 +7,7 @@
  */
 import type { BrokerId } from "../base/ids.js"
 import { ControllerView, type TopicSettingsOf } from "./rules/controller-view.js"
+import type { Handicap } from "./rules/handicaps.js"
 import { type Failure, failure } from "./rules/outcome.js"
 import { PartitionIndex } from "./rules/partition-index.js"
 import type { Clock } from "../env/env.js"
@@ -51,8 +52,9 @@ export interface DecisionsOptions {
   readonly topicSettings: TopicSettingsOf
   /** Brokers that should lead only partitions without other candidates. */
   readonly demoted: () => ReadonlySet<BrokerId>
-  /** Brokers whose disk hangs. */
+  /** Brokers whose disk hangs, or that other brokers cannot reach. */
   readonly stuck: () => ReadonlySet<BrokerId>
+  readonly handicaps: () => ReadonlyMap<BrokerId, Handicap>
 }
 
 export class Decisions {
@@ -79,8 +81,8 @@ export class Decisions {
 
   /** The sets of the index belong to this view until the next one is created. */
   view(image: MetadataImage): ControllerView {
-    const { topicSettings, demoted, stuck } = this.options
-    return new ControllerView(image, this.#index, topicSettings, demoted(), stuck())
+    const { topicSettings, demoted, stuck, handicaps } = this.options
+    return new ControllerView(image, this.#index, topicSettings, demoted(), stuck(), handicaps())
   }
 
   begin(): void {

@@ -116,6 +116,7 @@ export class MetadataController {
       topicSettings,
       demoted: () => this.#brokers.demoted,
       stuck: () => this.#brokers.stuck,
+      handicaps: () => this.#brokers.handicaps,
     })
     this.#decisions = decisions
     this.#brokers = new BrokerLife({ ...options, decisions, timing: options.brokerTiming })
@@ -216,7 +217,8 @@ export class MetadataController {
   }
 
   #topicDefaults(image: MetadataImage, admitPartitions: AdmitPartitions): TopicDefaults {
-    return { ...this.options.topicDefaults(), admitPartitions, index: this.#decisions.view(image).index }
+    const view = this.#decisions.view(image)
+    return { ...this.options.topicDefaults(), admitPartitions, index: view.index, isFull: (id) => view.isFull(id) }
   }
 
   deleteTopics(topicIds: readonly Uuid[], admitPartitions?: AdmitPartitions): Promise<Outcome<TopicImage>[]> {

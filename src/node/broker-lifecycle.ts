@@ -14,6 +14,7 @@ import type { RequestInputOf, ResponseOf } from "../protocol/message.js"
 import { brokerHeartbeat } from "../protocol/messages/broker-heartbeat.js"
 import { brokerRegistration } from "../protocol/messages/broker-registration.js"
 import type { ControllerChannel } from "../broker/controller-channel.js"
+import type { BrokerFaults } from "./broker-faults.js"
 
 /** The controller refuses this broker, and repeating the request would not help. */
 export class RegistrationRefused extends Error {
@@ -32,8 +33,7 @@ export interface BrokerLifecycleOptions {
   /** Offset of the newest metadata that this broker has applied. */
   readonly metadataOffset: () => number
   readonly offlineDirectories: () => readonly Uuid[]
-  /** How long a write or a sync has not responded, and how long a sync usually takes. */
-  readonly diskPace: () => { readonly stalledMs: number; readonly syncMs: number }
+  readonly faults: BrokerFaults
   /** The controller has registered this process. The broker epoch is not used before this resolves. */
   readonly onRegistered: (brokerEpoch: number) => Promise<void>
   /** The difference of this broker's wall clock from most others, reported by the controller. 0 if they agree. */
@@ -227,6 +227,7 @@ export class BrokerLifecycle {
       this.#standingSinceMs = sentMs
       this.#unreachableTimeoutMs = heartbeat.unreachableTimeoutMs
       this.#silenceThenMs = this.options.majoritySilenceMs()
+      this.options.faults.onCommitted(heartbeat.metadataOffset)
       this.options.onClockAhead(heartbeat.clockAheadMs)
       // While a request is not granted, heartbeats are sent more often, because the result depends on others.
       const isWaiting = (!this.#wantsFence && heartbeat.isFenced) || this.#wantsShutDown
@@ -244,8 +245,8 @@ export class BrokerLifecycle {
   }
 
   #request(lateMs: number): RequestInputOf<typeof brokerHeartbeat> {
-    const { metadataOffset, offlineDirectories, diskPace } = this.options
-    const { stalledMs, syncMs } = diskPace()
+    const { metadataOffset, offlineDirectories, faults } = this.options
+    const report = faults.report()
     return {
       brokerId: this.#brokerId,
       brokerEpoch: this.#brokerEpoch,
@@ -253,8 +254,8 @@ export class BrokerLifecycle {
       wantFence: this.#wantsFence,
       wantShutDown: this.#wantsShutDown,
       offlineLogDirs: [...offlineDirectories()],
-      stalledMs: Math.round(Math.max(lateMs, stalledMs)),
-      syncMs: Math.round(Math.max(stalledMs, syncMs)),
+      ...report,
+      stalledMs: Math.round(Math.max(lateMs, report.stalledMs)),
       wallMs: this.options.env.clock.wallMs(),
     }
   }

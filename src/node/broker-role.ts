@@ -25,10 +25,12 @@ import type { Samples } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
 import { WorkSlices } from "../observe/work-slices.js"
 import { assignReplicasToDirs } from "../protocol/messages/assign-replicas-to-dirs.js"
+import type { MetadataLog } from "../raft/metadata-log.js"
 import { topicsToSync } from "../replication/flush-promises.js"
 import { ReplicaManager } from "../replication/replica-manager.js"
 import type { LogManager } from "../storage/log-manager.js"
 import { brokerHandlers } from "../broker/api/index.js"
+import { BrokerFaults } from "./broker-faults.js"
 import { BrokerLifecycle } from "./broker-lifecycle.js"
 import { ControllerChannel, type LocalController } from "../broker/controller-channel.js"
 import { assignmentRequest } from "./directory-assignments.js"
@@ -42,6 +44,7 @@ import { InternalTopicCreation } from "../broker/internal-topic-creation.js"
 import { collectMetadata, collectPartitions } from "./node-metrics.js"
 import { ProducerIds } from "../broker/producer-ids.js"
 import { appliedWaitMs, PublishedMetadata } from "../broker/published-metadata.js"
+import { faultWatchPart } from "./parts/fault-watch.js"
 import { quorumGone, type QuorumWatchOptions } from "./quorum-watch.js"
 import { type RequestDispatch, requestDispatch } from "../broker/request-dispatch.js"
 import type { NodeFacts, NodeServices, RequestConnection, Services } from "../broker/services.js"
@@ -74,6 +77,7 @@ export interface BrokerRoleOptions extends NodeFacts {
   readonly local: LocalController | undefined
   /** How long this node has not heard from a majority while it is the active controller. */
   readonly majoritySilenceMs: () => number
+  readonly metadataLog: Pick<MetadataLog, "highWatermark" | "takesAppends">
   /** Nodes that vote in the quorum. */
   readonly voters: () => readonly BrokerId[]
   readonly listenerName: (connection: RequestConnection) => string
@@ -92,6 +96,7 @@ export class BrokerRole {
   readonly channel: ControllerChannel
   readonly replicas: ReplicaManager
   readonly dispatch: RequestDispatch
+  readonly faults: BrokerFaults
   readonly #lifecycle: BrokerLifecycle
   readonly #metadata: PublishedMetadata
   /** In the order of stopping. */
@@ -110,6 +115,7 @@ export class BrokerRole {
     const onBroken = (error: unknown) => onFatal(textOf(error))
     this.channel = new ControllerChannel({ env, nodeId, connect: options.connectController, local })
     this.#metadata = new PublishedMetadata(env)
+    this.faults = new BrokerFaults({ clock: env.clock, logs, metadataEnd: () => options.metadataLog.highWatermark })
     this.#lifecycle = new BrokerLifecycle({
       env,
       channel: this.channel,
@@ -119,7 +125,7 @@ export class BrokerRole {
       majoritySilenceMs,
       metadataOffset: () => this.#metadata.image.offset,
       offlineDirectories: () => logs.failedDirectoryIds(),
-      diskPace: () => logs.diskPace(),
+      faults: this.faults,
       onRegistered: (brokerEpoch) => {
         const synced = topicsToSync(node.image(), (topic) => configs.logConfig(topic))
         return lifeConfirmed(logs, options.incarnationId, brokerEpoch, synced)
@@ -215,8 +221,14 @@ export class BrokerRole {
     const transactions = transactionsPart(context)
     const shares = sharesPart(context)
     const tieredStorage = tieredPart(context, tiered)
+    const faultWatch = faultWatchPart(context, {
+      faults: this.faults,
+      lifecycle: this.#lifecycle,
+      takesMetadata: () => options.metadataLog.takesAppends,
+      onSuperseded: () => this.#serveWhenApplied(this.#metadata.image),
+    })
     // Mirrors use groups and tiered storage, and groups use the share states. So they stop before these.
-    this.#parts = [this.#mirroring, groups, transactions, shares, tieredStorage]
+    this.#parts = [faultWatch, this.#mirroring, groups, transactions, shares, tieredStorage]
     const services: Services = {
       ...node,
       image: () => this.#metadata.image,
@@ -224,6 +236,7 @@ export class BrokerRole {
       topics,
       replicas: this.replicas,
       ...this.#mirroring.services,
+      ...faultWatch.services,
       ...groups.services,
       ...transactions.services,
       ...shares.services,
@@ -300,8 +313,14 @@ export class BrokerRole {
       void this.#producerIds.onMetadata(image.nextProducerId)
     this.#metadata.publish(image)
     for (const part of this.#parts) part.onMetadata?.()
-    // Groups are loaded when the log exists, and after this start has given the partition its leader epoch. Otherwise
-    // they would be loaded twice.
+    this.#serveWhenApplied(image)
+  }
+
+  /**
+   * Groups are loaded when the log exists, and after this start has given the partition its leader epoch. Otherwise
+   * they would be loaded twice.
+   */
+  #serveWhenApplied(image: MetadataImage): void {
     void this.replicas.applied().then(() => {
       if (!this.#isServing) return
       for (const part of this.#parts) part.onServing?.(image)
@@ -402,6 +421,7 @@ export class BrokerRole {
   readiness(committed: MetadataImage): Check[] {
     const { nodeId } = this.options.node
     const { image } = this.#metadata
+    const isBehind = this.faults.isBehind || this.#services.outdatedMetadata.isOutdated
     const isFenced = image.brokers.get(nodeId)?.fenced !== false
     return [
       {
@@ -415,8 +435,10 @@ export class BrokerRole {
       },
       {
         name: "metadata caught up",
-        isOk: image.offset >= committed.offset,
-        detail: `has applied metadata up to offset ${image.offset} of ${committed.offset}`,
+        isOk: image.offset >= committed.offset && !isBehind,
+        detail: isBehind
+          ? `other nodes have metadata after offset ${image.offset}`
+          : `has applied metadata up to offset ${image.offset} of ${committed.offset}`,
       },
     ]
   }

@@ -23,6 +23,7 @@ import type { RequestCounts } from "../broker/request-counts.js"
 import { type RequestDispatch, requestDispatch } from "../broker/request-dispatch.js"
 import type { ControllerServices, NodeServices, RequestConnection, RequestContext } from "../broker/services.js"
 import { anonymous } from "../security/identity.js"
+import { handOverStallMs } from "./broker-faults.js"
 
 export interface ControllerRoleOptions {
   readonly config: ServerConfig
@@ -47,8 +48,6 @@ export interface ControllerRoleOptions {
   readonly onBroken: (error: Error) => void
 }
 
-/** A broker whose disk or event loop was blocked for this time loses its leaderships. */
-export const handOverStallMs = 1500
 /** For this time afterwards it leads only partitions without other candidates. */
 export const demotionMs = 30_000
 

@@ -32,6 +32,7 @@ import { StateMachine } from "../rsm/state-machine.js"
 import { TurnPace } from "../rsm/turn-pace.js"
 import type { LogManager } from "../storage/log-manager.js"
 import { isShortage } from "../storage/resource-errors.js"
+import { slowDiskConditions } from "./broker-faults.js"
 import { type BrokerRoleOptions, BrokerRole } from "./broker-role.js"
 import { ConfigView } from "../broker/config-view.js"
 import { ControllerMembership } from "./controller-membership.js"
@@ -231,6 +232,7 @@ export class Node {
           certificates: security.certificates,
           local: this.#controller?.local,
           majoritySilenceMs: () => metadataLog.majoritySilenceMs,
+          metadataLog,
           voters: () => metadataLog.voters.ids,
           voterAddresses: () => metadataLog.describe().voters,
           listenerName,
@@ -394,7 +396,11 @@ export class Node {
 
   /** The resources of this node that are near their end or have ended. */
   conditions(): Condition[] {
-    return [...directoryConditions(this.logs)]
+    return [
+      ...directoryConditions(this.logs),
+      ...slowDiskConditions(this.logs, this.#broker?.faults.isDiskSlow === true),
+      ...(this.#broker?.faults.conditions() ?? []),
+    ]
   }
 
   /** The conditions for serving clients. */

@@ -5,6 +5,7 @@ export type ConditionKind =
   | "disk-slow"
   | "directory-failed"
   | "metadata-behind"
+  | "broker-unreachable"
   | "file-descriptors"
   | "memory"
   | "event-loop"

@@ -47,13 +47,13 @@ export class Leading {
     return nowMs - (this.node.role.state.checkQuorumDeadlineMs - this.node.timing.fetchTimeoutMs * checkQuorumFactor)
   }
 
-  /** A leader whose disk hangs or is the slowest delays all commits. */
+  /** A leader whose disk is full, hangs or is the slowest delays all commits. */
   lookAtDisk(nowMs: number): void {
     const role = this.node.role
     const othersOffset = role.kind === "leader" ? role.state.othersOffset(this.node.voters) : -1
-    if (!this.node.pace.update(this.node.log, othersOffset, nowMs)) return
-    this.node.pace.handedOver()
-    this.resign(nowMs)
+    const isSlow = this.node.pace.update(this.node.log, othersOffset, nowMs)
+    if (isSlow) this.node.pace.handedOver()
+    if (isSlow || (othersOffset >= 0 && !this.node.log.takesAppends)) this.resign(nowMs)
   }
 
   announceLeadership(state: LeaderState, nowMs: number): void {

@@ -300,6 +300,10 @@ export class MetadataLog {
     return this.#core.highWatermark
   }
 
+  get takesAppends(): boolean {
+    return this.log.takesAppends
+  }
+
   get logStartOffset(): Offset {
     return this.log.logStartOffset
   }
@@ -377,6 +381,8 @@ export class MetadataLog {
   /** Appends one atomic batch. Returns undefined if this node may not append now. */
   append(values: readonly Buffer[], nowMs: number): AppendedRecords | undefined {
     if (!this.#core.isLeader) return undefined
+    // The leader may resign then, which must not happen within a decision.
+    if (!this.takesAppends) this.env.timers.soon(() => this.log.log.listener.onAdvance())
     return this.log.appendAsLeader(
       values.map((value) => ({ value })),
       { isControl: false, epoch: this.#core.epoch, nowMs },

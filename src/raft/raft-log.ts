@@ -30,6 +30,7 @@ import { openLog } from "../storage/open-log.js"
 import type { LogView } from "./log-view.js"
 import { bootstrapFile, decodeSnapshot, encodeSnapshot, type SnapshotId } from "./snapshot-file.js"
 import { Snapshots } from "./snapshots.js"
+import { Troubles } from "./troubles.js"
 import { firstVoterRecords, kraftVersionControlRecord, VoterHistory, votersControlRecord } from "./voter-history.js"
 import type { VoterSet } from "./voter-set.js"
 
@@ -63,6 +64,7 @@ export interface AppendedRecords {
 export class RaftLog implements LogView {
   readonly history = new VoterHistory()
   readonly #snapshots: Snapshots
+  readonly #troubles: Troubles
   #bytesSinceSnapshot = 0
   #nextSnapshotMs = Number.NEGATIVE_INFINITY
   #lastTimestampMs = 0
@@ -75,6 +77,7 @@ export class RaftLog implements LogView {
     private readonly directory: LogDirectory,
     readonly log: Log,
   ) {
+    this.#troubles = new Troubles(env.log)
     this.#snapshots = new Snapshots(env, log.path)
   }
 
@@ -302,7 +305,7 @@ export class RaftLog implements LogView {
     const batch = buildBatch({ records, timestamp: nowMs, leaderEpoch: epoch, isControl })
     const result = this.log.append(batch, { origin: "raft", leaderEpoch: epoch, nowMs })
     if (!result.ok) {
-      this.env.log.log("warn", "the metadata log refused an append", { reason: result.message })
+      this.#troubles.say("the metadata log refused an append", this.env.clock.monotonicMs(), { reason: result.message })
       return undefined
     }
     this.#bytesSinceSnapshot += batch.length

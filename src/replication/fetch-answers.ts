@@ -87,7 +87,7 @@ export class FetchAnswers {
 
   #append(state: FollowerState, request: number, data: PartitionData, frame: SharedRelease): void {
     const { log } = state
-    state.backoffMs = 0
+    if (log.takesAppends) state.backoffMs = 0
     state.leaderHighWatermark = data.highWatermark
     state.leaderLogStartOffset = data.logStartOffset
     // The leader reports these offsets only once, so they count even if the records are not used.
@@ -169,11 +169,16 @@ export class FetchAnswers {
   }
 
   #refused(state: FollowerState, reason: string): void {
-    this.options.env.log.log("warn", "a replica cannot append what its leader sent", {
-      partition: state.partition.name,
-      leaderId: this.fetcher.leaderId,
-      reason,
-    })
+    // A full directory has its own message. This one would be repeated for each partition.
+    this.options.env.log.log(
+      state.log.takesAppends ? "warn" : "debug",
+      "a replica cannot append what its leader sent",
+      {
+        partition: state.partition.name,
+        leaderId: this.fetcher.leaderId,
+        reason,
+      },
+    )
     this.fetcher.setAside(state, this.#nextBackoff(state, Math.min(100, this.options.settings.backoffMs)))
   }
 

@@ -26,6 +26,7 @@ export interface IsrChangesOptions {
   readonly brokerId: number
   readonly brokerEpoch: () => number
   readonly alterPartition: AlterPartition
+  readonly onRefused: (partition: Partition) => void
 }
 
 interface Proposal {
@@ -137,13 +138,19 @@ export class IsrChanges {
       const answer = answers.get(`${partition.topicId}:${partition.partition}`)
       if (answer === undefined) return true
       const fate = fateOf(answer.errorCode as ErrorCode, answer.partitionEpoch === proposal.partitionEpoch)
-      if (fate === "refused" && stands(proposal))
+      if (fate === "refused" && stands(proposal)) {
         partition.leadership!.proposalRefused(this.options.env.clock.monotonicMs())
+        this.options.onRefused(partition)
+      }
       if (fate !== "decided" && answer.errorCode !== Errors.NONE)
-        this.options.env.log.log("info", "the controller refused a proposed in-sync set", {
-          partition: partition.name,
-          errorCode: answer.errorCode,
-        })
+        this.options.env.log.log(
+          fate === "refused" ? "debug" : "info",
+          "the controller refused a proposed in-sync set",
+          {
+            partition: partition.name,
+            errorCode: answer.errorCode,
+          },
+        )
       return fate === "ask again"
     })
   }

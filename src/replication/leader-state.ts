@@ -7,6 +7,7 @@
  */
 import { invariant } from "../base/assert.js"
 import { type BrokerEpoch, type BrokerId, type LeaderEpoch, type Offset, type Uuid, zeroUuid } from "../base/ids.js"
+import { backoffMs } from "../env/waiting.js"
 import type { PartitionImage } from "../metadata/image.js"
 
 /** The time, and the state of the brokers with replicas. */
@@ -39,9 +40,12 @@ export interface FollowerFetch {
 const longAgo = Number.NEGATIVE_INFINITY
 /**
  * Pause before a refused follower is proposed again, because followers fetch more often than the controller's decision
- * can change.
+ * can change. It doubles with each refusal.
  */
 export const refusedPauseMs = 100
+const refusedPauseMsMax = 5000
+/** The high watermark waits only this long for a follower that the controller has refused before. */
+export const refusedLagMsMax = 500
 
 export class Follower {
   brokerEpoch: BrokerEpoch = -1
@@ -57,6 +61,9 @@ export class Follower {
    */
   lastFetchMs = longAgo
   lastFetchLogEndOffset: Offset = Number.POSITIVE_INFINITY
+  /** How often the controller has refused it since it was in sync, and when it may be proposed again. */
+  refusals = 0
+  refusedUntilMs = longAgo
 
   constructor(readonly brokerId: BrokerId) {}
 
@@ -87,7 +94,6 @@ export class LeaderState {
   #state: PartitionImage
   /** Proposed to the controller and not known to be decided. */
   #proposed: readonly BrokerId[] | undefined
-  #refusedMs = longAgo
 
   constructor(
     readonly nodeId: BrokerId,
@@ -118,8 +124,10 @@ export class LeaderState {
   update(state: PartitionImage, nowMs: number): void {
     invariant(state.leaderEpoch === this.leaderEpoch, "positions of followers count only in their leader epoch")
     if (state.partitionEpoch > this.#state.partitionEpoch) this.#proposed = undefined
-    for (const follower of this.#followers)
-      if (this.isInSync(follower.brokerId) && !state.isr.includes(follower.brokerId)) follower.fallOut()
+    for (const follower of this.#followers) {
+      if (state.isr.includes(follower.brokerId)) follower.refusals = 0
+      else if (this.isInSync(follower.brokerId)) follower.fallOut()
+    }
     this.#state = state
     this.#assign(nowMs)
   }
@@ -140,6 +148,10 @@ export class LeaderState {
   follower(brokerId: BrokerId): Follower | undefined {
     for (const follower of this.#followers) if (follower.brokerId === brokerId) return follower
     return undefined
+  }
+
+  get hasRefusedFollower(): boolean {
+    return this.#followers.some(({ refusals }) => refusals > 0)
   }
 
   isInSync(brokerId: BrokerId): boolean {
@@ -193,16 +205,17 @@ export class LeaderState {
     let offset = ownSafeOffset
     for (const follower of this.#followers) {
       if (follower.safeOffset >= offset) continue
+      const lagMsMax = follower.refusals > 0 ? refusedLagMsMax : brokers.lagTimeMaxMs
       const counts =
         this.#isInMaximalIsr(follower.brokerId) ||
-        (follower.isCaughtUp(logEndOffset, brokers.nowMs(), brokers.lagTimeMaxMs) &&
-          this.#isEligible(follower, brokers))
+        (follower.isCaughtUp(logEndOffset, brokers.nowMs(), lagMsMax) && this.#isEligible(follower, brokers))
       if (counts) offset = follower.safeOffset
     }
     return offset
   }
 
   #isEligible(follower: Follower, brokers: ReplicaBrokers): boolean {
+    if (brokers.nowMs() < follower.refusedUntilMs) return false
     const brokerEpoch = brokers.eligibleEpoch(follower.brokerId)
     // KIP-903: before a restart, the broker may have reported a position that its disk no longer has.
     return brokerEpoch !== undefined && (follower.brokerEpoch === -1 || follower.brokerEpoch === brokerEpoch)
@@ -230,15 +243,18 @@ export class LeaderState {
     ownLogStartOffset: Offset,
     brokers: ReplicaBrokers,
   ): readonly BrokerId[] | undefined {
-    if (this.#proposed !== undefined || brokers.nowMs() - this.#refusedMs < refusedPauseMs) return undefined
+    if (this.#proposed !== undefined) return undefined
     let proposed: BrokerId[] | undefined
     for (const follower of this.#followers) {
       const { brokerId, safeOffset, logStartOffset } = follower
       if (this.isInSync(brokerId) || safeOffset < highWatermark || safeOffset < this.epochStartOffset) continue
       if (logStartOffset < ownLogStartOffset) continue
       if (!this.#isEligible(follower, brokers) || !this.#hasReportedItsReplica(follower)) continue
+      // The controller refuses a whole set, so a refused follower is proposed alone.
+      if (follower.refusals > 0 && proposed !== undefined) continue
       proposed ??= [...this.#state.isr]
       proposed.push(brokerId)
+      if (follower.refusals > 0) break
     }
     return (this.#proposed = proposed)
   }
@@ -266,8 +282,12 @@ export class LeaderState {
 
   /** The controller has not accepted the proposal, and never will. */
   proposalRefused(nowMs: number): void {
+    for (const follower of this.#followers) {
+      if (this.isInSync(follower.brokerId) || !this.#isInMaximalIsr(follower.brokerId)) continue
+      follower.refusals++
+      follower.refusedUntilMs = nowMs + backoffMs(follower.refusals, refusedPauseMs, refusedPauseMsMax)
+    }
     this.#proposed = undefined
-    this.#refusedMs = nowMs
   }
 
   /**

@@ -5,6 +5,7 @@
  * Partitions without other replicas are not included, so a single broker does no work here.
  */
 import type { Env, Timer } from "../env/env.js"
+import { refusedLagMsMax } from "./leader-state.js"
 import type { Partition } from "./partition.js"
 
 /** How often leaders check for followers that are behind, per `replica.lag.time.max.ms`. */
@@ -14,7 +15,10 @@ export class LedPartitions {
   readonly #replicated = new Set<Partition>()
   /** Those with at least one replica that is not in sync. */
   readonly #underReplicated = new Set<Partition>()
+  /** Those with a follower that the controller has refused. */
+  readonly #refused = new Set<Partition>()
   #check: Timer | undefined
+  #refusedCheck: Timer | undefined
   #stopped = false
 
   constructor(
@@ -42,6 +46,25 @@ export class LedPartitions {
     })
   }
 
+  /** A refused follower may send no further report, so a timer ends the wait for it, and proposes it again. */
+  refused(partition: Partition): void {
+    partition.offsets.advanceHighWatermark()
+    this.#refused.add(partition)
+    this.#checkRefusedLater()
+  }
+
+  #checkRefusedLater(): void {
+    if (this.#stopped || this.#refused.size === 0) return
+    this.#refusedCheck ??= this.env.timers.after(refusedLagMsMax / 2, () => {
+      this.#refusedCheck = undefined
+      for (const partition of this.#refused) {
+        if (partition.leadership?.hasRefusedFollower) partition.followersChanged()
+        else this.#refused.delete(partition)
+      }
+      this.#checkRefusedLater()
+    })
+  }
+
   /** Followers that are idle send no new reports, so the leader checks by itself whether they may join now. */
   brokersChanged(): void {
     for (const partition of this.#underReplicated) partition.followersChanged()
@@ -50,5 +73,6 @@ export class LedPartitions {
   stop(): void {
     this.#stopped = true
     this.#check?.cancel()
+    this.#refusedCheck?.cancel()
   }
 }

@@ -65,6 +65,7 @@ export class Partition implements LogListener {
   #truncating = 0
   #appendsHeld: { readonly resumed: Promise<void>; resume(): void } | undefined
   #stoppedFor: ErrorCode | undefined
+  #isSuperseded = false
   /** A consumer has read from this replica under the current leader. */
   #wasRead = false
   /** The directory of this log has stored that it may have gaps. */
@@ -135,7 +136,8 @@ export class Partition implements LogListener {
   /** Whether `appendAsLeader` would accept a batch with acks=all. */
   get takesAppends(): boolean {
     const leader = this.#leader
-    if (leader === undefined || leader.isUnderMinIsr(this.#log.config.minInsyncReplicas)) return false
+    if (leader === undefined || this.#isSuperseded || leader.isUnderMinIsr(this.#log.config.minInsyncReplicas))
+      return false
     return this.#stoppedFor === undefined && this.#appendsHeld === undefined && this.#log.takesAppends
   }
 
@@ -241,6 +243,20 @@ export class Partition implements LogListener {
       : `${this.name} is not led by this broker`
   }
 
+  /** Another broker leads, according to metadata that this broker does not have yet. */
+  get isSuperseded(): boolean {
+    return this.#isSuperseded
+  }
+
+  /** A superseded replica refuses requests. Its leadership keeps its state, because only metadata ends that. */
+  supersede(isSuperseded: boolean): void {
+    const begins = isSuperseded && !this.#isSuperseded
+    this.#isSuperseded = isSuperseded
+    if (!begins) return
+    this.offsets.fail(Errors.NOT_LEADER_OR_FOLLOWER)
+    this.offsets.readers.changed()
+  }
+
   /** The partition leaves this broker. All requests get `error` from now on. */
   stop(error: ErrorCode): void {
     this.#stoppedFor = error
@@ -268,6 +284,7 @@ export class Partition implements LogListener {
 
   #checkEpoch(currentLeaderEpoch: LeaderEpoch): ErrorCode {
     if (this.#stoppedFor !== undefined) return this.#stoppedFor
+    if (this.#isSuperseded) return Errors.NOT_LEADER_OR_FOLLOWER
     if (currentLeaderEpoch < 0 || currentLeaderEpoch === this.leaderEpoch) return Errors.NONE
     return currentLeaderEpoch < this.leaderEpoch ? Errors.FENCED_LEADER_EPOCH : Errors.UNKNOWN_LEADER_EPOCH
   }
@@ -293,7 +310,8 @@ export class Partition implements LogListener {
       return { ok: false, error, message }
     }
     if (this.#stoppedFor !== undefined) return refuse(this.#stoppedFor, `${this.name} is no longer on this broker`)
-    if (this.#leader === undefined) return refuse(Errors.NOT_LEADER_OR_FOLLOWER, this.#whyNotLeading)
+    if (this.#leader === undefined || this.#isSuperseded)
+      return refuse(Errors.NOT_LEADER_OR_FOLLOWER, this.#whyNotLeading)
     if (this.#appendsHeld !== undefined)
       return refuse(Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} is moving to another directory`)
     const { minInsyncReplicas } = this.#log.config

@@ -89,6 +89,12 @@ export class ReplicaFetcher implements AnsweredFetcher {
     return this.#unreachableSinceMs
   }
 
+  /** Monotonic time at which the leader should have answered. */
+  get answerDueMs(): number {
+    const sentMs = this.#inFlight[0]?.sentMs ?? Number.POSITIVE_INFINITY
+    return this.#unreachableSinceMs ?? sentMs + this.options.settings.waitMaxMs
+  }
+
   add(state: FollowerState): void {
     this.#session.add(state)
     state.fetcher = this

@@ -116,6 +116,12 @@ export class ReplicaFetchers implements FetcherOwner {
     return found
   }
 
+  /** Leaders whose response is overdue for this long. */
+  *silent(overdueMs: number): Iterable<BrokerId> {
+    const nowMs = this.options.env.clock.monotonicMs()
+    for (const { leaderId, answerDueMs } of this.#all()) if (nowMs - answerDueMs >= overdueMs) yield leaderId
+  }
+
   /** The broker has restarted or has another address. */
   leaderChanged(leaderId: BrokerId): void {
     this.#inSync.get(leaderId)?.leaderChanged()

@@ -147,6 +147,7 @@ export class ReplicaManager implements PartitionHome {
       brokerId: nodeId,
       brokerEpoch: cluster.brokerEpoch,
       alterPartition: cluster.alterPartition,
+      onRefused: (partition) => this.#led.refused(partition),
     })
     const { throttles } = cluster
     const nowMs = () => this.nowMs()
@@ -249,6 +250,11 @@ export class ReplicaManager implements PartitionHome {
   /** Leaders that this broker follows and cannot reach, each with the monotonic time since when. */
   unreachableLeaders(): ReadonlyMap<BrokerId, number> {
     return this.#fetchers?.unreachable() ?? new Map()
+  }
+
+  /** See `ReplicaFetchers.silent`. */
+  silentLeaders(overdueMs: number): Iterable<BrokerId> {
+    return this.#fetchers?.silent(overdueMs) ?? []
   }
 
   /** This broker's id if its replica is offline, because its disk failed or its log is damaged. */

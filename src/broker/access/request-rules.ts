@@ -44,6 +44,7 @@ import { describeConfigs } from "../../protocol/messages/describe-configs.js"
 import { describeDelegationToken } from "../../protocol/messages/describe-delegation-token.js"
 import { describeDeliveries } from "../../protocol/messages/describe-deliveries.js"
 import { describeGroups } from "../../protocol/messages/describe-groups.js"
+import { describeLeaderships } from "../../protocol/messages/describe-leaderships.js"
 import { describeLoad } from "../../protocol/messages/describe-load.js"
 import { describeLogDirs } from "../../protocol/messages/describe-log-dirs.js"
 import { describeMirrors } from "../../protocol/messages/describe-mirrors.js"
@@ -370,6 +371,7 @@ export const brokerRules: ReadonlyMap<Api, RequestRule> = new Map([
       })),
     })),
   ),
+  rule(describeLeaderships, clusterAction),
   rule(describePositions, clusterAction),
   rule(readLocalStart, clusterAction),
   rule(syncRemoteSegments, clusterAction, ({ partitions }, { errorCode }) => ({

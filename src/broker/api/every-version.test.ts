@@ -50,6 +50,8 @@ function requests(name: string, topicId: string): Request[] {
       return places.map(({ topicId, partition }) => ({ partitions: [{ topicId, partition }] }))
     case "DescribeConditions":
       return [{ nodeId: 1 }, { nodeId: 99 }]
+    case "DescribeLeaderships":
+      return [{ brokerId: 1, metadataOffset: 0 }]
     case "DescribePositions":
       return [-1, 0, 99].map((offset) => ({
         positions: places.map(({ topic, partition }) => ({ topic, partition, offset })),

@@ -14,6 +14,7 @@ import { audited } from "../audited-changes.js"
 import { forwardedApis } from "../forwarding.js"
 import type { ApiHandler, ControllerServices } from "../services.js"
 import { brokerConditionsHandler, controllerConditionsHandler } from "./describe-conditions.js"
+import { describeLeadershipsHandler } from "./describe-leaderships.js"
 import { describePositionsHandler } from "./describe-positions.js"
 import { envelopeHandler } from "./envelope.js"
 import { quorumHandlers } from "./quorum.js"
@@ -160,6 +161,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     readClusterMetadataHandler,
     describeReplicaLogsHandler,
     syncRemoteSegmentsHandler,
+    describeLeadershipsHandler,
     describePositionsHandler,
     readLocalStartHandler,
     describeRemoteLogsHandler,

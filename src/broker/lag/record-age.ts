@@ -5,7 +5,7 @@
  * age can be a little too large.
  */
 import type { Offset } from "../../base/ids.js"
-import { isFileRegion, type Payload } from "../../env/env.js"
+import { DiskError, isFileRegion, type Payload } from "../../env/env.js"
 import {
   attributeBits,
   batchAttributes,
@@ -37,7 +37,10 @@ export async function recordAgeMs(
     return ageOf(tiering.replicaOf(partition).maxTimestampAt(offset))
   for (let skipped = 0; offset < partition.highWatermark; skipped++) {
     // The log may be deleted, or its disk fail, in the meantime.
-    const batch = await batchAt(partition, offset).catch(() => undefined)
+    const batch = await batchAt(partition, offset).catch((error: unknown) => {
+      if (error instanceof DiskError) return undefined
+      throw error
+    })
     if (batch === undefined) return -1
     // At the limit, an age that is too large is better than an alert that stays silent.
     if (batch.hasRecords || skipped === skippedBatchesMax) return ageOf(timestampOf(batch.header))

@@ -3,10 +3,10 @@
  *
  * Returns the response and the metadata records to write. The checks and their order are those of Kafka
  * (ReplicationControlManager.alterPartition; KIP-497, 841, 903). In addition, a replica cannot join the set while its
- * disk hangs or after its log directory has failed.
+ * disk hangs or is full, or after its log directory has failed.
  */
 import type { BrokerId, Uuid } from "../../base/ids.js"
-import { type MetadataImage, type PartitionImage, topicById } from "../../metadata/image.js"
+import { type MetadataImage, topicById } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { changedPartition } from "../../metadata/replay.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
@@ -15,6 +15,7 @@ import type { alterPartition as alterPartitionApi } from "../../protocol/message
 import { type ControllerView, hasDirectory } from "./controller-view.js"
 import { staleEpoch } from "./heartbeat.js"
 import { leaderRecovery, replicaDirectory } from "./partition-change.js"
+import type { Place } from "./partition-index.js"
 
 type Request = RequestOf<typeof alterPartitionApi>
 type Response = ResponseInputOf<typeof alterPartitionApi>
@@ -74,9 +75,9 @@ function alterOne(
   const partition = topic.partitions[proposal.partitionIndex]
   if (partition === undefined) return refused(proposal, Errors.UNKNOWN_TOPIC_OR_PARTITION)
   const members = membersOf(proposal)
-  const error = problem(view, brokerId, partition, proposal, members)
-  if (error !== Errors.NONE) return refused(proposal, error)
   const place = { topic: topic.name, topicId, partition: proposal.partitionIndex }
+  const error = problem(view, brokerId, place, proposal, members)
+  if (error !== Errors.NONE) return refused(proposal, error)
   const record = view.change(place, {
     isr: members.map((member) => member.brokerId),
     leaderRecoveryState: proposal.leaderRecoveryState,
@@ -103,10 +104,11 @@ function alterOne(
 function problem(
   view: ControllerView,
   brokerId: BrokerId,
-  partition: PartitionImage,
+  place: Place,
   { leaderEpoch, partitionEpoch, leaderRecoveryState }: Proposal,
   members: readonly Member[],
 ): ErrorCode {
+  const partition = view.partition(place)
   // The sender has newer metadata than this controller, so another controller is active.
   if (leaderEpoch > partition.leaderEpoch || partitionEpoch > partition.partitionEpoch) return Errors.NOT_CONTROLLER
   if (leaderEpoch < partition.leaderEpoch) return Errors.FENCED_LEADER_EPOCH
@@ -120,8 +122,9 @@ function problem(
   const isRecovering = leaderRecoveryState === leaderRecovery.recovering
   if (isRecovering && ids.length > 1) return Errors.INVALID_REQUEST
   if (isRecovering && partition.leaderRecoveryState === leaderRecovery.recovered) return Errors.INVALID_REQUEST
-  // A broker that left the ISR because its disk hangs would delay the ISR again.
-  const hangs = ({ brokerId: id }: Member): boolean => view.stuck.has(id) && !partition.isr.includes(id)
+  // A broker that left the ISR because it cannot copy records would delay the ISR again.
+  const hangs = ({ brokerId: id }: Member): boolean =>
+    !partition.isr.includes(id) && view.isBetterWithout(place, ids, id)
   // The records that the leader knows of were in a directory that failed.
   const isHomeless = ({ brokerId: id }: Member): boolean =>
     !partition.isr.includes(id) && !hasDirectory(view.image, id, replicaDirectory(partition, id))

@@ -83,32 +83,18 @@ export function beginControlledShutdown(view: ControllerView, brokerId: BrokerId
 export const changesPerHeartbeat = 100
 
 /**
- * A broker that was stuck hands over its leaderships to other members of the ISRs. It keeps those without another
- * member. `view.demoted` must contain the broker.
- */
-export function handOverLeaderships(view: ControllerView, brokerId: BrokerId): MetadataRecord[] {
-  const records: MetadataRecord[] = []
-  for (const place of view.index.leads(brokerId)) {
-    if (records.length >= changesPerHeartbeat) break
-    const record = view.change(place, { election: "online" })
-    if (record !== undefined) records.push(record)
-  }
-  return records
-}
-
-/**
- * A broker whose disk hangs delays every commit of its ISRs. It leaves the ISRs that have enough members without it, as
- * if it had fallen behind, but sooner. In the others it stays, and hands over its leaderships. `view.stuck` must
- * contain the broker.
+ * A broker that is impaired or was stuck hands over its leaderships to better members of the ISRs. If it cannot copy
+ * records, it also leaves the ISRs that have enough members without it, as if it had fallen behind, but sooner.
  */
 export function stepAside(view: ControllerView, brokerId: BrokerId): MetadataRecord[] {
   const records: MetadataRecord[] = []
-  for (const place of view.index.inIsr(brokerId)) {
+  const isImpaired = view.isImpaired(brokerId)
+  if (!isImpaired && !view.demoted.has(brokerId)) return records
+  for (const place of isImpaired ? view.index.inIsr(brokerId) : view.index.leads(brokerId)) {
     if (records.length >= changesPerHeartbeat) break
-    const { isr, replicas, leader } = view.partition(place)
-    const enough = Math.max(1, Math.min(view.settings(place.topic).minInsyncReplicas, replicas.length))
-    const goesOn = isr.filter((id) => !view.stuck.has(id)).length >= enough
-    if (!goesOn && leader !== brokerId) continue
+    const { isr, leader } = view.partition(place)
+    const goesOn = view.isBetterWithout(place, isr, brokerId)
+    if (isr.length === 1 || (!goesOn && leader !== brokerId)) continue
     const others = isr.filter((id) => id !== brokerId)
     const record = view.change(place, { election: "online", ...(goesOn && { isr: others }) })
     if (record !== undefined) records.push(record)

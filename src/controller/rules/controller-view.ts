@@ -14,7 +14,14 @@ import {
   type TopicImage,
 } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
-import { changePartition, type PartitionChange, type PartitionRules, type PartitionTarget } from "./partition-change.js"
+import type { Handicap } from "./handicaps.js"
+import {
+  changePartition,
+  type PartitionChange,
+  type PartitionRules,
+  type PartitionTarget,
+  replicaDirectory,
+} from "./partition-change.js"
 import type { PartitionIndex, Place } from "./partition-index.js"
 
 export const elrFeature = "eligible.leader.replicas.version"
@@ -69,6 +76,7 @@ export function directoryFor(image: MetadataImage, brokerId: BrokerId): Uuid {
 }
 
 const noBrokers: ReadonlySet<BrokerId> = new Set()
+const noHandicaps: ReadonlyMap<BrokerId, Handicap> = new Map()
 
 export class ControllerView {
   readonly #settings = new Map<string, TopicSettings>()
@@ -80,8 +88,9 @@ export class ControllerView {
     private readonly settingsOf: TopicSettingsOf,
     /** Brokers that were stuck. They lead only partitions that no other broker can lead. */
     readonly demoted: ReadonlySet<BrokerId> = noBrokers,
-    /** Brokers whose disk hangs. An ISR that has enough members without them does not wait for them. */
+    /** Brokers whose disk hangs, or that other brokers cannot reach. */
     readonly stuck: ReadonlySet<BrokerId> = noBrokers,
+    private readonly handicaps: ReadonlyMap<BrokerId, Handicap> = noHandicaps,
   ) {
     this.elrEnabled = (image.features.get(elrFeature) ?? 0) >= 1
     index.follow(image.topics)
@@ -100,6 +109,33 @@ export class ControllerView {
 
   isActive(brokerId: BrokerId): boolean {
     return this.#isActive(brokerId)
+  }
+
+  /** Whether the broker may have to give up leaderships or leave ISRs. */
+  isImpaired(brokerId: BrokerId): boolean {
+    return this.stuck.has(brokerId) || this.handicaps.has(brokerId)
+  }
+
+  /** Whether the directory refuses the records of producers. If it is not chosen yet: whether all directories do. */
+  isFull(brokerId: BrokerId, directoryId?: Uuid): boolean {
+    return this.#isAmong(this.handicaps.get(brokerId)?.fullLogDirs, brokerId, directoryId)
+  }
+
+  #isAmong(directories: readonly Uuid[] | undefined, brokerId: BrokerId, directoryId: Uuid | undefined): boolean {
+    if (directories === undefined || directories.length === 0) return false
+    if (directoryId !== undefined && !isReservedDirectory(directoryId)) return directories.includes(directoryId)
+    return this.image.brokers.get(brokerId)?.logDirs.every((id) => directories.includes(id)) === true
+  }
+
+  /** Whether this member cannot copy records, and `isr` has enough members that can. It would only delay commits. */
+  isBetterWithout(place: Place, isr: readonly BrokerId[], brokerId: BrokerId): boolean {
+    const partition = this.partition(place)
+    const copies = (id: BrokerId): boolean =>
+      !this.stuck.has(id) &&
+      !this.#isAmong(this.handicaps.get(id)?.exhaustedLogDirs, id, replicaDirectory(partition, id))
+    if (copies(brokerId)) return false
+    const enough = Math.min(this.settings(place.topic).minInsyncReplicas, partition.replicas.length)
+    return isr.filter(copies).length >= Math.max(1, enough)
   }
 
   /** Cache: decisions visit the partitions of a topic one after the other. */
@@ -138,6 +174,7 @@ export class ControllerView {
       canLead,
       hasDirectory: (id, directoryId) => hasDirectory(this.image, id, directoryId),
       isDemoted: (id) => this.demoted.has(id),
+      takesRecords: (id, directoryId) => !(this.stuck.has(id) && this.demoted.has(id)) && !this.isFull(id, directoryId),
       minInsyncReplicas,
       elrEnabled: this.elrEnabled,
       directoryOf: (id) => directoryFor(this.image, id),

@@ -15,7 +15,6 @@ import {
   cordonDirectories,
   directoriesOffline,
   fenceBroker,
-  handOverLeaderships,
   stepAside,
   unfenceBroker,
 } from "./broker-changes.js"
@@ -88,11 +87,7 @@ export function onHeartbeat(
   if (isLost) return { records: [], result }
   // Changes that depend on partitions of this decision wait for the next heartbeat, because the view does not contain
   // the new state yet.
-  const records = view.stuck.has(brokerId)
-    ? stepAside(view, brokerId)
-    : view.demoted.has(brokerId)
-      ? handOverLeaderships(view, brokerId)
-      : []
+  const records = stepAside(view, brokerId)
   if (records.length === 0) records.push(...newlyOffline)
   if (request.cordonedLogDirs !== null) records.push(...cordonDirectories(view, brokerId, request.cordonedLogDirs))
   return { records, result }

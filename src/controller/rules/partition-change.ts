@@ -28,6 +28,8 @@ export interface PartitionRules {
   hasDirectory(brokerId: BrokerId, directoryId: Uuid | undefined): boolean
   /** The broker is active, but it was stuck, so it leads only if no other replica can. */
   isDemoted(brokerId: BrokerId): boolean
+  /** False: the replica is full or still stuck, so even a demoted one is a better leader. */
+  takesRecords(brokerId: BrokerId, directoryId: Uuid | undefined): boolean
   /** `min.insync.replicas`, or the number of replicas if that is smaller. */
   readonly minInsyncReplicas: number
   readonly elrEnabled: boolean
@@ -198,14 +200,15 @@ function elect(
   rules: PartitionRules,
 ): { leader: BrokerId; isUnclean: boolean } {
   const eligible = isr.length === 0 ? elr : isr
-  const isAvailable = (id: BrokerId): boolean =>
-    rules.canLead(id) && rules.hasDirectory(id, directories?.get(id) ?? replicaDirectory(before, id))
+  const directoryOf = (id: BrokerId): Uuid | undefined => directories?.get(id) ?? replicaDirectory(before, id)
+  const isAvailable = (id: BrokerId): boolean => rules.canLead(id) && rules.hasDirectory(id, directoryOf(id))
   const canLead = (id: BrokerId): boolean => eligible.includes(id) && isAvailable(id)
-  const isBest = (id: BrokerId): boolean => !rules.isDemoted(id) && canLead(id)
+  const canWrite = (id: BrokerId): boolean => canLead(id) && rules.takesRecords(id, directoryOf(id))
+  const isBest = (id: BrokerId): boolean => !rules.isDemoted(id) && canWrite(id)
   if (election === "preferred" && isBest(replicas[0]!)) return { leader: replicas[0]!, isUnclean: false }
-  if (isBest(before.leader)) return { leader: before.leader, isUnclean: false }
-  // If only demoted brokers can lead, the leader stays.
-  const clean = replicas.find(isBest) ?? (canLead(before.leader) ? before.leader : replicas.find(canLead))
+  // The leader stays unless another replica is better.
+  const first = (isFit: (id: BrokerId) => boolean) => (isFit(before.leader) ? before.leader : replicas.find(isFit))
+  const clean = first(isBest) ?? first(canWrite) ?? first(canLead)
   if (clean !== undefined) return { leader: clean, isUnclean: false }
   const [lastKnown] = before.lastKnownElr
   if (

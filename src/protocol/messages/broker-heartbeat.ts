@@ -2,10 +2,8 @@
  * BrokerHeartbeat: a broker reports that it is running and how much metadata it has applied, and asks to be unfenced or
  * to shut down (KIP-631).
  *
- * New in v1: failed directories (KIP-858); v2: directories that get no new replicas (KIP-1066). Beyond Kafka: tag 10000
- * has the time for which the broker was stuck, tag 10001 the duration of a sync, tag 10002 its wall clock; tag 10000 of
- * the response has the difference to the clocks of the others, tag 10001 the controller's time limit, and tag 10002 its
- * metadata offset.
+ * New in v1: failed directories (KIP-858); v2: directories that get no new replicas (KIP-1066). Tags from 10000 on are
+ * not in Kafka.
  */
 import { array, bool, int16, int32, int64, uuid } from "../field.js"
 import { api } from "../message.js"
@@ -36,6 +34,12 @@ export const brokerHeartbeat = api({
     syncMs: int64({ taggedVersions: "0+", tag: 10_001, default: 0 }),
     // -1: the broker does not report it
     wallMs: int64({ taggedVersions: "0+", tag: 10_002, default: -1 }),
+    // directories that refuse the records of producers
+    fullLogDirs: array(uuid(), { taggedVersions: "0+", tag: 10_003 }),
+    // directories that also refuse the records of leaders
+    exhaustedLogDirs: array(uuid(), { taggedVersions: "0+", tag: 10_004 }),
+    // unfenced brokers that have not answered this one for some seconds
+    unreachableBrokers: array(int32(), { taggedVersions: "0+", tag: 10_005 }),
   },
   response: {
     throttleTimeMs: int32(),

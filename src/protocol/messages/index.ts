@@ -30,6 +30,7 @@ import { describeConditions } from "./describe-conditions.js"
 import { describeConfigs } from "./describe-configs.js"
 import { describeDeliveries } from "./describe-deliveries.js"
 import { describeGroups } from "./describe-groups.js"
+import { describeLeaderships } from "./describe-leaderships.js"
 import { describeLoad } from "./describe-load.js"
 import { describeLogDirs } from "./describe-log-dirs.js"
 import { describeMirrors } from "./describe-mirrors.js"
@@ -208,6 +209,7 @@ export const ottlaApis: readonly Api[] = [
   syncRemoteSegments,
   describePositions,
   describeConditions,
+  describeLeaderships,
   readLocalStart,
   describeRemoteLogs,
   describeDeliveries,
