@@ -72,6 +72,7 @@ export class SimulatedNetwork {
   readonly #machines = new Map<string, Machine>()
   readonly #listeners = new Map<Machine, Map<number, BoundListener>>()
   readonly #cut = new Set<string>()
+  readonly #blocked = new Set<string>()
   readonly #slow = new Map<string, { least: number; spread: number }>()
   /** Sees every frame that is sent, and may delay it. */
   watcher: FrameWatcher | undefined
@@ -109,6 +110,18 @@ export class SimulatedNetwork {
     if (bothWays) this.#cut.add(`${to}>${from}`)
   }
 
+  /**
+   * Like a firewall: until `heal`, attempts to connect from one machine to the other get no answer, and such connections
+   * are reset. Connections that the other machine opens still work.
+   */
+  blockConnections(from: string, to: string): void {
+    this.#blocked.add(`${from}>${to}`)
+    for (const end of this.connections) {
+      const isAccepted = this.#listeners.get(end.machine)!.has(end.localPort)
+      if (isAccepted && end.machine.name === to && end.peer.machine.name === from) end.reset()
+    }
+  }
+
   healLink(from: string, to: string): void {
     this.#cut.delete(`${from}>${to}`)
     this.#cut.delete(`${to}>${from}`)
@@ -132,6 +145,7 @@ export class SimulatedNetwork {
   /** Repairs all links, and ends faults that happen by chance. */
   heal(): void {
     this.#cut.clear()
+    this.#blocked.clear()
     this.#slow.clear()
     this.options.resetChance = 0
     this.options.stallChance = 0
@@ -233,7 +247,8 @@ export class SimulatedNetwork {
       }
       const knock = () => {
         if (!incarnation.alive) return
-        if (!target.powered || !this.passable(machine, target) || !this.passable(target, machine)) {
+        const isBlocked = this.#blocked.has(`${machine.name}>${target.name}`)
+        if (isBlocked || !target.powered || !this.passable(machine, target) || !this.passable(target, machine)) {
           const waitedNs = this.scheduler.nowNs - startedNs
           if (waitedNs >= this.options.timeoutNs) fail("ETIMEDOUT", 0)
           else this.scheduler.after(this.options.retransmitNs, wires, "connect again", knock)

@@ -25,6 +25,7 @@ const shares: Readonly<Record<string, number>> = {
   streams: 2,
   "translated-mirror": 1,
   cluster: 5,
+  lasting: 2,
   mirror: 1,
   tiered: 1,
   share: 1,

@@ -5,7 +5,7 @@
  * report, except for times. Also lists the workloads, and describes a failed seed with the command that repeats it.
  */
 import { brokerWorkload } from "../workloads/broker-workload.js"
-import { clusterWorkload } from "../workloads/cluster-workload.js"
+import { clusterWorkload, lastingWorkload } from "../workloads/cluster-workload.js"
 import { groupWorkload } from "../workloads/group-workload.js"
 import { journalWorkload } from "../workloads/journal-workload.js"
 import { logWorkload } from "../workloads/log-workload.js"
@@ -35,6 +35,7 @@ export const workloads: readonly Workload[] = [
   streamsWorkload,
   translatedMirrorWorkload,
   clusterWorkload,
+  lastingWorkload,
   mirrorWorkload,
   tieredWorkload,
   shareWorkload,

@@ -16,10 +16,12 @@ import { ClientProducer } from "./cluster/client-producer.js"
 import { ClusterConsumer } from "./cluster/consumer.js"
 import { ClusterEnding } from "./cluster/ending.js"
 import { ClusterFaults, hasDiskFaults } from "./cluster/faults.js"
+import { lastingFaults } from "./cluster/lasting-faults.js"
+import { lastingPhase } from "./cluster/lasting-phase.js"
 import { capacityBytes } from "./cluster/machine-faults.js"
 import { type Address, brokerPort, ClusterModel, controllerPort } from "./cluster/model.js"
 import { ClusterMember } from "./cluster/cluster-member.js"
-import { type ClusterOptionsDrawn, drawClusterOptions, type NodeSpec } from "./cluster/options.js"
+import { type ClusterOptionsDrawn, drawClusterOptions, drawLastingOptions, type NodeSpec } from "./cluster/options.js"
 import { ClusterProducer } from "./cluster/producer.js"
 import { ClusterWatch } from "./cluster/watch.js"
 import type { Workload } from "./workload.js"
@@ -69,7 +71,7 @@ export class ClusterRun {
           machines[index]!,
           configOf(options, spec, addressOf),
           this.random.fork(`life of ${spec.id}`),
-          hasDiskFaults(options.faults),
+          hasDiskFaults(options.faults) || (options.lasting !== undefined && lastingFaults[options.lasting.fault].isOfDisk),
           (member, power) => this.#onDeath(member, power),
           () => this.watch.newDisk(machines[index]!.name),
         ),
@@ -107,6 +109,10 @@ export class ClusterRun {
     // Delayed streams are not broken, and clients wait for them until their time-out.
     await world.sleep(Math.max(0, this.watch.heldUpUntilMs - world.nowMs))
     await ending.settles()
+    if (options.lasting !== undefined) {
+      await lastingPhase(faults, options.lasting)
+      await ending.settles()
+    }
     model.isEnding = true
     const finished = await Promise.race([actors.then(() => true), world.sleep(finishesWithinMs).then(() => false)])
     model.verify()
@@ -116,6 +122,16 @@ export class ClusterRun {
       )
     await ending.audit()
     await ending.converges()
+    if (options.hasLongEnding) await this.#longEnding(ending)
+    model.isOver = true
+    await Promise.all(this.members.map((member) => member.stop()))
+    this.watch.inspect()
+    model.verify()
+    return model.counts
+  }
+
+  async #longEnding(ending: ClusterEnding): Promise<void> {
+    const { model, random, world } = this
     if (world.random.fork("shared processor").chance(sharedProcessorChance)) await this.#staysOnSharedProcessor()
     model.isOver = true
     for (const member of this.members) member.kill(true)
@@ -124,10 +140,6 @@ export class ClusterRun {
     await ending.settles()
     await ending.audit()
     await ending.converges()
-    await Promise.all(this.members.map((member) => member.stop()))
-    this.watch.inspect()
-    model.verify()
-    return model.counts
   }
 
   /** There are no faults, and all nodes are equally late: another leader would be as late as this one. */
@@ -220,7 +232,8 @@ function configOf(options: ClusterOptionsDrawn, spec: NodeSpec, addressOf: (spec
       "log.dirs": Array.from({ length: options.directories }, (_, index) => `/data${index}`).join(","),
       ...(spec.isBroker && { "broker.rack": spec.rack }),
       "auto.create.topics.enable": "false",
-      "offsets.topic.num.partitions": "1",
+      "offsets.topic.num.partitions": String(brokers),
+"transaction.state.log.num.partitions": "1",
       "offsets.topic.replication.factor": String(Math.min(3, brokers)),
       "ottla.hot.cache.bytes": String(options.hotCacheBytes),
       "replica.lag.time.max.ms": String(options.lagTimeMaxMs),
@@ -241,10 +254,10 @@ function configOf(options: ClusterOptionsDrawn, spec: NodeSpec, addressOf: (spec
   return config
 }
 
-export const clusterWorkload: Workload = {
-  name: "cluster",
+const workloadOf = (name: string, drawOptions: (random: SeededRandom) => ClusterOptionsDrawn): Workload => ({
+  name,
   prepare(seed) {
-    const options = drawClusterOptions(new SeededRandom(seed).fork("options"))
+    const options = drawOptions(new SeededRandom(seed).fork("options"))
     let run: ClusterRun | undefined
     return {
       options,
@@ -263,4 +276,7 @@ export const clusterWorkload: Workload = {
       },
     }
   },
-}
+})
+
+export const clusterWorkload: Workload = workloadOf("cluster", drawClusterOptions)
+export const lastingWorkload: Workload = workloadOf("lasting", drawLastingOptions)

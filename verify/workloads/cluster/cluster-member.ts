@@ -88,7 +88,7 @@ export class ClusterMember {
       if (!incarnation.alive || this.#starts !== thisStart) return
       model.counts.fatal += 1
       // The disk of the metadata log may fail with an error in a file outside the log.
-      if (this.hasDiskFaults && /\b(EIO|ENOSPC|EMFILE)\b/.test(reason)) this.diskFailed = true
+      if (this.hasDiskFaults && /\b(EIO|ENOSPC|EMFILE|EROFS)\b/.test(reason)) this.diskFailed = true
       if (!this.diskFailed || /Invariant/.test(reason))
         model.violated(`nodes do not end by themselves: ${this.name}: ${reason}`)
       this.#died("fatal")

@@ -85,6 +85,8 @@ export class ClusterModel {
     fatal: 0,
     failedStarts: 0,
     faults: 0,
+    lastingFaults: 0,
+    healthChecks: 0,
     records: 0,
     acknowledged: 0,
     retries: 0,

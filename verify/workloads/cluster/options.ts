@@ -4,6 +4,7 @@
  */
 import type { FlushPolicy } from "../../../src/config/log-config.js"
 import type { SeededRandom } from "../../../src/sim/random.js"
+import { drawLasting } from "./lasting-faults.js"
 
 export interface NodeSpec {
   readonly id: number
@@ -216,7 +217,19 @@ export function drawClusterOptions(random: SeededRandom) {
     msPerRecord: random.pick([0, 0.1, 1, 5]),
     /** Interval at which the logs of the nodes are compared. */
     inspectMs: random.magnitude(200, 5_000),
+    /** A fault that begins after the others have ended, and stays. */
+    lasting: brokers >= 3 && random.chance(0.2) ? drawLasting(random) : undefined,
+    /** False: the run ends without a busy processor and a power cut of all nodes. */
+    hasLongEnding: true,
   }
 }
 
 export type ClusterOptionsDrawn = ReturnType<typeof drawClusterOptions>
+
+/** Short runs with only a lasting fault. */
+export function drawLastingOptions(random: SeededRandom): ClusterOptionsDrawn {
+  const options = drawClusterOptions(random)
+  if (options.nodes.length < 3) return drawLastingOptions(random)
+  const clients = { producers: 1, consumers: 1, batches: 80, thinkMsMax: 512, refusesStoredChance: 0 }
+  return { ...options, ...clients, faults: [], faultGapMs: 1, runMs: 500, inspectMs: 5000, lasting: drawLasting(random), hasLongEnding: false }
+}

@@ -1,0 +1,89 @@
+/** Lists the faults that stay until an operator repairs them, and draws one of them for a seed. */
+import type { DiskOperationKind } from "../../../src/sim/disk.js"
+import type { SimulatedNode } from "../../../src/sim/node.js"
+import type { SeededRandom } from "../../../src/sim/random.js"
+import type { End } from "./partition-faults.js"
+
+interface LastingFault {
+  readonly isOfDisk: boolean
+  /** With a good majority, clients with default settings get no answer for at most this time. */
+  readonly gapMsMax: number
+  /** Returns the repair. */
+  begin(machine: SimulatedNode, others: readonly SimulatedNode[], random: SeededRandom): End
+}
+
+const changes: readonly DiskOperationKind[] = ["write", "truncate", "makeDirectory", "rename", "unlink", "removeDirectory"]
+
+function withDisk({ disk }: SimulatedNode, options: Partial<SimulatedNode["disk"]["options"]>): End {
+  const before = { ...disk.options }
+  Object.assign(disk.options, options)
+  return () => void Object.assign(disk.options, before)
+}
+
+export const lastingFaults = {
+  "full disk": {
+    isOfDisk: true,
+    gapMsMax: 8000,
+    begin: (machine) => withDisk(machine, { capacityBytes: machine.disk.usedBytes }),
+  },
+  "full disk that loses each freed byte": {
+    isOfDisk: true,
+    gapMsMax: 8000,
+    begin: (machine) => withDisk(machine, { capacityBytes: 1 }),
+  },
+  "read-only disk": {
+    isOfDisk: true,
+    gapMsMax: 8000,
+    begin({ disk }) {
+      disk.intercept = ({ kind }) => (changes.includes(kind) ? { error: "EROFS" } : undefined)
+      return () => {
+        disk.intercept = undefined
+      }
+    },
+  },
+  "very slow disk": {
+    isOfDisk: false,
+    gapMsMax: 15_000,
+    begin(machine, _others, random) {
+      const least = random.magnitude(2000, 30_000) * 1e6
+      const slow = { least, spread: least / 16 }
+      return withDisk(machine, { syncLatencyNs: slow, ...(random.chance(0.5) && { latencyNs: slow }) })
+    },
+  },
+  "no descriptors": {
+    isOfDisk: true,
+    gapMsMax: 15_000,
+    begin: (machine) => withDisk(machine, { openFilesMax: 0 }),
+  },
+  "packets pass in one direction": {
+    isOfDisk: false,
+    gapMsMax: 45_000,
+    begin({ name, world: { network } }, others, random) {
+      const isOutgoing = random.chance(0.5)
+      const ends = (random.chance(0.6) ? [random.pick(others)] : others).map((other) => other.name)
+      for (const end of ends) network.cutLink(isOutgoing ? name : end, isOutgoing ? end : name, false)
+      return () => network.heal()
+    },
+  },
+  "connections open in one direction": {
+    isOfDisk: false,
+    gapMsMax: 45_000,
+    begin({ name, world: { network } }, others) {
+      for (const other of others) network.blockConnections(other.name, name)
+      return () => network.heal()
+    },
+  },
+} satisfies Record<string, LastingFault>
+
+export interface LastingOptions {
+  readonly fault: keyof typeof lastingFaults
+  /** Each broker leads, follows and coordinates. `most` leaves no good majority. */
+  readonly on: "active controller" | "other voter" | "broker" | "most"
+  readonly minInsyncReplicas: number
+}
+
+export const drawLasting = (random: SeededRandom): LastingOptions => ({
+  fault: random.pick(Object.keys(lastingFaults) as LastingOptions["fault"][]),
+  on: random.pick(["active controller", "active controller", "other voter", "broker", "broker", "most"] as const),
+  minInsyncReplicas: random.pick([1, 2, 2]),
+})

@@ -1,0 +1,100 @@
+/**
+ * Gives a healthy cluster a fault that does not heal, and checks two rules while it lasts.
+ *
+ * LIV5: with a good majority, writes continue. LIV6: if writes fail for long, `cluster health` does not say "healthy".
+ * The fault is repaired only after these checks, so that the usual checks of the end can follow.
+ */
+import { readHealth } from "../../../src/cli/cluster/cluster-state.js"
+import { ClientError } from "../../../src/client/errors.js"
+import { ViolationError } from "../../history.js"
+import type { ClusterMember } from "./cluster-member.js"
+import type { ClusterFaults } from "./faults.js"
+import { type LastingOptions, lastingFaults } from "./lasting-faults.js"
+import { SteadyWriters } from "./steady-writers.js"
+
+/** Writes continue if none has waited for `steadyWaitMs` during `steadyMs`. That must be so within `steadyWithinMs`. */
+const steadyWaitMs = 4000
+const steadyMs = 20_000
+const steadyWithinMs = 120_000
+/** LIV6 applies to a write that has waited for this time. */
+const longWaitMs = 12_000
+const stepMs = 250
+
+export async function lastingPhase(faults: ClusterFaults, options: LastingOptions): Promise<void> {
+  const { model, world, members } = faults
+  const random = world.random.fork("lasting fault")
+  const writers = new SteadyWriters(model, faults.clients[0]!.env, options.minInsyncReplicas)
+  await writers.start()
+  await untilSteady(faults, writers, "before the fault", steadyWaitMs + random.int(2000), steadyWithinMs)
+
+  const fault = lastingFaults[options.fault]
+  const victims = victimsOf(options, random.shuffle([...members]), faults.activeController())
+  const name = `${options.fault} on ${victims.map((victim) => victim.name).join(", ")}`
+  model.remark(() => `FAULT ${name}, lasting`)
+  model.counts.lastingFaults += 1
+  // Without a write to the disk, this policy has acknowledged records that the disk now refuses.
+  for (const topic of model.everyTopic) if (topic.flushPolicy === "memory") model.allowLoss(topic)
+  const machines = members.map(({ node }) => node)
+  const repairs = victims.map(({ node }) => fault.begin(node, machines.filter((each) => each !== node), random))
+
+  let isLasting = true
+  const watchHealth = async (): Promise<void> => {
+    for (; isLasting; await world.sleep(2000)) {
+      const before = writers.longestWait
+      if (before.ms < longWaitMs) continue
+      model.counts.healthChecks += 1
+      if ((await isHealthy(writers)) && writers.longestWait.ms > before.ms)
+        model.violated(`LIV6: the cluster is "healthy" with ${name}: ${before.text}`)
+    }
+  }
+  const watching = watchHealth()
+  if (options.on === "most") await world.sleep(steadyMs)
+  else await untilSteady(faults, writers, `LIV5: with ${name}`, steadyMs, fault.gapMsMax)
+  isLasting = false
+  await watching
+
+  model.remark(() => `FAULT ${name} is repaired`)
+  for (const repair of repairs) repair()
+  await faults.heal()
+  await untilSteady(faults, writers, `after the repair of ${name}`, steadyWaitMs, steadyWithinMs)
+  await writers.finish()
+  model.verify()
+}
+
+function victimsOf({ on }: LastingOptions, members: ClusterMember[], active?: ClusterMember): ClusterMember[] {
+  if (on === "most") return members.slice(1)
+  const hasRole = (member: ClusterMember): boolean =>
+    on === "broker" ? member.spec.isBroker : member.spec.isController && (member === active) === (on !== "other voter")
+  return [members.find(hasRole)!]
+}
+
+async function untilSteady(
+  { world, model }: ClusterFaults,
+  writers: SteadyWriters,
+  when: string,
+  forMs: number,
+  gapMsMax: number,
+): Promise<void> {
+  const beganMs = world.nowMs
+  for (let sinceMs = beganMs; world.nowMs - sinceMs <= forMs; ) {
+    await world.sleep(stepMs)
+    const { ms, text } = writers.longestWait
+    if (ms < steadyWaitMs) continue
+    sinceMs = world.nowMs
+    if (ms <= gapMsMax && world.nowMs - beganMs <= steadyWithinMs) continue
+    model.verify()
+    throw new ViolationError(`liveness: ${when}, after ${Math.round(world.nowMs - beganMs)} ms: ${text}`)
+  }
+}
+
+async function isHealthy(writers: SteadyWriters): Promise<boolean> {
+  const client = writers.newClient()
+  try {
+    return (await readHealth(client.admin({ timeoutMs: 5000 }))).problems.length === 0
+  } catch (error) {
+    if (error instanceof ClientError) return false
+    throw error
+  } finally {
+    await client.close()
+  }
+}
