@@ -71,7 +71,8 @@ export class ClusterRun {
           machines[index]!,
           configOf(options, spec, addressOf),
           this.random.fork(`life of ${spec.id}`),
-          hasDiskFaults(options.faults) || (options.lasting !== undefined && lastingFaults[options.lasting.fault].isOfDisk),
+          hasDiskFaults(options.faults) ||
+            (options.lasting !== undefined && lastingFaults[options.lasting.fault].isOfDisk),
           (member, power) => this.#onDeath(member, power),
           () => this.watch.newDisk(machines[index]!.name),
         ),
@@ -233,7 +234,7 @@ function configOf(options: ClusterOptionsDrawn, spec: NodeSpec, addressOf: (spec
       ...(spec.isBroker && { "broker.rack": spec.rack }),
       "auto.create.topics.enable": "false",
       "offsets.topic.num.partitions": String(brokers),
-"transaction.state.log.num.partitions": "1",
+      "transaction.state.log.num.partitions": "1",
       "offsets.topic.replication.factor": String(Math.min(3, brokers)),
       "ottla.hot.cache.bytes": String(options.hotCacheBytes),
       "replica.lag.time.max.ms": String(options.lagTimeMaxMs),

@@ -12,7 +12,14 @@ interface LastingFault {
   begin(machine: SimulatedNode, others: readonly SimulatedNode[], random: SeededRandom): End
 }
 
-const changes: readonly DiskOperationKind[] = ["write", "truncate", "makeDirectory", "rename", "unlink", "removeDirectory"]
+const changes: readonly DiskOperationKind[] = [
+  "write",
+  "truncate",
+  "makeDirectory",
+  "rename",
+  "unlink",
+  "removeDirectory",
+]
 
 function withDisk({ disk }: SimulatedNode, options: Partial<SimulatedNode["disk"]["options"]>): End {
   const before = { ...disk.options }
@@ -80,10 +87,13 @@ export interface LastingOptions {
   /** Each broker leads, follows and coordinates. `most` leaves no good majority. */
   readonly on: "active controller" | "other voter" | "broker" | "most"
   readonly minInsyncReplicas: number
+  /** For how long writes must continue without a break. The longer time includes `replica.lag.time.max.ms`. */
+  readonly steadyMs: number
 }
 
 export const drawLasting = (random: SeededRandom): LastingOptions => ({
   fault: random.pick(Object.keys(lastingFaults) as LastingOptions["fault"][]),
   on: random.pick(["active controller", "active controller", "other voter", "broker", "broker", "most"] as const),
   minInsyncReplicas: random.pick([1, 2, 2]),
+  steadyMs: random.chance(0.1) ? 45_000 : 12_000,
 })

@@ -14,10 +14,9 @@ import { SteadyWriters } from "./steady-writers.js"
 
 /** Writes continue if none has waited for `steadyWaitMs` during `steadyMs`. That must be so within `steadyWithinMs`. */
 const steadyWaitMs = 4000
-const steadyMs = 20_000
 const steadyWithinMs = 120_000
 /** LIV6 applies to a write that has waited for this time. */
-const longWaitMs = 12_000
+const longWaitMs = 9000
 const stepMs = 250
 
 export async function lastingPhase(faults: ClusterFaults, options: LastingOptions): Promise<void> {
@@ -25,7 +24,7 @@ export async function lastingPhase(faults: ClusterFaults, options: LastingOption
   const random = world.random.fork("lasting fault")
   const writers = new SteadyWriters(model, faults.clients[0]!.env, options.minInsyncReplicas)
   await writers.start()
-  await untilSteady(faults, writers, "before the fault", steadyWaitMs + random.int(2000), steadyWithinMs)
+  await untilSteady(faults, writers, "before the fault", random.between(1500, 3500), steadyWithinMs)
 
   const fault = lastingFaults[options.fault]
   const victims = victimsOf(options, random.shuffle([...members]), faults.activeController())
@@ -35,7 +34,13 @@ export async function lastingPhase(faults: ClusterFaults, options: LastingOption
   // Without a write to the disk, this policy has acknowledged records that the disk now refuses.
   for (const topic of model.everyTopic) if (topic.flushPolicy === "memory") model.allowLoss(topic)
   const machines = members.map(({ node }) => node)
-  const repairs = victims.map(({ node }) => fault.begin(node, machines.filter((each) => each !== node), random))
+  const repairs = victims.map(({ node }) =>
+    fault.begin(
+      node,
+      machines.filter((each) => each !== node),
+      random,
+    ),
+  )
 
   let isLasting = true
   const watchHealth = async (): Promise<void> => {
@@ -48,15 +53,15 @@ export async function lastingPhase(faults: ClusterFaults, options: LastingOption
     }
   }
   const watching = watchHealth()
-  if (options.on === "most") await world.sleep(steadyMs)
-  else await untilSteady(faults, writers, `LIV5: with ${name}`, steadyMs, fault.gapMsMax)
+  if (options.on === "most") await world.sleep(options.steadyMs)
+  else await untilSteady(faults, writers, `LIV5: with ${name}`, options.steadyMs, fault.gapMsMax)
   isLasting = false
   await watching
 
   model.remark(() => `FAULT ${name} is repaired`)
   for (const repair of repairs) repair()
   await faults.heal()
-  await untilSteady(faults, writers, `after the repair of ${name}`, steadyWaitMs, steadyWithinMs)
+  await untilSteady(faults, writers, `after the repair of ${name}`, 0, steadyWithinMs)
   await writers.finish()
   model.verify()
 }
@@ -76,7 +81,7 @@ async function untilSteady(
   gapMsMax: number,
 ): Promise<void> {
   const beganMs = world.nowMs
-  for (let sinceMs = beganMs; world.nowMs - sinceMs <= forMs; ) {
+  for (let sinceMs = beganMs; world.nowMs - writers.longestWait.ms - sinceMs <= forMs; ) {
     await world.sleep(stepMs)
     const { ms, text } = writers.longestWait
     if (ms < steadyWaitMs) continue

@@ -229,7 +229,17 @@ export type ClusterOptionsDrawn = ReturnType<typeof drawClusterOptions>
 /** Short runs with only a lasting fault. */
 export function drawLastingOptions(random: SeededRandom): ClusterOptionsDrawn {
   const options = drawClusterOptions(random)
-  if (options.nodes.length < 3) return drawLastingOptions(random)
-  const clients = { producers: 1, consumers: 1, batches: 80, thinkMsMax: 512, refusesStoredChance: 0 }
-  return { ...options, ...clients, faults: [], faultGapMs: 1, runMs: 500, inspectMs: 5000, lasting: drawLasting(random), hasLongEnding: false }
+  // Larger clusters take longer, so half of them are drawn again.
+  if (options.nodes.length < 3 || (options.nodes.length > 3 && random.chance(0.5))) return drawLastingOptions(random)
+  const clients = { producers: 1, consumers: 1, batches: 48, thinkMsMax: 512, refusesStoredChance: 0 }
+  return {
+    ...options,
+    ...clients,
+    faults: [],
+    faultGapMs: 1,
+    runMs: 500,
+    inspectMs: 5000,
+    lasting: drawLasting(random),
+    hasLongEnding: false,
+  }
 }

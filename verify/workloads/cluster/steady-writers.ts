@@ -37,7 +37,9 @@ export class SteadyWriters {
   async start(): Promise<void> {
     const admin = this.#client.admin()
     const configs = { "min.insync.replicas": String(this.minInsyncReplicas) }
-    throwFirst(await admin.createTopics([{ name: topic, partitions: this.#partitions.length, replicationFactor, configs }]))
+    throwFirst(
+      await admin.createTopics([{ name: topic, partitions: this.#partitions.length, replicationFactor, configs }]),
+    )
     const producer = this.#client.producer()
     for (const partition of this.#partitions) {
       this.#repeat(`records of partition ${partition}`, 400, async (value) => {

@@ -1,0 +1,114 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { Errors } from "../protocol/errors.js"
+import { createTopics } from "../protocol/messages/create-topics.js"
+import { produce } from "../protocol/messages/produce.js"
+import { produceRequest } from "./fixtures/broker-world.js"
+import type { ClusterWorld } from "./fixtures/cluster-world.js"
+import { gap, ids, isWhole, otherThan, quorum, states, underLoad, victim } from "./fixtures/loaded-cluster.js"
+
+const capacityBytes = 1 << 30
+
+/** Another program takes the free space, and with `isGreedy` also all that becomes free later. */
+function fill(t: ClusterWorld, id: number, isGreedy = false): void {
+  const { disk } = t.of(id).machine
+  disk.options.capacityBytes = isGreedy ? 1 : disk.usedBytes
+}
+
+const hasNoRole = async (t: ClusterWorld, id: number): Promise<boolean> =>
+  (await states(t, otherThan(id))).every(({ leaderId, isrNodes }) => leaderId !== id && !isrNodes.includes(id))
+
+async function create(t: ClusterWorld, at: number, name: string, replicationFactor: number) {
+  const topic = { name, numPartitions: 6, replicationFactor, assignments: [], configs: [] }
+  const { topics } = await t.ask(at, createTopics, { topics: [topic], timeoutMs: 5000, validateOnly: false })
+  assert.equal(topics[0]!.errorCode, Errors.NONE)
+  return t.of(at).node!.image.topics.get(name)!.partitions
+}
+
+async function send(t: ClusterWorld, to: number, partition: number, topic = "t"): Promise<number> {
+  const { responses } = await t.ask(to, produce, produceRequest("x", { topic, partition, timeoutMs: 30_000 }), {
+    version: 12,
+  })
+  return responses[0]!.partitionResponses[0]!.errorCode
+}
+
+for (const [round, role] of ["the active controller", "another node"].entries())
+  for (const isGreedy of [false, true])
+    test(`with a full disk of ${role}${isGreedy ? " and no reserve left" : ""}, writes continue within 2 s`, () =>
+      underLoad(1, async (t, pulses) => {
+        await t.passTime(2000)
+        const id = await victim(t, round)
+        const gapMs = await gap(t, pulses, () => fill(t, id, isGreedy), 6000)
+        assert.ok(gapMs <= 2000, `${gapMs} ms`)
+        assert.ok(await hasNoRole(t, id))
+        for (const pulse of pulses) pulse.stop()
+        assert.ok((await create(t, otherThan(id), "new", 1)).every(({ replicas }) => !replicas.includes(id)))
+        t.of(id).machine.disk.options.capacityBytes = capacityBytes
+        await t.until("it is in sync again", isWhole(t, otherThan(id)))
+      }))
+
+test("a full follower that has all records of an idle partition does not delay the next one", () =>
+  underLoad(1, async (t, pulses) => {
+    for (const pulse of pulses) pulse.stop()
+    await t.passTime(3000)
+    fill(t, 3)
+    await t.until("it has left", async () => (await hasNoRole(t, 3)) || undefined)
+    for (const [partition, { leaderId }] of (await states(t, 1)).entries()) {
+      await t.passTime(6100)
+      const fromMs = t.world.nowMs
+      assert.equal(await send(t, leaderId, partition), Errors.NONE)
+      assert.ok(t.world.nowMs - fromMs < 1000)
+    }
+  }))
+
+test("a broker whose disk hangs sends its producers away, names no old leaders, and is not ready", () =>
+  underLoad(1, async (t, pulses) => {
+    for (const pulse of pulses) pulse.stop()
+    const id = await victim(t, 1)
+    const fromMs = t.world.nowMs
+    t.of(id).machine.disk.hang(15_000)
+    assert.equal(await send(t, id, id - 1), Errors.NOT_LEADER_OR_FOLLOWER)
+    assert.ok(t.world.nowMs - fromMs < 3000)
+    await assert.rejects(states(t, id))
+    const node = t.of(id).node!
+    assert.equal(node.readiness().find(({ name }) => name === "metadata caught up")!.isOk, false)
+    await t.passTime(7000)
+    assert.deepEqual(
+      node.conditions().map(({ kind }) => kind),
+      ["disk-slow", "metadata-behind"],
+    )
+    await t.until("it is in sync again", isWhole(t, otherThan(id)))
+    assert.equal((await states(t, id)).length, 3)
+  }))
+
+test("a broker without a controller goes on serving if no other broker knows more", () =>
+  underLoad(1, async (t, pulses) => {
+    for (const pulse of pulses) pulse.stop()
+    const own = (await create(t, 1, "single", 1)).findIndex(({ leader }) => leader === 1)
+    t.crash(2)
+    t.crash(3)
+    await t.passTime(10_000)
+    assert.equal((await states(t, 1)).length, 3)
+    assert.equal(await send(t, 1, own, "single"), Errors.NONE)
+  }))
+
+test("a broker that sends heartbeats but that its followers cannot reach gives up its roles, once", () =>
+  underLoad(1, async (t, pulses) => {
+    const id = otherThan((await quorum(t)).leaderId)
+    const block = () => {
+      for (const other of ids) t.world.network.blockConnections(`node-${other}`, `node-${id}`)
+    }
+    assert.ok((await gap(t, pulses, block, 9000)) < 8000)
+    for (const pulse of pulses) pulse.stop()
+    assert.ok(await hasNoRole(t, id))
+    const other = t.of(otherThan(id)).node!
+    assert.deepEqual(
+      other.conditions().map(({ text }) => text),
+      [`cannot reach broker ${id}`],
+    )
+    const { offset } = other.image
+    await t.passTime(40_000)
+    assert.equal(other.image.offset, offset)
+    t.world.network.heal()
+    await t.until("it is in sync again", isWhole(t, id))
+  }))
