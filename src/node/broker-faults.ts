@@ -7,6 +7,7 @@ import type { BrokerId, Offset, Uuid } from "../base/ids.js"
 import type { Clock } from "../env/env.js"
 import type { Condition } from "../observe/conditions.js"
 import type { LogManager } from "../storage/log-manager.js"
+import { ranks } from "../storage/space/rules.js"
 
 /** A broker that was stuck for this time loses its leaderships. */
 export const handOverStallMs = 1500
@@ -80,9 +81,9 @@ export class BrokerFaults {
     const stalledMs = Math.max(pace.stalledMs, this.isBehind ? this.behindMs : 0)
     const fullLogDirs: Uuid[] = []
     const exhaustedLogDirs: Uuid[] = []
-    for (const { directoryId, full } of logs.directories) {
+    for (const { directoryId, full, space } of logs.directories) {
       if (this.#counts(`full ${directoryId}`, full)) fullLogDirs.push(directoryId)
-      if (this.#counts(`exhausted ${directoryId}`, full)) exhaustedLogDirs.push(directoryId)
+      if (this.#counts(`exhausted ${directoryId}`, !space.takes(ranks.follower))) exhaustedLogDirs.push(directoryId)
     }
     return {
       stalledMs,

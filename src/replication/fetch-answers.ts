@@ -87,6 +87,7 @@ export class FetchAnswers {
 
   #append(state: FollowerState, request: number, data: PartitionData, frame: SharedRelease): void {
     const { log } = state
+    // On a full disk the pause grows, because each attempt downloads the records again.
     if (log.takesAppends) state.backoffMs = 0
     state.leaderHighWatermark = data.highWatermark
     state.leaderLogStartOffset = data.logStartOffset

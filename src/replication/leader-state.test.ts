@@ -252,3 +252,17 @@ test("a refused follower is not proposed again with every fetch", () => {
   t.nowMsNow += refusedPauseMs
   assert.deepEqual(t.leader.proposeExpansion(50, 0, t), [0, 1, 2])
 })
+
+test("a follower that the controller refuses neither delays commits nor keeps another follower out", () => {
+  const t = new LeaderTest({ isr: [0] })
+  t.fetch(1, 50)
+  t.fetch(2, 50)
+  assert.deepEqual(t.leader.proposeExpansion(50, 0, t), [0, 1, 2])
+  t.leader.proposalRefused(t.nowMsNow)
+  t.logEndOffset = 60
+  assert.equal(t.committable(60), 60)
+  t.nowMsNow += refusedPauseMs
+  assert.deepEqual(t.leader.proposeExpansion(50, 0, t), [0, 1])
+  t.leader.proposalRefused(t.nowMsNow)
+  assert.deepEqual(t.leader.proposeExpansion(50, 0, t), [0, 2])
+})

@@ -8,6 +8,7 @@
 import { clusterMutants } from "./cluster-mutants.js"
 import { groupMutants } from "./group-mutants.js"
 import { journalMutants } from "./journal-mutants.js"
+import { lastingMutants } from "./lasting-mutants.js"
 import { mirrorMutants } from "./mirror-mutants.js"
 import { operationsMutants } from "./operations-mutants.js"
 import { queueMutants } from "./queue-mutants.js"
@@ -288,6 +289,7 @@ const logAndBrokerMutants: readonly Mutant[] = [
 export const mutants: readonly Mutant[] = [
   ...logAndBrokerMutants,
   ...journalMutants,
+  ...lastingMutants,
   ...groupMutants,
   ...readingMutants,
   ...queueMutants,

@@ -1,0 +1,21 @@
+/** Lists deliberate faults that show only when a disk or a link does not heal. */
+import type { Mutant } from "./mutants.js"
+
+const one = (name: string, file: string, find: string, replace: string): Mutant => ({
+  name: `lasting: ${name}`,
+  workload: "lasting",
+  edits: [{ file: `${file}.js`, find, replace }],
+})
+
+export const lastingMutants: readonly Mutant[] = [
+  one("a full controller stays", "raft/leading", "!this.node.log.takesAppends", "false"),
+  one("a full follower stays in sync", "node/broker-faults", "exhaustedLogDirs.push(directoryId)", "void 0"),
+  one("broken links are not reported", "node/broken-links", "unreachable.add(brokerId)", "void 0"),
+  one("a broker without metadata keeps its clients", "node/parts/fault-watch", "outdatedMetadata.check()", "void 0"),
+  one(
+    "health ignores the nodes",
+    "client/admin/diagnosis/cluster-health",
+    "isReached ? problems : warnings",
+    "warnings",
+  ),
+]
