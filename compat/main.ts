@@ -68,6 +68,7 @@ import { parseOptions, positive } from "./options.js"
 import { registryClients } from "./registry/clients.js"
 import { registryKarapace } from "./registry/karapace.js"
 import { registryKillLoop } from "./registry/kill-loop.js"
+import { budgetChecks } from "./resources/budgets.js"
 import { securityQuotas } from "./security/quotas.js"
 import { renewalUnderLoad } from "./security/renewal.js"
 import { tlsScan } from "./security/tls-scan.js"
@@ -141,6 +142,7 @@ const checks: readonly Check[] = [
   securityQuotas,
   ...tieredStorageChecks,
   unreachableBroker,
+  ...budgetChecks,
   busyCluster,
   manualRecovery,
   ...upgradeChecks,

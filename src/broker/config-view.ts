@@ -100,6 +100,12 @@ export class ConfigView {
     return Number(brokerConfigText(this.#layers(image), name))
   }
 
+  /** The value of a broker setting that is set, or else the lower one of its default and `max`. */
+  givenOrAtMost(name: string, max: number): number {
+    const isGiven = Object.values(this.#layers()).some((values: ConfigValues) => values.has(name))
+    return Math.min(this.brokerNumber(name), isGiven ? Infinity : max)
+  }
+
   /** The settings of a resource. `topicOverrides` replaces the settings of a topic that is being created. */
   describe(
     resourceType: number,

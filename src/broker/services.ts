@@ -30,6 +30,7 @@ import type { InternalTopicCreation } from "./internal-topic-creation.js"
 import type { MetadataController } from "../controller/metadata-controller.js"
 import type { OutdatedMetadata } from "./outdated-metadata.js"
 import type { ProducerIds } from "./producer-ids.js"
+import type { ProducerEntries } from "./quotas/producer-entries.js"
 import type { ClientQuotas } from "./quotas/client-quotas.js"
 import type { RequestCounts } from "./request-counts.js"
 import type { ShareSettingsOf } from "./share-settings.js"
@@ -103,6 +104,7 @@ export interface Services extends NodeServices {
   readonly producerIds: ProducerIds
   readonly doubtfulLeaders: DoubtfulLeaders
   readonly largeBatches: LargeBatches
+  readonly producerEntries: ProducerEntries
   readonly schemaChecks: SchemaChecks
   /** Undefined: `remote.log.storage.system.enable` is false. */
   readonly tiered: TieredServices | undefined

@@ -7,12 +7,17 @@
  */
 import * as v8 from "node:v8"
 import type { Timers } from "../env/env.js"
+import type { ResourceFigures } from "../env/resources.js"
 
 /** The largest growth that V8 chooses itself. */
 const growthPercent = 300
 /** For a larger old generation V8 decides, because the same share would be much memory. */
 export const smallHeapBytesMax = 64 * 1024 * 1024
 const checkEveryMs = 1000
+
+/** Whether the grown heap is at most a quarter of the memory. */
+export const hasRoomForGrowth = ({ memoryBytes = Infinity }: ResourceFigures): boolean =>
+  smallHeapBytesMax * (1 + growthPercent / 100) <= memoryBytes / 4
 
 type Engine = Pick<typeof v8, "getHeapSpaceStatistics" | "setFlagsFromString">
 

@@ -4,12 +4,15 @@
  * The sockets open first, so that a port in use is reported early and probes get a response during the start. `serve`
  * starts the gateway. For the HTTP API of a node, it is called when the node is ready.
  */
+import { httpConnectionsPerListener } from "../config/budget-sizes.js"
 import type { HttpAllowed } from "../config/http-allowed.js"
 import { type HttpListener, isLoopbackHost } from "../config/http-listeners.js"
 import type { ServerConfig } from "../config/server-config.js"
 import type { Env } from "../env/env.js"
+import { HttpConnections } from "../http/sockets/connections.js"
 import { type HttpListenerFunction, HttpServer, refuseForNow, whenLoaded } from "../http/sockets/server.js"
 import type { HttpTls } from "../http/sockets/tls-server.js"
+import { Budget } from "../observe/budget.js"
 import { Samples, type Series } from "../observe/exposition.js"
 import type { Settings } from "../security/settings.js"
 import type { CertificateStore } from "../security/tls/certificate-store.js"
@@ -28,6 +31,8 @@ export interface HttpSettings {
   readonly insecure: boolean
   readonly allowed: HttpAllowed
   readonly bodyBytesMax: number
+  /** Of all listeners together. */
+  readonly connectionsMax?: number
   /** The `ssl.*` settings of listeners with TLS. */
   readonly tls: Settings
   /** Why other machines must not reach a listener even with TLS, and a remedy. Undefined: they may. */
@@ -57,7 +62,8 @@ const urlOf = ({ host, port, hasTls }: HttpListener): string =>
   `${hasTls ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`
 
 export class HttpGateway {
-  readonly #server = new HttpServer()
+  readonly budget: Budget
+  readonly #server: HttpServer
   #service: Promise<HttpService> | undefined
   #urls: string[] = []
   #certificate: CertificateStore | undefined
@@ -65,7 +71,19 @@ export class HttpGateway {
   private constructor(
     private readonly env: Env,
     private readonly settings: HttpSettings,
-  ) {}
+  ) {
+    const { connectionsMax = httpConnectionsPerListener * settings.listeners.length } = settings
+    const connections = new HttpConnections(connectionsMax, (address) => this.budget.refuse({ address }))
+    this.#server = new HttpServer(undefined, connections)
+    this.budget = new Budget(env, {
+      name: "http-connections",
+      kind: "connections",
+      what: "HTTP connections",
+      remedy: "stop the client that leaks connections, or raise ottla.http.connections.max",
+      used: () => connections.open,
+      limit: () => connectionsMax,
+    })
+  }
 
   /** Resolves when all listeners are open or their problems are logged. Errors: HttpStartError. */
   static async listen(env: Env, settings: HttpSettings): Promise<HttpGateway> {

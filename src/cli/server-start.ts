@@ -7,17 +7,20 @@
 import { hostname } from "node:os"
 import { Node, StartError } from "../node/node.js"
 import { startError } from "../node/start-checks.js"
+import { brokersThatFit, budgetSizes } from "../config/budget-sizes.js"
 import { loadServerConfig, type ServerConfig } from "../config/server-config.js"
 import type { Env, LogLevel } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { withObjects } from "../env/node/objects/index.js"
 import { NodeResources, processLimits } from "../env/node/resources.js"
 import type { ProbeSource } from "../gateway/gateway.js"
+import type { Budget } from "../observe/budget.js"
+import { Samples } from "../observe/exposition.js"
 import { outliveReaders } from "./broken-pipe.js"
 import { addressesOf } from "./broker-addresses.js"
 import { setCollectorFlags } from "./collector-flags.js"
 import { UsageError } from "./errors.js"
-import { adjustHeapGrowth } from "./heap-growth.js"
+import { adjustHeapGrowth, hasRoomForGrowth } from "./heap-growth.js"
 import { HttpGateway, HttpStartError, httpSettings } from "./http-gateway.js"
 import type { ChangedSettings, ServerFacts } from "./http-thread/thread.js"
 import { brokersOfMachine, brokersToRun } from "./machine-config.js"
@@ -72,17 +75,25 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
   let count = 1
   try {
     const limits = processLimits()
-    count = await brokersToRun(base, config, options.brokers, limits.cores)
+    const threads = brokersThatFit(limits.cores, limits.memoryBytes)
+    count = await brokersToRun(base, config, options.brokers, threads)
     const env: Env = { ...base, resources: new NodeResources(count, limits) }
-    const http = await HttpGateway.listen(env, httpSettings(config, options.insecure))
+    const { httpConnections: connectionsMax, httpBodyBytes: bodyBytesInAllMax } = budgetSizes(env.resources, config)
+    const http = await HttpGateway.listen(env, { ...httpSettings(config, options.insecure), connectionsMax })
     setCollectorFlags()
     const running = await (count === 1
-      ? startNode(env, config, options, limits.cores)
-      : startMachine(env, config, input, options, count))
+      ? startNode(env, config, options, threads, http.budget)
+      : startMachine(env, config, input, options, count, http.budget))
     runUntilStopped(env, () => http.close().then(running.stop))
     const endpoints = running.brokers.flatMap((broker) => broker.endpoints)
     announce(running.brokers, [...addressesOf(endpoints), ...http.urls])
-    serveHttp(env, config, http, running, { settings: input, endpoints, insecure: options.insecure, log })
+    serveHttp(env, config, http, running, {
+      settings: input,
+      endpoints,
+      insecure: options.insecure,
+      log,
+      bodyBytesInAllMax,
+    })
     if (http.urls.length > 0 && config.bool("ottla.console.enable")) onConsole?.(http.urls[0]!)
   } catch (thrown) {
     const error = startError(thrown)
@@ -100,17 +111,24 @@ function reasonText({ message }: Error): string {
     : `${taken} is in use, perhaps by another broker; choose another port with --set listeners=PLAINTEXT://127.0.0.1:9192, or ottla dev --port 9192`
 }
 
-async function startNode(env: Env, config: ServerConfig, { insecure }: StartOptions, cores: number): Promise<Running> {
-  const recordThreads = new NodeRecordThreads(env.log, cores - 1)
+async function startNode(
+  env: Env,
+  config: ServerConfig,
+  { insecure }: StartOptions,
+  threads: number,
+  http: Budget,
+): Promise<Running> {
+  const recordThreads = new NodeRecordThreads(env.log, threads - 1)
   const node = await Node.start({ ...env, recordThreads }, config, {
     hostname: hostname(),
+    budgets: [http],
     insecure,
     onFatal: (reason) => {
       env.log.log("error", "the node stops at once", { reason })
       process.exit(1)
     },
   })
-  adjustHeapGrowth(env.timers)
+  if (hasRoomForGrowth(env.resources!.limits)) adjustHeapGrowth(env.timers)
   return {
     brokers: [node],
     samples: () => node.metrics(),
@@ -126,6 +144,7 @@ async function startMachine(
   input: SettingsInput,
   { insecure, log }: StartOptions,
   count: number,
+  http: Budget,
 ): Promise<Running> {
   const tasks = (await brokersOfMachine(env, config, count)).map((overrides) => ({
     properties: input.properties,
@@ -138,7 +157,11 @@ async function startMachine(
   const machine = new Machine(tasks, env.log)
   return {
     brokers: await machine.start(),
-    samples: async () => (await machine.observe("samples")).samples,
+    samples: async () => {
+      const own = new Samples({ node: config.nodeId })
+      http.collect(own)
+      return [...own.finish(), ...(await machine.observe("samples")).samples]
+    },
     readiness: async () => (await machine.observe("checks")).checks,
     changedSettings: () => new Map(),
     stop: () => machine.stop(),

@@ -69,7 +69,7 @@ export function withoutListener(name: string): string | undefined {
   return undefined
 }
 
-/** Of the settings of a listener, only its keys and certificates can change while the node runs. */
+/** Of the security settings of a listener, only its keys and certificates can change while the node runs. */
 export const isKeySetting = (name: string): boolean => /^ssl\.(key|keystore|truststore)\./.test(name)
 
 /** Settings that a listener can have for itself. */
@@ -80,6 +80,7 @@ export function configEntry(scope: ConfigScope, name: string): Setting | undefin
   const general = entry === undefined && scope === "broker" ? withoutListener(name) : undefined
   if (general === undefined) return entry
   const shared = tablesByName.broker.get(general)!
+  if (general === "max.connections") return { ...shared, name }
   const effect = ofListeners.test(general) ? shared.effect : "none"
   return { ...shared, name, effect, updateMode: isKeySetting(general) ? "per-broker" : "read-only" }
 }

@@ -132,7 +132,7 @@ test("an invalid value is an error with the setting, the value and the range", (
 
 test("a setting that a single listener cannot have is a warning", () => {
   const { errors, warnings } = loadServerConfig({
-    properties: "listener.name.external.ssl.keystore.location=/k\nlistener.name.external.max.connections=1",
+    properties: "listener.name.external.ssl.keystore.location=/k\nlistener.name.external.num.network.threads=1",
   })
   assert.deepEqual(errors, [])
   assert.equal(warnings.length, 1)

@@ -39,6 +39,7 @@ export interface GatewayOptions {
   /** Further host names, and origins of pages. Default: none. */
   readonly allowed?: HttpAllowed
   readonly bodyBytesMax?: number
+  readonly bodyBytesInAllMax?: number | undefined
   /** Largest number of open event streams. */
   readonly streamsMax?: number
   readonly queueLimits?: QueueLimits
@@ -80,7 +81,7 @@ export class Gateway {
     private readonly options: GatewayOptions,
   ) {
     const { bootstrap, version, isOnLoopback, access, bodyBytesMax = bodyBytesMaxDefault } = options
-    const occupancy = new Occupancy(options.streamsMax)
+    const occupancy = new Occupancy(options.streamsMax, options.bodyBytesInAllMax)
     const own = ownAccess(access, [bootstrap].flat())
     const topic = options.schemasTopic
     const isConsole = options.console?.isAlone === true

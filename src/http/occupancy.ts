@@ -29,12 +29,13 @@ export class Occupancy {
 
   constructor(
     private readonly streamsMax = streamsMaxDefault,
+    private readonly bodyBytesMax: number = bodyBytesInAllMax,
     private readonly whole?: Occupancy,
   ) {}
 
   /** Limits for one caller, so that a slow or throttled one leaves room for others. Its use also counts here. */
   half(): Occupancy {
-    return new Occupancy(this.streamsMax, this)
+    return new Occupancy(this.streamsMax, this.bodyBytesMax, this)
   }
 
   /** The part of a limit that applies here. */
@@ -98,7 +99,7 @@ export class Occupancy {
   /** Errors: Problem 429. */
   takeBytes(bytes: number): void {
     // One body may be larger than the share.
-    const max = this.#requests > 1 ? this.shareOf(bodyBytesInAllMax) : bodyBytesInAllMax
+    const max = this.#requests > 1 ? this.shareOf(this.bodyBytesMax) : this.bodyBytesMax
     if (this.#bodyBytes + bytes > max) throw tooMany("bytes of bodies", max, "try again later, or send smaller bodies")
     this.whole?.takeBytes(bytes)
     this.#bodyBytes += bytes

@@ -24,6 +24,8 @@ export interface FrameConsumer {
   frame(memory: Buffer, frame: Buffer, pooled: boolean): void
   /** Whether a small frame is pooled too. Its first `headerBytesMin` bytes are at `at`. */
   wantsPooled?(bytes: Buffer, at: number): boolean
+  /** Whether a large frame may have its own memory now. If not, the consumer must pause the reading. */
+  reserve?(bytes: number): boolean
   /** The length field has an invalid value. No more frames are delivered. */
   invalid(length: number): void
 }
@@ -59,6 +61,11 @@ export class FrameReader {
   /** Whether a frame is incomplete. */
   get isPartial(): boolean {
     return this.#have > 0
+  }
+
+  /** Of the incomplete frame. */
+  get receivedBytes(): number {
+    return this.#have
   }
 
   /** Memory of the incomplete frame. */
@@ -131,10 +138,11 @@ export class FrameReader {
     const count = Math.min(this.#need - this.#have, to - at)
     const wanted = this.#have + count
     const hasStart = this.#have === 4 && count >= headerBytesMin && wanted * growthFactor >= this.#need
-    if (
-      this.#need > receiveBufferBytes ? wanted >= directAfterBytes : hasStart && this.consumer.wantsPooled?.(bytes, at)
-    )
-      this.#own(Math.min(this.#need, this.#firstBytesMax))
+    const getsOwn =
+      this.#need > receiveBufferBytes
+        ? wanted >= directAfterBytes && this.consumer.reserve?.(this.#need) !== false
+        : hasStart && this.consumer.wantsPooled?.(bytes, at)
+    if (getsOwn) this.#own(Math.min(this.#need, this.#firstBytesMax))
     else if (wanted > this.#partial.length) this.#grow(Math.min(this.#need, Math.max(wanted, this.#partial.length * 2)))
     bytes.copy(this.#partial, this.#have, at, at + count)
     this.#have += count

@@ -6,6 +6,8 @@
  */
 import { Bag } from "../base/bag.js"
 import type { Connection, Env, NetworkError, Payload, Receiver, Timer } from "../env/env.js"
+import type { BudgetClient } from "../observe/budget.js"
+import { ArrivingFrame } from "./arriving-frame.js"
 import type { FramePool } from "./frame-pool.js"
 import { type FrameConsumer, FrameReader, headerBytesMin, type SharedReceiveBuffer } from "./frame-reader.js"
 import type { RequestMemory } from "./request-memory.js"
@@ -82,18 +84,21 @@ export class ServerConnection implements Receiver, FrameConsumer {
   readonly state: Record<string, unknown> = {}
   /** Anonymous until the client has authenticated. */
   identity: Identity
-  /**
-   * Monotonic time of the last received bytes, and the time since when a frame is incomplete (0: none is). Used to
-   * close idle connections.
-   */
+  /** From the first request. */
+  clientId: string | undefined
+  /** Called before each read and request once `clientId` is known, until it is removed. May close the connection. */
+  identify: ((connection: ServerConnection) => void) | undefined
+  /** Monotonic time of the last received bytes. */
   lastActiveMs: number
-  frameSinceMs = 0
+  /** It was closed to free request memory. */
+  isEvicted = false
   /** The length field for which the connection was closed. */
   invalidLength: number | undefined
   readonly #connection: Connection
   readonly #reader: FrameReader
   readonly #frames: Request[] = []
   readonly #replies: Request[] = []
+  #arriving: ArrivingFrame | undefined
   #inFlightBytes = 0
   /**
    * Size of the requests that have not started. The shared memory does not count them, because a client could let them
@@ -111,7 +116,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
     connection: Connection,
     shared: SharedReceiveBuffer,
     private readonly pool: FramePool,
-    private readonly memory: RequestMemory,
+    private memory: RequestMemory,
     private readonly limits: ConnectionLimits,
     private readonly env: Pick<Env, "clock" | "timers">,
     private readonly handle: (frame: InboundFrame, connection: ServerConnection) => HandledRequest,
@@ -132,6 +137,15 @@ export class ServerConnection implements Receiver, FrameConsumer {
 
   get remoteAddress(): string {
     return this.#connection.remoteAddress
+  }
+
+  get client(): BudgetClient {
+    return { address: this.identity.address, clientId: this.clientId, principal: this.identity.principal }
+  }
+
+  /** The incomplete frame, unless the server itself has paused the reading. */
+  get awaitedFrame(): ArrivingFrame | undefined {
+    return this.#paused ? undefined : this.#arriving
   }
 
   get isClosed(): boolean {
@@ -166,7 +180,6 @@ export class ServerConnection implements Receiver, FrameConsumer {
       this.#muted = undefined
       // The client could not send in this time, so its time limits start again.
       this.lastActiveMs = clock.monotonicMs()
-      if (this.frameSinceMs > 0) this.frameSinceMs = this.lastActiveMs
       this.#advance()
       this.#regulate()
     })
@@ -185,23 +198,53 @@ export class ServerConnection implements Receiver, FrameConsumer {
     this.closed()
   }
 
+  evict(): void {
+    this.isEvicted = true
+    this.destroy()
+  }
+
+  /** Counts its requests in another memory from now on. */
+  useMemory(memory: RequestMemory): void {
+    const previous = this.memory
+    this.memory = memory
+    memory.take(this.#inFlightBytes)
+    previous.stopWaiting(this)
+    previous.release(this.#inFlightBytes)
+  }
+
   buffer(): Uint8Array {
     return this.#reader.buffer()
   }
 
   received(count: number): void {
     this.lastActiveMs = this.env.clock.monotonicMs()
-    this.#reader.received(count)
-    if (!this.#reader.isPartial) this.frameSinceMs = 0
-    else if (this.frameSinceMs === 0) this.frameSinceMs = this.lastActiveMs
+    if (this.clientId !== undefined) this.identify?.(this)
+    const reader = this.#reader
+    if (!this.#isClosed) reader.received(count)
+    if (reader.isPartial && !this.#isClosed)
+      this.#arrivingFrame().received(reader.receivedBytes, reader.heldBytes, this.lastActiveMs)
     this.#regulate()
   }
 
+  reserve(bytes: number): boolean {
+    return this.#arrivingFrame().reserve(bytes)
+  }
+
+  #arrivingFrame(): ArrivingFrame {
+    this.#arriving ??= new ArrivingFrame(this.env.clock, this.memory, this)
+    return this.#arriving
+  }
+
   frame(memory: Buffer, frame: Buffer, pooled: boolean): void {
+    const arrived = this.#arriving
+    this.#arriving = undefined
+    this.clientId ??= clientIdIn(frame)
     this.#waitingBytes += frame.length
-    this.frameSinceMs = 0
     this.#frames.push(new Request(this.#released, memory, frame, pooled))
+    this.identify?.(this)
     this.#advance()
+    // Only now the request is counted. Before, the next frame would get the same memory.
+    arrived?.end()
   }
 
   /** Most received bytes are in Produce requests, and the log soon releases them. */
@@ -223,6 +266,8 @@ export class ServerConnection implements Receiver, FrameConsumer {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#muted?.timer.cancel()
+    this.#arriving?.end()
+    this.#arriving = undefined
     this.memory.stopWaiting(this)
     this.memory.release(this.#inFlightBytes)
     this.#inFlightBytes = 0
@@ -315,12 +360,13 @@ export class ServerConnection implements Receiver, FrameConsumer {
   #regulate(): void {
     if (this.#isClosed) return
     const full =
+      this.#arriving?.isQueued === true ||
       this.#muted !== undefined ||
       this.pendingRequests >= this.limits.pipelinedRequestsMax ||
       this.#waitingBytes >= waitingBytesMax ||
       this.#inFlightBytes + this.#waitingBytes >= this.limits.inFlightBytesMax ||
       this.#connection.queuedBytes >= this.limits.queuedReplyBytesMax
-    const stop = full || this.memory.isFull
+    const stop = (full || (this.memory.isFull && this.#inFlightBytes > 0)) && this.#arriving?.isReserved !== true
     if (stop === this.#paused) {
       if (stop && !full) this.memory.wait(this)
       return
@@ -329,8 +375,20 @@ export class ServerConnection implements Receiver, FrameConsumer {
     if (stop) {
       this.#connection.pause()
       if (!full) this.memory.wait(this)
-    } else this.#connection.resume()
+    } else {
+      this.#arriving?.restartTime(this.env.clock.monotonicMs())
+      this.#connection.resume()
+    }
   }
+}
+
+const clientIdBytesMax = 255
+
+/** In all versions of a request header, it follows the fields of a fixed size. */
+function clientIdIn(frame: Buffer): string {
+  const start = headerBytesMin + 2
+  if (frame.length < start) return ""
+  return frame.toString("utf8", start, start + Math.min(frame.readInt16BE(headerBytesMin), clientIdBytesMax))
 }
 
 /** Releases the resources of a reply that cannot be sent. */

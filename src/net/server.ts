@@ -1,8 +1,10 @@
 /**
- * Listens for connections and limits their number. Closes connections that are idle, and those whose current frame does
- * not arrive completely in time.
+ * Listens for connections and limits their number. Closes connections that are idle, and those whose current frame
+ * makes no progress.
  */
 import type { Connection, Env, Listener, Timer } from "../env/env.js"
+import type { BudgetClient } from "../observe/budget.js"
+import { RareWarning } from "../observe/rare-warning.js"
 import type { FramePool } from "./frame-pool.js"
 import { SharedReceiveBuffer } from "./frame-reader.js"
 import type { RequestMemory } from "./request-memory.js"
@@ -14,22 +16,28 @@ export interface ServerLimits extends ConnectionLimits {
   readonly connectionsMax?: number
   /** `connections.max.idle.ms`. Negative: no limit. */
   readonly idleMs: number
-  /** How long a frame may be incomplete. */
+  /** How long a frame may be without progress. */
   readonly frameMs: number
 }
 
-/** The steps before the first request of a connection, in this order. */
+/** The place of a connection above the limits. Such a connection is not counted. */
+export interface SparePlace {
+  opened(connection: ServerConnection): void
+  gone(): void
+}
+
+/** False closes the connection. */
+export type Admission = boolean | Promise<boolean> | SparePlace
+
+/** The steps of a connection, in this order. */
 export interface ServerHooks {
-  /** False closes the connection. The counts do not include it. */
-  admit?(
-    address: string,
-    listenerName: string,
-    openFromAddress: number,
-    openByListener: ReadonlyMap<string, number>,
-  ): boolean | Promise<boolean>
+  /** The count does not include the connection. */
+  admit?(connection: Connection, listenerName: string, openFromAddress: number): Admission
   /** Undefined: the listener has no TLS. Resolves with undefined if the handshake has failed. */
   encrypt?(connection: Connection, listenerName: string): Promise<SecureConnection | undefined> | undefined
   opened?(connection: ServerConnection, certificate: Buffer | undefined): void
+  /** It was closed to free request memory. */
+  evicted?(connection: ServerConnection): void
 }
 
 const sweepIntervalMs = 1000
@@ -42,6 +50,7 @@ export class Server {
   readonly #countsByListener = new Map<string, number>()
   readonly #shared = new SharedReceiveBuffer()
   readonly #listeners: Listener[] = []
+  readonly #stalled: RareWarning
   #sweep: Timer | undefined
   #closed = false
 
@@ -52,7 +61,21 @@ export class Server {
     private readonly limits: ServerLimits,
     private readonly handle: (frame: InboundFrame, connection: ServerConnection) => HandledRequest,
     private readonly hooks: ServerHooks = {},
-  ) {}
+  ) {
+    this.#stalled = new RareWarning(env, "a connection was closed because its request made no progress")
+  }
+
+  get openByListener(): ReadonlyMap<string, number> {
+    return this.#countsByListener
+  }
+
+  /** The newest connection of the address that has the most. */
+  busiestClient(): BudgetClient | undefined {
+    const countOf = ({ remoteAddress }: ServerConnection): number => this.#countsByAddress.get(remoteAddress) ?? 0
+    let busiest: ServerConnection | undefined
+    for (const each of this.#connections) if (busiest === undefined || countOf(each) >= countOf(busiest)) busiest = each
+    return busiest?.client
+  }
 
   get connections(): ReadonlySet<ServerConnection> {
     return this.#connections
@@ -76,7 +99,7 @@ export class Server {
       (connection) => void this.#accept(connection, listenerName, memory),
     )
     this.#listeners.push(listener)
-    this.#sweep ??= this.env.timers.after(sweepIntervalMs, () => this.#sweepIdle())
+    if (this.#sweep === undefined) this.#sweepLater()
     return { host: listener.host, port: listener.port }
   }
 
@@ -86,23 +109,25 @@ export class Server {
     if (this.#closed || this.#connections.size + this.#opening.size >= (limits.connectionsMax ?? Infinity))
       return plain.destroy()
     const address = plain.remoteAddress
-    const admission =
-      hooks.admit?.(address, listenerName, this.#countsByAddress.get(address) ?? 0, this.#countsByListener) ?? true
-    this.#count(address, listenerName, 1)
+    const admission = hooks.admit?.(plain, listenerName, this.#countsByAddress.get(address) ?? 0) ?? true
+    const spare = typeof admission === "object" && "gone" in admission ? admission : undefined
+    const leave = (): void => (spare === undefined ? this.#count(address, listenerName, -1) : spare.gone())
+    if (spare === undefined) this.#count(address, listenerName, 1)
     this.#opening.add(plain)
-    const isAdmitted = typeof admission === "boolean" ? admission : await admission
+    const isAdmitted = admission instanceof Promise ? await admission : admission !== false
     const handshake = isAdmitted && !this.#closed ? hooks.encrypt?.(plain, listenerName) : undefined
     const secure = handshake && (await handshake)
     this.#opening.delete(plain)
     // A failed handshake closes its connection itself, after it has sent the reason.
-    if (handshake !== undefined && secure === undefined) return this.#count(address, listenerName, -1)
+    if (handshake !== undefined && secure === undefined) return leave()
     if (!isAdmitted || this.#closed) {
-      this.#count(address, listenerName, -1)
+      leave()
       return (secure ?? plain).destroy()
     }
     const gone = (connection: ServerConnection) => {
       this.#connections.delete(connection)
-      this.#count(address, listenerName, -1)
+      leave()
+      if (connection.isEvicted) hooks.evicted?.(connection)
     }
     const connection = new ServerConnection(
       secure ?? plain,
@@ -116,6 +141,7 @@ export class Server {
       listenerName,
     )
     this.#connections.add(connection)
+    spare?.opened(connection)
     hooks.opened?.(connection, secure?.peerCertificate)
     connection.start()
   }
@@ -127,16 +153,28 @@ export class Server {
     else this.#countsByAddress.delete(address)
   }
 
-  #sweepIdle(): void {
+  #sweepLater(): void {
+    const dueMs = this.env.clock.monotonicMs() + sweepIntervalMs
+    this.#sweep = this.env.timers.after(sweepIntervalMs, () => this.#sweepIdle(dueMs))
+  }
+
+  #sweepIdle(dueMs: number): void {
     const nowMs = this.env.clock.monotonicMs()
+    const { frameMs } = this.limits
     const idleMs = this.limits.idleMs < 0 ? Infinity : this.limits.idleMs
     for (const connection of this.#connections) {
       // A muted connection is not read, so its end would not be noticed.
       const idle = (connection.pendingRequests === 0 || connection.isMuted) && nowMs - connection.lastActiveMs > idleMs
-      const stuck = connection.frameSinceMs > 0 && nowMs - connection.frameSinceMs > this.limits.frameMs
-      if (idle || (stuck && !connection.isMuted)) connection.destroy()
+      const frame = connection.awaitedFrame
+      if (idle) connection.destroy()
+      // If this timer is late, the server has not read in that time either.
+      else if (frame?.blocksOthers(dueMs, frameMs)) connection.evict()
+      else if (frame?.isStalled(dueMs, frameMs)) {
+        this.#stalled.log({ ...connection.client, limitMs: frameMs })
+        connection.destroy()
+      }
     }
-    if (!this.#closed) this.#sweep = this.env.timers.after(sweepIntervalMs, () => this.#sweepIdle())
+    if (!this.#closed) this.#sweepLater()
   }
 
   /** Stops accepting connections. Open ones continue until `close`. */

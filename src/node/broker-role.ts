@@ -66,6 +66,7 @@ export interface BrokerRoleOptions extends NodeFacts {
   readonly config: ServerConfig
   readonly node: NodeServices
   readonly logs: LogManager
+  readonly producerEntries: Services["producerEntries"]
   /** To other brokers. */
   readonly connect: ConnectPeer
   /** How `connect` secures its connections. */
@@ -249,6 +250,7 @@ export class BrokerRole {
       producerIds: this.#producerIds,
       isCutOff: () => this.#lifecycle.mayBeFenced || this.#lifecycle.withoutMajorityMs > successorFencesAfterMs(config),
       largeBatches: new LargeBatches(env.timers),
+      producerEntries: options.producerEntries,
       schemaChecks: this.#schemaChecks,
       facts: options,
       doubtfulLeaders: new DoubtfulLeaders({

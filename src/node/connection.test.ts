@@ -151,7 +151,7 @@ test("an incomplete frame is given up after a time limit, also if bytes still ar
   })
 })
 
-test("connections above max.connections are closed at once", async () => {
+test("connections above max.connections are closed within a second", async () => {
   await inBrokerWorld(
     async (t) => {
       const second = await t.connect()

@@ -29,7 +29,14 @@ export function* directoryConditions(logs: LogManager): Iterable<Condition> {
         text: `the disk of ${path} is full (${figures}): ${effect}`,
         remedy,
       }
-    } else if (space.isAlmostFull)
+    } else if (directory.full)
+      yield {
+        kind: space.reason.includes("ENOMEM") ? "memory" : "file-descriptors",
+        level: "reached",
+        text: `${space.reason}: records for ${path} are refused`,
+        remedy: "raise this limit of the process or the machine",
+      }
+    else if (space.isAlmostFull)
       yield { kind: "disk-space", level: "near", text: `the disk of ${path} is almost full (${figures})`, remedy }
   }
 }

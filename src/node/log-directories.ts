@@ -20,6 +20,7 @@ import {
 } from "../storage/directory-identity.js"
 import { parseFolderName } from "../storage/folder-names.js"
 import { LogManager, type LogManagerOptions } from "../storage/log-manager.js"
+import type { ConfigView } from "../broker/config-view.js"
 import { clusterMetadataTopic } from "../broker/internal-topics.js"
 
 /** Errors: as `LogManager.openDirectories`. New directories are logged. */
@@ -35,7 +36,6 @@ export async function openDirectories(
     nodeId: config.nodeId,
     foreignTopics: new Set([clusterMetadataTopic]),
     reserveBytes: config.long("ottla.log.dir.reserve.bytes"),
-    hotCacheBytes: config.long("ottla.hot.cache.bytes"),
     retentionCheckIntervalMs: config.long("log.retention.check.interval.ms"),
     checkpointIntervalMs: Math.min(
       // One checkpoint writes both files. 0 disables an interval.
@@ -50,14 +50,14 @@ export async function openDirectories(
   return logs
 }
 
-/** `brokerNumber` returns the current value of a setting that can change while the broker runs. */
-export const cleanerSettingsOf = (config: ServerConfig, brokerNumber: (name: string) => number): CleanerSettings => ({
+/** `keyBytesMax` lowers only the default. */
+export const cleanerSettingsOf = (config: ServerConfig, configs: ConfigView, keyBytesMax: number): CleanerSettings => ({
   isEnabled: config.bool("log.cleaner.enable"),
-  backoffMs: brokerNumber("log.cleaner.backoff.ms"),
-  keyBytesMax: brokerNumber("log.cleaner.dedupe.buffer.size"),
-  keyLoadFactor: brokerNumber("log.cleaner.io.buffer.load.factor"),
-  chunkBytes: brokerNumber("log.cleaner.io.buffer.size"),
-  bytesPerSecond: brokerNumber("log.cleaner.io.max.bytes.per.second"),
+  backoffMs: configs.brokerNumber("log.cleaner.backoff.ms"),
+  keyBytesMax: configs.givenOrAtMost("log.cleaner.dedupe.buffer.size", keyBytesMax),
+  keyLoadFactor: configs.brokerNumber("log.cleaner.io.buffer.load.factor"),
+  chunkBytes: configs.brokerNumber("log.cleaner.io.buffer.size"),
+  bytesPerSecond: configs.brokerNumber("log.cleaner.io.max.bytes.per.second"),
 })
 
 /**

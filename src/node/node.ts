@@ -8,6 +8,7 @@
  */
 import type { BrokerId, Uuid } from "../base/ids.js"
 import { Authorizer } from "../broker/access/authorizer.js"
+import { type BudgetSizes, budgetSizes } from "../config/budget-sizes.js"
 import type { ListenerEndpoint } from "../config/listeners.js"
 import type { ServerConfig } from "../config/server-config.js"
 import { DiskError, type Env, type Timer } from "../env/env.js"
@@ -16,6 +17,7 @@ import { emptyImage, type Endpoint, type MetadataImage, topicById } from "../met
 import { decodeRecord, encodeRecord, type MetadataRecord } from "../metadata/records.js"
 import { replayBatch } from "../metadata/replay.js"
 import { snapshotRecords } from "../metadata/snapshot.js"
+import type { Budget } from "../observe/budget.js"
 import type { Condition } from "../observe/conditions.js"
 import { Samples, type Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
@@ -23,13 +25,14 @@ import { WorkSlices } from "../observe/work-slices.js"
 import { FramePool } from "../net/frame-pool.js"
 import { SharedReceiveBuffer } from "../net/frame-reader.js"
 import { Lateness } from "../net/lateness.js"
-import { RequestMemory } from "../net/request-memory.js"
-import { Server } from "../net/server.js"
+import type { Server } from "../net/server.js"
 import type { HandledRequest, InboundFrame, ServerConnection } from "../net/server-connection.js"
 import { MetadataLog } from "../raft/metadata-log.js"
 import { PacedEvents } from "../rsm/paced-events.js"
 import { StateMachine } from "../rsm/state-machine.js"
 import { TurnPace } from "../rsm/turn-pace.js"
+import { closingIdleFiles } from "../storage/closing-idle-files.js"
+import { FilePool } from "../storage/file-pool.js"
 import type { LogManager } from "../storage/log-manager.js"
 import { isShortage } from "../storage/resource-errors.js"
 import { slowDiskConditions } from "./broker-faults.js"
@@ -42,9 +45,10 @@ import { watchForForeignCluster } from "./formation/foreign-cluster.js"
 import { cleanerSettingsOf, findMetadataDirectory, openDirectories } from "./log-directories.js"
 import { directoryConditions } from "./directory-conditions.js"
 import { collectCleaner, collectDirectories } from "./node-metrics.js"
+import { NodeBudgets } from "./node-budgets.js"
+import { NodeServer } from "./node-server.js"
 import { appliedWaitMs } from "../broker/published-metadata.js"
 import { ClientQuotas } from "../broker/quotas/client-quotas.js"
-import { ConnectionQuotas } from "../broker/quotas/connection-quotas.js"
 import { RequestCounts } from "../broker/request-counts.js"
 import type { NodeServices, RequestConnection } from "../broker/services.js"
 import { checkListeners, startError } from "./start-checks.js"
@@ -58,6 +62,8 @@ export interface NodeOptions {
   readonly insecure?: boolean
   /** Advertised for a listener without a host. */
   readonly hostname?: string
+  /** Budgets of the process that this node reports with its own. */
+  readonly budgets?: readonly Budget[]
   /**
    * The node must stop at once, because an invariant is violated or the disk of the metadata log has failed. Called
    * once.
@@ -65,16 +71,6 @@ export interface NodeOptions {
   readonly onFatal: (reason: string) => void
 }
 
-/** Requests of a connection that are not answered yet. */
-export const pipelinedRequestsMax = 128
-/** Their size. Enough for common producers (5 x 1 MiB). */
-export const inFlightBytesPerConnectionMax = 16 * 1024 * 1024
-/** Size of the responses that a client has not read, above which its requests are not read. */
-export const queuedReplyBytesMax = 16 * 1024 * 1024
-/** Size of the requests of each listener between nodes, and of all other listeners together. */
-export const requestBytesMax = 256 * 1024 * 1024
-/** Time limit for a complete frame (slowloris). */
-export const frameTimeoutMs = 30_000
 /** Metadata decisions that are not committed yet. */
 export const pendingDecisionsMax = 10_000
 /**
@@ -99,7 +95,8 @@ export class Node {
   readonly #broker: BrokerRole | undefined
   readonly #server: Server
   readonly #quotas: ClientQuotas
-  readonly #connectionQuotas: ConnectionQuotas
+  readonly #sockets: NodeServer
+  readonly #budgets: NodeBudgets
   readonly #counts = new RequestCounts()
   /** Events of the metadata log. */
   readonly #metadataEvents: PacedEvents
@@ -134,6 +131,7 @@ export class Node {
     private readonly security: NodeSecurity,
     peers: Pick<BrokerRoleOptions, "connect" | "connectController" | "connectSource" | "brokerSecurity">,
     framePool: FramePool,
+    sizes: BudgetSizes,
     bootstrapRecords: readonly MetadataRecord[] | undefined,
   ) {
     // Kafka also shows node.id under its old name.
@@ -181,7 +179,9 @@ export class Node {
       conditions: () => this.conditions(),
       quotas: this.#quotas,
     }
-    this.#connectionQuotas = new ConnectionQuotas(node, config)
+    this.#sockets = new NodeServer(node, config, sizes, framePool, (frame, from) => this.#handle(frame, from))
+    this.#server = this.#sockets.server
+    this.#budgets = new NodeBudgets(env, sizes, logs, [...this.#sockets.budgets, ...(options.budgets ?? [])])
     const listenerName = (connection: RequestConnection): string =>
       connection.listenerName ?? config.listeners.interBrokerListenerName
     const onFatal = (reason: string) => this.#fatal(reason)
@@ -228,6 +228,7 @@ export class Node {
           node,
           incarnationId,
           logs,
+          producerEntries: this.#budgets.producerEntries,
           ...peers,
           certificates: security.certificates,
           local: this.#controller?.local,
@@ -241,25 +242,6 @@ export class Node {
           controllerId: () => metadataLog.leader.leaderId,
           onFatal,
         })
-    this.#server = new Server(
-      env,
-      framePool,
-      new RequestMemory(requestBytesMax),
-      {
-        frameBytesMax: config.int("socket.request.max.bytes"),
-        pipelinedRequestsMax,
-        inFlightBytesMax: inFlightBytesPerConnectionMax,
-        queuedReplyBytesMax,
-        idleMs: config.long("connections.max.idle.ms"),
-        frameMs: frameTimeoutMs,
-      },
-      (frame, connection) => this.#handle(frame, connection),
-      {
-        encrypt: security.authenticator.encrypt,
-        opened: security.authenticator.opened,
-        admit: (...connection) => this.#connectionQuotas.admit(...connection),
-      },
-    )
   }
 
   /**
@@ -267,11 +249,14 @@ export class Node {
    *
    * Errors: StartError with a message for the user. Any other error is a defect.
    */
-  static async start(env: Env, config: ServerConfig, options: NodeOptions): Promise<Node> {
+  static async start(given: Env, config: ServerConfig, options: NodeOptions): Promise<Node> {
     checkListeners(config, { insecure: options.insecure === true })
     let logs: LogManager | undefined
     let node: Node | undefined
-    const framePool = new FramePool(config.long("ottla.frame.buffer.pool.bytes"))
+    const sizes = budgetSizes(given.resources, config)
+    const files = new FilePool(sizes.openFiles, sizes.filesInUse)
+    const env = closingIdleFiles(given, files)
+    const framePool = new FramePool(sizes.framePoolBytes)
     const shared = new SharedReceiveBuffer()
     const clientId = `node-${config.nodeId}`
     const lateness = new Lateness(env)
@@ -287,10 +272,14 @@ export class Node {
       const newClusterId = await findCluster({ ...formation, home: metadataDirectory })
       logs = await openDirectories(env, config, {
         metadataDirectory,
+        files,
+        hotCacheBytes: sizes.hotCacheBytes,
+        indexCacheBytes: sizes.indexCacheBytes,
+        backlogBytes: sizes.backlogBytes,
         ...(newClusterId !== undefined && { newClusterId }),
         configOf: (topic) => node!.#configs.logConfig(topic),
         topicNameOf: (topicId) => topicById(node!.#machine.head, topicId)?.name,
-        cleanerSettings: () => cleanerSettingsOf(config, (name) => node!.#configs.brokerNumber(name)),
+        cleanerSettings: () => cleanerSettingsOf(config, node!.#configs, sizes.cleanerBytes),
         producerIdExpirationMs: () => node!.#configs.brokerNumber("producer.id.expiration.ms"),
         // The logs are opened before the quorum reports what is committed.
         recoveriesPerDirectory: () =>
@@ -333,7 +322,19 @@ export class Node {
         connectSource,
         brokerSecurity: links.broker,
       }
-      node = new Node(env, config, options, logs, metadataLog, lateness, security, peers, framePool, bootstrapRecords)
+      node = new Node(
+        env,
+        config,
+        options,
+        logs,
+        metadataLog,
+        lateness,
+        security,
+        peers,
+        framePool,
+        sizes,
+        bootstrapRecords,
+      )
       await node.#startInItsCluster(watchForForeignCluster({ ...formation, clusterId: logs.clusterId }))
       return node
     } catch (error) {
@@ -382,7 +383,8 @@ export class Node {
     const { leaderId, epoch } = this.metadataLog.describe()
     this.#counts.collect(samples)
     this.#quotas.collect(samples)
-    this.#connectionQuotas.collect(samples)
+    this.#sockets.quotas.collect(samples)
+    this.#budgets.collect(samples)
     samples.add("ottla_connections", this.#server.connectionCount)
     samples.add("ottla_active_controller", leaderId === this.nodeId ? 1 : 0)
     samples.add("ottla_raft_epoch", epoch)
@@ -400,6 +402,7 @@ export class Node {
       ...directoryConditions(this.logs),
       ...slowDiskConditions(this.logs, this.#broker?.faults.isDiskSlow === true),
       ...(this.#broker?.faults.conditions() ?? []),
+      ...this.#budgets.conditions(),
     ]
   }
 
@@ -443,6 +446,7 @@ export class Node {
 
   async #start(): Promise<void> {
     this.lateness.start()
+    this.#budgets.start()
     await this.#loadMetadata()
     await this.security.certificates.onMetadataLoaded()
     const { controllerListenerNames } = this.config.listeners
@@ -560,19 +564,12 @@ export class Node {
   }
 
   async #listen(isWanted: (listener: ListenerEndpoint) => boolean): Promise<Endpoint[]> {
-    const { listeners, advertised, advertisedControllers, controllerListenerNames, interBrokerListenerName } =
-      this.config.listeners
+    const { listeners, advertised, advertisedControllers, controllerListenerNames } = this.config.listeners
     const endPoints: Endpoint[] = []
     for (const listener of listeners) {
       if (!isWanted(listener)) continue
       const { name, host, port, protocol } = listener
-      // Clients of other listeners must not use up the memory that nodes need.
-      const isForNodes = [interBrokerListenerName, ...controllerListenerNames].includes(name)
-      const bound = await this.#server.listen(
-        { host, port, backlog: this.config.int("socket.listen.backlog.size") },
-        name,
-        isForNodes ? new RequestMemory(requestBytesMax) : undefined,
-      )
+      const bound = await this.#sockets.listen(listener)
       const endpoint = [...advertised, ...advertisedControllers].find((each) => each.name === name)
       const endpointHost = endpoint?.host ?? host
       endPoints.push({
@@ -657,6 +654,7 @@ export class Node {
 
   async #stop(): Promise<void> {
     this.#snapshotTimer?.cancel()
+    this.#budgets.stop()
     this.#membership?.stop()
     await this.#broker?.leave(() => this.metadataLog.describe().voters)
     await this.#server.stopAccepting()
@@ -674,6 +672,7 @@ export class Node {
   async #abandon(): Promise<void> {
     this.#stopped ??= Promise.resolve()
     this.lateness.stop()
+    this.#budgets.stop()
     this.#membership?.stop()
     await this.#server.close()
     await this.#broker?.stop()

@@ -2,7 +2,8 @@
  * A limited number of open files, shared by all readers and writers.
  *
  * A file stays open while it is in use, even if it was renamed or deleted, and longer if the pool has room. So only
- * files in use can exceed the limit.
+ * files in use can exceed the limit. They have a second limit, at which writers wait. This wait ends, because above the
+ * first limit writers sync their files at once, and readers of a crowded pool keep no file.
  */
 import { invariant } from "../base/assert.js"
 import type { File } from "../env/env.js"
@@ -27,13 +28,36 @@ export class FilePool {
   readonly #opening = new Map<object, Promise<PooledFile>>()
   /** Files that can no longer be found by key but are still in use. */
   readonly #retired = new Set<PooledFile>()
+  readonly #closing = new Set<Promise<void>>()
+  readonly #waiting: (() => void)[] = []
 
-  constructor(readonly openFilesMax: number) {
+  constructor(
+    readonly openFilesMax: number,
+    private readonly filesInUseMax: number = Infinity,
+  ) {
     invariant(openFilesMax > 0, "a file pool needs room for at least one file")
   }
 
   get openFiles(): number {
     return this.#open.size + this.#retired.size
+  }
+
+  get isCrowded(): boolean {
+    return this.openFiles > (this.openFilesMax + this.filesInUseMax) / 2
+  }
+
+  get #hasRoom(): boolean {
+    return this.openFiles + this.#opening.size + this.#closing.size < this.filesInUseMax
+  }
+
+  /** Like `acquire`, but waits while too many files are in use. */
+  acquireInTurn(key: object, open: () => Promise<File>): Promise<PooledFile> {
+    if (this.#hasRoom) return this.acquire(key, open)
+    return new Promise((resolve) => this.#waiting.push(() => resolve(this.acquire(key, open))))
+  }
+
+  #serveWaiting(): void {
+    while (this.#waiting.length > 0 && this.#hasRoom) this.#waiting.shift()!()
   }
 
   /**
@@ -53,6 +77,7 @@ export class FilePool {
         },
         (error: unknown) => {
           this.#opening.delete(key)
+          this.#serveWaiting()
           throw error
         },
       )
@@ -93,18 +118,29 @@ export class FilePool {
     else this.#retired.add(pooled)
   }
 
-  #trim(): void {
-    if (this.#open.size <= this.openFilesMax) return
+  /** Closes all files that are not in use. Resolves when their descriptors are free. */
+  async closeIdle(): Promise<void> {
+    this.#trim(0)
+    await Promise.all(this.#closing)
+  }
+
+  #trim(size: number = this.openFilesMax): void {
+    if (this.#open.size <= size) return
     for (const pooled of this.#open.values()) {
       if (pooled.holders > 0) continue
       this.#open.delete(pooled.key)
       this.#close(pooled)
-      if (this.#open.size <= this.openFilesMax) return
+      if (this.#open.size <= size) return
     }
   }
 
   #close(pooled: PooledFile): void {
+    const closed = (): void => {
+      this.#closing.delete(closing)
+      this.#serveWaiting()
+    }
     // All writes have finished before, so an error of the close has no consequence.
-    pooled.file.close().catch(() => {})
+    const closing: Promise<void> = pooled.file.close().then(closed, closed)
+    this.#closing.add(closing)
   }
 }

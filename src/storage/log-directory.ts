@@ -54,6 +54,7 @@ export interface SharedByDirectories {
   readonly indexCache: IndexCache
   /** `ottla.log.dir.reserve.bytes` */
   readonly reserveBytes?: number | undefined
+  readonly backlogBytes?: number | undefined
 }
 
 export class LogDirectory implements LogHome, JournalHome {
@@ -108,7 +109,8 @@ export class LogDirectory implements LogHome, JournalHome {
     this.hotCache = shared.hotCache
     this.indexCache = shared.indexCache
     this.#flusher = new Flusher(env, fileSystem, (error) => this.fail(error))
-    const limits = env.buggify?.("small journal", 0.8) ? smallJournalLimits : journalLimits
+    const { backlogBytes = journalLimits.backlogBytes } = shared
+    const limits = env.buggify?.("small journal", 0.8) ? smallJournalLimits : { ...journalLimits, backlogBytes }
     this.journal = env.disk.isInMemory ? undefined : new Journal(this, limits)
     this.#folders = new LogFolders(env, path, fileSystem, (error) => this.fail(error))
     this.removals = new DelayedRemovals(env.timers)

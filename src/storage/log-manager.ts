@@ -46,6 +46,9 @@ export interface LogManagerOptions {
   readonly reserveBytes?: number
   readonly hotCacheBytes?: number
   readonly indexCacheBytes?: number
+  readonly backlogBytes?: number
+  /** Default: a pool of `openFilesMax`. */
+  readonly files?: FilePool
   readonly openFilesMax?: number
   /** `num.recovery.threads.per.data.dir` */
   readonly recoveriesPerDirectory?: () => number
@@ -135,8 +138,9 @@ export class LogManager {
     invariant(given.directories.length > 0, "a broker needs at least one log directory")
     const options = { ...logManagerDefaults, ...given } as LogManagerOptions & typeof logManagerDefaults
     const shared = {
-      files: new FilePool(options.openFilesMax),
       reserveBytes: options.reserveBytes,
+      files: options.files ?? new FilePool(options.openFilesMax),
+      backlogBytes: options.backlogBytes,
       hotCache: new HotCache(options.hotCacheBytes),
       indexCache: new IndexCache(options.indexCacheBytes),
     }

@@ -66,7 +66,7 @@ export class LogReader {
         const position = this.#positions.find(segment, wanted)
         if (position !== undefined) {
           const run = await endOfRunAt(pooled.file, index, position, wanted, limits)
-          if (run !== undefined) return this.#found(run, offset, segment, position, pooled, generation)
+          if (run !== undefined) return await this.#found(run, offset, segment, position, pooled, generation)
         }
         const from = index.positionFor(wanted)
         const found: FoundBatch[] = []
@@ -112,7 +112,7 @@ export class LogReader {
           continue
         }
         const run = await endOfRunAfter(pooled.file, index, first.position, first.size, first.nextOffset, limits)
-        return this.#found(run, offset, segment, first.position, pooled, generation)
+        return await this.#found(run, offset, segment, first.position, pooled, generation)
       } catch (error) {
         pooled?.release()
         if (isMissing(error) && !this.#common.segments.includes(segment)) continue
@@ -131,7 +131,7 @@ export class LogReader {
     position: number,
     pooled: PooledFile,
     generation: number,
-  ): ReadResult {
+  ): ReadResult | Promise<ReadResult> {
     if ("firstBatchBytes" in run) {
       this.#positions.remember(generation, segment, offset, position, run.firstBatchBytes)
       pooled.release()
@@ -139,6 +139,7 @@ export class LogReader {
     }
     this.#positions.remember(generation, segment, run.nextOffset, run.position)
     const bytes = run.position - position
+    if (pooled.pool.isCrowded) return copiedRead(pooled, position, bytes, run.nextOffset)
     return {
       ok: true,
       payloads: [{ file: plainFile(pooled.file), position, length: bytes }],
@@ -162,6 +163,20 @@ export class LogReader {
     this.#common.listener.onDamaged(message)
     return { ok: false, error: Errors.CORRUPT_MESSAGE, message }
   }
+}
+
+/** Releases the file unless it rejects. A region would keep it open until the client has read the response. */
+async function copiedRead(
+  pooled: PooledFile,
+  position: number,
+  bytes: number,
+  nextOffset: number,
+): Promise<ReadResult> {
+  const copy = Buffer.allocUnsafe(bytes)
+  const count = await pooled.file.read(copy, 0, bytes, position)
+  pooled.release()
+  if (count < bytes) return storageError("the log was truncated meanwhile")
+  return { ok: true, payloads: [copy], bytes, nextOffset, fromMemory: false, release: nothing }
 }
 
 export const storageError = (message: string): ReadResult => ({ ok: false, error: Errors.KAFKA_STORAGE_ERROR, message })

@@ -230,7 +230,7 @@ export class LogWriter implements JournaledLog {
     if (open !== undefined) write(open)
     else
       this.#common.home.files
-        .acquire(segment, () => this.#common.open(segment, true))
+        .acquireInTurn(segment, () => this.#common.open(segment, true))
         .then(write, (error: unknown) => this.#writeFailed(error, segment, undefined, bytes))
   }
 
@@ -255,6 +255,8 @@ export class LogWriter implements JournaledLog {
       this.#memory.written(done[0]!.buffer.baseOffset, count)
       this.#scheduleSync()
     }
+    // A file stays open until it is synced.
+    if (pooled.pool.openFiles > pooled.pool.openFilesMax) this.#common.wantsSync()
     this.#seals.startIfWritten()
     this.#proceed()
     this.#wakeWriteWaiters()
@@ -264,11 +266,9 @@ export class LogWriter implements JournaledLog {
   #backlogWritten(count: number): void {
     const common = this.#common
     const { backlogs, limits } = common.journal!
-    const { files } = common.home
     common.wroteSegmentTo(this.#backlog.blocks[count - 1]!.buffer.nextOffset)
     backlogs.shrank(this.#backlog.written(count))
-    // A file stays open until it is synced.
-    if (this.#unsyncedBytes >= limits.unsyncedBytesPerLog || files.openFiles > files.openFilesMax) common.wantsSync()
+    if (this.#unsyncedBytes >= limits.unsyncedBytesPerLog) common.wantsSync()
   }
 
   #isUnsynced(segment: Segment): boolean {

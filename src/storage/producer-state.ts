@@ -79,6 +79,15 @@ export const firstSequence = (batch: ProducerBatch): number =>
 
 const follows = (sequence: number, last: number): boolean => sequence === sequencePlus(last, 1)
 
+/** The array has its exact size. A spread would reserve 16 more places, a third of the memory of an entry. */
+function withBatch(kept: readonly ProducerBatch[], batch: ProducerBatch): ProducerBatch[] {
+  const count = Math.min(kept.length, rememberedBatchesMax - 1)
+  const batches = new Array<ProducerBatch>(count + 1)
+  for (let index = 0; index < count; index++) batches[index] = kept[kept.length - count + index]!
+  batches[count] = batch
+  return batches
+}
+
 export const producerSnapshotVersion = 1
 const snapshotHeaderBytes = 10
 const snapshotEntryBytes = 46
@@ -255,7 +264,7 @@ export class ProducerState {
       lastTimestamp: timestamp,
       heardMs: nowMs,
       currentTxnFirstOffset: begins ? batchBaseOffset(bytes, at) : open,
-      batches: kept.length < rememberedBatchesMax ? [...kept, batch] : [...kept.slice(1), batch],
+      batches: withBatch(kept, batch),
     })
     return previous
   }
@@ -391,7 +400,7 @@ export class ProducerState {
       const currentTxnFirstOffset = reader.int64()
       state.#takeInId(producerId)
       const earlier = state.#producers.get(producerId)
-      const kept = earlier?.producerEpoch === producerEpoch ? earlier.batches.slice(1 - rememberedBatchesMax) : []
+      const kept = earlier?.producerEpoch === producerEpoch ? earlier.batches : []
       state.#producers.set(producerId, {
         producerId,
         producerEpoch,
@@ -399,7 +408,7 @@ export class ProducerState {
         lastTimestamp: timestamp,
         heardMs: nowMs,
         currentTxnFirstOffset,
-        batches: lastOffset < 0 ? [] : [...kept, { lastSequence, lastOffset, offsetDelta, timestamp }],
+        batches: lastOffset < 0 ? [] : withBatch(kept, { lastSequence, lastOffset, offsetDelta, timestamp }),
       })
     }
     const open = [...state.#producers.values()].flatMap(({ currentTxnFirstOffset: first }) => (first < 0 ? [] : first))

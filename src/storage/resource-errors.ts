@@ -21,7 +21,7 @@ const syncs = new Set(["sync", "syncDirectory", "syncFileSystem"])
 export const isShortage = (error: unknown): error is DiskError =>
   isHandleShortage(error) || (error instanceof DiskError && shortages.has(error.code) && !syncs.has(error.operation))
 
-const isHandleShortage = (error: unknown): error is DiskError =>
+export const isHandleShortage = (error: unknown): error is DiskError =>
   error instanceof DiskError && handleShortages.has(error.code)
 
 /** More free space on the disk would help. */

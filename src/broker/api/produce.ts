@@ -39,6 +39,7 @@ import { RefusedBatches } from "../../storage/refused-batches.js"
 import { accessOf } from "../access/access.js"
 import { earlierAppends, inOrder } from "../connection-order.js"
 import { isInternalTopic } from "../internal-topics.js"
+import { tooManyProducers } from "../quotas/producer-entries.js"
 import {
   endpointFor,
   type Handled,
@@ -335,7 +336,14 @@ class ProduceRound {
       const unfit = transactionFailure(request.transactionalId, partition, valid.bytes, confirmation, isAdding)
       if (unfit !== undefined) return failed(index, unfit)
     }
-    return this.#append(entry, partition, valid)
+    const hasEntry = this.#claimProducerEntry(partition, batchProducerId(valid.bytes))
+    return hasEntry ? this.#append(entry, partition, valid) : failed(index, tooManyProducers)
+  }
+
+  #claimProducerEntry({ isLeader, log }: Partition, producerId: number): boolean {
+    if (producerId < 0 || !isLeader || log.producers.get(producerId) !== undefined) return true
+    const { identity, clientId } = this.context
+    return this.services.producerEntries.add({ address: identity.address, clientId, principal: identity.principal })
   }
 
   #check({ records, topicData, slot }: Entry, partition: Partition): Checked | Promise<Checked> {

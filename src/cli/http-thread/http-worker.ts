@@ -40,6 +40,7 @@ async function run(task: HttpTask): Promise<void> {
     )
   const gateway = loadGateway(env, {
     ...settings,
+    bodyBytesInAllMax: task.bodyBytesInAllMax,
     version,
     bootstrap: addressesOf(endpoints),
     access: await openAccess(env).catch(() => withStartFiles(env, task.files, openAccess)),

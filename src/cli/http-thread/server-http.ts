@@ -12,6 +12,7 @@ import { ownAccess } from "../../gateway/callers/access.js"
 import { gatewaySettings } from "../../gateway/gateway-settings.js"
 import type { ProbeSource } from "../../gateway/gateway.js"
 import type { LoadedGateway } from "../../gateway/load-gateway.js"
+import { probeTarget } from "../../http/sockets/connections.js"
 import { busy, type Refusal, starting, stopping } from "../../http/sockets/refusals.js"
 import { type HttpListenerFunction, refuseForNow, whenLoaded } from "../../http/sockets/server.js"
 import { addressesOf } from "../broker-addresses.js"
@@ -28,9 +29,6 @@ export interface ServerHttpOptions {
   /** The settings of the node that were changed while it runs. */
   changedSettings(): ChangedSettings
 }
-
-/** A proxy may send the origin before the path. */
-const probeTarget = /^(?:https?:\/\/[^/?#]+)?(?:\/v1)?\/(?:healthz|readyz|metrics)(?:[?#]|$)/
 
 export class ServerHttp implements HttpService {
   readonly #recording: ChartRecording | undefined

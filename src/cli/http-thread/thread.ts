@@ -17,6 +17,7 @@ export interface ServerFacts {
   readonly settings: SettingsInput
   readonly endpoints: readonly BrokerEndpoint[]
   readonly insecure: boolean
+  readonly bodyBytesInAllMax?: number
   readonly log: Pick<LoggerOptions, "json" | "level">
 }
 

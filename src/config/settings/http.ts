@@ -21,6 +21,10 @@ export const httpSettings = [
     text: "Largest body of an HTTP request.",
     valid: "[1024,...]",
   }),
+  restart("ottla.http.connections.max", "int", "-1", {
+    text: "Largest number of connections of the HTTP API; probes work above it. -1: it follows the limits of the process, up to 2,000 for each listener.",
+    valid: "[-1,...]",
+  }),
   restart("ottla.http.listeners", "list", "http://127.0.0.1:8082", {
     text: "Addresses of the HTTP API, as `http://host:port` or `https://host:port`, separated by commas; empty disables it.",
   }),

@@ -173,7 +173,7 @@ export const logSettings = [
     valid: "[-1,...]",
   }),
   restart("ottla.hot.cache.bytes", "long", "134217728", {
-    text: "Memory for recently written records, from which consumers and followers are served. Batches of 512 KiB or more are served from the page cache.",
+    text: "Memory for recently written records, from which consumers and followers are served. Batches of 512 KiB or more are served from the page cache. With little memory the default is lower.",
     valid: "[0,...]",
   }),
 ] as const

@@ -55,7 +55,10 @@ export const networkSettings = [
     text: "Largest number of new connections per second.",
     valid: "[0,...]",
   }),
-  live("max.connections", "int", "2147483647", { text: "Largest number of connections.", valid: "[0,...]" }),
+  live("max.connections", "int", "2147483647", {
+    text: "Largest number of connections. `listener.name.NAME.max.connections` limits one listener. Nodes and the command line can still connect.",
+    valid: "[0,...]",
+  }),
   live("max.connections.per.ip", "int", "2147483647", {
     text: "Largest number of connections from one address.",
     valid: "[0,...]",
@@ -82,13 +85,15 @@ export const networkSettings = [
     updateMode: "cluster-wide",
   }),
   restart("ottla.frame.buffer.pool.bytes", "long", "67108864", {
-    text: "Memory that is reused for large requests.",
+    text: "Memory that is reused for large requests. With little memory the default is lower.",
     valid: "[0,...]",
   }),
   none("producer.purgatory.purge.interval.requests", "int", "1000", {
     text: "Number of finished Produce requests after which their memory is released.",
   }),
-  none("queued.max.request.bytes", "long", "-1", { text: "Largest total size of waiting requests; -1 is unlimited." }),
+  restart("queued.max.request.bytes", "long", "-1", {
+    text: "Memory for the requests of clients, also incomplete ones. -1: it follows the memory limit, up to 256 MiB.",
+  }),
   none("queued.max.requests", "int", "500", { text: "Largest number of waiting requests.", valid: "[1,...]" }),
   none("quota.window.num", "int", "11", { text: "Number of samples kept for client quotas.", valid: "[1,...]" }),
   none("quota.window.size.seconds", "int", "1", { text: "Length of a sample of client quotas.", valid: "[1,...]" }),

@@ -10,6 +10,10 @@ export const transactionSettings = [
     text: "First pause before a broker repeats AddPartitionsToTxn.",
     valid: "[1,...]",
   }),
+  restart("ottla.producer.entries.max", "long", "-1", {
+    text: "Largest number of pairs of an idempotent producer and a partition on a broker. -1: it follows the limits of heap and memory.",
+    valid: "[-1,...]",
+  }),
   restart("producer.id.expiration.check.interval.ms", "int", "600000", {
     text: "Time between checks for expired producer ids.",
     valid: "[1,...]",

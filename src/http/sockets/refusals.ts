@@ -34,6 +34,11 @@ export const problemType = "application/problem+json"
 
 export const starting = unavailable("starting", "The server is starting", "requests cannot be served yet")
 export const stopping = unavailable("stopping", "The gateway is stopping", "new requests are refused")
+export const tooManyConnections = unavailable(
+  "too-many-connections",
+  "Too many connections",
+  "the HTTP API is at its limit of connections (ottla.http.connections.max)",
+)
 export const busy = refusalOf(429, "Too Many Requests", "too-many", "Too many requests", {
   detail: "too many requests wait for the HTTP thread",
   remedy: "try again later",

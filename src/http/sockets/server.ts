@@ -10,6 +10,7 @@ import { type HttpAllowed, nothingAllowed } from "../../config/http-allowed.js"
 import type { HttpListener } from "../../config/http-listeners.js"
 import { listenAtEach } from "../../env/node/listen-addresses.js"
 import { corsOf } from "../cors.js"
+import { HttpConnections } from "./connections.js"
 import {
   asBytes,
   headersTooLarge,
@@ -17,6 +18,7 @@ import {
   problemType,
   type Refusal,
   starting,
+  tooManyConnections,
   tooSlow,
   unknownExpectation,
 } from "./refusals.js"
@@ -24,12 +26,13 @@ import type { HttpTls } from "./tls-server.js"
 
 export type HttpListenerFunction = (incoming: IncomingMessage, outgoing: ServerResponse) => void
 
-/** Connections of one listener. Further ones are closed at once. */
-export const httpConnectionsMax = 2_000
 /** Time limit for the headers of a request, against slow attacks (slowloris). */
 const headersTimeoutMs = 10_000
 /** Time limit for a whole body. The gateway limits streams of lines itself, which may take longer. */
 const bodyTimeoutMsDefault = 300_000
+const headersCheckIntervalMs = 2000
+/** Time for a client to read its refusal. It may never close the connection itself. */
+const lingerMs = 2000
 const keepAliveTimeoutMs = 60_000
 /** The longest name of a group needs 96 KiB in a path. */
 const headerBytesMax = 128 << 10
@@ -78,6 +81,7 @@ function refuse(error: NodeJS.ErrnoException, socket: Duplex): void {
   const { _httpMessage: begun } = socket as { _httpMessage?: ServerResponse }
   if (!socket.writable || begun?.headersSent === true) return void socket.destroy(error)
   const { code } = error
+  setTimeout(() => socket.destroy(), lingerMs).unref()
   socket.end(
     asBytes(
       code === "HPE_HEADER_OVERFLOW" ? headersTooLarge : code === "ERR_HTTP_REQUEST_TIMEOUT" ? tooSlow : malformed,
@@ -89,7 +93,10 @@ export class HttpServer {
   readonly #servers: Server[] = []
   #listener = refuseForNow(nothingAllowed)
 
-  constructor(private readonly bodyTimeoutMs = bodyTimeoutMsDefault) {}
+  constructor(
+    private readonly bodyTimeoutMs = bodyTimeoutMsDefault,
+    private readonly connections: HttpConnections = new HttpConnections(),
+  ) {}
 
   /** Sets the handler of all requests. Before that they get status 503. */
   handle(listener: HttpListenerFunction): void {
@@ -112,6 +119,7 @@ export class HttpServer {
     const server = create(
       {
         headersTimeout: headersTimeoutMs,
+        connectionsCheckingInterval: headersCheckIntervalMs,
         // Node would also end a request whose body still arrives.
         requestTimeout: 0,
         keepAliveTimeout: keepAliveTimeoutMs,
@@ -119,20 +127,16 @@ export class HttpServer {
         requireHostHeader: true,
         noDelay: true,
       },
-      (incoming, outgoing) => {
-        limitBody(incoming, this.bodyTimeoutMs)
-        this.#listener(incoming, outgoing)
-      },
+      (incoming, outgoing) => this.#serve(incoming, outgoing),
     )
+    server.on("connection", (socket) => this.connections.accept(socket))
     server.on("clientError", refuse)
     server.on("checkExpectation", (_incoming, outgoing) => answer(outgoing, unknownExpectation))
     server.on("checkContinue", (incoming, outgoing) => {
       // A client that asks before it sends (Expect) gets the refusal of a body that is too large.
       if (!(Number(incoming.headers["content-length"]) > bodyBytesMax)) outgoing.writeContinue()
-      limitBody(incoming, this.bodyTimeoutMs)
-      this.#listener(incoming, outgoing)
+      this.#serve(incoming, outgoing)
     })
-    server.maxConnections = httpConnectionsMax
     server.maxHeadersCount = headersMax
     await new Promise<void>((resolve, reject) => {
       server.once("error", reject)
@@ -142,6 +146,14 @@ export class HttpServer {
       })
     })
     return server
+  }
+
+  #serve(incoming: IncomingMessage, outgoing: ServerResponse): void {
+    const admission = this.connections.admit(incoming)
+    if (admission !== "served") outgoing.shouldKeepAlive = false
+    if (admission === "refused") return answer(outgoing, tooManyConnections, { "retry-after": "1" })
+    limitBody(incoming, this.bodyTimeoutMs)
+    this.#listener(incoming, outgoing)
   }
 
   /** Refuses new connections and closes idle ones. */

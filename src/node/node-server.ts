@@ -1,0 +1,95 @@
+/** Creates the server of a node, with the limits of its connections and requests. Nodes have their own request memory. */
+import { accessOf } from "../broker/access/access.js"
+import { ConnectionLimits } from "../broker/quotas/connection-limits.js"
+import { ConnectionQuotas } from "../broker/quotas/connection-quotas.js"
+import { type Sender, SpareConnections } from "../broker/quotas/spare-connections.js"
+import type { NodeServices } from "../broker/services.js"
+import type { BudgetSizes } from "../config/budget-sizes.js"
+import type { ListenerEndpoint } from "../config/listeners.js"
+import type { ServerConfig } from "../config/server-config.js"
+import type { FramePool } from "../net/frame-pool.js"
+import { RequestMemory } from "../net/request-memory.js"
+import type { HandledRequest, InboundFrame, ServerConnection } from "../net/server-connection.js"
+import { Server, type ServerLimits } from "../net/server.js"
+import { Budget } from "../observe/budget.js"
+import { apiVersions } from "../protocol/messages/api-versions.js"
+import { anonymous } from "../security/identity.js"
+
+const serverLimits = (config: ServerConfig): ServerLimits => ({
+  frameBytesMax: config.int("socket.request.max.bytes"),
+  pipelinedRequestsMax: 128,
+  // Enough for common producers (5 x 1 MiB).
+  inFlightBytesMax: 16 * 1024 * 1024,
+  queuedReplyBytesMax: 16 * 1024 * 1024,
+  idleMs: config.long("connections.max.idle.ms"),
+  frameMs: 30_000,
+})
+
+/** Those of Ottla and of Apache Kafka. */
+const nodeClientId = /^(node-\d+$|broker-\d+-|raft-client-\d+$)/
+const commandClientId = "ottla-cli"
+
+export class NodeServer {
+  readonly server: Server
+  readonly quotas: ConnectionQuotas
+  readonly budgets: readonly Budget[]
+  readonly #spare: SpareConnections
+  readonly #memoryOfNodes: RequestMemory
+
+  constructor(
+    private readonly node: NodeServices,
+    private readonly config: ServerConfig,
+    sizes: BudgetSizes,
+    pool: FramePool,
+    handle: (frame: InboundFrame, connection: ServerConnection) => HandledRequest,
+  ) {
+    const { env, authenticator } = node
+    const memory = new RequestMemory(sizes.requestBytes, sizes.requestStartBytes)
+    const requests = new Budget(env, {
+      name: "request-memory",
+      kind: "request-memory",
+      what: "for requests",
+      isBytes: true,
+      remedy: "check the client and its network, which leave requests incomplete, or raise queued.max.request.bytes",
+      nearShare: Infinity,
+      used: () => memory.used,
+      limit: () => memory.bytesMax,
+    })
+    const limits = new ConnectionLimits(config, node.configs, sizes.connections, () => this.server.openByListener)
+    this.#memoryOfNodes = new RequestMemory(sizes.requestBytes, sizes.requestStartBytes)
+    this.#spare = new SpareConnections(env, sizes.spareConnections)
+    this.quotas = new ConnectionQuotas(node, config, limits, this.#spare, () => this.server.busiestClient())
+    this.budgets = [this.quotas.budget, requests]
+    this.server = new Server(env, pool, memory, serverLimits(config), handle, {
+      admit: (...connection) => this.quotas.admit(...connection),
+      encrypt: authenticator.encrypt,
+      opened: (connection, certificate) => {
+        connection.identify = this.#identify
+        authenticator.opened(connection, certificate)
+      },
+      evicted: ({ client }) => requests.refuse(client),
+    })
+  }
+
+  listen({ name, host, port }: ListenerEndpoint): Promise<{ host: string; port: number }> {
+    const backlog = this.config.int("socket.listen.backlog.size")
+    const isForControllers = this.config.listeners.controllerListenerNames.includes(name)
+    return this.server.listen({ host, port, backlog }, name, isForControllers ? this.#memoryOfNodes : undefined)
+  }
+
+  readonly #identify = (connection: ServerConnection): void => {
+    const sender = this.#senderOf(connection)
+    if (sender !== "unknown") connection.identify = undefined
+    if (sender === "node") connection.useMemory(this.#memoryOfNodes)
+    this.#spare.identified(connection, sender)
+  }
+
+  #senderOf({ clientId = "", identity, listenerName }: ServerConnection): Sender {
+    if (clientId !== commandClientId && !nodeClientId.test(clientId)) return "client"
+    const { protocol } = this.config.listeners.listeners.find(({ name }) => name === listenerName)!
+    if (protocol.startsWith("SASL") && identity.principal === anonymous) return "unknown"
+    if (clientId === commandClientId) return "command"
+    const access = accessOf(this.node, { identity, api: apiVersions, clientId })
+    return identity.isNode === true || access.allowsCluster("clusterAction") ? "node" : "client"
+  }
+}
