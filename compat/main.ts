@@ -84,6 +84,8 @@ import { copierKillLoop } from "./transactions/copier.js"
 import { streamsJavaChecks } from "./transactions/streams-java.js"
 import { javaStreamsKillLoop } from "./transactions/streams.js"
 import { otherClientChecks } from "./security/other-clients/checks.js"
+import { alerts } from "./resources/alerts.js"
+import { churn } from "./resources/churn.js"
 import { smallDisk } from "./power-cut/small-disk.js"
 import { endEverything, freePort, Skip, temporaryDirectory } from "./work.js"
 
@@ -140,6 +142,7 @@ const checks: readonly Check[] = [
   renewalUnderLoad,
   tlsScan,
   securityQuotas,
+  alerts,
   ...tieredStorageChecks,
   unreachableBroker,
   ...budgetChecks,
@@ -157,6 +160,7 @@ const commands: Readonly<Record<string, (options: Readonly<Record<string, string
   "tiered-kill-loop": tieredKillLoopCommand,
   "power-cut": powerCut,
   "small-disk": smallDisk,
+  churn,
   "cluster-kill-loop": clusterKillLoop,
   "cluster-power-cut": clusterPowerCut,
   "cluster-tools": clusterTools,
@@ -187,6 +191,7 @@ npm run compat -- power-cut [--cuts N] [--seed N] [--nodes 1|3] [--partitions N]
 npm run compat -- small-disk [--partitions N] [--overlay yes]
 npm run compat -- cluster-kill-loop [--rounds N] [--seconds S] [--seed N] [--partitions N] [--faults leader,controller,...] [--clients few|bank] [--without librdkafka] [--network namespaces|proxies] [--journal FILE]
 npm run compat -- cluster-power-cut [--cuts N] [--seconds S] [--seed N] [--clients few|bank] [--without librdkafka] [--faults power-one,power-pair,power-all,dead-disk,full-disk] [--journal FILE]
+npm run compat -- churn [--minutes N]
 npm run compat -- cluster-tools [--only WORDS]
 npm run compat -- librdkafka-suite [--against kafka] [--groups core,admin,cluster] [--tests 0001,0002] [--update] [--logs DIR] [--seconds S]
 

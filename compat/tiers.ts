@@ -37,4 +37,10 @@ export const ciChecks: readonly string[] = [
 ]
 
 /** They measure times or rates. */
-export const timedChecks: readonly string[] = ["security-quotas", "share-answers", "unreachable-broker", "busy-cluster"]
+export const timedChecks: readonly string[] = [
+  "alerts",
+  "security-quotas",
+  "share-answers",
+  "unreachable-broker",
+  "busy-cluster",
+]

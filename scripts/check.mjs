@@ -40,6 +40,7 @@ const releaseSteps = [
   compat("power-cuts", "power-cut", "--nodes", "3"),
   compat("power-cuts", "cluster-power-cut"),
   compat("small-disk", "small-disk"),
+  compat("churn", "churn"),
 ]
 const all = [...steps, ...releaseSteps]
 const names = [...new Set(all.map(([name]) => name)), "release"]

@@ -27,6 +27,7 @@ export interface ClusterOptions {
   /** One directory for each node. It may be empty or contain the data of earlier processes. */
   readonly directories: readonly string[]
   readonly settings?: Readonly<Record<string, string>>
+  readonly nodeOptions?: readonly string[]
   /** Settings that differ between the nodes, for example the rack. */
   readonly settingsOf?: (node: number) => Readonly<Record<string, string>>
 }
@@ -77,6 +78,7 @@ export class ClusterNode {
     this.#process = await BrokerProcess.start({
       ...broker.advertised,
       killed,
+      nodeOptions: this.options.nodeOptions ?? [],
       dataDirectory: this.directory,
       commandPrefix: network.commandPrefix(this.id),
       settings: {

@@ -1,32 +1,55 @@
-/** Counts the requests, their bytes and their durations for each API, for the metrics. */
+/** Counts the requests, their bytes, durations and errors for each API, for the metrics. */
 import type { Payload } from "../env/env.js"
 import { Latency } from "../observe/latency.js"
 import type { Samples } from "../observe/exposition.js"
+import { errorByCode } from "../protocol/errors.js"
+import type { Api } from "../protocol/message.js"
+import { type ErrorFinder, errorFinder } from "../protocol/response-errors.js"
 
-export interface ApiCounts {
-  readonly name: string
-  requests: number
-  requestBytes: number
-  responseBytes: number
-  readonly latency: Latency
+export class ApiCounts {
+  requests = 0
+  requestBytes = 0
+  responseBytes = 0
+  readonly latency = new Latency()
+  /** By error code. */
+  readonly errors = new Map<number, number>()
+  /** By version. */
+  readonly #finders: ErrorFinder[] = []
+
+  constructor(readonly api: Api) {}
+
+  readonly countError = (errorCode: number): void => {
+    this.errors.set(errorCode, (this.errors.get(errorCode) ?? 0) + 1)
+  }
+
+  countErrorsIn(response: object, version: number): void {
+    this.#finders[version] ??= errorFinder(this.api, version)
+    this.#finders[version](response, this.countError)
+  }
 }
 
 export class RequestCounts {
-  /** By API key. */
-  readonly #apis: (ApiCounts | undefined)[] = []
+  /** By API key. An array would become slow with the large keys of Ottla's APIs. */
+  readonly #apis = new Map<number, ApiCounts>()
 
-  of(apiKey: number, name: string): ApiCounts {
-    return (this.#apis[apiKey] ??= { name, requests: 0, requestBytes: 0, responseBytes: 0, latency: new Latency() })
+  of(api: Api): ApiCounts {
+    const known = this.#apis.get(api.key)
+    if (known !== undefined) return known
+    const counts = new ApiCounts(api)
+    this.#apis.set(api.key, counts)
+    return counts
   }
 
   collect(samples: Samples): void {
-    for (const api of this.#apis) {
-      if (api === undefined || api.requests === 0) continue
-      const labels = { api: api.name }
-      samples.add("ottla_requests_total", api.requests, labels)
-      samples.add("ottla_request_duration_seconds", api.latency.counts(), labels)
-      samples.add("ottla_request_bytes_total", api.requestBytes, labels)
-      samples.add("ottla_response_bytes_total", api.responseBytes, labels)
+    for (const counts of this.#apis.values()) {
+      const labels = { api: counts.api.name }
+      for (const [code, count] of counts.errors)
+        samples.add("ottla_request_errors_total", count, { ...labels, error: errorByCode(code)?.name ?? code })
+      if (counts.requests === 0) continue
+      samples.add("ottla_requests_total", counts.requests, labels)
+      samples.add("ottla_request_duration_seconds", counts.latency.counts(), labels)
+      samples.add("ottla_request_bytes_total", counts.requestBytes, labels)
+      samples.add("ottla_response_bytes_total", counts.responseBytes, labels)
     }
   }
 }

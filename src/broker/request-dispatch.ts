@@ -9,12 +9,18 @@ import { InvariantError } from "../base/assert.js"
 import type { Uuid } from "../base/ids.js"
 import { MalformedError, Reader } from "../base/reader.js"
 import type { Clock } from "../env/env.js"
+import { ClosingLog } from "../net/closing-log.js"
 import type { HandledRequest, InboundFrame, Reply } from "../net/server-connection.js"
 import { apiVersions } from "../protocol/messages/api-versions.js"
 import { produce } from "../protocol/messages/produce.js"
-import { Errors } from "../protocol/errors.js"
+import { errorByCode, Errors } from "../protocol/errors.js"
 import type { Api } from "../protocol/message.js"
-import { decodeRequestHeader, encodeResponse, type RequestHeader } from "../protocol/request-header.js"
+import {
+  decodeRequestHeader,
+  decodeResponseHeader,
+  encodeResponse,
+  type RequestHeader,
+} from "../protocol/request-header.js"
 import type { Identity } from "../security/identity.js"
 import { earlierAppends } from "./connection-order.js"
 import { isExempt } from "./quotas/exemptions.js"
@@ -59,11 +65,14 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
   const { env, quotas } = services
   const allCounts = options.counts ?? new RequestCounts()
 
-  const fail = (error: unknown, what: string): Reply => {
+  const refusals = new ClosingLog(env)
+  // Clients must not use up the lines that report a defect.
+  const defects = new ClosingLog(env, true)
+
+  const fail = (error: unknown, { identity }: RequestConnection, header?: RequestHeader): Reply => {
     if (error instanceof InvariantError) options.onInvariantBroken(error)
-    env.log.log("error", `${what} failed; the connection is closed`, {
-      error: error instanceof Error ? (error.stack ?? error.message) : String(error),
-    })
+    const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
+    defects.closed(identity.address, header, text)
     return "close"
   }
 
@@ -73,24 +82,20 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     try {
       header = decodeRequestHeader(reader)
     } catch (error) {
-      return refuse(error, "a request header")
+      if (!(error instanceof MalformedError)) return { reply: fail(error, connection) }
+      return refuse(`the header of the request is malformed: ${error.message}`, connection)
     }
-    const { apiKey, apiVersion, correlationId } = header
+    const { apiKey, apiVersion } = header
     const earlier = apiKey === produce.key || innerId !== undefined ? undefined : earlierAppends(connection)
     if (earlier !== undefined) return { reply: earlier.then(() => handle(frame, connection).reply) }
     const entry = handlers.get(apiKey)
     if (entry === undefined && forwarded.get(apiKey)?.supports(apiVersion)) {
       const request = { header, bytes: frame.bytes, bodyOffset: reader.position }
-      return { reply: forward(frame, request, connection, allCounts.of(apiKey, forwarded.get(apiKey)!.name)) }
+      return { reply: forward(frame, request, connection, allCounts.of(forwarded.get(apiKey)!)) }
     }
-    if (entry === undefined) return refuse(new MalformedError(`API key ${apiKey} is not supported`), "a request")
-    if (!entry.api.supports(apiVersion)) {
-      // The client learns the supported versions from a response of version 0 (KIP-511).
-      if (apiKey === apiVersions.key) return { reply: unsupportedApiVersions(correlationId) }
-      return refuse(new MalformedError(`${entry.api.name} has no version ${apiVersion}`), "a request")
-    }
+    if (!entry?.api.supports(apiVersion)) return unsupported(entry?.api ?? forwarded.get(apiKey), connection, header)
     // A request in an Envelope was counted where it arrived.
-    const counts = innerId !== undefined ? undefined : allCounts.of(apiKey, entry.api.name)
+    const counts = innerId !== undefined ? undefined : allCounts.of(entry.api)
     const listenerName = options.listenerName(connection)
     const context = new Exchange(entry.api, header, connection, listenerName, frame, counts, env.clock, innerId)
     try {
@@ -110,7 +115,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     } catch (error) {
       if (!(error instanceof MalformedError)) return { reply: failed(context, error) }
       context.releaseFrame()
-      return refuse(error, `a ${entry.api.name} request`)
+      return refuse(`the request is malformed: ${error.message}`, connection, header)
     }
   }
 
@@ -127,6 +132,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     context.releaseFrame()
     if (response === "none" || response === "close") {
       meter?.end(0)
+      if (response === "close") closedByHandler(context)
       count(counts, requestBytes, 0, beganMs)
       context.sent?.()
       return response
@@ -139,17 +145,18 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
       // The wait depends on the size of the response.
       if (throttleTimeMs > 0) payloads = encodeResponse(api, version, correlationId, { ...response, throttleTimeMs })
       count(counts, requestBytes, payloadBytes(payloads), beganMs)
+      counts?.countErrorsIn(response, version)
       return { payloads, sent: context.sent }
     } catch (error) {
       context.sent?.()
-      return fail(error, `the response to ${api.name} v${version}`)
+      return fail(error, context.connection, context.header)
     }
   }
 
   function failed(context: Exchange, error: unknown): Reply {
     context.releaseFrame()
     context.sent?.()
-    return fail(error, `${context.api.name} v${context.version}`)
+    return fail(error, context.connection, context.header)
   }
 
   function count(counts: ApiCounts | undefined, requestBytes: number, responseBytes: number, beganMs: number): void {
@@ -170,7 +177,12 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     const beganMs = env.clock.monotonicMs()
     try {
       let answer = await options.forwarding!.forward(request, connection)
-      if (answer === undefined) return "close"
+      if (answer === undefined)
+        return refuse("no controller has answered the request", connection, request.header).reply
+      const { apiVersion } = request.header
+      const reader = new Reader(answer)
+      decodeResponseHeader(reader, counts.api, apiVersion)
+      counts.countErrorsIn(counts.api.response.read(reader, apiVersion), apiVersion)
       if (!quotas.isEmpty && connection.identity.isNode !== true)
         answer = new RequestMeter(quotas, request.header, connection).endForwarded(answer)
       const size = Buffer.allocUnsafe(4)
@@ -178,7 +190,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
       count(counts, requestBytes, size.length + answer.length, beganMs)
       return { payloads: [size, answer] }
     } catch (error) {
-      return fail(error, "a forwarded request")
+      return fail(error, connection, request.header)
     } finally {
       frame.release()
     }
@@ -193,10 +205,23 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
   }
 
   /** As in Kafka, a malformed or unsupported request closes the connection without a response. */
-  function refuse(error: unknown, what: string): HandledRequest {
-    if (!(error instanceof MalformedError)) return { reply: fail(error, what) }
-    env.log.log("debug", `${what} was refused`, { reason: error.message })
+  function refuse(reason: string, { identity }: RequestConnection, header?: RequestHeader): HandledRequest {
+    refusals.closed(identity.address, header, reason)
     return { reply: "close" }
+  }
+
+  function unsupported(api: Api | undefined, connection: RequestConnection, header: RequestHeader): HandledRequest {
+    if (api === undefined) return refuse("this listener does not support the API", connection, header)
+    allCounts.of(api).countError(Errors.UNSUPPORTED_VERSION)
+    // The client learns the supported versions from a response of version 0 (KIP-511).
+    if (api.key === apiVersions.key) return { reply: unsupportedApiVersions(header.correlationId) }
+    return refuse(`only the versions ${api.minVersion} to ${api.maxVersion} are supported`, connection, header)
+  }
+
+  function closedByHandler({ unsentErrors = [], counts, connection, header }: Exchange): void {
+    for (const code of unsentErrors) counts?.countError(code)
+    const names = [...new Set(unsentErrors)].map((code) => errorByCode(code)?.name).join(", ")
+    refusals.closed(connection.identity.address, header, `the request has no response, and is refused: ${names}`)
   }
 
   return { handle: (frame, connection) => handle(frame, connection), answer }
@@ -212,6 +237,7 @@ class Exchange implements RequestContext {
   readonly beganMs: number
   admitPartitions: RequestContext["admitPartitions"] = undefined
   meter: RequestMeter | undefined = undefined
+  unsentErrors: readonly number[] | undefined = undefined
   /** Runs all that was passed to `onSent`. */
   sent: (() => void) | undefined = undefined
   #onSent: (() => void)[] | undefined
@@ -233,6 +259,16 @@ class Exchange implements RequestContext {
     this.clientId = header.clientId
     this.nowMs = clock.wallMs()
     this.beganMs = clock.monotonicMs()
+  }
+
+  get header(): RequestHeader {
+    return {
+      api: this.api,
+      apiKey: this.api.key,
+      apiVersion: this.version,
+      correlationId: this.correlationId,
+      clientId: this.clientId,
+    }
   }
 
   keepFrame(): void {

@@ -184,6 +184,8 @@ export interface RequestContext {
   readonly nowMs: number
   /** Monotonic time. */
   readonly beganMs: number
+  /** A handler that returns "close" can leave its errors here, for the metrics and the log. */
+  unsentErrors?: readonly number[] | undefined
   /** Charges created or deleted partitions to the quota of the sender. False: the change is refused. */
   admitPartitions?: ((count: number) => boolean) | undefined
 }

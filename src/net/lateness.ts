@@ -7,6 +7,7 @@
  * there is no additional wait, so failover stays fast.
  */
 import type { Clock, Timer, Timers } from "../env/env.js"
+import { LateEventLoop } from "../observe/late-event-loop.js"
 
 const lookMs = 100
 /**
@@ -21,11 +22,14 @@ const patienceFactor = 3
 export const patienceMsMax = 10_000
 
 export class Lateness {
+  readonly eventLoop: LateEventLoop
   #lost: { readonly atMs: number; readonly ms: number }[] = []
   #dueMs = Number.POSITIVE_INFINITY
   #timer: Timer | undefined
 
-  constructor(private readonly env: { readonly clock: Clock; readonly timers: Timers }) {}
+  constructor(private readonly env: { readonly clock: Clock; readonly timers: Timers }) {
+    this.eventLoop = new LateEventLoop(env.clock)
+  }
 
   start(): void {
     this.#dueMs = this.env.clock.monotonicMs() + lookMs
@@ -48,6 +52,7 @@ export class Lateness {
     const ms = nowMs - this.#dueMs
     if (ms < lateMs) return
     this.#lost.push({ atMs: nowMs, ms })
+    this.eventLoop.add(ms)
     this.#dueMs = nowMs
   }
 

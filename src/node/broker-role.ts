@@ -56,6 +56,7 @@ import type { ConnectionSecurity } from "../security/connection-security.js"
 import { groupsPart, offsetsTopicSettings } from "./parts/groups.js"
 import { type MirroringPart, mirroringPart } from "./parts/mirroring.js"
 import type { BrokerPart, PartContext } from "./parts/part.js"
+import { partitionChangesPart } from "./parts/partition-changes.js"
 import { transactionsPart, transactionTopicSettings } from "./parts/transactions.js"
 import { remoteMetadataTopicSettings, tieredPart } from "./parts/tiered.js"
 import { sharesPart, shareStateTopicSettings } from "./parts/shares.js"
@@ -229,7 +230,15 @@ export class BrokerRole {
       onSuperseded: () => this.#serveWhenApplied(this.#metadata.image),
     })
     // Mirrors use groups and tiered storage, and groups use the share states. So they stop before these.
-    this.#parts = [faultWatch, this.#mirroring, groups, transactions, shares, tieredStorage]
+    this.#parts = [
+      faultWatch,
+      this.#mirroring,
+      groups,
+      transactions,
+      shares,
+      tieredStorage,
+      partitionChangesPart(context),
+    ]
     const services: Services = {
       ...node,
       image: () => this.#metadata.image,

@@ -15,6 +15,7 @@ export async function collectPartitions(samples: Samples, replicas: ReplicaManag
   let led = 0
   let underReplicated = 0
   let underMinIsr = 0
+  let atMinIsr = 0
   for (const partition of [...replicas.partitions()]) {
     const pause = slices.next()
     if (pause !== undefined) await pause
@@ -30,17 +31,22 @@ export async function collectPartitions(samples: Samples, replicas: ReplicaManag
     const { isr, replicas: assigned, addingReplicas } = partition.state
     // Replicas that a reassignment adds are not in sync yet.
     if (isr.length < assigned.length - addingReplicas.length) underReplicated++
-    if (isr.length < Math.min(partition.log.config.minInsyncReplicas, assigned.length)) underMinIsr++
+    const minIsr = Math.min(log.config.minInsyncReplicas, assigned.length)
+    if (isr.length < minIsr) underMinIsr++
+    if (isr.length === minIsr) atMinIsr++
   }
-  for (const [topic, { bytesIn, recordsIn, bytesOut }] of topics) {
+  for (const [topic, { bytesIn, recordsIn, bytesOut, failedWrites, failedBytes }] of topics) {
     samples.add("ottla_topic_bytes_in_total", bytesIn, { topic })
     samples.add("ottla_topic_records_in_total", recordsIn, { topic })
     samples.add("ottla_topic_bytes_out_total", bytesOut, { topic })
+    samples.add("ottla_topic_failed_produce_requests_total", failedWrites, { topic })
+    samples.add("ottla_topic_rejected_bytes_total", failedBytes, { topic })
   }
   samples.add("ottla_partitions", count)
   samples.add("ottla_leader_partitions", led)
   samples.add("ottla_under_replicated_partitions", underReplicated)
   samples.add("ottla_under_min_isr_partitions", underMinIsr)
+  samples.add("ottla_at_min_isr_partitions", atMinIsr)
 }
 
 /** The log may be deleted, or its disk fail, in the meantime. */

@@ -21,6 +21,7 @@ import type { Budget } from "../observe/budget.js"
 import type { Condition } from "../observe/conditions.js"
 import { Samples, type Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
+import { collectResources, seriesConditions } from "../observe/resource-metrics.js"
 import { WorkSlices } from "../observe/work-slices.js"
 import { FramePool } from "../net/frame-pool.js"
 import { SharedReceiveBuffer } from "../net/frame-reader.js"
@@ -104,6 +105,7 @@ export class Node {
   #isSnapshotting = false
   #snapshotTimer: Timer | undefined
   #actedOnOffset = -1
+  #seriesConditions: readonly Condition[] = []
   /** Until then requests of clients wait. */
   #becomeReady: () => void = () => {}
   #isReady = false
@@ -393,6 +395,9 @@ export class Node {
     collectDirectories(samples, this.logs)
     collectCleaner(samples, this.logs.cleaner)
     await this.#broker?.collect(samples)
+    this.#seriesConditions = seriesConditions(samples)
+    samples.add("ottla_event_loop_late_seconds_total", this.lateness.eventLoop.totalMs / 1000)
+    collectResources(samples, this.env.resources, this.conditions())
     return samples.finish()
   }
 
@@ -403,6 +408,8 @@ export class Node {
       ...slowDiskConditions(this.logs, this.#broker?.faults.isDiskSlow === true),
       ...(this.#broker?.faults.conditions() ?? []),
       ...this.#budgets.conditions(),
+      ...this.lateness.eventLoop.conditions(),
+      ...this.#seriesConditions,
     ]
   }
 

@@ -1,18 +1,21 @@
 /** Defines what a node reports about a resource that is near its end or has ended. */
 
-export type ConditionKind =
-  | "disk-space"
-  | "disk-slow"
-  | "directory-failed"
-  | "metadata-behind"
-  | "broker-unreachable"
-  | "file-descriptors"
-  | "memory"
-  | "event-loop"
-  | "connections"
-  | "request-memory"
-  | "producer-entries"
-  | "metric-series"
+export const conditionKinds = [
+  "disk-space",
+  "disk-slow",
+  "directory-failed",
+  "metadata-behind",
+  "broker-unreachable",
+  "file-descriptors",
+  "memory",
+  "event-loop",
+  "connections",
+  "request-memory",
+  "producer-entries",
+  "metric-series",
+] as const
+
+export type ConditionKind = (typeof conditionKinds)[number]
 
 export interface Condition {
   readonly kind: ConditionKind

@@ -20,6 +20,9 @@ export interface Series<Name extends string = MetricName> {
 
 /** Largest number of series of one metric. */
 export const seriesMax = 10_000
+/** The name of a group or a client can have 32 KiB. Series with long labels share a budget, so others keep their room. */
+const longLabelsLength = 1000
+const allLongLabelsLengthMax = 4 << 20
 /** Length of text that is converted to bytes together. */
 const pieceLength = 16 << 10
 
@@ -33,6 +36,7 @@ interface Gathered {
 export class Samples<Name extends string = MetricName> {
   readonly #metrics = new Map<Series<Name>["name"], Gathered>()
   readonly #common: string
+  #longLabelsLength = 0
 
   /** `common`: labels for all samples. */
   constructor(common: Labels = {}) {
@@ -45,8 +49,15 @@ export class Samples<Name extends string = MetricName> {
       gathered.leftOut++
       return
     }
-    gathered.count++
     const pairs = pairsOf(labels, this.#common)
+    if (pairs.length > longLabelsLength) {
+      this.#longLabelsLength += pairs.length
+      if (this.#longLabelsLength > allLongLabelsLengthMax) {
+        gathered.leftOut++
+        return
+      }
+    }
+    gathered.count++
     gathered.latest +=
       typeof value === "number" ? `${name}${inBraces(pairs)} ${valueText(value)}\n` : histogram(name, pairs, value)
     if (gathered.latest.length >= pieceLength) endPiece(gathered)
@@ -55,6 +66,11 @@ export class Samples<Name extends string = MetricName> {
   /** Counts series that are omitted. */
   leaveOut(name: Name, count: number = 1): void {
     this.#of(name).leftOut += count
+  }
+
+  /** The number of series of each metric, with the omitted ones. */
+  counts(): [Series<Name>["name"], number][] {
+    return [...this.#metrics].map(([name, { count, leftOut }]) => [name, count + leftOut])
   }
 
   #of(name: Series<Name>["name"]): Gathered {

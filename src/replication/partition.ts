@@ -47,6 +47,8 @@ export interface TopicTraffic {
   /** Acknowledged batches of clients, and the sum of the times from their request to the acknowledgement. */
   writes: number
   writeMs: number
+  failedWrites: number
+  failedBytes: number
   /** Monotonic time at which all numbers were 0. */
   readonly sinceMs: number
 }

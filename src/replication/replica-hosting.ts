@@ -132,7 +132,16 @@ export class ReplicaHosting {
     }
     let traffic = this.#traffic.get(topic.name)
     if (traffic === undefined) {
-      traffic = { bytesIn: 0, recordsIn: 0, bytesOut: 0, writes: 0, writeMs: 0, sinceMs: home.nowMs() }
+      traffic = {
+        bytesIn: 0,
+        recordsIn: 0,
+        bytesOut: 0,
+        writes: 0,
+        writeMs: 0,
+        failedWrites: 0,
+        failedBytes: 0,
+        sinceMs: home.nowMs(),
+      }
       this.#traffic.set(topic.name, traffic)
     }
     const partition = new Partition(home, topic.name, topic.topicId, index, log, current, traffic)

@@ -3,6 +3,7 @@
  *
  * An API without a rule is served only to super users, so a new handler is never open by mistake.
  */
+import { Errors } from "../../protocol/errors.js"
 import type { Api, RequestOf } from "../../protocol/message.js"
 import type { ApiHandler, NodeServices, RequestContext, ResponseOrEnd } from "../services.js"
 import { type Access, accessOf } from "./access.js"
@@ -14,12 +15,17 @@ export type RequestRule<A extends Api = Api> = (
   context: RequestContext,
 ) => ResponseOrEnd<A> | undefined
 
+const withoutRule: RequestRule = (_access, _request, context) => {
+  context.unsentErrors = [Errors.CLUSTER_AUTHORIZATION_FAILED]
+  return "close"
+}
+
 export function guarded<S extends NodeServices>(
   handlers: readonly ApiHandler<Api, S>[],
   rules: ReadonlyMap<Api, RequestRule>,
 ): ApiHandler<Api, S>[] {
   return handlers.map((handler) => {
-    const rule: RequestRule = rules.get(handler.api) ?? (() => "close")
+    const rule: RequestRule = rules.get(handler.api) ?? withoutRule
     return {
       ...handler,
       handle: (services, request, context) => {

@@ -131,6 +131,7 @@ function rule<A extends Api>(
     const failure = need(access, request as RequestOf<A>, context)
     if (failure === undefined) return undefined
     const fields = respond?.(request as RequestOf<A>, failure, context.version) ?? failure
+    if (fields === "close") context.unsentErrors = [failure.errorCode]
     return fields === "close" ? "close" : api.response.create(fields as object)
   }
   return [api, check]

@@ -71,7 +71,7 @@ function hostedTopics({ replicas }: Services, sees: Sees): Answer["topics"] {
 }
 
 function brokerPart({ facts }: Services): Answer["broker"] {
-  const { counts, sumMs } = facts.counts.of(produce.key, produce.name).latency.counts()
+  const { counts, sumMs } = facts.counts.of(produce).latency.counts()
   const software = new Map<string, number>()
   let connections = 0
   for (const { state } of facts.connections()) {

@@ -434,9 +434,27 @@ class ProduceRound {
     })
   }
 
+  #countFailures(): void {
+    const { services, request, context } = this
+    const errors: number[] = []
+    for (const [at, topicData] of request.topicData.entries()) {
+      const topic = topicOf(services, topicData, context.version)
+      for (const [slot, { index, errorCode }] of this.#responses[at]!.partitionResponses.entries()) {
+        if (errorCode === Errors.NONE) continue
+        errors.push(errorCode)
+        const traffic = topic && services.replicas.partition(topic.name, index)?.traffic
+        if (traffic === undefined || errorCode === Errors.NOT_LEADER_OR_FOLLOWER) continue
+        traffic.failedWrites++
+        traffic.failedBytes += topicData.partitionData[slot]!.records?.length ?? 0
+      }
+    }
+    if (request.acks === 0) context.unsentErrors = errors
+  }
+
   #response(): ResponseOrEnd<typeof produce> {
     const responses = this.#responses
     const hasFailed = responses.some(hasFailure)
+    if (hasFailed) this.#countFailures()
     if (this.request.acks === 0) return hasFailed ? "close" : "none"
     if (!hasFailed || this.context.version < 10) return { responses, nodeEndpoints: nothing }
     const answers = responses.flatMap(({ partitionResponses }) => partitionResponses)

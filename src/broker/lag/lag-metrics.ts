@@ -1,4 +1,4 @@
-/** Collects the metrics of the lag. Only the coordinator of a group reports it, so the nodes' values can be added. */
+/** Collects the metrics of groups. Only the coordinator of a group reports them, so the nodes' values can be added. */
 import { resultWithin } from "../../env/waiting.js"
 import { type Samples, seriesMax } from "../../observe/exposition.js"
 import type { WorkSlices } from "../../observe/work-slices.js"
@@ -13,9 +13,19 @@ export async function collectLag(samples: Samples, services: Services, slices: W
   if (typeof listed !== "object") return
   // Abandoned groups are the first to lose their series.
   const groups = listed.toSorted((a, b) => Number(b.hasMembers) - Number(a.hasMembers))
+  for (const { groupId: group, kind, state, members } of groups) {
+    await slices.next()
+    samples.add("ottla_group_state", 1, { group, type: kind, state })
+    samples.add("ottla_group_members", members.length, { group })
+  }
   for (const { groupId: group, partitions, count, ...total } of await groupLags(services, groups, seriesMax)) {
     if (count === 0) continue
     samples.add("ottla_group_lag_unknown_partitions", total.unknown, { group })
+    for (const { topic, partition, offset } of partitions) {
+      if (offset < 0) continue
+      await slices.next()
+      samples.add("ottla_group_committed_offset", offset, { group, topic, partition })
+    }
     const known = partitions.filter(({ records }) => records >= 0)
     if (known.length === 0) continue
     let [timed, oldestMs] = [0, 0]

@@ -1,5 +1,6 @@
 /** Counts what happens to the records of share partitions on this broker, for metrics and DescribeQueues. */
-import type { Uuid } from "../../base/ids.js"
+import type { ShareKey } from "../../coordinator/share/contract.js"
+import type { Timer, Timers } from "../../env/env.js"
 
 /** Numbers of records. They never decrease. */
 export interface DeliveryCounts {
@@ -26,9 +27,8 @@ export const noCounts = (): DeliveryCounts => ({
   exhausted: 0,
 })
 
-export interface CountedTopic {
-  readonly groupId: string
-  readonly topicId: Uuid
+/** `partition`: the one that was loaded last. */
+export interface CountedTopic extends ShareKey {
   readonly topic: string
   readonly counts: DeliveryCounts
 }
@@ -36,20 +36,54 @@ export interface CountedTopic {
 /** Pairs of a group and a topic. The pair that was loaded longest ago is forgotten first. */
 export const countedTopicsMax = 20_000
 
-/** The counts stay when a share partition is unloaded. */
+/** A broker is not told that a group is deleted, so it asks. */
+export const endedCheckIntervalMs = 30_000
+const openChecksMax = 200
+
+/** The counts stay when a share partition is unloaded, and end with their group or topic. */
 export class CountedTopics {
   readonly #topics = new Map<string, CountedTopic>()
+  #timer: Timer | undefined
 
-  of(groupId: string, topicId: Uuid, topic: string): DeliveryCounts {
-    const key = `${topicId}:${groupId}`
-    const counted = this.#topics.get(key) ?? { groupId, topicId, topic, counts: noCounts() }
-    this.#topics.delete(key)
-    this.#topics.set(key, counted)
+  constructor(
+    private readonly timers: Timers,
+    /** Never rejects. */
+    private readonly hasEnded: (key: ShareKey) => Promise<boolean>,
+  ) {}
+
+  of(key: ShareKey, topic: string): DeliveryCounts {
+    const name = `${key.topicId}:${key.groupId}`
+    const counts = this.#topics.get(name)?.counts ?? noCounts()
+    this.#topics.delete(name)
+    this.#topics.set(name, { ...key, topic, counts })
     if (this.#topics.size > countedTopicsMax) this.#topics.delete(this.#topics.keys().next().value!)
-    return counted.counts
+    this.#checkLater()
+    return counts
   }
 
   all(): CountedTopic[] {
     return [...this.#topics.values()]
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#topics.clear()
+  }
+
+  #checkLater(): void {
+    this.#timer ??= this.timers.after(endedCheckIntervalMs, () => void this.#forgetEnded())
+  }
+
+  async #forgetEnded(): Promise<void> {
+    const left = [...this.#topics]
+    while (left.length > 0 && this.#topics.size > 0) {
+      const checks = left.splice(-openChecksMax).map(async ([name, counted]) => {
+        // A partition that was loaded in the meantime has replaced the entry.
+        if ((await this.hasEnded(counted)) && this.#topics.get(name) === counted) this.#topics.delete(name)
+      })
+      await Promise.all(checks)
+    }
+    this.#timer = undefined
+    if (this.#topics.size > 0) this.#checkLater()
   }
 }

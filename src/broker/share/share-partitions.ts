@@ -20,7 +20,7 @@ import { CountedTopics, type DeliveryCounts } from "./delivery-counts.js"
 import type { Refusal } from "./delivery-window.js"
 import { SharePartition, type SharePartitionHome } from "./share-partition.js"
 import { partitionKey, type ShareSession, ShareSessions } from "./share-sessions.js"
-import type { ShareStateClient } from "./state-client.js"
+import type { ShareKey, ShareStateClient } from "./state-client.js"
 
 export interface SharePartitionsOptions {
   readonly env: Env
@@ -44,12 +44,13 @@ const outcomes = ["accepted", "released", "rejected", "expired", "exhausted"] as
 export class SharePartitions {
   readonly sessions: ShareSessions
   readonly #groups = new Map<string, Map<string, SharePartition>>()
-  readonly #counted = new CountedTopics()
+  readonly #counted: CountedTopics
   readonly #home: SharePartitionHome
   #isStopped = false
 
   constructor(private readonly options: SharePartitionsOptions) {
     this.sessions = new ShareSessions(options.sessionsMax, { onEnded: (session) => this.#ended(session) })
+    this.#counted = new CountedTopics(options.env.timers, (key) => this.#hasEnded(key))
     this.#home = {
       ...options,
       chunks: new ChunkReader(options.services),
@@ -80,7 +81,7 @@ export class SharePartitions {
     const { topicId, topic, partition: index } = partition
     const key = partitionKey(topicId, index)
     const group = this.#groups.get(groupId) ?? new Map<string, SharePartition>()
-    const counts = () => this.#counted.of(groupId, topicId, topic)
+    const counts = () => this.#counted.of({ groupId, topicId, partition: index }, topic)
     const created = new SharePartition(this.#home, { groupId, topicId, partition: index }, partition, counts, () => {
       group.delete(key)
       if (group.size === 0) this.#groups.delete(groupId)
@@ -96,6 +97,7 @@ export class SharePartitions {
 
   stop(): void {
     this.#isStopped = true
+    this.#counted.stop()
     for (const each of this.#all()) each.drop()
   }
 
@@ -132,6 +134,12 @@ export class SharePartitions {
       samples.add("ottla_share_redeliveries_total", each.redelivered, labels)
       for (const outcome of outcomes) samples.add("ottla_share_outcomes_total", each[outcome], { ...labels, outcome })
     }
+  }
+
+  async #hasEnded({ groupId, topicId, partition }: ShareKey): Promise<boolean> {
+    if (topicById(this.options.services().image(), topicId) === undefined) return true
+    const { errorCode, stateEpoch, startOffset } = await this.options.states.summary({ groupId, topicId, partition })
+    return errorCode === Errors.NONE && stateEpoch === 0 && startOffset < 0 && !this.#groups.has(groupId)
   }
 
   #all(): SharePartition[] {

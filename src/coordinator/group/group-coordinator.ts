@@ -23,7 +23,6 @@ import { decodeGroupRecordAt, type GroupRecord, writeGroupRecord } from "./group
 import {
   type DescribedConsumerGroup,
   type GroupExplanation,
-  type GroupOffsets,
   type GroupRules,
   GroupShard,
   type ListedGroup,
@@ -269,7 +268,7 @@ export class GroupCoordinator {
   }
 
   /** The committed offsets of all groups that this broker coordinates. */
-  listOffsets(): Promise<readonly GroupOffsets[] | ErrorCode> {
+  listOffsets(): Promise<readonly GroupExplanation[] | ErrorCode> {
     return this.#shards.list((state, now) => state.listOffsets(now))
   }
 

@@ -262,7 +262,7 @@ export class GroupShard implements ShardState<GroupRecord> {
     })
   }
 
-  listOffsets(now: Now): GroupOffsets[] {
+  listOffsets(now: Now): GroupExplanation[] {
     return [...this.#groupIds()].map((groupId) => this.explain(groupId, now)!)
   }
 

@@ -14,9 +14,10 @@ import { Operation, type OperationName } from "../../security/acl.js"
 import type { Lookup } from "../../client/lookup.js"
 
 /** Labels without names. */
-const openLabels = new Set(
-  "node api partition route status quantile metric reason result listener quota limit older_than_seconds".split(" "),
-)
+const openLabels = new Set([
+  ..."node api partition route status quantile metric reason result listener quota limit older_than_seconds".split(" "),
+  ..."kind error budget type state".split(" "),
+])
 
 const hidden = (error: unknown): undefined => {
   if (!(error instanceof ClientError)) throw error

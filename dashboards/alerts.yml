@@ -1,0 +1,76 @@
+# Alert rules of Ottla for Prometheus. Give each cluster its own scrape job.
+# A node may be away for less than five minutes, so a rolling restart causes no alert.
+groups:
+  - name: ottla
+    rules:
+      - alert: OttlaNodeDown
+        expr: up == 0 and on (job) last_over_time(ottla_active_controller[1440m])
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} does not respond."
+          remedy: "Read the log of the node, and start it again."
+
+      - alert: OttlaNoController
+        expr: sum by (job) (ottla_active_controller) != 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The cluster has {{ $value }} active controllers, so failed leaders are not replaced."
+          remedy: "Make sure that more than half of the controllers run and reach each other."
+
+      - alert: OttlaOfflinePartitions
+        expr: max by (job) (ottla_offline_partitions) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions have no leader."
+          remedy: "Start the brokers that `ottla cluster health` names."
+
+      - alert: OttlaUnderMinIsr
+        expr: sum by (job) (ottla_under_min_isr_partitions) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions refuse records with acks=all."
+          remedy: "Start or repair the brokers that `ottla cluster brokers` shows as out of sync."
+
+      - alert: OttlaUnderReplicated
+        # A long rolling restart has such partitions all the time. So the rule waits after the first restart of a node.
+        expr: sum by (job) (ottla_under_replicated_partitions) > 0 unless on (job) resets(ottla_process_cpu_seconds_total[5m]) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} partitions have replicas that are not in sync."
+          remedy: "Check the disk and the network of the brokers that `ottla cluster brokers` shows as out of sync."
+
+      - alert: OttlaUncleanElection
+        expr: max by (job) (increase(ottla_unclean_elections_total[5m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A replica that may lack records has become a leader."
+          remedy: "Send the lost records again. Keep `unclean.leader.election.enable` off where no record may be lost."
+
+      - alert: OttlaResourceNearItsEnd
+        expr: ottla_condition >= 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.node }} has the condition {{ $labels.kind }}."
+          remedy: "Follow the remedy that `ottla cluster health` prints, before the node refuses work."
+
+      - alert: OttlaResourceEnded
+        expr: ottla_condition == 2
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.node }} refuses or delays work: {{ $labels.kind }}."
+          remedy: "Follow the remedy that `ottla cluster health` prints."
+
+      - alert: OttlaProducersRefused
+        expr: sum by (job, node, error) (rate(ottla_request_errors_total{api="Produce", error!="NOT_LEADER_OR_FOLLOWER"}[2m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.node }} refuses producers with {{ $labels.error }}."
+          remedy: "Find the topic in `ottla_topic_failed_produce_requests_total`, and correct its settings or its producer."
