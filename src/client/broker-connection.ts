@@ -5,7 +5,8 @@
  * The rest of the client writes all requests in the format of the latest version. If the broker only has an older one,
  * this class converts requests and responses (`version-conversion.ts`).
  */
-import type { PeerAddress, PeerAnswer } from "../net/peer.js"
+import { isTransfer } from "../net/link-progress.js"
+import { type PeerAddress, type PeerAnswer, PeerError } from "../net/peer.js"
 import type { ConnectionOptions } from "../net/open-connection.js"
 import { PeerConnection } from "../net/peer-connection.js"
 import type { Api, RequestInputOf } from "../protocol/message.js"
@@ -13,11 +14,16 @@ import { type VersionConversion, versionConversionOf } from "./version-conversio
 import type { Observed, RequestEvent } from "./observer.js"
 import type { ResponseWatchdog } from "./response-watchdog.js"
 
+/** A connection that was idle for this time is checked together with its next request. */
+export const checkedIdleMs = 2_000
+
 /** Callbacks of the part that manages the connections. */
 export interface ConnectionKeeper {
   readonly watch: ResponseWatchdog
   /** A response has arrived. */
   heard(): void
+  /** A transfer of records has made no progress in its time. */
+  timedOut(error: PeerError): void
   /** This side has closed the connection permanently. */
   closed(): void
 }
@@ -44,6 +50,8 @@ export class BrokerConnection extends PeerConnection {
   ): Promise<PeerAnswer<A>> {
     const shape = versionConversionOf(api) as VersionConversion<A> | undefined
     const { watch, heard } = this.keeper
+    // Heartbeats keep their connection in use, and checks would double their number.
+    if (!api.name.endsWith("Heartbeat")) this.confirmAfter(checkedIdleMs, options.timeoutMs)
     watch.asked()
     const asked =
       shape === undefined ? super.request(api, request, options) : this.#shaped(shape, api, request, options)
@@ -52,7 +60,11 @@ export class BrokerConnection extends PeerConnection {
         watch.answered()
         heard()
       },
-      () => watch.answered(),
+      (error: unknown) => {
+        watch.answered()
+        if (error instanceof PeerError && error.code === "timed out" && !error.isUnsent && isTransfer(api))
+          this.keeper.timedOut(error)
+      },
     )
     return this.observed.hasSubscribers ? this.#observe(api, asked) : asked
   }

@@ -20,6 +20,7 @@ import { denialOf } from "./denial.js"
 import { AuthenticationError, BrokerError, type ClientError, ClosedError, ConnectionError } from "./errors.js"
 import { type Observer, unobserved } from "./observer.js"
 import { Reachability } from "./reachability.js"
+import { TopicInterest, topicIdleMsMax } from "./topic-interest.js"
 
 export interface ClusterOptions {
   readonly bootstrap: readonly PeerAddress[]
@@ -65,10 +66,10 @@ export type Lane = number | "admin" | "health" | `own ${number}`
 const connectionName = (broker: string, lane: Lane): string => (lane === 0 ? broker : `${broker} lane ${lane}`)
 
 export class Cluster {
+  readonly interest = new TopicInterest()
   readonly #brokers = new Map<number, PeerAddress>()
   readonly #connections: Connections
   readonly #topics = new Map<string, TopicView>()
-  readonly #tracked = new Set<string>()
   readonly #waiting = new Set<() => void>()
   #refreshing = false
   #isWanted = false
@@ -95,18 +96,19 @@ export class Cluster {
     this.#connections = new Connections(env, options.clientId, options.requestTimeoutMs, observer, options.security)
   }
 
-  /** The last known metadata of a topic. From the first call on, the topic is part of the metadata requests. */
+  /** The last known metadata of a topic. The topic is part of the metadata requests as long as `interest` has it. */
   topic(name: string): TopicView | undefined {
-    if (!this.#tracked.has(name)) {
-      this.#tracked.add(name)
-      this.refresh()
-    } else if (this.env.clock.monotonicMs() - this.#refreshedMs > this.options.metadataMaxAgeMs) this.refresh()
-    return this.#topics.get(name)
+    const nowMs = this.env.clock.monotonicMs()
+    const isNew = this.interest.read(name, nowMs)
+    const view = this.#topics.get(name)
+    const isMissing = view !== undefined && view.errorCode !== Errors.NONE && !this.#refreshing
+    if (isNew || isMissing || nowMs - this.#refreshedMs > this.options.metadataMaxAgeMs) this.refresh()
+    return view
   }
 
   /** Removes a topic that is no longer in use from the metadata requests. */
   forget(name: string): void {
-    this.#tracked.delete(name)
+    this.interest.forget(name)
     this.#topics.delete(name)
   }
 
@@ -165,18 +167,15 @@ export class Cluster {
   async #refresh(): Promise<void> {
     this.#refreshing = true
     this.#isWanted = false
-    const names = [...this.#tracked]
+    for (const name of this.interest.unusedSince(this.env.clock.monotonicMs() - topicIdleMsMax)) this.forget(name)
+    const names = this.interest.names()
     try {
-      const { response, version } = await this.#askAny(metadata, {
-        topics: names.map((name) => ({ topicId: noTopicId, name })),
-        allowAutoTopicCreation: this.options.allowAutoTopicCreation,
-        includeClusterAuthorizedOperations: false,
-        includeTopicAuthorizedOperations: false,
-      })
+      const { response, version } = await this.#describe(names)
       this.#take(response, version >= reliableEpochsVersion)
       this.#failure = undefined
-      // A topic without a leader is requested again after a pause.
-      const isComplete = names.every((name) => this.#topics.get(name)?.errorCode === Errors.NONE)
+      // A topic without a leader is requested again after a pause, as long as it is in use.
+      const unused = this.interest.unusedSince(this.#refreshedMs)
+      const isComplete = names.every((name) => unused.has(name) || this.#topics.get(name)?.errorCode === Errors.NONE)
       this.#failures = isComplete ? 0 : this.#failures + 1
       if (!isComplete) this.#isWanted = true
     } catch (error) {
@@ -186,7 +185,8 @@ export class Cluster {
     }
     this.#refreshing = false
     this.#refreshedMs = this.env.clock.monotonicMs()
-    for (const name of this.#tracked) if (!names.includes(name)) this.#isWanted = true
+    const asked = new Set(names)
+    if (this.interest.names().some((name) => !asked.has(name))) this.#isWanted = true
     const waiting = [...this.#waiting]
     this.#waiting.clear()
     this.#isFresh = true
@@ -195,12 +195,32 @@ export class Cluster {
     if (this.#isWanted) this.refresh()
   }
 
+  /** A request allows the creation of all its topics or of none. So those that are missing and needed get their own. */
+  async #describe(names: readonly string[]): Promise<PeerAnswer<typeof metadata>> {
+    const ask = (topics: readonly string[], allowAutoTopicCreation: boolean) =>
+      this.#askAny(metadata, {
+        topics: topics.map((name) => ({ topicId: noTopicId, name })),
+        allowAutoTopicCreation,
+        includeClusterAuthorizedOperations: false,
+        includeTopicAuthorizedOperations: false,
+      })
+    const first = await ask(names, false)
+    const { topics } = first.response
+    const unknown = topics.filter(({ errorCode }) => errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION)
+    if (unknown.length === 0 || !this.options.allowAutoTopicCreation) return first
+    const needed = this.interest.needed()
+    const wanted = unknown.flatMap(({ name }) => (name !== null && needed.has(name) ? [name] : []))
+    if (wanted.length === 0) return first
+    const second = await ask(wanted, true)
+    return { ...second, response: { ...second.response, topics: [...topics, ...second.response.topics] } }
+  }
+
   #take({ brokers, topics }: ResponseOf<typeof metadata>, hasReliableEpochs: boolean): void {
     this.#views++
     this.#brokers.clear()
     for (const { nodeId, host, port } of brokers) this.#brokers.set(nodeId, { host, port })
     for (const { errorCode, name, topicId, partitions } of topics) {
-      if (name === null) continue
+      if (name === null || !this.interest.has(name)) continue
       const before = this.#topics.get(name)
       const views: PartitionView[] = []
       for (const { partitionIndex, leaderId, ...each } of partitions) {

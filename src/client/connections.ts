@@ -4,8 +4,12 @@
  * A machine that loses power does not close its connections. So if a broker does not respond for some time, a request
  * on a new connection checks whether it is still there. If it is not, all its requests fail immediately and can be
  * retried elsewhere. A broker that is only slow passes this check.
+ *
+ * A proxy can forget an idle connection without closing it. So after a pause, a request that needs no work is sent
+ * ahead of the next one. If the broker passes the check and has still not answered it, the connection is replaced.
  */
 import type { Env } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 import { FramePool } from "../net/frame-pool.js"
 import { SharedReceiveBuffer } from "../net/frame-reader.js"
 import type { PeerAddress, PeerError } from "../net/peer.js"
@@ -13,7 +17,7 @@ import type { ConnectionOptions } from "../net/open-connection.js"
 import { PeerConnection } from "../net/peer-connection.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
 import { inBackground } from "./background.js"
-import { BrokerConnection } from "./broker-connection.js"
+import { BrokerConnection, checkedIdleMs } from "./broker-connection.js"
 import type { Observer } from "./observer.js"
 import { ResponseWatchdog } from "./response-watchdog.js"
 
@@ -25,6 +29,10 @@ const quietMsMax = 2_000
 const checkMsMax = 4_000
 /** How long a machine has to accept a connection, which does not depend on that queue: two attempts of TCP. */
 const acceptMsMax = 2_000
+/** How much later than on a new connection a broker that was busy may respond on an old one. */
+const confirmationMsMax = 500
+/** Time between log lines about time-outs. */
+const warningIntervalMs = 30_000
 
 const nameOf = ({ host, port }: PeerAddress): string => `${host}:${port}`
 
@@ -38,6 +46,7 @@ export class Connections {
   readonly #options: ConnectionOptions
 
   #isClosed = false
+  #warnedMs = Number.NEGATIVE_INFINITY
 
   constructor(
     private readonly env: Env,
@@ -80,6 +89,7 @@ export class Connections {
       heard: () => {
         if (this.#silent.size > 0) this.#silent.delete(nameOf(address))
       },
+      timedOut: ({ message }) => this.#warn(message),
       closed: () => this.#open.delete(connection),
     })
     this.#open.add(connection)
@@ -101,6 +111,8 @@ export class Connections {
     const name = nameOf(address)
     if (this.#isClosed || this.#checked.has(name)) return
     this.#checked.add(name)
+    const progressMs = this.#progressMs(name)
+    const beganMs = this.env.clock.monotonicMs()
     // The check needs no login, and must not depend on an identity provider.
     const security = { encrypt: this.#options.security?.encrypt }
     const connection = new PeerConnection(address, { ...this.#options, security })
@@ -116,9 +128,39 @@ export class Connections {
     connection.close()
     this.#open.delete(connection)
     this.#checked.delete(name)
-    if (isThere || this.#isClosed) return
+    if (this.#isClosed) return
+    if (isThere) return this.#replaceForgotten(name, beganMs)
+    // A transfer can fill a slow link, so that the check does not get through.
+    if (this.#progressMs(name) > progressMs) return
     this.#silent.add(name)
-    for (const each of this.#open) if (nameOf(each.address) === name) each.giveUp()
+    for (const each of this.#to(name)) each.giveUp()
+  }
+
+  #to(name: string): PeerConnection[] {
+    return [...this.#open].filter(({ address }) => nameOf(address) === name)
+  }
+
+  #progressMs(name: string): number {
+    return Math.max(...this.#to(name).map((each) => each.progressMs()))
+  }
+
+  async #replaceForgotten(name: string, checkedMs: number): Promise<void> {
+    const unconfirmed = (): PeerConnection[] => this.#to(name).filter((each) => each.isUnconfirmedSince(checkedMs))
+    if (unconfirmed().length === 0) return
+    await pause(this.env.timers, confirmationMsMax)
+    const forgotten = unconfirmed()
+    if (forgotten.length === 0) return
+    this.#warn(`${name} responds only on new connections: a proxy or firewall has probably dropped the idle ones`)
+    // Otherwise the next attempt would take another one. Those that are not shared can have a session at the broker.
+    const idle = [...this.#shared.values()].filter(({ idleMs }) => idleMs >= checkedIdleMs)
+    for (const each of [...forgotten, ...idle]) each.giveUp()
+  }
+
+  #warn(reason: string): void {
+    const nowMs = this.env.clock.monotonicMs()
+    if (nowMs - this.#warnedMs < warningIntervalMs) return
+    this.#warnedMs = nowMs
+    this.env.log.log("warn", `a request has timed out, and its connection is replaced: ${reason}`)
   }
 
   close(): void {

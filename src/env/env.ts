@@ -333,6 +333,11 @@ export interface Connection {
   send(payloads: readonly Payload[], sent?: () => void): void
   /** Bytes that were passed to `send` and that the kernel does not have yet. */
   readonly queuedBytes: number
+  /**
+   * An estimate of the sent bytes that have not reached the other machine. It changes while an upload advances, also if
+   * the kernel has all of it. It can need a system call.
+   */
+  undeliveredBytes?(): number
   /** Sends the queued data, then closes the connection. */
   end(): void
   /** Closes the connection immediately and discards the queued data. */

@@ -8,15 +8,7 @@
  * Invariant: every request ends once, with a response or a PeerError.
  */
 import { Reader } from "../base/reader.js"
-import {
-  type Connection,
-  type Env,
-  NetworkError,
-  type Payload,
-  type Receiver,
-  type Timer,
-  type Timers,
-} from "../env/env.js"
+import { type Connection, type Env, NetworkError, type Payload, type Receiver, type Timer } from "../env/env.js"
 import { tlsErrorCode } from "../env/tls.js"
 import { EncodeError } from "../protocol/codec.js"
 import { Errors } from "../protocol/errors.js"
@@ -26,6 +18,7 @@ import { decodeResponseHeader, encodeRequest } from "../protocol/request-header.
 import { waitsAfterAnswer } from "../protocol/throttling.js"
 import type { FramePool } from "./frame-pool.js"
 import { type FrameConsumer, FrameReader, type SharedReceiveBuffer } from "./frame-reader.js"
+import { isTransfer, LinkProgress } from "./link-progress.js"
 import { checkNoLoginIsNeeded, type LoginChannel, logIn, relayTo } from "./login.js"
 import { type PeerAddress, type PeerAnswer, PeerError, type PeerErrorCode, type PeerRequest } from "./peer.js"
 import type { ConnectionSecurity, SaslLogin } from "../security/connection-security.js"
@@ -36,6 +29,7 @@ export const answerBytesMax = 512 * 1024 * 1024
 export const peerRequestsMax = 1000
 /** The version of ApiVersions requests. Brokers before Apache Kafka 2.4 refuse it, and get version 0. */
 const versionsVersion = 3
+const software = { clientSoftwareName: "ottla", clientSoftwareVersion: "1" }
 /** A session is renewed after this part of its lifetime. It is random, so that connections do not log in together. */
 const renewalPercentMin = 80
 const renewalPercentMax = 90
@@ -55,6 +49,7 @@ type Versions = ReadonlyMap<number, { readonly min: number; readonly max: number
 
 interface Waiting {
   readonly correlationId: number
+  readonly countsProgress: boolean
   take(frame: PeerFrame): void
   fail(error: PeerError): void
 }
@@ -66,7 +61,9 @@ interface PeerFrame {
 
 export class OpenConnection implements Receiver, FrameConsumer {
   isClosed = false
-  quietUntilMs = 0
+  readonly progress: LinkProgress
+  /** When `confirm` was called. Undefined: bytes have arrived since. */
+  unconfirmedSinceMs: number | undefined
   /** The peer has closed the connection at the first request, as a broker does that wants a login. */
   mayNeedLogin = false
   /** A request other than those of the handshakes has got a response. */
@@ -105,6 +102,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     private readonly address: PeerAddress,
     private readonly options: ConnectionOptions,
   ) {
+    this.progress = new LinkProgress(options.env, () => this.connection.undeliveredBytes?.() ?? 0)
     this.#reader = new FrameReader(options.shared, options.pool, answerBytesMax, this)
     if (options.security?.encrypt === undefined) connection.receive(this)
   }
@@ -136,7 +134,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
   /** Runs `steps` while other requests wait. If they fail or take too long, the connection is closed. */
   async #handshake(what: string, timeoutMs: number, steps: (channel: LoginChannel) => Promise<void>): Promise<void> {
     if (this.#end !== undefined) throw this.#end
-    const timer = this.#deadline(timeoutMs, () =>
+    const timer = this.progress.deadline(timeoutMs, false, () =>
       this.end("timed out", `did not complete ${what} within ${Math.round(timeoutMs)} ms`),
     )
     const channel: LoginChannel = {
@@ -197,11 +195,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
   }
 
   async #askVersions(timeoutMs: number): Promise<void> {
-    const { response, version, release } = await this.request(
-      apiVersions,
-      { clientSoftwareName: "ottla", clientSoftwareVersion: "1" },
-      timeoutMs,
-    )
+    const { response, version, release } = await this.request(apiVersions, software, timeoutMs)
     release()
     if (response.errorCode === Errors.UNSUPPORTED_VERSION && version > 0) {
       this.#versions = new Map([[apiVersions.key, { min: 0, max: 0 }]])
@@ -213,6 +207,26 @@ export class OpenConnection implements Receiver, FrameConsumer {
     }
     this.#versions = new Map(
       response.apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, { min: minVersion, max: maxVersion }]),
+    )
+  }
+
+  /** How long the connection has had no request. */
+  get idleMs(): number {
+    if (this.isClosed || this.#waiting.length + this.#posting + this.#held.length > 0) return 0
+    const { heardMs, sentMs, quietUntilMs } = this.progress
+    return this.options.env.clock.monotonicMs() - Math.max(heardMs, sentMs, quietUntilMs)
+  }
+
+  /** Sends a request that the peer answers at once. Later requests do not wait for it, and report any failure. */
+  confirm(timeoutMs: number): void {
+    if (!this.#isProven || !this.#versions.has(apiVersions.key)) return
+    this.unconfirmedSinceMs = this.options.env.clock.monotonicMs()
+    // A new login is such a request too.
+    if (this.#maybeRenew(timeoutMs)) return
+    // The limit of the next request comes first, so that the error names it.
+    this.request(apiVersions, software, 2 * timeoutMs).then(
+      ({ release }) => release(),
+      () => {},
     )
   }
 
@@ -230,11 +244,15 @@ export class OpenConnection implements Receiver, FrameConsumer {
     reject: (error: PeerError) => void,
   ): void {
     const { version, correlationId, frame } = this.#encoded(api, request)
-    const timer = this.#deadline(timeoutMs, () =>
-      this.end("timed out", `did not respond to ${api.name} within ${Math.round(timeoutMs)} ms`),
-    )
+    // A request behind a transfer must wait for it, and its time-out would end the transfer too.
+    const countsProgress = isTransfer(api) || this.#waiting.at(-1)?.countsProgress === true
+    const timer = this.progress.deadline(timeoutMs, countsProgress, () => {
+      const what = this.#reader.isPartial ? "did not complete its response to" : "did not respond to"
+      this.end("timed out", `${what} ${api.name} within ${Math.round(timeoutMs)} ms`)
+    })
     this.#waiting.push({
       correlationId,
+      countsProgress,
       take: ({ bytes, release }) => {
         timer.cancel()
         const reader = new Reader(bytes)
@@ -252,18 +270,18 @@ export class OpenConnection implements Receiver, FrameConsumer {
         reject(error)
       },
     })
-    this.connection.send(frame)
+    this.#send(frame)
   }
 
   #keepQuiet(api: Api, version: number, response: object): void {
     const throttleTimeMs = "throttleTimeMs" in response ? Number(response.throttleTimeMs) : 0
     if (throttleTimeMs <= 0 || !waitsAfterAnswer(api, version)) return
     const { clock, timers } = this.options.env
-    const isQuiet = this.quietUntilMs > clock.monotonicMs()
-    this.quietUntilMs = Math.max(this.quietUntilMs, clock.monotonicMs() + throttleTimeMs)
+    const isQuiet = this.progress.quietUntilMs > clock.monotonicMs()
+    this.progress.quietUntilMs = Math.max(this.progress.quietUntilMs, clock.monotonicMs() + throttleTimeMs)
     if (isQuiet) return
     const goOn = (): void => {
-      const leftMs = this.isClosed ? 0 : this.quietUntilMs - clock.monotonicMs()
+      const leftMs = this.isClosed ? 0 : this.progress.quietUntilMs - clock.monotonicMs()
       if (leftMs > 0) this.#quietTimer = timers.after(leftMs, goOn)
       else this.#sendHeld()
     }
@@ -276,7 +294,8 @@ export class OpenConnection implements Receiver, FrameConsumer {
 
   /** Sends now, or when the throttle time of the peer and a login are over. */
   #whenHeard(send: () => void, failed: (error: PeerError) => void, timeoutMs: number): void {
-    const isHeard = this.quietUntilMs === 0 || this.quietUntilMs <= this.options.env.clock.monotonicMs()
+    const isHeard =
+      this.progress.quietUntilMs === 0 || this.progress.quietUntilMs <= this.options.env.clock.monotonicMs()
     if (this.isClosed || (isHeard && this.#held.length === 0 && !this.#maybeRenew(timeoutMs))) {
       send()
       return
@@ -292,20 +311,9 @@ export class OpenConnection implements Receiver, FrameConsumer {
     })
   }
 
-  /**
-   * A request that was sent before the peer throttled this connection is read after the throttle time. Its timeout
-   * starts then.
-   */
-  #deadline(timeoutMs: number, late: () => void): Timer {
-    const { clock, timers } = this.options.env
-    const sentMs = clock.monotonicMs()
-    const check = (): void => {
-      const leftMs = this.quietUntilMs > sentMs ? this.quietUntilMs + timeoutMs - clock.monotonicMs() : 0
-      if (leftMs > 0) timer = afterInput(timers, leftMs, check)
-      else late()
-    }
-    let timer = afterInput(timers, timeoutMs, check)
-    return { cancel: () => timer.cancel() }
+  #send(frame: readonly Payload[], sent?: () => void): void {
+    for (const { length } of frame) this.progress.sentBytes += length
+    this.connection.send(frame, sent)
   }
 
   post<A extends Api>(api: A, request: PeerRequest<A>, timeoutMs: number, ended: () => void): Promise<void> {
@@ -319,12 +327,12 @@ export class OpenConnection implements Receiver, FrameConsumer {
     return new Promise((resolve, reject) => {
       const { frame } = this.#encoded(api, request)
       const { timers } = this.options.env
-      const timer = timers.after(timeoutMs, () =>
+      const timer = this.progress.deadline(timeoutMs, true, () =>
         this.end("timed out", `did not accept ${api.name} within ${Math.round(timeoutMs)} ms`),
       )
       this.#posting++
       this.#postsEnded = ended
-      this.connection.send(frame, () => {
+      this.#send(frame, () => {
         timer.cancel()
         this.#posting--
         // A closed connection first drops its queued requests and then reports that it is closed.
@@ -406,6 +414,8 @@ export class OpenConnection implements Receiver, FrameConsumer {
   }
 
   received(count: number): void {
+    this.progress.heardMs = this.options.env.clock.monotonicMs()
+    this.unconfirmedSinceMs = undefined
     if (this.#isSilent) {
       this.#isSilent = false
       const other = otherProtocol(this.name, this.options.shared.bytes.subarray(0, count))
@@ -456,25 +466,6 @@ export class OpenConnection implements Receiver, FrameConsumer {
 
   invalid(length: number): void {
     this.end("malformed", `announced a response of ${length} bytes, more than ${answerBytesMax}`)
-  }
-}
-
-/**
- * A timer that reads received data before it runs. After this process was suspended, timers run before sockets are
- * read, and the response may already be there.
- */
-export function afterInput(timers: Timers, delayMs: number, run: () => void): Timer {
-  let isCancelled = false
-  const timer = timers.after(delayMs, () =>
-    timers.soon(() => {
-      if (!isCancelled) run()
-    }),
-  )
-  return {
-    cancel() {
-      isCancelled = true
-      timer.cancel()
-    },
   }
 }
 

@@ -6,8 +6,12 @@
  * request is sent twice.
  */
 import type { Api } from "../protocol/message.js"
-import { afterInput, type ConnectionOptions, OpenConnection, unsent } from "./open-connection.js"
+import { afterInput } from "./link-progress.js"
+import { type ConnectionOptions, OpenConnection, unsent } from "./open-connection.js"
 import { type Peer, type PeerAddress, type PeerAnswer, PeerError, type PeerRequest } from "./peer.js"
+
+/** After this time without use a connection is replaced. A proxy may have forgotten it in spite of TCP keep-alive. */
+export const connectionIdleMsMax = 180_000
 
 export class PeerConnection implements Peer {
   #open: OpenConnection | undefined
@@ -54,6 +58,7 @@ export class PeerConnection implements Peer {
   }
 
   async #inTime<T>(timeoutMs: number, send: (open: OpenConnection, leftMs: number) => Promise<T>): Promise<T> {
+    if (this.idleMs >= connectionIdleMsMax) this.#open!.close()
     // The usual case: the connection is open, and no promise or timer is needed.
     if (this.#queued === undefined && !this.#isClosed && this.#open?.isClosed === false)
       return send(this.#open, timeoutMs)
@@ -137,7 +142,28 @@ export class PeerConnection implements Peer {
    * Monotonic time until which nothing is sent, because the peer throttles this connection (quota). 0: not throttled.
    */
   get quietUntilMs(): number {
-    return this.#open?.quietUntilMs ?? 0
+    return this.#open?.progress.quietUntilMs ?? 0
+  }
+
+  /** How long the open connection has had no request. */
+  get idleMs(): number {
+    return this.#open?.idleMs ?? 0
+  }
+
+  /** See `LinkProgress.measure`. */
+  progressMs(): number {
+    return this.isOpen ? this.#open!.progress.measure() : Number.NEGATIVE_INFINITY
+  }
+
+  /** Asks the peer for a sign that it still has this connection, if that has been idle for `idleMsMin`. */
+  confirmAfter(idleMsMin: number, timeoutMs: number): void {
+    const { idleMs } = this
+    if (idleMs >= idleMsMin && idleMs < connectionIdleMsMax) this.#open!.confirm(timeoutMs)
+  }
+
+  /** Whether a sign that was asked for at this monotonic time or earlier is still missing. */
+  isUnconfirmedSince(timeMs: number): boolean {
+    return this.isOpen && (this.#open!.unconfirmedSinceMs ?? Number.POSITIVE_INFINITY) <= timeMs
   }
 
   get #name(): string {

@@ -58,7 +58,7 @@ export interface Peer {
   /**
    * Sends a request in the highest version that both sides support, and connects first if necessary. Several requests
    * may be in flight, and the peer responds in order. Rejects with PeerError only. A request that times out closes the
-   * connection, so all other requests in flight fail too.
+   * connection, so all other requests in flight fail too. For records, `timeoutMs` is the time without progress.
    */
   request<A extends Api>(
     api: A,

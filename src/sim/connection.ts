@@ -92,6 +92,10 @@ export class SimulatedConnection implements Connection {
     return this.#queuedBytes
   }
 
+  undeliveredBytes(): number {
+    return this.#queuedBytes + this.#unread
+  }
+
   get isOpen(): boolean {
     return this.#open
   }

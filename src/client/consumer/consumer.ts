@@ -21,6 +21,7 @@ export class Consumer extends RecordReader {
   readonly #missing: MissingTopics
   #timer: Timer | undefined
   #hasMissingTopics = false
+  readonly #neededTopics = (): readonly string[] => this.options.topics
 
   constructor(
     env: Env,
@@ -30,6 +31,7 @@ export class Consumer extends RecordReader {
     private readonly closed: () => void,
   ) {
     super(env, cluster, options)
+    cluster.interest.add(this.#neededTopics)
     this.#missing = new MissingTopics(env, cluster, options.maxBlockMs)
     for (const { topic, partition } of options.partitions) this.fetcher.add(topic, partition, options.from)
     if (options.topics.length > 0) this.#discover(true)
@@ -81,6 +83,7 @@ export class Consumer extends RecordReader {
   async close(): Promise<void> {
     if (this.isClosed) return
     this.#timer?.cancel()
+    this.cluster.interest.remove(this.#neededTopics)
     this.endReading()
     this.closed()
   }

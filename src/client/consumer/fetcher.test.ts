@@ -9,6 +9,7 @@ import { World } from "../../sim/world.js"
 import type { Cluster } from "../cluster.js"
 import { UnreadableError } from "../errors.js"
 import { Fetcher, type FetcherOptions } from "./fetcher.js"
+import { TopicInterest } from "../topic-interest.js"
 
 type Answer = Partial<ResponseOf<typeof fetch>["responses"][number]["partitions"][number]>
 interface Asked {
@@ -62,6 +63,7 @@ async function withBrokers(
       return { address: { host: "h", port }, request, close() {} } as unknown as Peer
     }
     const cluster = {
+      interest: new TopicInterest(),
       topic: () => ({ topicId: "", errorCode: 0, partitions: [{ leaderId: 1, leaderEpoch: 1 }] }),
       addressOf: (nodeId: number) => (brokers.has(nodeId) ? { host: "h", port: nodeId } : undefined),
       options: { retryBackoffMaxMs: 200 },

@@ -94,13 +94,16 @@ export class Fetcher {
   #timer: Timer | undefined
   #timerDueMs = Number.POSITIVE_INFINITY
   #isClosed = false
+  readonly #neededTopics = (): string[] => this.#turns.map(({ topic }) => topic)
 
   constructor(
     private readonly env: Env,
     private readonly cluster: Cluster,
     private readonly options: FetcherOptions,
     private readonly events: FetcherEvents,
-  ) {}
+  ) {
+    cluster.interest.add(this.#neededTopics)
+  }
 
   get positions(): Iterable<Position> {
     return this.#positions.values()
@@ -169,6 +172,7 @@ export class Fetcher {
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()
+    this.cluster.interest.remove(this.#neededTopics)
     this.#positions.clear()
     this.#turns = []
     for (const { peer } of this.#brokers.values()) peer?.close()

@@ -100,6 +100,7 @@ export class Producer implements AsyncDisposable {
   readonly #aborted = new AbortedSends((count) => this.#goOnWithoutGivenUp(count))
   readonly #emptied: (() => void)[] = []
   #closing: Promise<void> | undefined
+  readonly #neededTopics = (): string[] => [...this.#waiting.topics, ...this.#sender.topics]
 
   constructor(
     private readonly env: Env,
@@ -126,6 +127,7 @@ export class Producer implements AsyncDisposable {
       },
     }
     this.#sender = new Sender(env, cluster, options, events, transactions)
+    cluster.interest.add(this.#neededTopics)
     transactions?.connect({
       goOn: () => this.#sender.goOn(),
       abandon: (errorOf) => this.#abandon(errorOf),
@@ -473,6 +475,7 @@ export class Producer implements AsyncDisposable {
     const error = notStored(new ClosedError("the producer", "the record was not stored"))
     for (const delivery of this.#waiting.takeAll()) delivery.failed(error)
     this.#sender.close()
+    this.cluster.interest.remove(this.#neededTopics, this.#queues.keys())
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -138,6 +138,11 @@ export class Sender {
     if (transactions !== undefined) this.#ownConnection = cluster.ownLane()
   }
 
+  /** The topics of the batches that are not finished. */
+  get topics(): string[] {
+    return [...this.#active].filter(({ isEmpty }) => !isEmpty).map(({ topic }) => topic)
+  }
+
   /** Applies to batches that are sent from now on. */
   compressWith(compression: CompressionType): void {
     this.#compression = compression

@@ -56,6 +56,10 @@ export class WaitingRecords {
     return this.#count >= alwaysAllowed && this.#bytes >= this.bytesMax
   }
 
+  get topics(): Iterable<string> {
+    return this.#topics.keys()
+  }
+
   hasOf(topic: string): boolean {
     return this.#topics.has(topic)
   }

@@ -32,6 +32,7 @@ const lingerMs = 1000
 /** Internal fields of a Node.js socket that are not in its types: the handle and its file descriptor. */
 interface RawHandle {
   readonly fd?: number
+  readonly writeQueueSize?: number
   reading: boolean
   readStart(): number
   readStop(): number
@@ -93,6 +94,13 @@ export class NodeConnection implements Connection {
 
   get queuedBytes(): number {
     return this.#queuedBytes
+  }
+
+  undeliveredBytes(): number {
+    const fd = this.#fd
+    const inKernel = fd === undefined ? 0 : (this.#native?.unacknowledgedBytes(fd) ?? 0)
+    // `queuedBytes` has a write until its end. Only the handle shows how far it is.
+    return this.#queuedBytes + (raw(this.#socket)._handle?.writeQueueSize ?? 0) + inKernel
   }
 
   /** For TLS, which takes over the socket before `receive`. */

@@ -7,6 +7,7 @@
 import * as net from "node:net"
 import type { Connection, Listener, Logger, Network } from "../env.js"
 import { NodeConnection, networkError } from "./connection.js"
+import { tcpKeepAlive } from "./keep-alive.js"
 import { listenAtEach } from "./listen-addresses.js"
 import type { Native } from "./native.js"
 import { RegionBuffers } from "./region-buffers.js"
@@ -48,7 +49,7 @@ export class NodeNetwork implements Network {
     backlog: number,
     accept: (connection: Connection) => void,
   ): Promise<Listener> {
-    const server = net.createServer({ pauseOnConnect: true, noDelay: true, allowHalfOpen: true })
+    const server = net.createServer({ pauseOnConnect: true, noDelay: true, allowHalfOpen: true, ...tcpKeepAlive })
     let complainedMs = Number.NEGATIVE_INFINITY
     server.on("connection", (socket) => {
       // The connection was closed before it was handled.
@@ -89,6 +90,7 @@ export class NodeNetwork implements Network {
       socket.pause()
       socket.connect({ host: address.host, port: address.port, noDelay: true }, () => {
         socket.off("error", failed)
+        socket.setKeepAlive(true, tcpKeepAlive.keepAliveInitialDelay)
         resolve(this.#connection(socket))
       })
     })

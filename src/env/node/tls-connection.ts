@@ -29,7 +29,7 @@ export class TlsConnection extends NodeConnection implements SecureConnection {
 
   constructor(
     socket: TLSSocket,
-    plain: Connection,
+    private readonly plain: Connection,
     regions: RegionBuffers,
     side: Side,
     readonly peerCertificate: Buffer | undefined,
@@ -47,6 +47,10 @@ export class TlsConnection extends NodeConnection implements SecureConnection {
       this.#held.push("end")
       this.#deliverHeld()
     })
+  }
+
+  override undeliveredBytes(): number {
+    return this.queuedBytes + (this.plain.undeliveredBytes?.() ?? 0)
   }
 
   protected override write(buffers: readonly Uint8Array[], written: () => void): void {

@@ -23,6 +23,7 @@ import {
   unknownExpectation,
 } from "./refusals.js"
 import type { HttpTls } from "./tls-server.js"
+import { tcpKeepAlive } from "../../env/node/keep-alive.js"
 
 export type HttpListenerFunction = (incoming: IncomingMessage, outgoing: ServerResponse) => void
 
@@ -126,6 +127,7 @@ export class HttpServer {
         maxHeaderSize: headerBytesMax,
         requireHostHeader: true,
         noDelay: true,
+        ...tcpKeepAlive,
       },
       (incoming, outgoing) => this.#serve(incoming, outgoing),
     )

@@ -100,6 +100,10 @@ export class SourceFetcher {
         frame.release()
       } catch (error) {
         if (!(error instanceof PeerError)) throw error
+        if (error.code === "timed out" && !error.isUnsent)
+          this.options.env.log.log("warn", "a fetch from the source of a mirror has timed out", {
+            reason: error.message,
+          })
         this.#failAll(peerSetback(error))
       }
       // Bounds the memory: at most two responses are not written yet.

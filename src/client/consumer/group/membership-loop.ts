@@ -53,6 +53,7 @@ export class MembershipLoop {
   #hasFailed = false
   #lastJoined: Joined | undefined
   #timer: Timer | undefined
+  readonly #neededTopics = (): string[] => [...this.topics, ...this.membership.watchedTopics]
 
   constructor(
     private readonly env: Env,
@@ -62,6 +63,7 @@ export class MembershipLoop {
     private readonly host: MembershipHost,
     private readonly topics: readonly string[],
   ) {
+    cluster.interest.add(this.#neededTopics)
     this.#startMs = env.clock.monotonicMs()
   }
 
@@ -225,7 +227,6 @@ export class MembershipLoop {
     this.#ended.abort()
     this.#timer?.cancel()
     this.#timer = undefined
-    // Metadata of topics that only other members read is no longer needed.
-    for (const topic of this.membership.watchedTopics) if (!this.topics.includes(topic)) this.cluster.forget(topic)
+    this.cluster.interest.remove(this.#neededTopics)
   }
 }

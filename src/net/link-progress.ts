@@ -1,0 +1,78 @@
+/**
+ * Notes when a connection last made progress, and ends the time of requests.
+ *
+ * Records can need any time on a slow link. So the time limit of a transfer counts from the last progress: bytes have
+ * arrived, or an upload has advanced. All other requests have their limit as a whole.
+ */
+import type { Env, Timer, Timers } from "../env/env.js"
+import type { Api } from "../protocol/message.js"
+
+const transfers: ReadonlySet<string> = new Set(["Produce", "Fetch", "ShareFetch", "FetchSnapshot"])
+export const isTransfer = ({ name }: Api): boolean => transfers.has(name)
+
+/** Progress after this time no longer extends a limit. */
+export const transferMsMax = 3_600_000
+/** No event reports the progress of an upload, so it is measured this number of times within a limit. */
+const measurementsPerLimit = 4
+
+/** All times are monotonic. */
+export class LinkProgress {
+  /** The peer reads nothing before this time, because it throttles the connection. */
+  quietUntilMs = 0
+  heardMs = 0
+  sentMs = 0
+  sentBytes = 0
+  #uploadedMs = 0
+  /** At the last measurement. Undefined: there was no upload. */
+  #deliveredBytes: number | undefined
+
+  constructor(
+    private readonly env: Env,
+    private readonly undeliveredBytes: () => number,
+  ) {}
+
+  /** The time of the last progress. That of an upload is found by comparing with the previous call. */
+  measure(): number {
+    const before = this.#deliveredBytes
+    const undelivered = this.undeliveredBytes()
+    this.#deliveredBytes = undelivered === 0 ? undefined : this.sentBytes - undelivered
+    if (before !== undefined && undelivered > 0 && before !== this.#deliveredBytes)
+      this.#uploadedMs = this.env.clock.monotonicMs()
+    return Math.max(this.heardMs, this.#uploadedMs)
+  }
+
+  /** Calls `late` when the time of a request that is sent now is over. It starts again at the end of a throttle time. */
+  deadline(timeoutMs: number, countsProgress: boolean, late: () => void): Timer {
+    const { clock, timers } = this.env
+    const sentMs = clock.monotonicMs()
+    this.sentMs = sentMs
+    const stepMs = countsProgress ? timeoutMs / measurementsPerLimit : timeoutMs
+    const check = (): void => {
+      const progressMs = countsProgress ? Math.min(this.measure(), sentMs + transferMsMax) : sentMs
+      const leftMs = Math.max(sentMs, progressMs, this.quietUntilMs) + timeoutMs - clock.monotonicMs()
+      if (leftMs >= 1) timer = afterInput(timers, Math.min(leftMs, stepMs), check)
+      else late()
+    }
+    let timer = afterInput(timers, stepMs, check)
+    return { cancel: () => timer.cancel() }
+  }
+}
+
+/**
+ * A timer that reads received data before it runs. After this process was suspended, timers run before sockets are
+ * read, and the response may already be there.
+ */
+export function afterInput(timers: Timers, delayMs: number, run: () => void): Timer {
+  let isCancelled = false
+  const timer = timers.after(delayMs, () =>
+    timers.soon(() => {
+      if (!isCancelled) run()
+    }),
+  )
+  return {
+    cancel() {
+      isCancelled = true
+      timer.cancel()
+    },
+  }
+}
