@@ -169,6 +169,7 @@ export class ConfigView {
 
   readonly rules: ConfigRules = {
     nodeId: () => this.nodeId,
+    registryTopic: () => this.brokerText("ottla.registry.topic") ?? undefined,
     problem: (resourceType, name, value) =>
       configProblem(resourceType, name, value) ??
       (resourceType === resourceTypes.group

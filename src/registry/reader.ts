@@ -30,6 +30,7 @@ export class RegistryReader {
   /** Monotonic time at which the last complete read began. Undefined: there was none. */
   readMs: number | undefined
   #replica = new Replica(undefined)
+  #startOffset = Number.POSITIVE_INFINITY
   #running: Promise<void> | undefined
   #following: Promise<void> | undefined
 
@@ -107,9 +108,11 @@ export class RegistryReader {
     for (;;) {
       try {
         const found = await this.lookup.read(this.topic, 0, replica.offset, page)
+        this.#noteStart(found.logStartOffset)
         if (found.isOutOfRange) {
           replica = new Replica(replica.topicId)
           replica.offset = await this.lookup.offsetAt(this.topic, 0, earliestTimestamp)
+          replica.state.startOffset = replica.offset
           continue
         }
         for (const record of found.records) this.#apply(replica, record)
@@ -122,6 +125,15 @@ export class RegistryReader {
         replica.offset = Number(error.nextOffset)
       }
     }
+  }
+
+  #noteStart(startOffset: number): void {
+    if (startOffset > this.#startOffset)
+      this.env.log.log("error", "records of the schema registry were deleted: its topic needs cleanup.policy=compact", {
+        topic: this.topic,
+        startOffset,
+      })
+    if (startOffset >= 0) this.#startOffset = startOffset
   }
 
   #apply(replica: Replica, { key, value, offset, timestamp }: ConsumerRecord): void {

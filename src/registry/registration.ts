@@ -134,10 +134,19 @@ function tagged(state: RegistryState, subject: string, request: RegisterRequest,
   return changed(own, previous ? tagsOf(parsedVersion(state, previous), false) : [], [])
 }
 
+function newId(state: RegistryState, context: string): number {
+  if (state.hasLostIds)
+    throw errors.notPermitted(
+      `The first ${state.startOffset} records of the registry's topic were deleted, so a new id could be one that records still name. In the mode IMPORT, register the lost schemas, or one schema with an id above all earlier ones`,
+    )
+  // Each missing record may have used one id.
+  return Math.max(state.highestId(context), state.startOffset) + 1
+}
+
 function idOf(state: RegistryState, subject: string, candidate: Candidate, wanted: number): number {
   const context = contextOf(subject)
   if (wanted < 0) {
-    const id = sameContents(state, subject, candidate).at(-1)?.id ?? state.highestId(context) + 1
+    const id = sameContents(state, subject, candidate).at(-1)?.id ?? newId(state, context)
     if (id > numberMax) throw errors.notPermitted(`The highest id, ${numberMax}, is in use; use another context`)
     return id
   }

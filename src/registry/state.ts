@@ -68,6 +68,8 @@ export class RegistryState {
   readonly contexts = new Map<string, Stored<true>>()
   /** Increases when a version is removed or replaced. */
   removals = 0
+  /** The offset at which reading began. Earlier records were deleted, or were compacted before a mirror copied them. */
+  startOffset = 0
   readonly #subjects = new Map<string, Version[]>()
   readonly #byId = new Index()
   readonly #byGuid = new Index()
@@ -114,6 +116,11 @@ export class RegistryState {
 
   highestId(context: string): number {
     return this.#highestIds.get(context) ?? 0
+  }
+
+  /** Records are missing, and no other one shows how high their ids were. */
+  get hasLostIds(): boolean {
+    return this.startOffset > 0 && this.#highestIds.size === 0
   }
 
   highestVersion(subject: string): number {

@@ -11,6 +11,7 @@ import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import { elrFeature } from "./controller-view.js"
 import { clearElr } from "./elr-clearing.js"
 import { type Failure, failure, type Outcome } from "./outcome.js"
+import { stateTopicProblem, type StateTopicRules } from "./state-topics.js"
 import { invalidTopicName } from "./topics.js"
 
 export interface ConfigResource {
@@ -19,7 +20,7 @@ export interface ConfigResource {
 }
 
 /** The rules for the settings of each kind of resource. */
-export interface ConfigRules {
+export interface ConfigRules extends StateTopicRules {
   /** The broker that decides about its own settings. */
   nodeId(): number
   /** Whether a broker's setting can only be set for a single broker, not as a default of all. */
@@ -36,8 +37,6 @@ export interface ConfigRules {
     previous: ReadonlyMap<string, string>,
   ): string | undefined
   isList(resourceType: number, name: string): boolean
-  /** The value of a list setting that the resource itself does not set. APPEND and SUBTRACT start from it. */
-  inherited(resourceType: number, name: string): string
 }
 
 /** Longest value of a setting: the longest string of the protocol. */
@@ -259,7 +258,8 @@ function each<Resource extends ConfigResource>(
       const problem = rules.problem(resource.resourceType, name, value)
       if (problem !== undefined) return failure(invalidValueError(resource.resourceType), problem)
     }
-    const conflict = rules.conflict(resource.resourceType, values, overrides)
+    const conflict =
+      rules.conflict(resource.resourceType, values, overrides) ?? stateTopicProblem(image, resource, values, rules)
     if (conflict !== undefined) return failure(Errors.INVALID_CONFIG, conflict)
     for (const [name, value] of changes.ok) {
       if ((overrides.get(name) ?? null) === value) continue
