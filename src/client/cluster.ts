@@ -257,7 +257,11 @@ export class Cluster {
   /** A connection that all parts of the client share. Undefined: the broker is not known. */
   broker(nodeId: number, lane: Lane = 0): BrokerConnection | undefined {
     const address = this.addressOf(nodeId)
-    return address === undefined ? undefined : this.#connections.shared(connectionName(`${nodeId}`, lane), address)
+    return address === undefined ? undefined : this.#shared(`${nodeId}`, lane, address)
+  }
+
+  #shared(broker: string, lane: Lane, address: PeerAddress): BrokerConnection {
+    return this.#connections.shared(connectionName(broker, lane), address, lane === "admin")
   }
 
   /** Connections that one part of the client has for itself, until it calls `closeLane`. */
@@ -339,7 +343,7 @@ export class Cluster {
       if (denials.has(place)) continue
       this.#reachability?.tries(place)
       try {
-        const connection = this.#connections.shared(connectionName(name, lane), address)
+        const connection = this.#shared(name, lane, address)
         const answer = await connection.request(api, request, { timeoutMs }).catch(async (error: unknown) => {
           if (connection.mayNeedLogin) await connection.reach(timeoutMs)
           throw error

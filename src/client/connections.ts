@@ -59,11 +59,11 @@ export class Connections {
   }
 
   /** Returns the connection of this name. Opens a new one if the address has changed. */
-  shared(name: string, address: PeerAddress): BrokerConnection {
+  shared(name: string, address: PeerAddress, ignoresProgress = false): BrokerConnection {
     const known = this.#shared.get(name)
     if (known !== undefined && nameOf(known.address) === nameOf(address)) return known
     known?.close()
-    const made = this.connect(address)
+    const made = this.connect(address, ignoresProgress)
     this.#shared.set(name, made)
     return made
   }
@@ -78,9 +78,10 @@ export class Connections {
   }
 
   /** Opens a connection that is not shared. The caller closes it. */
-  connect(address: PeerAddress): BrokerConnection {
+  connect(address: PeerAddress, ignoresProgress = false): BrokerConnection {
     const quietMs = Math.min(quietMsMax, this.requestTimeoutMs)
-    const connection = new BrokerConnection(address, this.#options, this.observer.request, {
+    const options = { ignoresProgress, ...this.#options }
+    const connection = new BrokerConnection(address, options, this.observer.request, {
       watch: new ResponseWatchdog(this.env, quietMs, () => {
         // A broker that throttles this connection (quota) is there and responds later.
         if (connection.quietUntilMs <= this.env.clock.monotonicMs())

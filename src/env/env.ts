@@ -335,7 +335,7 @@ export interface Connection {
   readonly queuedBytes: number
   /**
    * An estimate of the sent bytes that have not reached the other machine. It changes while an upload advances, also if
-   * the kernel has all of it. It can need a system call.
+   * the kernel has all of it. A call can take milliseconds.
    */
   undeliveredBytes?(): number
   /** Sends the queued data, then closes the connection. */

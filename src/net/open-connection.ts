@@ -35,12 +35,16 @@ const renewalPercentMin = 80
 const renewalPercentMax = 90
 /** Apache Kafka refuses more frequent logins on one connection. */
 const renewalPauseMsMin = 1000
+/** The progress of fewer bytes is not worth a measurement. */
+const uploadBytesMin = 32 * 1024
 
 export interface ConnectionOptions {
   readonly env: Env
   readonly clientId: string
   readonly shared: SharedReceiveBuffer
   readonly pool: FramePool
+  /** Time limits are those of whole calls, so progress does not extend them. */
+  readonly ignoresProgress?: boolean
   /** Absent: no TLS and no login. */
   readonly security?: ConnectionSecurity | undefined
 }
@@ -50,6 +54,8 @@ type Versions = ReadonlyMap<number, { readonly min: number; readonly max: number
 interface Waiting {
   readonly correlationId: number
   readonly countsProgress: boolean
+  /** The bytes of all earlier requests. */
+  readonly sentBefore: number
   take(frame: PeerFrame): void
   fail(error: PeerError): void
 }
@@ -102,7 +108,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     private readonly address: PeerAddress,
     private readonly options: ConnectionOptions,
   ) {
-    this.progress = new LinkProgress(options.env, () => this.connection.undeliveredBytes?.() ?? 0)
+    this.progress = new LinkProgress(options.env, () => this.#undeliveredBytes())
     this.#reader = new FrameReader(options.shared, options.pool, answerBytesMax, this)
     if (options.security?.encrypt === undefined) connection.receive(this)
   }
@@ -245,7 +251,8 @@ export class OpenConnection implements Receiver, FrameConsumer {
   ): void {
     const { version, correlationId, frame } = this.#encoded(api, request)
     // A request behind a transfer must wait for it, and its time-out would end the transfer too.
-    const countsProgress = isTransfer(api) || this.#waiting.at(-1)?.countsProgress === true
+    const countsProgress =
+      (isTransfer(api) && !this.options.ignoresProgress) || this.#waiting.at(-1)?.countsProgress === true
     const timer = this.progress.deadline(timeoutMs, countsProgress, () => {
       const what = this.#reader.isPartial ? "did not complete its response to" : "did not respond to"
       this.end("timed out", `${what} ${api.name} within ${Math.round(timeoutMs)} ms`)
@@ -253,6 +260,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     this.#waiting.push({
       correlationId,
       countsProgress,
+      sentBefore: this.progress.sentBytes,
       take: ({ bytes, release }) => {
         timer.cancel()
         const reader = new Reader(bytes)
@@ -309,6 +317,12 @@ export class OpenConnection implements Receiver, FrameConsumer {
         failed(error as PeerError)
       }
     })
+  }
+
+  #undeliveredBytes(): number {
+    const { sentBytes } = this.progress
+    const unansweredBytes = sentBytes - (this.#waiting[0]?.sentBefore ?? sentBytes)
+    return this.#posting > 0 || unansweredBytes >= uploadBytesMin ? (this.connection.undeliveredBytes?.() ?? 0) : 0
   }
 
   #send(frame: readonly Payload[], sent?: () => void): void {

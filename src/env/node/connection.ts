@@ -15,6 +15,7 @@ import { NodeFile } from "./file.js"
 import { errorNumbers, type Native } from "./native.js"
 import { ensureCached } from "./page-cache.js"
 import { type RegionBuffers, regionBufferBytes } from "./region-buffers.js"
+import { unacknowledgedBytes } from "./send-queue.js"
 
 /** Largest amount of memory that is passed to the socket at once, and the largest size of one `sendfile`. */
 const bytesPerCallMax = 1 << 20
@@ -98,7 +99,7 @@ export class NodeConnection implements Connection {
 
   undeliveredBytes(): number {
     const fd = this.#fd
-    const inKernel = fd === undefined ? 0 : (this.#native?.unacknowledgedBytes(fd) ?? 0)
+    const inKernel = fd === undefined ? 0 : unacknowledgedBytes(fd, this.#socket.remoteFamily === "IPv6")
     // `queuedBytes` has a write until its end. Only the handle shows how far it is.
     return this.#queuedBytes + (raw(this.#socket)._handle?.writeQueueSize ?? 0) + inKernel
   }

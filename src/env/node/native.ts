@@ -44,8 +44,6 @@ export interface Native {
   fallocate(fd: number, bytes: number): Promise<void>
   /** Selects Reno, the congestion control that every kernel has. If the system forbids this, nothing changes. */
   useReno(socketFd: number): void
-  /** The bytes in the send buffer that the other machine has not acknowledged. 0 after an error. */
-  unacknowledgedBytes(socketFd: number): number
   /**
    * Undefined if write-back errors would not be reported (Linux before 5.8). `done` is called with false after a
    * failure.
@@ -76,8 +74,6 @@ const sequentialAdvice = 2
 /** IPPROTO_TCP and TCP_CONGESTION. */
 const tcpLevel = 6
 const congestionOption = 13
-/** SIOCOUTQ of ioctl. */
-const sendQueueRequest = 0x5411
 
 /** The offset argument of `sendfile`. With its own buffer, a garbage collection does not move it. */
 const newOffset = (): BigInt64Array => new BigInt64Array(new ArrayBuffer(8))
@@ -103,18 +99,12 @@ function declareFunctions(): Native | undefined {
     const send = libc.func("int64_t send(int fd, void *bytes, size_t count, int flags)")
     const preadv2 = libc.func("int64_t preadv2(int fd, uintptr_t vector, int count, int64_t offset, int flags)")
     const setsockopt = libc.func("int setsockopt(int fd, int level, int option, void *value, uint32_t length)")
-    const ioctl = libc.func("int ioctl(int fd, unsigned long request, ...)")
     const reno = Buffer.from("reno")
     const offset = newOffset()
     return {
       load: loadWith(sendfile, fadvise),
       fallocate: (fd, bytes) => new Promise((resolve) => fallocate.async(fd, 0, 0, bytes, () => resolve())),
       useReno: (fd) => void setsockopt(fd, tcpLevel, congestionOption, reno, reno.length),
-      unacknowledgedBytes(fd) {
-        const count = new Int32Array(new ArrayBuffer(4))
-        ioctl(fd, sendQueueRequest, "void *", count)
-        return count[0]!
-      },
       sendfile(socketFd, fileFd, position, count) {
         offset[0] = BigInt(position)
         return countOrError(koffi, sendfile(socketFd, fileFd, offset, count))
