@@ -65,6 +65,8 @@ import { migration } from "./mirror/migration.js"
 import { mirrorMaker } from "./mirror/mirror-maker.js"
 import { mirroredDirectory } from "./mirror/in-kafka.js"
 import { parseOptions, positive } from "./options.js"
+import { folderChecks } from "./resources/folders.js"
+import { linkChecks } from "./resources/links.js"
 import { registryClients } from "./registry/clients.js"
 import { registryKarapace } from "./registry/karapace.js"
 import { registryKillLoop } from "./registry/kill-loop.js"
@@ -130,6 +132,8 @@ const checks: readonly Check[] = [
   registryClients,
   registryKarapace,
   registryKillLoop,
+  ...folderChecks,
+  ...linkChecks,
   connectStandalone,
   streamsWordCount,
   ...streamsJavaChecks,

@@ -33,6 +33,7 @@ const allowedSkips: readonly AllowedSkip[] = [
     says: /other tests have created topics|it starts its own brokers/,
     because: "these tests do not apply when the check console-kafka runs them with Apache Kafka",
   },
+  { name: /^folders-letter-case$/, says: /ntfs-3g|cannot be mounted/, because: "it needs root, FUSE and ntfs-3g" },
   { name: /^registry-karapace$/, says: /OTTLA_COMPAT_KARAPACE/, because: "Karapace must be installed by hand" },
 ]
 

@@ -18,7 +18,7 @@ import { Stage, waitFor } from "./stage.js"
 
 const buildTimeoutMs = 600_000
 
-const runner: Parameters<typeof buildRelease>[0] = {
+export const runner: Parameters<typeof buildRelease>[0] = {
   run: (command, args, options) =>
     runOk(command, args, { timeoutMs: buildTimeoutMs, ...(options as Parameters<typeof runOk>[2]) }),
 }

@@ -65,6 +65,18 @@ test("a new topic does not get the records that a failed deletion has left", () 
     assert.deepEqual(await t.readAll(), ["new"])
   }))
 
+test("the folder of a topic that no longer exists is set aside for another spelling", () =>
+  onDisk("ignored", async (t) => {
+    await fill(t, "old", ["A1"])
+    await t.broker.stop()
+    await t.node.env.disk.rename("/data/old-0", "/data/Orders-0")
+    await t.start()
+    await t.createTopic("orders")
+    await t.passTime(10_000)
+    assert.deepEqual(await t.readAll("orders"), [])
+    assert.ok(t.disk.paths().some((path) => /Orders-0.*-stray/.test(path)))
+  }))
+
 for (const letterCase of ["ignored", "lowered"] as const) {
   test(`case ${letterCase}: a second spelling is refused with the reason, and the topic survives restarts`, () =>
     onDisk(letterCase, async (t) => {
