@@ -223,19 +223,20 @@ export class LogDirectory implements LogHome, JournalHome {
 
   /** Renames the folder of a log that writes nothing. Resolves when the new name is on the disk. */
   async renameFolder(path: string, name: string): Promise<void> {
+    const former = folderOf(path)
     await this.journal?.cancel(name)
     try {
       await this.env.disk.rename(path, `${this.path}/${name}`)
     } catch (error) {
       // The log will never sync its entries, so no checkpoint of the journal could end.
-      await this.journal?.cancel(folderOf(path))
+      await this.journal?.cancel(former)
       throw error
     }
     await this.watched(() => whenHandlesAllow(this.env, () => this.env.disk.syncDirectory(this.path)))
-    this.journal?.forget(folderOf(path))
+    this.journal?.forget(former)
     // The name can be used again in another spelling, which would not cancel these entries.
-    if (this.holders.ignoresCase) await this.journal?.cancel(folderOf(path))
-    this.holders.release(folderOf(path))
+    if (this.holders.ignoresCase) await this.journal?.cancel(former)
+    this.holders.release(former)
   }
 
   /** See `LogFolders.settle`. */
