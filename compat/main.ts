@@ -89,6 +89,7 @@ import { otherClientChecks } from "./security/other-clients/checks.js"
 import { alerts } from "./resources/alerts.js"
 import { churn } from "./resources/churn.js"
 import { smallDisk } from "./power-cut/small-disk.js"
+import { fullDiskChecks } from "./resources/full-disk.js"
 import { endEverything, freePort, Skip, temporaryDirectory } from "./work.js"
 
 const checks: readonly Check[] = [
@@ -148,6 +149,7 @@ const checks: readonly Check[] = [
   securityQuotas,
   alerts,
   ...tieredStorageChecks,
+  ...fullDiskChecks,
   unreachableBroker,
   ...budgetChecks,
   busyCluster,

@@ -43,9 +43,19 @@ class SmallDisk {
     for (const folder of [disk.#store, disk.#lower, disk.directory]) mkdirSync(folder)
     await disk.#mount("-t", "tmpfs", "-o", `size=${storedMiB}M`, "tmpfs", disk.#store)
     await runOk("truncate", ["-s", `${promisedMiB}M`, join(disk.#store, "image")])
-    // Writes all metadata of the file system now, so that only writes of data are refused later.
-    const format = ["-q", "-F", "-N", "2048", "-J", "size=4", "-E", "lazy_itable_init=0,lazy_journal_init=0"]
+    const format = [
+      "-q",
+      "-F",
+      "-N",
+      "2048",
+      "-J",
+      "size=4,location=1M",
+      "-E",
+      "lazy_itable_init=0,lazy_journal_init=0",
+    ]
     await runOk("mkfs.ext4", [...format, join(disk.#store, "image")])
+    // mkfs leaves holes for zeros. With space for the tables and the journal, only writes of data are refused later.
+    await runOk("fallocate", ["-l", "8M", join(disk.#store, "image")])
     await disk.#mountData()
     return disk
   }

@@ -221,6 +221,13 @@ export function diskConformance(name: string, withDisk: WithDisk): void {
     assert.deepEqual(await disk.list(root), [".lock", ".other"])
   })
 
+  rule("allocate creates a file, and makes it larger and smaller", async (disk, root) => {
+    for (const bytes of disk.allocate === undefined ? [] : [8192, 1_200_000, 1_200_000, 4096, 0]) {
+      await disk.allocate!(`${root}/held`, bytes)
+      assert.equal((await disk.stat(`${root}/held`))?.size, bytes)
+    }
+  })
+
   rule("freeBytes is below the total", async (disk, root) => {
     const { free, total } = await disk.freeBytes(root)
     assert.ok(free > 0 && total >= free)

@@ -126,7 +126,7 @@ const table = {
     code: 56,
     retriable: true,
     invalidMetadata: true,
-    message: "The disk of the partition has failed.",
+    message: "The disk is full or has failed.",
   },
   LOG_DIR_NOT_FOUND: { code: 57, message: "The log directory does not exist." },
   SASL_AUTHENTICATION_FAILED: { code: 58, message: "SASL authentication failed." },

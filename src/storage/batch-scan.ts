@@ -24,6 +24,8 @@ import { oldChecksummedFrom, oldChecksumOf } from "../protocol/old-formats.js"
 export const scanChunkBytes = 1024 * 1024
 /** Bytes read at a time by a scan that needs only headers: an index interval and a little more. */
 export const headerChunkBytes = 8 * 1024
+/** After a batch of this size, such a scan expects another large one and reads only its beginning. */
+const skippedBatchBytesMin = 64 * 1024
 
 /**
  * Bytes of a batch that a visitor may read if checksums are not verified: a header and the single record of a control
@@ -59,7 +61,7 @@ export interface ScanOptions {
  * before this batch. Rejects only if a read fails.
  */
 export async function scanBatches(
-  file: File,
+  file: Pick<File, "read">,
   options: ScanOptions,
   visit: (bytes: Buffer, at: number, position: number, size: number) => boolean | undefined,
 ): Promise<ScanResult> {
@@ -74,10 +76,11 @@ export async function scanBatches(
   let chunkEnd = options.from
   let position = options.from
   let nextOffset = options.fromOffset
+  let readBytes = chunk.length
   const stop = (problem: string): ScanResult => ({ position, nextOffset, problem })
   const fill = async (from: number): Promise<void> => {
     chunkStart = from
-    chunkEnd = from + (await file.read(chunk, 0, Math.min(chunk.length, end - from), from))
+    chunkEnd = from + (await file.read(chunk, 0, Math.min(readBytes, end - from), from))
   }
 
   while (position < end) {
@@ -92,6 +95,7 @@ export async function scanBatches(
     const following = baseOffset + batchLastOffsetDelta(chunk, at) + 1
     if (!checkCrc) {
       if (visit(chunk, at, position, size) === false) return { position, nextOffset }
+      readBytes = size < skippedBatchBytesMin ? chunk.length : Math.min(chunk.length, headerChunkBytes)
     } else {
       const header = Buffer.from(chunk.subarray(at, at + batchHeaderBytes))
       const isOld = isOldFormat(header)

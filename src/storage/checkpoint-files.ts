@@ -7,6 +7,7 @@
 import { type Disk, DiskError } from "../env/env.js"
 import { type TopicPartition, topicPartitionName, type Uuid } from "../base/ids.js"
 import type { EpochEntry } from "./leader-epoch-cache.js"
+import { rewriteFrom } from "./rewritten-file.js"
 
 export const recoveryPointFile = "recovery-point-offset-checkpoint"
 export const logStartOffsetFile = "log-start-offset-checkpoint"
@@ -37,14 +38,7 @@ export interface OffsetCheckpoint extends TopicPartition {
 export async function replaceFile(disk: Disk, directory: string, name: string, content: Uint8Array): Promise<void> {
   const path = `${directory}/${name}`
   const temporary = `${path}.tmp`
-  const file = await disk.open(temporary, { create: true })
-  try {
-    await file.truncate(0)
-    await file.write([content], 0)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
+  await rewriteFrom(disk, temporary, 0, content)
   await disk.rename(temporary, path)
   await disk.syncDirectory(directory)
 }

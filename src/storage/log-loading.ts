@@ -16,6 +16,7 @@ import { nameBeforeRetirement, namesAfterRetirement, parseFolderName } from "./f
 import type { LogDirectory } from "./log-directory.js"
 import type { LogTable } from "./log-table.js"
 import { openLog } from "./open-log.js"
+import { RecoveryProgress } from "./recovery-progress.js"
 import { isShortage } from "./resource-errors.js"
 
 interface LogFolder {
@@ -71,7 +72,7 @@ export class LogLoading {
    * of the disk fails the directory. Rejects with `DirectoryError` if the journal is damaged.
    */
   async load(directory: LogDirectory): Promise<void> {
-    const { env, foreignTopics, removeFolder, recoveriesPerDirectory } = this.options
+    const { env, foreignTopics, removeFolder } = this.options
     // An earlier process may have been killed between creating a folder and syncing its name.
     await env.disk.syncDirectory(directory.path)
     const names = await env.disk.list(directory.path)
@@ -85,7 +86,22 @@ export class LogLoading {
       else if (folder.kind !== "stray") waiting.push({ name, partition: folder, kind: folder.kind })
     }
     await this.#rememberLost(directory, names)
-    await this.#replayJournal(directory, deleted)
+    const progress = new RecoveryProgress(env, directory.path, waiting.length)
+    await progress.during(directory.cleanShutdownEpoch !== undefined, async () => {
+      await this.#replayJournal(directory, deleted)
+      await this.#loadLogs(directory, waiting, progress)
+    })
+    // The old checkpoints must not apply to new logs with the names of deleted ones.
+    if (directory.failureReason === undefined) await directory.checkpointOrWait()
+    if (directory.hasOldCheckpoints && deleted.length > 0) {
+      for (const name of deleted) await this.#emptyFolder(`${directory.path}/${name}`)
+      await directory.checkpointOrWait()
+    }
+    // Not earlier: a folder that is missing while a checkpoint names its log counts as lost.
+    if (!directory.hasOldCheckpoints) for (const name of deleted) removeFolder(directory, name)
+  }
+
+  async #loadLogs(directory: LogDirectory, waiting: readonly LogFolder[], progress: RecoveryProgress): Promise<void> {
     // If there are many logs, one sync includes everything that an earlier process left in the page cache. Otherwise
     // each log syncs its own files.
     const isOnMedium = waiting.length >= syncFileSystemFilesMin && (await directory.fileSystem.syncAtStart())
@@ -95,7 +111,8 @@ export class LogLoading {
         const next = waiting[taken++]
         if (next === undefined || directory.failureReason !== undefined) return
         try {
-          await this.#loadLog(directory, next, isOnMedium)
+          await this.#loadLog(directory, next, isOnMedium, progress)
+          progress.openedLogs++
           if (this.#tailsOf(directory).length >= tailsFlushedAtOnceMax) await this.#flushTails(directory)
         } catch (error) {
           // Without file handles or space to open a log, nothing is known about it. So the start fails and reports
@@ -105,16 +122,8 @@ export class LogLoading {
         }
       }
     }
-    await Promise.all(Array.from({ length: recoveriesPerDirectory }, lane))
+    await Promise.all(Array.from({ length: this.options.recoveriesPerDirectory }, lane))
     await this.#flushTails(directory)
-    // The old checkpoints must not apply to new logs with the names of deleted ones.
-    if (directory.failureReason === undefined) await directory.checkpointOrWait()
-    if (directory.hasOldCheckpoints && deleted.length > 0) {
-      for (const name of deleted) await this.#emptyFolder(`${directory.path}/${name}`)
-      await directory.checkpointOrWait()
-    }
-    // Not earlier: a folder that is missing while a checkpoint names its log counts as lost.
-    if (!directory.hasOldCheckpoints) for (const name of deleted) removeFolder(directory, name)
   }
 
   /** `deleted`: folders whose files can make room on a full disk. */
@@ -168,7 +177,12 @@ export class LogLoading {
     for (const name of (await this.#listFolder(path)) ?? []) await disk.unlink(`${path}/${name}`)
   }
 
-  async #loadLog(directory: LogDirectory, folder: LogFolder, isOnMedium: boolean): Promise<void> {
+  async #loadLog(
+    directory: LogDirectory,
+    folder: LogFolder,
+    isOnMedium: boolean,
+    progress: RecoveryProgress,
+  ): Promise<void> {
     const { table, configOf } = this.options
     const {
       name,
@@ -197,6 +211,7 @@ export class LogLoading {
       firstDirtyOffset: isFuture ? 0 : (directory.firstDirtyOffsets.get(key)?.offset ?? -1),
       names,
       isOnMedium,
+      progress,
     })
     log.neverInSync = names.includes(neverInSyncFile)
     if (log.flushedOffset < log.logEndOffset) this.#tailsOf(directory).push(log)

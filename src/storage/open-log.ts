@@ -24,6 +24,7 @@ import {
   replaceFile,
 } from "./checkpoint-files.js"
 import { finishReplacement } from "./compaction/interrupted-replacement.js"
+import { ComparedReads } from "./compared-reads.js"
 import type { Journal } from "./journal/journal.js"
 import { LeaderEpochCache } from "./leader-epoch-cache.js"
 import { Log, type LogHome, type UnsyncedSegment } from "./log.js"
@@ -33,7 +34,7 @@ import { ProducerState } from "./producer-state.js"
 import { cleanedSuffix, deletedSuffix, floorSegment, Segment, segmentName, segmentSuffixes } from "./segment.js"
 import { isShortage } from "./resource-errors.js"
 import { persistAborted, persistIndexes } from "./segment-files.js"
-import { copyToNewFile, durableUpTo, endsInZeroBlock, syncEarlierWrites, writeAgain } from "./tail.js"
+import { copyToNewFile, endsInZeroBlock, syncEarlierWrites, writeAgain } from "./tail.js"
 import { type LocalStart, localStartFile, readLocalStart } from "./tiered/local-start.js"
 import { TimeIndex } from "./time-index.js"
 
@@ -58,6 +59,7 @@ export interface OpenLogOptions {
    * disk did not refuse. Default: this is unknown.
    */
   readonly isOnMedium?: boolean
+  readonly progress?: { checkedBytes: number }
 }
 
 /** The first batch above the recovery point in a segment. */
@@ -406,7 +408,7 @@ class LogOpening {
   }
 
   async #scanSegment(segment: Segment, epochsKnown: boolean): Promise<{ nextOffset: number; isTruncated: boolean }> {
-    const { recoveryPoint, config } = this.options
+    const { recoveryPoint, config, progress } = this.options
     return this.#withFile(segment, async (file) => {
       const bytes = await file.size()
       segment.startEmpty()
@@ -416,8 +418,9 @@ class LogOpening {
       let from = { position: 0, offset: segment.baseOffset }
       if (epochsKnown && recoveryPoint > segment.baseOffset) from = await this.#resumeFromIndex(segment, file, bytes)
       let tail: TailStart | undefined
+      const reads = new ComparedReads(this.home.env, file, () => tail !== undefined)
       const scan = await scanBatches(
-        file,
+        reads,
         {
           from: from.position,
           end: bytes,
@@ -430,6 +433,7 @@ class LogOpening {
             tail = { position, offset: batchBaseOffset(header, at) }
           this.#takeInEpoch(header, at)
           segment.appendBatch(header, at, size, config.indexIntervalBytes)
+          if (progress !== undefined) progress.checkedBytes += size
           return true
         },
       )
@@ -438,7 +442,7 @@ class LogOpening {
         this.#mayCutAt(scan.nextOffset, scan.problem)
         await file.truncate(scan.position)
       }
-      await this.#settle(segment, file, tail, scan)
+      await this.#settle(segment, reads, tail, scan)
       return { nextOffset: scan.nextOffset, isTruncated: scan.problem !== undefined }
     })
   }
@@ -448,14 +452,15 @@ class LogOpening {
    * end. They count as flushed from now on, or from the next sync on. For a file without changes this sync costs almost
    * nothing.
    */
-  async #settle(segment: Segment, file: File, tail: TailStart | undefined, scan: ScanResult): Promise<void> {
+  async #settle(segment: Segment, reads: ComparedReads, tail: TailStart | undefined, scan: ScanResult): Promise<void> {
     const { isOnMedium, recoveryPoint } = this.options
     const { env, files } = this.home
+    const { file } = reads
     const wasCut = scan.problem !== undefined
     if (tail === undefined && !wasCut && (isOnMedium === true || scan.nextOffset < recoveryPoint)) return
     if (!(await syncEarlierWrites(env, file))) await file.sync()
     if (tail === undefined) return
-    const durable = await durableUpTo(env.disk, file, tail.position, scan.position)
+    const durable = await reads.durableUpTo(tail.position, scan.position)
     if (durable === scan.position) return
     if (durable !== undefined && !this.moved.has(segment.baseOffset))
       await this.#moveTail(segment, file, tail, durable, scan)

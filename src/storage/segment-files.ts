@@ -4,6 +4,7 @@
  * Resolves when the content is on the disk. The caller syncs the folder for new names.
  */
 import type { Disk } from "../env/env.js"
+import { rewriteFrom } from "./rewritten-file.js"
 import { type Segment, segmentName, segmentSuffixes } from "./segment.js"
 import type { TransactionIndex } from "./transaction-index.js"
 
@@ -55,28 +56,13 @@ export async function persistAborted(
   index.persisted = entries <= index.entries ? entries : -1
 }
 
-async function writeTail(disk: Disk, path: string, tail: Buffer, bytes: number): Promise<void> {
-  const file = await disk.open(path, { create: true })
-  try {
-    await file.truncate(bytes - tail.length)
-    if (tail.length > 0) await file.write([tail], bytes - tail.length)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
-}
+const writeTail = (disk: Disk, path: string, tail: Buffer, bytes: number): Promise<void> =>
+  rewriteFrom(disk, path, bytes - tail.length, tail)
 
 /** A file with this name is complete and on the disk, also for a later process that finds it in the page cache. */
 export async function writeSnapshot(disk: Disk, path: string, offset: number, bytes: Buffer): Promise<void> {
   const name = `${path}/${segmentName(offset)}${segmentSuffixes.snapshot}`
   const temporary = `${name}.tmp`
-  const file = await disk.open(temporary, { create: true })
-  try {
-    await file.truncate(0)
-    await file.write([bytes], 0)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
+  await rewriteFrom(disk, temporary, 0, bytes)
   await disk.rename(temporary, name)
 }

@@ -106,7 +106,7 @@ const logAndBrokerMutants: readonly Mutant[] = [
     edits: [
       {
         file: "storage/open-log.js",
-        find: "const durable = await durableUpTo(env.disk, file, tail.position, scan.position);",
+        find: "const durable = await reads.durableUpTo(tail.position, scan.position);",
         replace: "const durable = scan.position;",
       },
     ],
@@ -201,7 +201,7 @@ const logAndBrokerMutants: readonly Mutant[] = [
     "const batches = entry.batches.length === 0 ? [void 0] : entry.batches;",
     "const batches = [entry.batches.at(-1)]; count -= Math.max(0, entry.batches.length - 1); writer.patchInt32(6, count);",
   ),
-  one("replaces a file without a sync", "storage/checkpoint-files.js", "await file.sync();", ""),
+  one("replaces a file without a sync", "storage/rewritten-file.js", "await file.sync();", ""),
   one(
     "forgets where logs start",
     "storage/log-directory.js",

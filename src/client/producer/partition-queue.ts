@@ -37,6 +37,8 @@ export class PartitionQueue {
   readonly inFlight: ProducerBatch[] = []
   /** No batch is sent before this monotonic time. */
   blockedUntilMs = 0
+  /** Why the last attempt of a batch has failed, until one is delivered. It also delays the batches behind it. */
+  problem: string | undefined
   /** The connection on which the last batch was sent. */
   lane: Lane | undefined
   /**

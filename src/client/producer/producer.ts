@@ -417,7 +417,10 @@ export class Producer implements AsyncDisposable {
     const after = isTotalOver ? `after deliveryTimeoutMs = ${deliveryTimeoutMs}` : `after maxBlockMs = ${maxBlockMs}`
     const count = this.cluster.topic(topic)?.partitions.length ?? 0
     const what = count > 0 ? `partition ${partition} of ${topic}` : `topic ${topic}`
-    if (partition < count) return new TimeoutError(`no free memory in bufferBytes = ${bufferBytes} ${after}`, failure)
+    const problem = this.#queues.get(topic)?.find((queue) => queue?.problem !== undefined)?.problem
+    const why = problem === undefined ? "" : `: ${problem}`
+    if (partition < count)
+      return new TimeoutError(`no free memory in bufferBytes = ${bufferBytes} ${after}${why}`, failure)
     if (failure instanceof Error) return new TimeoutError(`${what} is not known ${after}: ${failure.message}`, failure)
     return new TimeoutError(`${what} does not exist or has no leader ${after}`, failure)
   }

@@ -400,6 +400,7 @@ export class Sender {
   }
 
   #delivered(queue: PartitionQueue, batch: ProducerBatch, baseOffset: number, logAppendTimeMs: number): void {
+    queue.problem = undefined
     if (!batch.isExpired) {
       this.#observe(queue, batch, baseOffset)
       batch.delivered(baseOffset, logAppendTimeMs)
@@ -533,6 +534,7 @@ export class Sender {
 
   #putBack(queue: PartitionQueue, batch: ProducerBatch, why: string, delayMs: number): void {
     batch.problem = why
+    queue.problem = why
     queue.putBack(batch)
     queue.blockedUntilMs = Math.max(queue.blockedUntilMs, this.env.clock.monotonicMs() + delayMs)
     this.#active.add(queue)
@@ -601,7 +603,9 @@ export class Sender {
     const leaderId = this.cluster.topic(queue.topic)?.partitions[queue.partition]?.leaderId ?? -1
     if ((this.cluster.broker(leaderId)?.quietUntilMs ?? 0) > this.env.clock.monotonicMs())
       return `its leader, broker ${leaderId}, accepts no records now because a quota is exceeded`
-    return leaderId < 0 ? "it has no leader" : `its leader, broker ${leaderId}, did not respond in time`
+    if (leaderId < 0) return "it has no leader"
+    if (queue.problem !== undefined) return `the last attempt of earlier records has failed: ${queue.problem}`
+    return `its leader, broker ${leaderId}, did not respond in time`
   }
 
   async #obtainIdentity(): Promise<void> {

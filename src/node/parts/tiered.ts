@@ -93,7 +93,12 @@ class TieredStorage implements TieredServices {
     }
     this.#store = store
     this.#peers = new BrokerPeers(options)
-    this.#reader = new ObjectReader(env, store, new ChunkCache({ env, path, bytesMax: settings.cacheBytes }))
+    const isDiskAlmostFull = (): boolean => settings.cachePath === undefined && directory.space.isAlmostFull
+    this.#reader = new ObjectReader(
+      env,
+      store,
+      new ChunkCache({ env, path, bytesMax: settings.cacheBytes, isDiskAlmostFull }),
+    )
     const batchBytesMax = () => configs.logConfig(remoteLogMetadataTopic).maxMessageBytes
     this.segments = new SegmentCoordinator({ ...shared, replicas, image, batchBytesMax, onBroken })
     const mayDelete = () => configs.brokerText(deletesObjects)?.trim().toLowerCase() === "true"

@@ -349,3 +349,12 @@ test("a power cut at any step of a replay loses no record and restores no trunca
       assert.deepEqual([t.log.logEndOffset, t.manager.get("u", 0)!.logEndOffset], [1000, 1])
     }, largeSegments)
 })
+
+test("a deleted log whose folder cannot be renamed does not keep the journal", () =>
+  withJournal(async (t) => {
+    await acknowledged(t)
+    t.disk.intercept = ({ kind, path }) => (kind === "rename" && path === t.path ? { error: "EACCES" } : undefined)
+    await assert.rejects(t.manager.delete(t.log), /EACCES/)
+    await t.manager.close()
+    assert.deepEqual(journalFiles(t), [])
+  }))

@@ -20,3 +20,19 @@ test("a long read uses the same few buffers, however often the cache is tidied",
     assert.ok(buffers.size <= 6, `${buffers.size} buffers`)
   })
 })
+
+test("the cache gives up its files when the disk is almost full, and writes no new ones", async () => {
+  const world = new World(1)
+  await world.run(async () => {
+    const { env, disk } = world.addNode("broker")
+    let isFull = false
+    const cache = new ChunkCache({ env, path: "/cache", bytesMax: 1000, isDiskAlmostFull: () => isFull })
+    cache.add("in a file", 600, async () => {})
+    await world.sleep(100)
+    assert.equal(disk.usedBytes, 600)
+    isFull = true
+    cache.expire()
+    await world.sleep(100)
+    assert.deepEqual([disk.usedBytes, cache.makeRoom(600), cache.makeRoom(400)], [0, false, true])
+  })
+})

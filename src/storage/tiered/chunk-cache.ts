@@ -17,6 +17,8 @@ export interface ChunkCacheOptions {
   /** A folder that only this cache uses. */
   readonly path: string
   readonly bytesMax: number
+  /** The logs need the rest of the disk, so the cache has no files. */
+  readonly isDiskAlmostFull?: () => boolean
 }
 
 const downloadsMax = 4
@@ -49,6 +51,8 @@ export class CachedChunk {
     public usedMs: number,
   ) {}
 }
+
+const memoryFor = (bytes: number): number => (bytes > unpooledBytesMax ? Math.max(bytes, chunkBytesMax) : bytes)
 
 const isDone = ({ isReadToEnd, usedMs }: CachedChunk, nowMs: number): boolean =>
   isReadToEnd || nowMs - usedMs > abandonedMs
@@ -91,18 +95,26 @@ export class ChunkCache {
   makeRoom(bytes: number): boolean {
     const nowMs = this.options.env.clock.monotonicMs()
     if (nowMs < this.#pausedUntilMs || bytes > this.options.bytesMax) return false
-    const hasRoom = () => this.#bytes + bytes <= this.options.bytesMax && this.#chunks.size < cachedChunksMax
+    const needsMemory = this.options.isDiskAlmostFull?.() === true
+    const hasRoom = () =>
+      this.#bytes + bytes <= this.options.bytesMax &&
+      this.#chunks.size < cachedChunksMax &&
+      (!needsMemory || this.#fitsInMemory(bytes))
     this.#evict((chunk) => isDone(chunk, nowMs), hasRoom)
     return hasRoom()
+  }
+
+  #fitsInMemory(bytes: number): boolean {
+    return this.#memoryBytes + memoryFor(bytes) <= Math.min(memoryBytesMax, this.options.bytesMax / 2)
   }
 
   /** `download` fills its target. */
   add(key: string, bytes: number, download: (target: Buffer) => Promise<void>): void {
     const nowMs = this.options.env.clock.monotonicMs()
     this.#addedMs = nowMs
-    const size = bytes > unpooledBytesMax ? Math.max(bytes, chunkBytesMax) : bytes
-    const fits = () => this.#memoryBytes + size <= Math.min(memoryBytesMax, this.options.bytesMax / 2)
-    const isRepeated = this.#droppedKeys.delete(key)
+    const size = memoryFor(bytes)
+    const fits = () => this.#fitsInMemory(bytes)
+    const isRepeated = this.#droppedKeys.delete(key) && !this.options.isDiskAlmostFull?.()
     if (!isRepeated) this.#evict((each) => each.memoryBytes > 0 && isDone(each, nowMs), fits)
     const chunk = new CachedChunk(bytes, !isRepeated && fits() ? size : 0, nowMs)
     this.#chunks.set(key, chunk)
@@ -162,6 +174,7 @@ export class ChunkCache {
     // Each new buffer of this size starts a collection of the whole heap.
     if (nowMs - this.#addedMs > abandonedMs) this.#spareBuffers = []
     this.#evict((chunk) => nowMs - chunk.usedMs > (chunk.memoryBytes > 0 ? abandonedMs : expiryMs))
+    if (this.options.isDiskAlmostFull?.()) this.#evict((chunk) => chunk.memoryBytes === 0)
   }
 
   #evict(mayGo: (chunk: CachedChunk) => boolean, isEnough = () => false): void {

@@ -1,0 +1,40 @@
+/** Mounts a file system of 40 MiB, and fills it as another program would. */
+import { spawnSync } from "node:child_process"
+import { appendFileSync, mkdirSync, rmSync } from "node:fs"
+import { join } from "node:path"
+import { atEnd, onPath, runOk, Skip, temporaryDirectory } from "../work.js"
+
+export type FileSystemKind = "tmpfs" | "ext4"
+
+const size = "40M"
+
+export class SmallFileSystem {
+  private constructor(readonly path: string) {}
+
+  /** Errors: `Skip`. */
+  static async mount(kind: FileSystemKind): Promise<SmallFileSystem> {
+    if (process.getuid?.() !== 0 || !onPath("mkfs.ext4")) throw new Skip("mounts need root on Linux, and mkfs.ext4")
+    const home = temporaryDirectory("full-disk")
+    const [path, image] = [join(home, "disk"), join(home, "image")]
+    mkdirSync(path)
+    if (kind === "ext4") await runOk("mkfs.ext4", ["-q", "-F", "-m", "0", "-b", "4096", image, size])
+    const source = kind === "ext4" ? ["-o", "loop", image] : ["-t", "tmpfs", "-o", `size=${size}`, "tmpfs"]
+    const { status, stderr } = spawnSync("mount", [...source, path], { encoding: "utf8" })
+    if (status !== 0) throw new Skip(`this machine does not allow the mount: ${stderr.trim()}`)
+    atEnd(() => void spawnSync("umount", ["-l", path], { stdio: "ignore" }))
+    return new SmallFileSystem(path)
+  }
+
+  takeFreeSpace(): void {
+    for (const bytes of [1 << 20, 4096])
+      try {
+        for (;;) appendFileSync(join(this.path, "other"), Buffer.alloc(bytes))
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== "ENOSPC") throw error
+      }
+  }
+
+  giveSpaceBack(): void {
+    rmSync(join(this.path, "other"))
+  }
+}
