@@ -585,7 +585,8 @@ export class Sender {
 
   #expire(queue: PartitionQueue, batch: ProducerBatch, mayBeStored: boolean): void {
     const { topic, partition } = queue
-    const reason = batch.problem ?? this.#whyNot(queue)
+    // Only the first batch of a queue is repeated, so the problem of a later one can be out of date.
+    const reason = batch.problem === undefined ? this.#whyNot(queue) : (queue.problem ?? batch.problem)
     const whether = mayBeStored ? "may have been stored" : "was not stored"
     const limit =
       batch.givenUpCount === batch.count
