@@ -82,12 +82,12 @@ export class ControllerChannel {
    * Sends the request to the active controller, and to its successors, until one responds. The request may be carried
    * out twice, because a connection can break after the controller has acted.
    *
-   * Errors: PeerError of the last attempt after `timeoutMs`; `closed` after `close`.
+   * Errors: PeerError of the last attempt after `timeoutMs` or `givesUp`; `closed` after `close`.
    */
   async request<A extends Api>(
     api: A,
     request: RequestInputOf<A>,
-    { timeoutMs }: { readonly timeoutMs: number },
+    { timeoutMs, givesUp }: { readonly timeoutMs: number; readonly givesUp?: (waitedMs: number) => boolean },
   ): Promise<ResponseOf<A>> {
     const { clock } = this.options.env
     const deadlineMs = clock.monotonicMs() + timeoutMs
@@ -95,7 +95,8 @@ export class ControllerChannel {
     for (;;) {
       const leftMs = deadlineMs - clock.monotonicMs()
       if (this.#closed) throw new PeerError("closed", "this node stops")
-      if (leftMs <= 0) throw last ?? new PeerError("unreachable", "no controller is known")
+      if (leftMs <= 0 || givesUp?.(timeoutMs - leftMs))
+        throw last ?? new PeerError("unreachable", "no controller is known")
       const asked = this.#active
       try {
         const response = await this.#ask(api, request, leftMs)

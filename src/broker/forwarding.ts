@@ -74,10 +74,13 @@ export interface ForwardingOptions {
   settingsProblem(changes: ReadonlyMap<string, string | null>, sender: Identity): Promise<string | undefined>
   /** `controller.socket.timeout.ms` */
   readonly timeoutMs: number
+  readonly withoutControllerMs: () => number
 }
 
 /** How long a response waits until this broker has its metadata. */
 export const metadataWaitMs = 2000
+/** Longer than an election. After it, the client should try a broker that may still reach the controller. */
+const cutOffWaitMs = 6000
 
 export function forwarding(options: ForwardingOptions): Forwarding {
   const { env, nodeId, channel, metadata, applied, timeoutMs } = options
@@ -92,7 +95,7 @@ export function forwarding(options: ForwardingOptions): Forwarding {
           ...encodeSender(connection.identity),
           requestId,
         },
-        { timeoutMs },
+        { timeoutMs, givesUp: (waitedMs) => Math.min(waitedMs, options.withoutControllerMs()) > cutOffWaitMs },
       )
       if (errorCode === Errors.CLUSTER_AUTHORIZATION_FAILED)
         env.log.log("warn", "the controller refuses forwarded requests; the principal of this node needs ClusterAction")

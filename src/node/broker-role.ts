@@ -285,6 +285,7 @@ export class BrokerRole {
             ? options.certificates.problemWith(changes)
             : undefined,
         timeoutMs: config.int("controller.socket.timeout.ms"),
+        withoutControllerMs: () => this.#lifecycle.withoutMajorityMs,
       }),
       onInvariantBroken: (error) => onFatal(textOf(error)),
     })

@@ -81,7 +81,7 @@ test("a broker whose disk hangs sends its producers away, names no old leaders, 
     assert.equal((await states(t, id)).length, 3)
   }))
 
-test("a broker without a controller goes on serving if no other broker knows more", () =>
+test("a broker without a controller and without other brokers refuses only what it cannot commit", () =>
   underLoad(1, async (t, pulses) => {
     for (const pulse of pulses) pulse.stop()
     const own = (await create(t, 1, "single", 1)).findIndex(({ leader }) => leader === 1)
@@ -90,6 +90,9 @@ test("a broker without a controller goes on serving if no other broker knows mor
     await t.passTime(10_000)
     assert.equal((await states(t, 1)).length, 3)
     assert.equal(await send(t, 1, own, "single"), Errors.NONE)
+    const fromMs = t.world.nowMs
+    for (let tries = 0; tries < 3; tries++) assert.equal(await send(t, 1, 0), Errors.NOT_LEADER_OR_FOLLOWER)
+    assert.ok(t.world.nowMs - fromMs < 7000)
   }))
 
 test("a broker that sends heartbeats but that its followers cannot reach gives up its roles, once", () =>

@@ -90,6 +90,9 @@ export class Follower {
 }
 
 export class LeaderState {
+  /** The high watermark at the last `Partition.refuseIfBlocked` that found waiting records, and at two in a row. */
+  waitingAt: Offset = -1
+  blockedAt: Offset = -1
   #followers: readonly Follower[] = []
   #state: PartitionImage
   /** Proposed to the controller and not known to be decided. */

@@ -259,6 +259,21 @@ export class Partition implements LogListener {
     this.offsets.readers.changed()
   }
 
+  /**
+   * To be called every few seconds while no controller can change the in-sync set. If nothing was committed since the
+   * last call, requests with acks=all fail until something is. Their clients then look for a newer leader.
+   */
+  refuseIfBlocked(): void {
+    const leader = this.#leader
+    const { highWatermark } = this
+    if (leader === undefined || highWatermark >= this.locallySafeOffset) return
+    if (leader.waitingAt === highWatermark) {
+      leader.blockedAt = highWatermark
+      this.offsets.acknowledged.failed(0, Errors.NOT_LEADER_OR_FOLLOWER)
+    }
+    leader.waitingAt = highWatermark
+  }
+
   /** The partition leaves this broker. All requests get `error` from now on. */
   stop(error: ErrorCode): void {
     this.#stoppedFor = error
@@ -323,6 +338,11 @@ export class Partition implements LogListener {
         `The size of the current ISR [${this.#state.isr.join(", ")}] is insufficient to satisfy the min.isr requirement of ${minInsyncReplicas} for partition ${this.name}`,
       )
     }
+    if (options.requiredAcks === -1 && this.#leader.blockedAt === this.highWatermark)
+      return refuse(
+        Errors.NOT_LEADER_OR_FOLLOWER,
+        `the leader of ${this.name} reaches neither a controller nor all in-sync replicas`,
+      )
     const { origin, nowMs, release, retainedBytes } = options
     // Written field by field: a spread takes as long as the append.
     const result = this.#log.append(batch, {

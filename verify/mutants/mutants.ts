@@ -34,6 +34,7 @@ export interface Mutant {
     | "broker"
     | "log"
     | "journal"
+    | "lasting"
     | "groups"
     | "reading"
     | "cluster"

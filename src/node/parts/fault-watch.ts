@@ -8,6 +8,8 @@ import type { BrokerLifecycle } from "../broker-lifecycle.js"
 import type { BrokerPart, PartContext } from "./part.js"
 
 const checkMs = 200
+/** How long a leader without a controller waits for its followers. */
+const blockedAfterMs = 3000
 
 export interface FaultWatchOptions {
   readonly faults: BrokerFaults
@@ -43,10 +45,14 @@ export function faultWatchPart(
   let timer: Timer | undefined
   let isStopped = false
   let fullBefore = 0
+  let cutOffChecks = 0
   const check = (): void => {
     timer = env.timers.after(checkMs, check)
     links.check()
     outdatedMetadata.check()
+    cutOffChecks = lifecycle.isCutOff ? cutOffChecks + 1 : 0
+    if (cutOffChecks % (blockedAfterMs / checkMs) === 1)
+      for (const partition of replicas.partitions()) partition.refuseIfBlocked()
     const full = logs.directories.filter((directory) => directory.full).length
     if (full > fullBefore) lifecycle.beatNow()
     fullBefore = full
