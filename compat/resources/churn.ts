@@ -31,6 +31,7 @@ const settings = {
   "offsets.topic.num.partitions": "3",
   "transaction.state.log.num.partitions": "3",
   "share.coordinator.state.topic.num.partitions": "3",
+  "share.coordinator.state.topic.prune.interval.ms": "30000",
   "producer.id.expiration.ms": "30000",
   "producer.id.expiration.check.interval.ms": "10000",
   "transactional.id.expiration.ms": "30000",

@@ -9,7 +9,6 @@ import { InvariantError } from "../base/assert.js"
 import type { Uuid } from "../base/ids.js"
 import { MalformedError, Reader } from "../base/reader.js"
 import type { Clock } from "../env/env.js"
-import { ClosingLog } from "../net/closing-log.js"
 import type { HandledRequest, InboundFrame, Reply } from "../net/server-connection.js"
 import { apiVersions } from "../protocol/messages/api-versions.js"
 import { produce } from "../protocol/messages/produce.js"
@@ -22,6 +21,7 @@ import {
   type RequestHeader,
 } from "../protocol/request-header.js"
 import type { Identity } from "../security/identity.js"
+import { ClosingLog } from "./closing-log.js"
 import { earlierAppends } from "./connection-order.js"
 import { isExempt } from "./quotas/exemptions.js"
 import { RequestMeter } from "./quotas/request-meter.js"
@@ -65,14 +65,13 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
   const { env, quotas } = services
   const allCounts = options.counts ?? new RequestCounts()
 
-  const refusals = new ClosingLog(env)
-  // Clients must not use up the lines that report a defect.
-  const defects = new ClosingLog(env, true)
+  const refusals = new ClosingLog(env, "a connection was closed because of its request", "warn")
+  const defects = new ClosingLog(env, "a request failed; the connection is closed", "error")
 
   const fail = (error: unknown, { identity }: RequestConnection, header?: RequestHeader): Reply => {
     if (error instanceof InvariantError) options.onInvariantBroken(error)
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    defects.closed(identity.address, header, text)
+    defects.closed(identity.address, header, { error: text })
     return "close"
   }
 
@@ -206,7 +205,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
 
   /** As in Kafka, a malformed or unsupported request closes the connection without a response. */
   function refuse(reason: string, { identity }: RequestConnection, header?: RequestHeader): HandledRequest {
-    refusals.closed(identity.address, header, reason)
+    refusals.closed(identity.address, header, { reason })
     return { reply: "close" }
   }
 
@@ -221,7 +220,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
   function closedByHandler({ unsentErrors = [], counts, connection, header }: Exchange): void {
     for (const code of unsentErrors) counts?.countError(code)
     const names = [...new Set(unsentErrors)].map((code) => errorByCode(code)?.name).join(", ")
-    refusals.closed(connection.identity.address, header, `the request has no response, and is refused: ${names}`)
+    refuse(`the request cannot get a response, and has failed: ${names}`, connection, header)
   }
 
   return { handle: (frame, connection) => handle(frame, connection), answer }

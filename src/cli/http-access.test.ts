@@ -1,4 +1,5 @@
 import assert from "node:assert/strict"
+import { readFileSync } from "node:fs"
 import { test } from "node:test"
 import type { NewAcl } from "../client/admin/acls.js"
 import type { Admin } from "../client/admin/admin.js"
@@ -335,6 +336,17 @@ test("wrong passwords are limited, and delay neither known callers nor other add
     assert.deepEqual(
       [401, 429].map((status) => statuses.filter((each) => each === status).length),
       [unknownPerAddressMax, 9 * unknownPerAddressMax],
+    )
+  }))
+
+test("a caller without permissions gets all metrics that the alert rules need", () =>
+  inSecuredNode(async ({ admin, as }) => {
+    await admin.deleteTopics(["missing"])
+    const { text } = await as(basic("bob")).get("/metrics")
+    const needed = readFileSync("dashboards/alerts.yml", "utf8").match(/ottla_(?!process|topic)\w+/g)!
+    assert.deepEqual(
+      needed.filter((name) => !text.includes(`\n${name}{`)),
+      [],
     )
   }))
 

@@ -51,6 +51,7 @@ export class Server {
   readonly #shared = new SharedReceiveBuffer()
   readonly #listeners: Listener[] = []
   readonly #stalled: RareWarning
+  readonly #invalid: RareWarning
   #sweep: Timer | undefined
   #closed = false
 
@@ -63,6 +64,10 @@ export class Server {
     private readonly hooks: ServerHooks = {},
   ) {
     this.#stalled = new RareWarning(env, "a connection was closed because its request made no progress")
+    this.#invalid = new RareWarning(
+      env,
+      "a connection was closed because its request is too large or of another protocol",
+    )
   }
 
   get openByListener(): ReadonlyMap<string, number> {
@@ -127,6 +132,8 @@ export class Server {
     const gone = (connection: ServerConnection) => {
       this.#connections.delete(connection)
       leave()
+      const bytes = connection.invalidLength
+      if (bytes !== undefined) this.#invalid.log({ ...connection.client, bytes, bytesMax: limits.frameBytesMax })
       if (connection.isEvicted) hooks.evicted?.(connection)
     }
     const connection = new ServerConnection(

@@ -11,9 +11,7 @@ const scrape = async (node: Node): Promise<string> => exposition(await node.metr
 const scrapeAll = async (t: ClusterWorld): Promise<string> =>
   (await Promise.all([...t.nodes.values()].map(({ node }) => scrape(node!)))).join("")
 const closings = (t: BrokerWorld) =>
-  t.world.logLines
-    .filter(({ message }) => message === "the connection of a client is closed")
-    .map(({ fields }) => fields!)
+  t.world.logLines.filter(({ message }) => message.startsWith("a connection was closed")).map(({ fields }) => fields!)
 
 async function sendRaw(t: BrokerWorld, hex: string): Promise<void> {
   const client = await t.connect()
@@ -43,13 +41,15 @@ test("a closed connection is logged with its client, API and version, at a limit
     for (let count = 0; count < 3; count++) await sendRaw(t, oldCreateTopics)
     const reason = "only the versions 2 to 7 are supported"
     assert.deepEqual(closings(t), [
-      { address: t.clients.address, clientId: "old", api: "CreateTopics", version: 0, reason },
+      { address: t.clients.address, clientId: "old", api: "CreateTopics", version: 0, reason, count: 1 },
     ])
     for (let key = 10; key < 30; key++) await sendRaw(t, `0000000a 70${key} 0000 00000001 0000`)
-    assert.equal(closings(t).length, 10)
+    assert.equal(closings(t).length, 2)
     await t.passTime(60_000)
     await sendRaw(t, oldCreateTopics)
-    assert.equal(closings(t).at(-1)!.omittedLines, 11)
+    assert.equal(closings(t).at(-1)!.count, 4)
+    await sendRaw(t, "7fffffff 0000 0003 00000001 0000")
+    assert.equal(closings(t).at(-1)!.bytes, 2 ** 31 - 1)
   }))
 
 test("series stay while their group and topic exist, and end with them on all nodes", () =>

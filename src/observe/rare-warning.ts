@@ -10,6 +10,7 @@ export class RareWarning {
   constructor(
     private readonly env: Pick<Env, "clock" | "log">,
     private readonly message: string,
+    private readonly level: "warn" | "error" = "warn",
   ) {}
 
   log(fields: Parameters<Logger["log"]>[2]): void {
@@ -17,6 +18,6 @@ export class RareWarning {
     this.#count++
     if (nowMs - this.#loggedMs < intervalMs) return
     this.#loggedMs = nowMs
-    this.env.log.log("warn", this.message, { ...fields, count: this.#count })
+    this.env.log.log(this.level, this.message, { ...fields, count: this.#count })
   }
 }

@@ -1,0 +1,29 @@
+/** Logs the requests for which a node closes a connection. The client sees only that its connection ends. */
+import type { Env } from "../env/env.js"
+import { RareWarning } from "../observe/rare-warning.js"
+import type { Api } from "../protocol/message.js"
+import type { RequestHeader } from "../protocol/request-header.js"
+
+const clientIdLengthMax = 200
+
+export class ClosingLog {
+  /** Each API has its own rate limit, so that one old client does not hide all others. */
+  readonly #warnings = new Map<Api | undefined, RareWarning>()
+
+  constructor(
+    private readonly env: Env,
+    private readonly message: string,
+    private readonly level: "warn" | "error",
+  ) {}
+
+  closed(address: string, header: RequestHeader | undefined, why: Readonly<Record<string, string>>): void {
+    const warning = this.#warnings.get(header?.api) ?? new RareWarning(this.env, this.message, this.level)
+    this.#warnings.set(header?.api, warning)
+    const request = header && {
+      clientId: header.clientId?.slice(0, clientIdLengthMax) ?? "",
+      api: header.api?.name ?? header.apiKey,
+      version: header.apiVersion,
+    }
+    warning.log({ address, ...request, ...why })
+  }
+}
