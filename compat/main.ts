@@ -56,6 +56,7 @@ import { clusterPowerCut } from "./cluster/power-cut.js"
 import { clusterTools } from "./cluster/tools.js"
 import { manualRecovery } from "./cluster/manual.js"
 import { unreachableBroker } from "./cluster/unreachable.js"
+import { oneFullDisk } from "./resources/one-full-disk.js"
 import { upgradeChecks } from "./upgrade/checks.js"
 import { MovingCluster } from "./cluster/moving-cluster.js"
 import { killLoop, powerCut } from "./crashes/loop.js"
@@ -150,6 +151,7 @@ const checks: readonly Check[] = [
   alerts,
   ...tieredStorageChecks,
   ...fullDiskChecks,
+  oneFullDisk,
   unreachableBroker,
   ...budgetChecks,
   busyCluster,

@@ -43,4 +43,5 @@ export const timedChecks: readonly string[] = [
   "share-answers",
   "unreachable-broker",
   "busy-cluster",
+  "one-full-disk",
 ]
