@@ -109,8 +109,9 @@ async function slowLink(site: Site, proxy: FaultyProxy): Promise<string> {
     .send({ topic: "t", value: randomBytes(900_000) })
   const [down, up] = await Promise.all([seconds(polled), seconds(sent)])
   expect((await polled).length > 0, "the consumer has returned no record")
-  expect(up < 60, `the upload took ${up} s, so it was repeated`)
-  return `records of 50 MB at 600 KB/s after ${down} s, 900 KB at 20 KB/s stored after ${up} s`
+  proxy.bytesPerSecond.down = Number.POSITIVE_INFINITY
+  expectEqual((await site.values("t")).length, 1, "uploaded records")
+  return `records of 50 MB at 600 KB/s after ${down} s, 900 KB at 20 KB/s stored once after ${up} s`
 }
 
 async function keptSchemas(site: Site): Promise<string> {

@@ -5,6 +5,7 @@ import { type BrokerWorld, brokerPort, inBrokerWorld } from "../node/fixtures/br
 import { Errors } from "../protocol/errors.js"
 import { ClientCore } from "./core.js"
 import { topicIdleMsMax } from "./topic-interest.js"
+import { simulate } from "../testing/index.js"
 
 const withClient = (story: (t: BrokerWorld, client: ClientCore, warnings: string[]) => Promise<void>): Promise<void> =>
   inBrokerWorld(
@@ -140,3 +141,13 @@ test("a download that stops ends requestTimeoutMs after its last byte, and the l
     await t.passTime(requestTimeoutMs + 1000)
     assert.match(warnings[0] ?? "", /did not complete its response to Fetch/)
   }))
+
+test("an upload whose progress cannot be seen gets more time after a time-out, and is stored once", async () => {
+  await simulate({ seed: 1, topics: { t: 1 } }, async ({ broker, client }) => {
+    broker.faults.on({ api: "Produce" }, { delayMs: 45_000 })
+    const { offset } = await client()
+      .producer({ compression: "none" })
+      .send({ topic: "t", value: Buffer.alloc(50_000) })
+    assert.equal(offset, 0n)
+  })
+})

@@ -14,6 +14,11 @@ export const isTransfer = ({ name }: Api): boolean => transfers.has(name)
 export const transferMsMax = 3_600_000
 /** No event reports the progress of an upload, so it is measured this number of times within a limit. */
 const measurementsPerLimit = 4
+/**
+ * A proxy can accept a whole upload and pass it on slowly, which hides its progress. So after an upload has timed
+ * out, those of the next connection get twice the time, up to this multiple of the limit.
+ */
+const uploadFactorMax = 4
 
 /** All times are monotonic. */
 export class LinkProgress {
@@ -22,19 +27,26 @@ export class LinkProgress {
   heardMs = 0
   sentMs = 0
   sentBytes = 0
+  /** See `uploadFactorMax`. */
+  uploadFactor = 1
+  nextUploadFactor = 1
+  #hasUpload = false
   #uploadedMs = 0
   /** At the last measurement. Undefined: there was no upload. */
   #deliveredBytes: number | undefined
 
   constructor(
     private readonly env: Env,
-    private readonly undeliveredBytes: () => number,
+    /** Undefined: no large request is in flight. */
+    private readonly undeliveredBytes: () => number | undefined,
   ) {}
 
   /** The time of the last progress. That of an upload is found by comparing with the previous call. */
   measure(): number {
     const before = this.#deliveredBytes
-    const undelivered = this.undeliveredBytes()
+    const measured = this.undeliveredBytes()
+    const undelivered = measured ?? 0
+    this.#hasUpload = measured !== undefined
     this.#deliveredBytes = undelivered === 0 ? undefined : this.sentBytes - undelivered
     if (before !== undefined && undelivered > 0 && before !== this.#deliveredBytes)
       this.#uploadedMs = this.env.clock.monotonicMs()
@@ -42,16 +54,21 @@ export class LinkProgress {
   }
 
   /** Calls `late` when the time of a request that is sent now is over. It starts again at the end of a throttle time. */
-  deadline(timeoutMs: number, countsProgress: boolean, late: () => void): Timer {
+  deadline(timeoutMs: number, countsProgress: boolean, late: (limitMs: number) => void): Timer {
     const { clock, timers } = this.env
     const sentMs = clock.monotonicMs()
     this.sentMs = sentMs
     const stepMs = countsProgress ? timeoutMs / measurementsPerLimit : timeoutMs
     const check = (): void => {
       const progressMs = countsProgress ? Math.min(this.measure(), sentMs + transferMsMax) : sentMs
-      const leftMs = Math.max(sentMs, progressMs, this.quietUntilMs) + timeoutMs - clock.monotonicMs()
+      const isUpload = countsProgress && this.#hasUpload
+      const limitMs = isUpload ? timeoutMs * this.uploadFactor : timeoutMs
+      const leftMs = Math.max(sentMs, progressMs, this.quietUntilMs) + limitMs - clock.monotonicMs()
       if (leftMs >= 1) timer = afterInput(timers, Math.min(leftMs, stepMs), check)
-      else late()
+      else {
+        if (isUpload) this.nextUploadFactor = Math.min(uploadFactorMax, 2 * this.uploadFactor)
+        late(limitMs)
+      }
     }
     let timer = afterInput(timers, stepMs, check)
     return { cancel: () => timer.cancel() }

@@ -253,9 +253,9 @@ export class OpenConnection implements Receiver, FrameConsumer {
     // A request behind a transfer must wait for it, and its time-out would end the transfer too.
     const countsProgress =
       (isTransfer(api) && !this.options.ignoresProgress) || this.#waiting.at(-1)?.countsProgress === true
-    const timer = this.progress.deadline(timeoutMs, countsProgress, () => {
+    const timer = this.progress.deadline(timeoutMs, countsProgress, (limitMs) => {
       const what = this.#reader.isPartial ? "did not complete its response to" : "did not respond to"
-      this.end("timed out", `${what} ${api.name} within ${Math.round(timeoutMs)} ms`)
+      this.end("timed out", `${what} ${api.name} within ${Math.round(limitMs)} ms`)
     })
     this.#waiting.push({
       correlationId,
@@ -319,10 +319,11 @@ export class OpenConnection implements Receiver, FrameConsumer {
     })
   }
 
-  #undeliveredBytes(): number {
+  #undeliveredBytes(): number | undefined {
     const { sentBytes } = this.progress
     const unansweredBytes = sentBytes - (this.#waiting[0]?.sentBefore ?? sentBytes)
-    return this.#posting > 0 || unansweredBytes >= uploadBytesMin ? (this.connection.undeliveredBytes?.() ?? 0) : 0
+    if (this.#posting === 0 && unansweredBytes < uploadBytesMin) return undefined
+    return this.connection.undeliveredBytes?.() ?? 0
   }
 
   #send(frame: readonly Payload[], sent?: () => void): void {
@@ -341,8 +342,8 @@ export class OpenConnection implements Receiver, FrameConsumer {
     return new Promise((resolve, reject) => {
       const { frame } = this.#encoded(api, request)
       const { timers } = this.options.env
-      const timer = this.progress.deadline(timeoutMs, true, () =>
-        this.end("timed out", `did not accept ${api.name} within ${Math.round(timeoutMs)} ms`),
+      const timer = this.progress.deadline(timeoutMs, true, (limitMs) =>
+        this.end("timed out", `did not accept ${api.name} within ${Math.round(limitMs)} ms`),
       )
       this.#posting++
       this.#postsEnded = ended

@@ -200,6 +200,7 @@ export class PeerConnection implements Peer {
     } finally {
       if (this.#coming === open) this.#coming = undefined
     }
+    open.progress.uploadFactor = this.#open?.progress.nextUploadFactor ?? 1
     this.#open = open
     return open
   }
