@@ -1,7 +1,13 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { zeroUuid } from "../base/ids.js"
-import { consumerPartitionsMax, type FetchedPartition, type FetchPartition, FetchSessions } from "./fetch-sessions.js"
+import {
+  consumerPartitionsMax,
+  type FetchedPartition,
+  type FetchPartition,
+  FetchSessions,
+  sessionAbandonedMs,
+} from "./fetch-sessions.js"
 
 const named = (partition: number): FetchPartition => ({
   topic: "t",
@@ -64,4 +70,13 @@ test("a consumer gets no session for impossible names or too many partitions, an
     assert.notEqual(sessions.open({ ...common, sessionId, sessionEpoch: 1, partitions }, 0).errorCode, 0)
     assert.equal(sessions.size, 0)
   }
+})
+
+test("sessions that consumers have abandoned do not pile up", () => {
+  let id = 0
+  const sessions = new FetchSessions(10, () => id++)
+  const common = { usesTopicIds: false, forgotten: [], owner: { kind: "consumer" }, principal: "User:a" } as const
+  for (const nowMs of [0, 0, 1, sessionAbandonedMs + 1])
+    sessions.open({ ...common, sessionId: 0, sessionEpoch: 0, partitions: [named(0)] }, nowMs).begin([committed(0)])
+  assert.equal(sessions.size, 2)
 })

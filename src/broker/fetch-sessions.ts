@@ -223,6 +223,8 @@ const sessionlessId = 0
 
 /** A session that was idle this long can be replaced by any new one (KIP-227). */
 export const sessionEvictionMs = 120_000
+/** Such a session ends when another one begins, also if there is room. It keeps deleted partitions in memory. */
+export const sessionAbandonedMs = 600_000
 /** Sessions of one follower, as many as it may have fetchers for this broker. The oldest is replaced. */
 export const followerSessionsMax = 8
 
@@ -375,7 +377,11 @@ export class FetchSessions {
       return true
     }
     let count = 0
-    for (const session of this.#sessions.values()) if (session.owner.kind === "consumer") count++
+    for (const session of this.#sessions.values()) {
+      if (session.owner.kind === "follower") continue
+      if (nowMs - session.lastUsedMs > sessionAbandonedMs) this.#end(session.id)
+      else count++
+    }
     if (count < this.sessionsMax) return true
     let victim: FetchSession | undefined
     for (const session of this.#sessions.values()) {
