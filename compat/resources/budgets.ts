@@ -1,4 +1,5 @@
 /** `npm run compat -- budgets`: uses up each budget of real processes, on one node and on three. */
+import { randomBytes } from "node:crypto"
 import { setTimeout as sleep } from "node:timers/promises"
 import { batchOf, produceRequest } from "../../src/node/fixtures/broker-world.js"
 import { findCoordinator } from "../../src/protocol/messages/find-coordinator.js"
@@ -47,12 +48,12 @@ async function connections(nodes: LimitedNodes): Promise<string> {
     await controller?.start()
     if (controller) await new ClusterView(controller.process.bootstrap).inSync("t")
     const health = await run(process.execPath, [ownProgram, "cluster", "health", "--bootstrap", full[0]!.bootstrap])
-    expect(health.stdout !== "", `health has not connected: ${health.stderr}`)
+    expect(/of 100 connections/.test(health.stdout), `health does not name the limit: ${health.stdout}${health.stderr}`)
     const refused = await until(
       "refusals",
       async () => (await budgetFigure(full[0]!, "refused_total", "connections")) || false,
     )
-    return `${refused} refused, health connects${controller ? ", the killed controller is in sync again" : ""}`
+    return `${refused} refused, health names the limit${controller ? ", the killed controller is in sync again" : ""}`
   } finally {
     clearInterval(leaking)
   }
@@ -91,11 +92,11 @@ async function halfSent(nodes: LimitedNodes): Promise<string> {
 
 async function memory(nodes: LimitedNodes): Promise<string> {
   await nodes.createTopic(1)
-  const [producer, value] = [nodes.client.producer(), Buffer.alloc(100_000, "x")]
+  const [producer, value] = [nodes.client.producer({ batchBytes: 110_000 }), randomBytes(100_000)]
   const write = async (): Promise<void> => {
-    for (let count = 0; count < 3000; count++) await producer.send({ topic: "t", value })
+    for (let count = 0; count < 30; count++) await producer.send({ topic: "t", value })
   }
-  await Promise.all([countRecords(nodes, 3000), write()])
+  await Promise.all([countRecords(nodes, 3000), ...Array.from({ length: 100 }, write)])
   for (const { output } of nodes.brokers) expect(!/budget=(memory|heap)/.test(output), `a node warns: ${output}`)
   return `300 MB written and read in 256 MiB: peak ${Math.max(...nodes.brokers.map(peakMiB))} MiB`
 }
