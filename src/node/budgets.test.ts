@@ -284,6 +284,14 @@ test("a lower producer.id.expiration.ms soon ends the refusals, and a refused ba
     assert.deepEqual((await t.readAll()).slice(90), ["100/0", "100/1"])
   }))
 
+test("expired producers do not fill the budget again after a crash", () =>
+  afterLeak(async (t) => {
+    await t.alter(4, "", { "producer.id.expiration.ms": "1000" })
+    await t.passTime(2 * watchIntervalMs)
+    await t.crash("kill")
+    assert.deepEqual(levelsOf(t.broker), [])
+  }))
+
 test("the condition of the heap ignores garbage, and does not alternate", () => {
   let retained = 0
   const resources = {

@@ -87,6 +87,7 @@ export class NodeBudgets {
     this.#timer = this.env.timers.after(watchIntervalMs, () => {
       for (const budget of this.#all) budget.logChange()
       this.producerEntries.expireEarly()
+      this.producerEntries.snapshotAfterExpiry()
       // This thread gets no error when a listener or another thread lacks a descriptor.
       if (this.#descriptors?.condition()?.level === "reached") void this.logs.metadataDirectory.files.closeIdle()
       this.#watchLater()

@@ -1,4 +1,4 @@
-/** Creates the server of a node, with the limits of its connections and requests. Nodes have their own request memory. */
+/** Creates the server of a node, with the limits of its connections and requests. Nodes have their own memory. */
 import { accessOf } from "../broker/access/access.js"
 import { ConnectionLimits } from "../broker/quotas/connection-limits.js"
 import { ConnectionQuotas } from "../broker/quotas/connection-quotas.js"

@@ -97,6 +97,8 @@ export class ProducerState {
   readonly #awaited = new AwaitedBatches()
   readonly #unstable = new UnstableTransactions()
   #largestId = -1
+  /** Entries that a start after a crash would load again. */
+  expiredSinceSnapshot = 0
 
   /** `loadedMs`: monotonic time. Producers without a later request are known only from the disk. */
   constructor(private loadedMs = 0) {}
@@ -323,6 +325,7 @@ export class ProducerState {
       silent.sort((a, b) => lastOffsetOf(b) - lastOffsetOf(a))
       for (const { producerId } of silent.slice(silentProducersMax)) this.#producers.delete(producerId)
     }
+    this.expiredSinceSnapshot += before - this.#producers.size
     return before - this.#producers.size
   }
 
@@ -352,6 +355,7 @@ export class ProducerState {
    * of each producer, so it gets the same state as before.
    */
   encodeSnapshot(): Buffer {
+    this.expiredSinceSnapshot = 0
     let count = 0
     for (const { batches } of this.#producers.values()) count += Math.max(1, batches.length)
     const writer = new Writer(snapshotHeaderBytes + count * snapshotEntryBytes)

@@ -1,5 +1,5 @@
 /**
- * Limits the entries of idempotent producers in all logs of a broker. A producer has one in each partition it writes to.
+ * Limits the entries of idempotent producers in all logs of a broker. A producer has one in each of its partitions.
  *
  * No entry is dropped before it expires, because a retry may need it. Only a batch that would add one is refused. When
  * the budget is nearly used, each client may add as many entries as are still free. So a client that leaks producers
@@ -11,7 +11,7 @@ import { Budget, type BudgetClient, nearShareDefault } from "../../observe/budge
 import { Errors } from "../../protocol/errors.js"
 import type { LogManager } from "../../storage/log-manager.js"
 
-/** All clients know that such a batch is not stored, and send it again. Kafka uses the code in the same way (KIP-890). */
+/** All clients know that such a batch is not stored, and send it again. Kafka uses the code so too (KIP-890). */
 export const tooManyProducers = {
   errorCode: Errors.NOT_ENOUGH_REPLICAS,
   errorMessage:
@@ -24,6 +24,9 @@ const countIntervalMs = 100
 const clientsMax = 1000
 const clientIdLengthMax = 255
 const checksPerExpiration = 10
+/** Share of the budget that a start may load in addition to the current entries. */
+const expiredShareMax = 0.5
+const rollsAtOnceMax = 100
 
 /** Libraries put a counter or a random number into the client id of each producer. */
 const keyOf = ({ address, principal, clientId }: BudgetClient): string =>
@@ -70,7 +73,21 @@ export class ProducerEntries {
     if (!isDue || this.budget.condition() === undefined) return
     this.#expiredMs = nowMs
     this.#expirationMs = expirationMs
-    this.logs.expireProducers()
+    // Not by the timestamps of records: shortly after a start, their producers may still retry.
+    for (const log of this.logs.logs()) log.expireProducers(expirationMs, -Infinity)
+  }
+
+  /** A start after a crash loads all producers since the last snapshot. A new segment writes one. */
+  snapshotAfterExpiry(): void {
+    const logs = [...this.logs.logs()].filter((log) => log.producers.expiredSinceSnapshot > 0 && log.takesAppends)
+    const expired = logs.reduce((sum, { producers }) => sum + producers.expiredSinceSnapshot, 0)
+    if (expired <= this.entriesMax * expiredShareMax) return
+    logs.sort((a, b) => b.producers.expiredSinceSnapshot - a.producers.expiredSinceSnapshot)
+    for (const log of logs.slice(0, rollsAtOnceMax)) {
+      log.roll(this.env.clock.wallMs())
+      // An empty segment is not rolled, and must not keep other logs from their turn.
+      log.producers.expiredSinceSnapshot = 0
+    }
   }
 
   #addWithinShare(client: BudgetClient): boolean {

@@ -31,9 +31,11 @@ export class HttpConnections {
   }
 
   accept(socket: Socket): void {
-    if (this.#open >= this.max) return this.#join(this.#spare, socket)
-    this.#open++
-    socket.once("close", () => this.#open--)
+    if (this.#open >= this.max) this.#join(this.#spare, socket)
+    else {
+      this.#open++
+      socket.once("close", () => this.#open--)
+    }
   }
 
   /** "last": the connection must end after the response. */

@@ -153,7 +153,10 @@ export class HttpServer {
   #serve(incoming: IncomingMessage, outgoing: ServerResponse): void {
     const admission = this.connections.admit(incoming)
     if (admission !== "served") outgoing.shouldKeepAlive = false
-    if (admission === "refused") return answer(outgoing, tooManyConnections, { "retry-after": "1" })
+    if (admission === "refused") {
+      answer(outgoing, tooManyConnections, { "retry-after": "1" })
+      return
+    }
     limitBody(incoming, this.bodyTimeoutMs)
     this.#listener(incoming, outgoing)
   }
