@@ -1,4 +1,4 @@
-/** Checks clients that live long: deleted topics, dropped connections and slow links. Also the topic of the registry. */
+/** Checks deleted topics, dropped connections and slow links with real clients, and the topic of the registry. */
 import { randomBytes } from "node:crypto"
 import { setTimeout as sleep } from "node:timers/promises"
 import { Kafka } from "../../src/kafkajs/index.js"

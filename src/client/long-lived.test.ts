@@ -151,3 +151,13 @@ test("an upload whose progress cannot be seen gets more time after a time-out, a
     assert.equal(offset, 0n)
   })
 })
+
+test("the check of an idle connection does not use up a fault that a test has set for its next request", async () => {
+  await simulate({ seed: 1, topics: { t: 1 } }, async ({ broker, client }) => {
+    const producer = client().producer()
+    await producer.send(record)
+    await broker.clock.advance(5000)
+    broker.faults.on({ clientId: "ottla", nth: 1 }, { error: "INVALID_RECORD" })
+    await assert.rejects(producer.send(record), { code: "INVALID_RECORD" })
+  })
+})

@@ -53,7 +53,7 @@ export class LinkProgress {
     return Math.max(this.heardMs, this.#uploadedMs)
   }
 
-  /** Calls `late` when the time of a request that is sent now is over. It starts again at the end of a throttle time. */
+  /** Calls `late` when the time of a request that is sent now is over. It starts again after a throttle time. */
   deadline(timeoutMs: number, countsProgress: boolean, late: (limitMs: number) => void): Timer {
     const { clock, timers } = this.env
     const sentMs = clock.monotonicMs()

@@ -44,6 +44,7 @@ export class FaultConnection implements Connection, Receiver {
   /** Frames that have passed the faults and were not yet given to the broker. */
   #passed: Buffer[] = []
   #isHeld = false
+  #isInUse = false
   #isPaused = false
   #isTransparent = false
   #isSilent = false
@@ -213,7 +214,9 @@ export class FaultConnection implements Connection, Receiver {
 
   #request(frame: Buffer): void {
     const request = requestIn(frame.subarray(sizeBytes))
-    const action = request === undefined ? undefined : this.options.meet(request)
+    this.#isInUse ||= request?.api !== "ApiVersions"
+    const isCheck = this.#isInUse && request?.api === "ApiVersions"
+    const action = request === undefined ? undefined : this.options.meet({ isCheck, ...request })
     if (request === undefined || action === undefined) {
       if (request?.hasAnswer()) this.#outstanding.push({ correlationId: request.header.correlationId })
       this.#passed.push(frame)

@@ -9,7 +9,7 @@ import { Errors, type ErrorName } from "../protocol/errors.js"
 import { apis } from "../protocol/messages/index.js"
 
 export interface FaultMatch {
-  /** Kafka's names of APIs: "Produce", "Fetch", "OffsetCommit". Default: all. */
+  /** Kafka's names of APIs: "Produce", "Fetch", "OffsetCommit". Default: all but the checks of idle connections. */
   readonly api?: string | readonly string[]
   /** Only the nth matching request, counted from 1. */
   readonly nth?: number
@@ -49,6 +49,8 @@ export interface SeenRequest {
   readonly broker: number
   readonly api: string
   readonly clientId: string | null
+  /** ApiVersions on a connection that is in use, with which a client checks it after a pause. */
+  readonly isCheck?: boolean
   /** Returns the decoded request. Decodes it only once. */
   readonly body: () => Readonly<Record<string, unknown>>
 }
@@ -77,7 +79,7 @@ class Rule implements Fault {
 
   meets(request: SeenRequest): boolean {
     const { broker, clientId, where, chance } = this.match
-    if (this.#names !== undefined && !this.#names.has(request.api)) return false
+    if (this.#names === undefined ? request.isCheck : !this.#names.has(request.api)) return false
     if (broker !== undefined && broker !== request.broker) return false
     if (clientId !== undefined && clientId !== request.clientId) return false
     if (where !== undefined && !where(request.body())) return false
