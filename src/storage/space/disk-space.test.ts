@@ -68,6 +68,16 @@ test("records that the disk refuses get nothing of the reserve", () =>
     assert.deepEqual([t.lost, directory.full, directory.space.reserveBytes], [[0], true, MiB])
   }))
 
+test("operations that fail together take little more of the reserve than they need", () =>
+  withReserve(async (t, { env, space }) => {
+    const files = await Promise.all(
+      Array.from({ length: 70 }, (_, at) => env.disk.open(`/data/${at}`, { create: true })),
+    )
+    takeFreeSpace(t.disk)
+    await Promise.all(files.map((file) => file.write([Buffer.alloc(4096)], 0)))
+    assert.ok(MiB - space.reserveBytes <= 1.2 * files.length * 4096)
+  }))
+
 test("a directory stays full until clearly more space is free than at the first refusal", () =>
   withReserve(async (t, directory) => {
     const states: boolean[] = []

@@ -4,7 +4,8 @@
  * Between two measurements it subtracts the accepted bytes, so that a fast producer is refused in time. `rules.ts` has
  * the limits. Without a reserve, appends are refused only after the disk has refused a write.
  */
-import type { DiskError, Env, Timer } from "../../env/env.js"
+import { Slots } from "../../base/slots.js"
+import { type DiskError, type Env, mediumBlockBytes, type Timer } from "../../env/env.js"
 import { reserveFile } from "../checkpoint-files.js"
 import { isLackOfSpace } from "../resource-errors.js"
 import { repeatingDisk } from "./repeating-disk.js"
@@ -19,8 +20,10 @@ const freeBytesMin = 1024 * 1024
 const growthBytesMax = 32 * 1024 * 1024
 /** A reserve that grows leaves this space to the writes of the next second. */
 const leftFreeBytes = 4 * pieceBytes
-/** Each try of an operation gets a piece of twice the size. */
+/** An operation gets one block more than it writes. This addition doubles with each try. */
 const triesMax = 20
+/** A piece also has a block for each operation that waits, up to this number. */
+const sharersMax = 32
 /** A disk is almost full when producers have less than both of these left, and until they have `endsAt` times that. */
 const almostFull = { diskShare: 0.1, reserves: 100, endsAt: 1.25 } as const
 
@@ -44,6 +47,9 @@ export class DiskSpace {
   reason = diskIsFull
 
   readonly #reserve: Reserve
+  /** Operations are repeated one at a time. Otherwise they take each other's pieces, and ask for ever larger ones. */
+  readonly #repetitions = new Slots(1)
+  #repeatedCount = 0
   #user: SpaceUser | undefined
   /** The full size of the reserve. */
   #targetBytes = 0
@@ -131,20 +137,32 @@ export class DiskSpace {
     this.#refuseBelow(hasReserve ? ranks.coordinator : roomLimits.length, reason, error)
   }
 
-  #withRoom<T>(path: string, run: () => Promise<T>, buffers: readonly Uint8Array[] = [], tries = 0): Promise<T> {
-    const { pieces } = this.#reserve
-    return run().catch(async (error: unknown) => {
-      if (!isLackOfSpace(error) || tries === triesMax) throw error
-      const bytes = buffers.reduce((sum, { length }) => sum + length, (pieceBytes / 2) * 2 ** tries)
-      const keptBytes = Math.floor(this.#targetBytes * keptShare(path.slice(this.path.length + 1)))
-      if (!(await this.#reserve.giveBack(bytes, keptBytes, pieces))) throw error
-      // Records of users must not take the piece.
-      this.#wantedBytes ??= 0
-      this.#refuseBelow(ranks.coordinator, diskIsFull, error)
-      this.#roomBytes = Math.min(this.#roomBytes, this.reserveBytes + bytes)
-      this.#applyLimits()
-      return this.#withRoom(path, run, buffers, tries + 1)
+  #withRoom<T>(path: string, run: () => Promise<T>, buffers: readonly Uint8Array[] = []): Promise<T> {
+    return run().catch((error: unknown) => {
+      if (!isLackOfSpace(error) || this.reserveBytes === 0) throw error
+      const bytes = buffers.reduce((sum, { length }) => sum + length, 0)
+      this.#repeatedCount++
+      return this.#repetitions.run(() => this.#repeat(path, run, bytes)).finally(() => this.#repeatedCount--)
     })
+  }
+
+  /** The first try may find the rest of an earlier piece. */
+  async #repeat<T>(path: string, run: () => Promise<T>, writtenBytes: number): Promise<T> {
+    const keptBytes = Math.floor(this.#targetBytes * keptShare(path.slice(this.path.length + 1)))
+    for (let tries = 0; ; tries++) {
+      try {
+        return await run()
+      } catch (error) {
+        if (!isLackOfSpace(error) || tries === triesMax) throw error
+        const bytes = writtenBytes + mediumBlockBytes * (2 ** tries + Math.min(this.#repeatedCount - 1, sharersMax))
+        if (!(await this.#reserve.giveBack(bytes, keptBytes))) throw error
+        // Records of users must not take the piece.
+        this.#wantedBytes ??= 0
+        this.#refuseBelow(ranks.coordinator, diskIsFull, error)
+        this.#roomBytes = Math.min(this.#roomBytes, this.reserveBytes + bytes)
+        this.#applyLimits()
+      }
+    }
   }
 
   #refuseBelow(rank: number, reason: string, error?: DiskError): void {

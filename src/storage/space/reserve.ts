@@ -9,8 +9,6 @@ import { pieceBytes } from "./rules.js"
 
 export class Reserve {
   heldBytes = 0
-  /** Counts the pieces that were given back. */
-  pieces = 0
   #changes: Promise<unknown> = Promise.resolve()
   #isClosed = false
 
@@ -29,18 +27,11 @@ export class Reserve {
     return this.#serially(() => this.#resize(Math.max(0, this.heldBytes + bytes)))
   }
 
-  /**
-   * Frees space for an operation that has found none, and keeps at least `keptBytes`. `piecesBefore`: `pieces` when the
-   * operation began. Operations that fail together share one piece. False: another try is useless.
-   */
-  giveBack(bytes: number, keptBytes: number, piecesBefore: number): Promise<boolean> {
+  /** Frees space for an operation that has found none, and keeps at least `keptBytes`. False: nothing was freed. */
+  giveBack(bytes: number, keptBytes: number): Promise<boolean> {
     return this.#serially(async () => {
-      if (this.heldBytes <= keptBytes && keptBytes > 0) return false
-      if (this.pieces !== piecesBefore) return true
       const left = Math.max(keptBytes, this.heldBytes - Math.ceil(bytes / pieceBytes) * pieceBytes)
-      if (left === this.heldBytes || !(await this.#resize(left))) return false
-      this.pieces++
-      return true
+      return left < this.heldBytes && this.#resize(left)
     })
   }
 
