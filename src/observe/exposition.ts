@@ -20,7 +20,7 @@ export interface Series<Name extends string = MetricName> {
 
 /** Largest number of series of one metric. */
 export const seriesMax = 10_000
-/** The name of a group or a client can have 32 KiB. Series with long labels share a budget, so others keep their room. */
+/** The name of a group or a client can have 32 KiB. Series with long labels share a budget. */
 const longLabelsLength = 1000
 const allLongLabelsLengthMax = 4 << 20
 /** Length of text that is converted to bytes together. */

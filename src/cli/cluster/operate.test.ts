@@ -195,7 +195,10 @@ test("a rolling restart includes nodes that are only controllers, also if the qu
     }
     const restart = () => Promise.reject(new CommandError("enough"))
     const options = { only: [1, 9], restart, timeoutMs: 60_000, acceptUnavailability: true }
-    const unready = Object.create(admin, { describeQuorum: { value: describeQuorum } }) as Session["admin"]
+    const unready = Object.create(admin, {
+      describeQuorum: { value: describeQuorum },
+      cluster: { value: admin.cluster },
+    }) as Session["admin"]
     await refusedWith(rollingRestart(unready, options, session), /enough/)
     assert.match(session.lines.join("\n"), /waiting: .*quorum.*restarting node \d \(1 of 2\)/s)
   })
