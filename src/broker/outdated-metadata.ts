@@ -55,8 +55,9 @@ export class OutdatedMetadata {
   /**
    * False: a request for leaders must close its connection. No error code makes all clients ask another broker.
    */
-  async catchesUp(): Promise<boolean> {
+  async catchesUp(request: { closingReason?: string | undefined }): Promise<boolean> {
     await this.options.metadata.until(() => !this.isOutdated, catchUpMs)
+    if (this.isOutdated) request.closingReason = "other brokers have newer metadata"
     return !this.isOutdated
   }
 

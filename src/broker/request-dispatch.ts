@@ -217,10 +217,10 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     return refuse(`only the versions ${api.minVersion} to ${api.maxVersion} are supported`, connection, header)
   }
 
-  function closedByHandler({ unsentErrors = [], counts, connection, header }: Exchange): void {
+  function closedByHandler({ unsentErrors = [], closingReason, counts, connection, header }: Exchange): void {
     for (const code of unsentErrors) counts?.countError(code)
     const names = [...new Set(unsentErrors)].map((code) => errorByCode(code)?.name).join(", ")
-    refuse(`the request cannot get a response, and has failed: ${names}`, connection, header)
+    refuse(closingReason ?? `the request cannot get a response, and has failed: ${names}`, connection, header)
   }
 
   return { handle: (frame, connection) => handle(frame, connection), answer }
@@ -237,6 +237,7 @@ class Exchange implements RequestContext {
   admitPartitions: RequestContext["admitPartitions"] = undefined
   meter: RequestMeter | undefined = undefined
   unsentErrors: readonly number[] | undefined = undefined
+  closingReason: string | undefined = undefined
   /** Runs all that was passed to `onSent`. */
   sent: (() => void) | undefined = undefined
   #onSent: (() => void)[] | undefined

@@ -186,6 +186,8 @@ export interface RequestContext {
   readonly beganMs: number
   /** A handler that returns "close" can leave its errors here, for the metrics and the log. */
   unsentErrors?: readonly number[] | undefined
+  /** Or another reason, for the log. */
+  closingReason?: string | undefined
   /** Charges created or deleted partitions to the quota of the sender. False: the change is refused. */
   admitPartitions?: ((count: number) => boolean) | undefined
 }

@@ -13,7 +13,7 @@ import { ranks } from "../storage/space/rules.js"
 export const handOverStallMs = 1500
 /** A broker that has received none of the missing metadata for this time counts as stuck. */
 export const metadataStallMs = 5000
-/** A fault that returns within this time counts for `heldMs` after its end, so that roles do not move back and forth. */
+/** A fault that returns within this time counts for `heldMs` after its end, so that roles stay in place. */
 const returnsWithinMs = 60_000
 const heldMs = 10_000
 /** A usual duration of syncs from which operators are warned. */

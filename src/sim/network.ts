@@ -111,8 +111,8 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Like a firewall: until `heal`, attempts to connect from one machine to the other get no answer, and such connections
-   * are reset. Connections that the other machine opens still work.
+   * Like a firewall: until `heal`, attempts to connect from one machine to the other get no answer, and such
+   * connections are reset. Connections that the other machine opens still work.
    */
   blockConnections(from: string, to: string): void {
     this.#blocked.add(`${from}>${to}`)

@@ -36,7 +36,7 @@ interface Found {
 const nowhere = (errorCode: ErrorCode): Found => ({ nodeId: -1, host: "", port: -1, errorCode })
 
 export const findCoordinatorHandler = handler(findCoordinator, async (services, request, context) => {
-  if (services.outdatedMetadata.isOutdated && !(await services.outdatedMetadata.catchesUp())) return "close"
+  if (services.outdatedMetadata.isOutdated && !(await services.outdatedMetadata.catchesUp(context))) return "close"
   const { version } = context
   const { keyType } = request
   const keys = version < 4 ? [request.key] : request.coordinatorKeys

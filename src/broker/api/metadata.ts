@@ -97,7 +97,7 @@ export const metadataHandler = handler(metadata, (services, request, context) =>
       : request.topics!.flatMap(({ name, topicId }) => topicById(image, topicId) ?? image.topics.get(name ?? "") ?? [])
   }
   if (services.outdatedMetadata.isOutdated)
-    return services.outdatedMetadata.catchesUp().then(async (isCurrent) => (isCurrent ? complete() : "close"))
+    return services.outdatedMetadata.catchesUp(context).then(async (isCurrent) => (isCurrent ? complete() : "close"))
   const settled = services.doubtfulLeaders.settled(asked)
   // Later requests of the connection do not have to wait.
   if (settled !== undefined) return { accepted: true, reply: settled.then(() => complete()) }
