@@ -154,7 +154,7 @@ const controllerMutants: readonly Mutant[] = [
     },
     {
       file: "controller/rules/partition-change.js",
-      find: "rules.canLead(id) && rules.hasDirectory(id, directories?.get(id) ?? replicaDirectory(before, id));",
+      find: "rules.canLead(id) && rules.hasDirectory(id, directoryOf(id));",
       replace: "rules.canLead(id);",
     },
     {

@@ -106,8 +106,8 @@ export const replicationMutants: readonly Mutant[] = [
   one(
     "replication: a former leader appends for ever",
     "replication/partition.js",
-    "if (this.#leader === void 0) return refuse(Errors.NOT_LEADER_OR_FOLLOWER",
-    "if (false) return refuse(Errors.NOT_LEADER_OR_FOLLOWER",
+    "if (this.#leader === void 0 || this.#isSuperseded)",
+    "if (false)",
   ),
   one(
     "replication: serves readers that know another epoch",
