@@ -84,6 +84,8 @@ const cutOffWaitMs = 6000
 
 export function forwarding(options: ForwardingOptions): Forwarding {
   const { env, nodeId, channel, metadata, applied, timeoutMs } = options
+  const givesUp = (waitedMs: number): boolean =>
+    metadata.image.brokers.size > 1 && Math.min(waitedMs, options.withoutControllerMs()) > cutOffWaitMs
   const forward = async (request: Buffer, connection: RequestConnection): Promise<Buffer | undefined> => {
     // With this id the controller recognizes a repeated request.
     const requestId = env.random.uuid()
@@ -95,7 +97,7 @@ export function forwarding(options: ForwardingOptions): Forwarding {
           ...encodeSender(connection.identity),
           requestId,
         },
-        { timeoutMs, givesUp: (waitedMs) => Math.min(waitedMs, options.withoutControllerMs()) > cutOffWaitMs },
+        { timeoutMs, givesUp },
       )
       if (errorCode === Errors.CLUSTER_AUTHORIZATION_FAILED)
         env.log.log("warn", "the controller refuses forwarded requests; the principal of this node needs ClusterAction")

@@ -103,3 +103,8 @@ test("the folder of a broker is found beside log.dirs and inside it, and two of 
     await t.restart(beside)
     await assert.rejects(folder(), /both belong to broker 1001/)
   }))
+
+test("the brokers of a single machine find its controller at the port of its listener", async () => {
+  const [, second] = await machine("listeners=PLAINTEXT://127.0.0.1:7000,CONTROLLER://:7001", 2)
+  assert.deepEqual(second!.quorum.voters, [{ id: 1, host: "127.0.0.1", port: 7001 }])
+})

@@ -79,25 +79,32 @@ export async function furtherBrokers(
 
 export type Overrides = Readonly<Record<string, string>>
 
+/** Where the other brokers of the machine reach its controller. */
+function addressOf(listener: ListenerEndpoint | undefined): string {
+  const { host = "", port = ownControllerPort } = listener ?? {}
+  const reachable = ["", "0.0.0.0", "::"].includes(host) ? "127.0.0.1" : host
+  return `${reachable.includes(":") ? `[${reachable}]` : reachable}:${port}`
+}
+
 /** The settings that differ from those of the machine, for each broker. */
 export async function brokersOfMachine(env: Env, config: ServerConfig, count: number): Promise<Overrides[]> {
   const { nodeId, listeners, quorum } = config
   const isAlone = quorum.voters.length === 0 && quorum.bootstrapServers.length === 0
   const controllerName = listeners.controllerListenerNames[0] ?? "CONTROLLER"
-  const hasControllerListener = listeners.listeners.some(({ name }) => name === controllerName)
+  const controller = listeners.listeners.find(({ name }) => name === controllerName)
   if (isAlone && config.security.isSecured)
     throw new StartError(
       "--brokers: the brokers of a secured machine must authenticate with its controller; set controller.quorum.voters and a controller listener, as `ottla security init` does",
     )
   const voters = isAlone
-    ? { "controller.quorum.voters": `${nodeId}@127.0.0.1:${ownControllerPort}` }
+    ? { "controller.quorum.voters": `${nodeId}@${addressOf(controller)}` }
     : ({} as Record<string, string>)
   const machine = { ...voters, "ottla.machine.id": config.string("ottla.machine.id") ?? `machine-${nodeId}` }
   const own = listeners.listeners
   const first: Overrides = {
     ...machine,
     ...(isAlone &&
-      !hasControllerListener && {
+      controller === undefined && {
         listeners: [...own.map(endpointText), `${controllerName}://127.0.0.1:${ownControllerPort}`].join(","),
       }),
   }

@@ -52,3 +52,11 @@ test("the number of brokers follows cores and memory", () => {
     [1, 2, 4],
   )
 })
+
+test("max.connections takes descriptors from files, but not from other nodes", () => {
+  const usual = sizesOf(1024, 256)
+  const raised = sizesOf(1024, 256, 1, { "max.connections": "800" })
+  assert.deepEqual([raised.filesInUse, raised.spareConnections], [64, usual.spareConnections])
+  assert.equal(raised.connections + raised.filesInUse, usual.connections + usual.filesInUse)
+  assert.equal(sizesOf(65_536, 256, 1, { "max.connections": "5000" }).connections, 5000)
+})

@@ -36,7 +36,11 @@ const fixedDescriptorsPerNode = 24
 const dividedDescriptorsMin = 64
 /** Twice the largest headers and the unread part of a body. */
 const bytesPerHttpConnection = 512 * KiB
-const bytesPerConnection = 32 * KiB
+/** The first read of a request that waits, and the objects of its connection. */
+const bytesPerConnection = 128 * KiB
+/** `max.connections` can take descriptors from the files, but not these. */
+const filesInUseMin = 64
+const unlimitedConnections = 2147483647
 /** Three times an entry with one batch, because followers cannot refuse entries. */
 const heapBytesPerProducerEntry = KiB
 
@@ -65,16 +69,21 @@ export function budgetSizes(
   const httpConnections =
     positive("ottla.http.connections.max") ?? least(httpDefault, divided / 8, (memory * nodes) / bytesPerHttpConnection)
   const ofNode = Math.max(dividedDescriptorsMin, (divided - httpConnections) / nodes)
-  const openFiles = least(4096, ofNode / 4)
-  const filesInUse = least(openFiles + ofNode / 12)
-  const ofSockets = ofNode === Infinity ? Infinity : ofNode - filesInUse
   const spareConnections = least(1024, ofNode / 8)
   // For connections to other nodes, and files that are open for a moment.
   const ownWork = spareConnections
+  const shared = ofNode - spareConnections - ownWork
+  const given = Number(config.values.get("max.connections") ?? 0)
+  // A value that the process can never reach is no wish for more connections.
+  const wanted = given < Math.min(unlimitedConnections, descriptors / nodes) ? given : 0
+  const ofFiles = Math.max(filesInUseMin, shared - wanted)
+  const openFiles = least(4096, ofNode / 4, ofFiles * 0.75)
+  const filesInUse = least(openFiles + ofNode / 12, ofFiles)
+  const ofSockets = shared === Infinity ? Infinity : shared - filesInUse
   return {
     openFiles,
     filesInUse,
-    connections: least(ofSockets - spareConnections - ownWork, memory / bytesPerConnection),
+    connections: least(ofSockets, Math.max(wanted, memory / bytesPerConnection)),
     spareConnections,
     httpConnections,
     httpBodyBytes: least(64 * MiB, Math.max((memory * nodes) / 8, config.int("ottla.http.body.bytes.max"))),

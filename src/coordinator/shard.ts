@@ -10,6 +10,7 @@ import type { LeaderEpoch, Offset } from "../base/ids.js"
 import { RepeatedTexts, RepeatingReader } from "../base/repeated-texts.js"
 import { Writer } from "../base/writer.js"
 import type { Env, FileRegion } from "../env/env.js"
+import { RareWarning } from "../observe/rare-warning.js"
 import { BatchBuilder, recordBytesMax } from "../protocol/batch-builder.js"
 import { batchHeaderBytes, batchProducerId, isControlBatch, isTransactionalBatch } from "../protocol/batch-header.js"
 import { EncodeError } from "../protocol/codec.js"
@@ -125,6 +126,7 @@ class TransactionEnd {
 export class Shard<S extends ShardState<R>, R extends ShardRecord> implements ShardTimers<R> {
   readonly state: S
   readonly leaderEpoch: LeaderEpoch
+  readonly #notWritten: RareWarning
   /** Resolves with NONE when requests can be decided here, or with the error for them. */
   readonly loaded: Promise<ErrorCode>
   readonly #machine: StateMachine<S, Entry<R>>
@@ -147,6 +149,7 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
     const { env, partition } = options
     this.leaderEpoch = partition.leaderEpoch
     this.#nextOffset = partition.log.logEndOffset
+    this.#notWritten = new RareWarning(env, "the records of a coordinator's decision were not written")
     this.#deadlines = new Deadlines(env.clock, env.timers)
     this.state = options.newState(this)
     this.#machine = new StateMachine<S, Entry<R>>(
@@ -237,7 +240,7 @@ export class Shard<S extends ShardState<R>, R extends ShardRecord> implements Sh
           ? Errors.RECORD_LIST_TOO_LARGE
           : refusalErrors[result]
     if (error !== Errors.NONE && count > 0)
-      this.options.env.log.log("warn", "the records of a coordinator's decision were not written", {
+      this.#notWritten.log({
         partition: this.options.partition.name,
         error,
       })

@@ -50,11 +50,15 @@ export class ArrivingFrame implements FrameSender {
     this.connection.evict()
   }
 
-  /** The sizes are totals of this frame. */
-  received(receivedBytes: number, heldBytes: number, nowMs: number): void {
+  /** `receivedBytes` is the total of this frame. */
+  received(receivedBytes: number, nowMs: number): void {
     this.#receivedBytes = receivedBytes
     if (receivedBytes - this.#progressBytes >= progressBytesMin) this.restartTime(nowMs)
-    if (!this.isReserved) this.memory.holdStart(this, heldBytes)
+  }
+
+  /** While the server does not read, the sender is not at fault. The budget of connections covers these bytes. */
+  countStart(heldBytes: number, isPaused: boolean): void {
+    if (!this.isReserved) this.memory.holdStart(this, isPaused ? 0 : heldBytes)
   }
 
   restartTime(nowMs: number): void {

@@ -3,8 +3,8 @@
  *
  * - A large frame reserves its whole length, or waits. With a reservation it is read to its end, so frames never wait
  *   for each other in a cycle. The last reservation may exceed the limit, as in Kafka (KIP-72).
- * - A small frame never waits, so heartbeats pass. Incomplete frames without a reservation are the "starts". They have
- *   their own limit, above which the oldest one loses its connection.
+ * - A small frame never waits, so heartbeats pass. Incomplete frames that are being read without a reservation are the
+ *   "starts". They have their own limit, above which the oldest one loses its connection.
  * - While the complete requests alone reach the limit, the connections that have sent them are not read.
  */
 export interface MemoryWaiter {

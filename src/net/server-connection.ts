@@ -221,9 +221,9 @@ export class ServerConnection implements Receiver, FrameConsumer {
     if (this.clientId !== undefined) this.identify?.(this)
     const reader = this.#reader
     if (!this.#isClosed) reader.received(count)
-    if (reader.isPartial && !this.#isClosed)
-      this.#arrivingFrame().received(reader.receivedBytes, reader.heldBytes, this.lastActiveMs)
+    if (reader.isPartial && !this.#isClosed) this.#arrivingFrame().received(reader.receivedBytes, this.lastActiveMs)
     this.#regulate()
+    this.#arriving?.countStart(reader.heldBytes, this.#paused)
   }
 
   reserve(bytes: number): boolean {

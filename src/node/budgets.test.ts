@@ -11,6 +11,8 @@ import { createTopics } from "../protocol/messages/create-topics.js"
 import { metadata } from "../protocol/messages/metadata.js"
 import { produce } from "../protocol/messages/produce.js"
 import { encodeRequest } from "../protocol/request-header.js"
+import { FilePool } from "../storage/file-pool.js"
+import { awaitedProducersMax } from "../storage/refused-batches.js"
 import {
   type BrokerWorld,
   type BrokerWorldOptions,
@@ -127,7 +129,8 @@ test("clients get only their share of the descriptors; the log names them once, 
     assert.equal(served.length, 31)
     assert.equal(lines.filter((line) => /refused.*"clientId":"leak"/.test(line)).length, 1)
     assert.deepEqual(levelsOf(t.broker), ["connections reached"])
-    assert.ok(await isServedAs(await t.connect(), "ottla-cli"))
+    for (const id of ["ottla-cli", "ottla-gateway", "ottla-registry"])
+      assert.ok(await isServedAs(await t.connect(), id))
     await t.passTime(reachedForMs)
     assert.deepEqual(levelsOf(t.broker), ["connections near"])
     for (const client of served) client.close()
@@ -309,4 +312,68 @@ test("the condition of the heap ignores garbage, and does not alternate", () => 
     },
     { resources },
   )
+})
+
+test("producers whose requests wait for a busy broker keep their connections", () =>
+  inBrokerWorld(
+    async (t) => {
+      await t.createTopic()
+      const clients = await Promise.all(range(250).map(() => t.connect()))
+      const batch = batchOf(["x".repeat(100_000)])
+      t.disk.hang(500)
+      const answers = await Promise.all(clients.map((client) => t.produce(batch, { client })))
+      assert.ok(answers.every(({ errorCode }) => errorCode === Errors.NONE))
+    },
+    { resources: limitedTo({ memoryBytes: 160 << 20 }) },
+  ))
+
+test("a refused batch stays the first of its producer, however many other producers are refused", () =>
+  inBrokerWorld(
+    async (t) => {
+      await t.createTopic()
+      const [own, leaking] = [await t.connect(), await t.connect()]
+      const send = async (client: WireClient, producerId: number, baseSequence = 0) => {
+        const batch = batchOf(["a"], { producerId, producerEpoch: 0, baseSequence, timestamp: t.node.clock.wallMs() })
+        return (await t.produce(batch, { client })).errorCode
+      }
+      for (const id of range(10)) await send(leaking, id)
+      assert.equal(await send(own, 5000), Errors.NOT_ENOUGH_REPLICAS)
+      for (const id of range(awaitedProducersMax)) await send(leaking, 100 + id)
+      await t.alter(4, "", { "producer.id.expiration.ms": "3000" })
+      await t.passTime(2 * watchIntervalMs)
+      const errors = [await send(own, 5000, 1), await send(own, 5000), await send(own, 5000, 1)]
+      assert.deepEqual(errors, [Errors.NOT_ENOUGH_REPLICAS, Errors.NONE, Errors.NONE])
+    },
+    { settings: { "ottla.producer.entries.max": "10" } },
+  ))
+
+test("the reserves of many directories leave most of their common disk to records", () =>
+  inBrokerWorld(
+    async (t) => {
+      await t.createTopic()
+      await t.passTime(10_000)
+      assert.equal((await t.produce("a")).errorCode, Errors.NONE)
+      assert.ok(t.disk.usedBytes < t.disk.options.capacityBytes / 4)
+    },
+    {
+      settings: {
+        "log.dirs": range(16)
+          .map((index) => `/data${index}`)
+          .join(),
+      },
+    },
+  ))
+
+test("deleted files that a reader still holds do not make writers wait for idle files", async () => {
+  const pool = new FilePool(4, 6)
+  const open = async () => ({ close: async () => {} }) as File
+  for (const key of [{}, {}, {}]) {
+    await pool.acquire(key, open)
+    pool.retire(key)
+  }
+  for (const _ of range(10)) {
+    const written = await pool.acquireInTurn({}, open)
+    written.release()
+    assert.ok(pool.openFiles <= 4)
+  }
 })

@@ -27,7 +27,11 @@ const serverLimits = (config: ServerConfig): ServerLimits => ({
 
 /** Those of Ottla and of Apache Kafka. */
 const nodeClientId = /^(node-\d+$|broker-\d+-|raft-client-\d+$)/
-const commandClientId = "ottla-cli"
+const ownClients: ReadonlyMap<string, Sender> = new Map([
+  ["ottla-cli", "command"],
+  ["ottla-gateway", "http"],
+  ["ottla-registry", "http"],
+])
 
 export class NodeServer {
   readonly server: Server
@@ -85,10 +89,11 @@ export class NodeServer {
   }
 
   #senderOf({ clientId = "", identity, listenerName }: ServerConnection): Sender {
-    if (clientId !== commandClientId && !nodeClientId.test(clientId)) return "client"
+    const own = ownClients.get(clientId)
+    if (own === undefined && !nodeClientId.test(clientId)) return "client"
     const { protocol } = this.config.listeners.listeners.find(({ name }) => name === listenerName)!
     if (protocol.startsWith("SASL") && identity.principal === anonymous) return "unknown"
-    if (clientId === commandClientId) return "command"
+    if (own !== undefined) return own
     const access = accessOf(this.node, { identity, api: apiVersions, clientId })
     return identity.isNode === true || access.allowsCluster("clusterAction") ? "node" : "client"
   }

@@ -14,7 +14,7 @@ const outcomes: Readonly<Record<string, string>> = {
   "default.replication.factor=-1": "INVALID_REPLICATION_FACTOR",
   "log.message.timestamp.before.max.ms=0": "INVALID_TIMESTAMP",
   "log.retention.bytes=0": "deleted",
-  "max.connections=0": "no start",
+  "max.connections=0": "no response",
   "message.max.bytes=0": "MESSAGE_TOO_LARGE",
   // The time limit of each request is over at once.
   "controller.socket.timeout.ms=0": "no response",

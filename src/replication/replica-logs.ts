@@ -8,6 +8,7 @@ import { topicPartitionName, type BrokerId, type Uuid, zeroUuid } from "../base/
 import type { LogConfig } from "../config/log-config.js"
 import { DiskError, type Env } from "../env/env.js"
 import type { PartitionImage, TopicImage } from "../metadata/image.js"
+import { RareWarning } from "../observe/rare-warning.js"
 import { FolderTakenError } from "../storage/folder-holders.js"
 import { parseFolderName } from "../storage/folder-names.js"
 import type { Log } from "../storage/log.js"
@@ -19,8 +20,6 @@ import type { DirectoryMoves } from "./directory-moves.js"
  * that wait together share these checkpoints.
  */
 export const concurrentDeletionsMax = 256
-/** Time between log lines about folders that other topics have. */
-const takenLogIntervalMs = 60_000
 
 export interface ReplicaLogsOptions {
   readonly env: Env
@@ -42,12 +41,14 @@ export class ReplicaLogs {
   /** The last piece of queued work on the disk. */
   #work: Promise<void> = Promise.resolve()
   #stopped = false
-  #takenLoggedMs = Number.NEGATIVE_INFINITY
+  readonly #notCreated: RareWarning
 
   constructor(
     private readonly options: ReplicaLogsOptions,
     private readonly moves: DirectoryMoves,
-  ) {}
+  ) {
+    this.#notCreated = new RareWarning(options.env, "a log could not be created", "error")
+  }
 
   /** Resolves when all work that was requested so far is done. */
   get done(): Promise<void> {
@@ -94,22 +95,13 @@ export class ReplicaLogs {
       return log
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      if (error instanceof FolderTakenError) return this.#folderIsTaken(error)
-      this.options.env.log.log("error", "a log could not be created", {
+      if (error instanceof FolderTakenError) this.enqueue(() => this.#setAsideUnknown(error.holder))
+      this.#notCreated.log({
         partition: topicPartitionName(topic.name, index),
         error: error.message,
       })
       return "later"
     }
-  }
-
-  #folderIsTaken({ holder, message }: FolderTakenError): "later" {
-    const { clock, log } = this.options.env
-    this.enqueue(() => this.#setAsideUnknown(holder))
-    if (clock.monotonicMs() - this.#takenLoggedMs < takenLogIntervalMs) return "later"
-    this.#takenLoggedMs = clock.monotonicMs()
-    log.log("error", "a log could not be created", { error: message })
-    return "later"
   }
 
   /** A log of a topic that no longer exists gives up its folder, as it does for a new topic with exactly its name. */

@@ -125,12 +125,12 @@ export class FilePool {
   }
 
   #trim(size: number = this.openFilesMax): void {
-    if (this.#open.size <= size) return
+    if (this.openFiles <= size) return
     for (const pooled of this.#open.values()) {
       if (pooled.holders > 0) continue
       this.#open.delete(pooled.key)
       this.#close(pooled)
-      if (this.#open.size <= size) return
+      if (this.openFiles <= size) return
     }
   }
 

@@ -54,6 +54,8 @@ export interface SharedByDirectories {
   readonly indexCache: IndexCache
   /** `ottla.log.dir.reserve.bytes` */
   readonly reserveBytes?: number | undefined
+  /** The number of log directories in this process. */
+  readonly directories?: number
   readonly backlogBytes?: number | undefined
 }
 
@@ -139,7 +141,7 @@ export class LogDirectory implements LogHome, JournalHome {
     const lock = await lockDirectory(plain, path)
     let fileSystem: FileSystemSync | undefined
     try {
-      const space = await DiskSpace.open(plain, path, shared.reserveBytes)
+      const space = await DiskSpace.open(plain, path, shared.reserveBytes, shared.directories)
       const { env } = space
       fileSystem = await FileSystemSync.open(env, path)
       const properties = await readIdentity(env, path, identity)

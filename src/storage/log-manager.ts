@@ -139,6 +139,7 @@ export class LogManager {
     const options = { ...logManagerDefaults, ...given } as LogManagerOptions & typeof logManagerDefaults
     const shared = {
       reserveBytes: options.reserveBytes,
+      directories: options.directories.length * (env.resources?.nodes ?? 1),
       files: options.files ?? new FilePool(options.openFilesMax),
       backlogBytes: options.backlogBytes,
       hotCache: new HotCache(options.hotCacheBytes),

@@ -30,7 +30,7 @@ import {
 import { type ErrorCode, Errors } from "../protocol/errors.js"
 import { controlRecordTypes } from "../protocol/record-batch.js"
 import { isLaterSequence, sequencePlus } from "../protocol/sequences.js"
-import { AwaitedBatches } from "./refused-batches.js"
+import { type AwaitedBatch, AwaitedBatches } from "./refused-batches.js"
 import type { AbortedTransaction } from "./transaction-index.js"
 import { UnstableTransactions } from "./unstable-transactions.js"
 
@@ -219,6 +219,11 @@ export class ProducerState {
   awaitAll(awaited: AwaitedBatches): void {
     this.#awaited.include(awaited)
     for (const producerId of this.#producers.keys()) this.#awaited.arrived(producerId)
+  }
+
+  /** Only for a producer without an entry. */
+  awaitFirst(producerId: number, { producerEpoch, sequence }: AwaitedBatch): void {
+    this.#awaited.awaitFrom(producerId, producerEpoch, sequence)
   }
 
   /** The producer sent a request that changes nothing. This renews its age. */

@@ -34,7 +34,7 @@ const temporaryErrors: ReadonlySet<number> = new Set([
   Errors.CONCURRENT_TRANSACTIONS,
 ])
 
-interface AwaitedBatch {
+export interface AwaitedBatch {
   readonly producerEpoch: number
   readonly sequence: number
 }
@@ -159,6 +159,12 @@ export class RefusedBatches {
   /** `topic`: name or id, as the client sent it. */
   appended(topic: string, partition: number, batch: Buffer): void {
     if (this.#runs.size > 0) this.#runs.delete(runKey(topic, partition, batchProducerId(batch)))
+  }
+
+  /** The batch that this connection must send again. The partition forgets it if it refuses very many producers. */
+  awaitedOf(topic: string, partition: number, producerId: number): AwaitedBatch | undefined {
+    const run = this.#runs.get(runKey(topic, partition, producerId))
+    return run && { producerEpoch: run.producerEpoch, sequence: run.firstSequence }
   }
 
   /**

@@ -336,13 +336,16 @@ class ProduceRound {
       const unfit = transactionFailure(request.transactionalId, partition, valid.bytes, confirmation, isAdding)
       if (unfit !== undefined) return failed(index, unfit)
     }
-    const hasEntry = this.#claimProducerEntry(partition, batchProducerId(valid.bytes))
+    const hasEntry = this.#claimProducerEntry(entry, partition, batchProducerId(valid.bytes))
     return hasEntry ? this.#append(entry, partition, valid) : failed(index, tooManyProducers)
   }
 
-  #claimProducerEntry({ isLeader, log }: Partition, producerId: number): boolean {
+  #claimProducerEntry({ topicData }: Entry, { isLeader, log, partition }: Partition, producerId: number): boolean {
     if (producerId < 0 || !isLeader || log.producers.get(producerId) !== undefined) return true
-    const { identity, clientId } = this.context
+    const { identity, clientId, connection } = this.context
+    const refused = RefusedBatches.of(connection.state, this.services.replicas.absentPartitions)
+    const awaited = refused.awaitedOf(this.#byId ? topicData.topicId : topicData.name, partition, producerId)
+    if (awaited !== undefined) log.producers.awaitFirst(producerId, awaited)
     return this.services.producerEntries.add({ address: identity.address, clientId, principal: identity.principal })
   }
 

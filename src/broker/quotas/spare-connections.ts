@@ -1,5 +1,5 @@
 /**
- * Lets other nodes and the command line connect while clients have used up a limit of connections.
+ * Lets other nodes, the command line and the HTTP API connect while clients have used up a limit of connections.
  *
  * Only a request shows who has connected. So a connection above the limit is accepted as "unknown", and closed unless
  * it soon turns out to be one of these. Each group has a size. A new member replaces the one that was silent longest.
@@ -9,11 +9,11 @@ import type { ServerConnection } from "../../net/server-connection.js"
 import type { SparePlace } from "../../net/server.js"
 import type { BudgetClient } from "../../observe/budget.js"
 
-/** "unknown": its client id is that of a node or of the command line, but it has not logged in yet. */
-export type Sender = "client" | "unknown" | "node" | "command"
+/** "unknown": its client id is one of those, but it has not logged in yet. */
+export type Sender = "client" | "unknown" | "node" | "command" | "http"
 type Group = Exclude<Sender, "client">
 
-const shares: Readonly<Record<Group, number>> = { unknown: 3 / 8, node: 1 / 2, command: 1 / 8 }
+const shares: Readonly<Record<Group, number>> = { unknown: 3 / 8, node: 3 / 8, command: 1 / 8, http: 1 / 8 }
 /** Nodes send their first request at once. Handshakes and logins have their own time limits. */
 const firstRequestMs = 750
 
@@ -28,7 +28,12 @@ interface Guest {
 const activeMs = ({ connection, acceptedMs }: Guest): number => connection?.lastActiveMs ?? acceptedMs
 
 export class SpareConnections {
-  readonly #groups: Readonly<Record<Group, Set<Guest>>> = { unknown: new Set(), node: new Set(), command: new Set() }
+  readonly #groups: Readonly<Record<Group, Set<Guest>>> = {
+    unknown: new Set(),
+    node: new Set(),
+    command: new Set(),
+    http: new Set(),
+  }
   readonly #guests = new WeakMap<ServerConnection, Guest>()
 
   constructor(

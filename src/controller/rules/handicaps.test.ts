@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { balanceLeaders } from "./elections.js"
 import { ClusterTest } from "./fixtures/cluster-test.js"
 import type { Handicap } from "./handicaps.js"
 
@@ -19,10 +20,12 @@ function report(t: ClusterTest, id: number, handicap: Partial<Handicap>): void {
 const full = (t: ClusterTest, id: number) => ({ fullLogDirs: t.image.brokers.get(id)!.logDirs })
 const exhausted = (t: ClusterTest, id: number) => ({ ...full(t, id), exhaustedLogDirs: full(t, id).fullLogDirs })
 
-test("disks that fill up together stay in sync, and the last one leads", () => {
+test("disks that fill up together stay in sync, and share the leaderships again", () => {
   const t = cluster()
   for (const id of [1, 2, 3, 1, 2, 3]) report(t, id, full(t, id))
   assert.equal(t.state("a"), "3@2 isr 1,2,3")
+  t.apply(balanceLeaders(t.view).records)
+  assert.equal(t.state("a"), "1@3 isr 1,2,3")
 })
 
 test("a replica without room for copies is out of the ISR exactly while enough others go on", () => {

@@ -205,10 +205,8 @@ function elect(
   const canLead = (id: BrokerId): boolean => eligible.includes(id) && isAvailable(id)
   const canWrite = (id: BrokerId): boolean => canLead(id) && rules.takesRecords(id, directoryOf(id))
   const isBest = (id: BrokerId): boolean => !rules.isDemoted(id) && canWrite(id)
-  if (election === "preferred" && isBest(replicas[0]!)) return { leader: replicas[0]!, isUnclean: false }
-  // The leader stays unless another replica is better.
-  const first = (isFit: (id: BrokerId) => boolean) => (isFit(before.leader) ? before.leader : replicas.find(isFit))
-  const clean = first(isBest) ?? first(canWrite) ?? first(canLead)
+  const order = [election === "preferred" ? replicas[0]! : before.leader, before.leader, ...replicas]
+  const clean = order.find(isBest) ?? order.find(canWrite) ?? order.find(canLead)
   if (clean !== undefined) return { leader: clean, isUnclean: false }
   const [lastKnown] = before.lastKnownElr
   if (

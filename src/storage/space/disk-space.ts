@@ -71,6 +71,7 @@ export class DiskSpace {
     private readonly plain: Env,
     private readonly path: string,
     private readonly configuredBytes: number,
+    private readonly directories: number,
   ) {
     this.#reserve = new Reserve(plain.disk, `${path}/${reserveFile}`)
     const disk = repeatingDisk(plain.disk, (file, run, buffers) => this.#withRoom(file, run, buffers))
@@ -78,8 +79,8 @@ export class DiskSpace {
   }
 
   /** The caller has locked the directory. */
-  static async open(env: Env, path: string, configuredBytes = -1): Promise<DiskSpace> {
-    const space = new DiskSpace(env, path, env.buggify?.("no reserve", 0.8) ? 0 : configuredBytes)
+  static async open(env: Env, path: string, configuredBytes = -1, directories = 1): Promise<DiskSpace> {
+    const space = new DiskSpace(env, path, env.buggify?.("no reserve", 0.8) ? 0 : configuredBytes, directories)
     if (space.#canReserve) await space.#reserve.read()
     await space.#measure()
     return space
@@ -220,9 +221,10 @@ export class DiskSpace {
       this.#roomBytes = free
       return true
     }
-    const usualBytes = defaultReserveBytes(total)
+    const usualBytes = defaultReserveBytes(total, this.directories)
     // A larger reserve would leave nothing to records.
-    const target = this.configuredBytes < 0 ? usualBytes : Math.min(this.configuredBytes, Math.floor(total / 4))
+    const target =
+      this.configuredBytes < 0 ? usualBytes : Math.min(this.configuredBytes, Math.floor(total / 4 / this.directories))
     this.#targetBytes = target
     this.#roomBytes = free + Math.min(this.reserveBytes, target) - unwrittenBytes - this.#acceptedBytes
     const warnsBelow = Math.min(total * almostFull.diskShare, usualBytes * almostFull.reserves)

@@ -13,9 +13,12 @@ const [KiB, MiB] = [1024, 1024 * 1024]
 /** The reserve shrinks by multiples of this size. */
 export const pieceBytes = 16 * KiB
 
-/** A tenth of a small disk, 64 MiB from 640 MiB to 256 GiB, and 1 GiB from 4 TiB on. */
-export function defaultReserveBytes(diskBytes: number): number {
-  const bytes = Math.min(diskBytes / 10, Math.max(64 * MiB, diskBytes / 4096), 1024 * MiB)
+/**
+ * A tenth of a small disk, 64 MiB from 640 MiB to 256 GiB, and 1 GiB from 4 TiB on. The `directories` of a process may
+ * be on one disk, so they share the tenth.
+ */
+export function defaultReserveBytes(diskBytes: number, directories = 1): number {
+  const bytes = Math.min(diskBytes / 10 / directories, Math.max(64 * MiB, diskBytes / 4096), 1024 * MiB)
   return bytes - (bytes % pieceBytes)
 }
 
