@@ -218,7 +218,12 @@ export class MetadataController {
 
   #topicDefaults(image: MetadataImage, admitPartitions: AdmitPartitions): TopicDefaults {
     const view = this.#decisions.view(image)
-    return { ...this.options.topicDefaults(), admitPartitions, index: view.index, isFull: (id) => view.isFull(id) }
+    return {
+      ...this.options.topicDefaults(),
+      admitPartitions,
+      index: view.index,
+      isAvoided: (id) => !view.takesRecords(id),
+    }
   }
 
   deleteTopics(topicIds: readonly Uuid[], admitPartitions?: AdmitPartitions): Promise<Outcome<TopicImage>[]> {

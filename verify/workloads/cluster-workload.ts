@@ -237,7 +237,10 @@ function configOf(options: ClusterOptionsDrawn, spec: NodeSpec, addressOf: (spec
       "transaction.state.log.num.partitions": "1",
       "offsets.topic.replication.factor": String(Math.min(3, brokers)),
       "ottla.hot.cache.bytes": String(options.hotCacheBytes),
-      "replica.lag.time.max.ms": String(options.lagTimeMaxMs),
+      // A broken link must be found before an unreachable leader has removed all its followers.
+      "replica.lag.time.max.ms": String(
+        options.lasting?.fault.endsWith("one direction") ? 30_000 : options.lagTimeMaxMs,
+      ),
       "log.flush.offset.checkpoint.interval.ms": String(options.checkpointMs),
       "replica.high.watermark.checkpoint.interval.ms": String(options.checkpointMs),
       "metadata.log.max.record.bytes.between.snapshots": String(options.snapshotBytes),

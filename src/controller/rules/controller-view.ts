@@ -116,9 +116,10 @@ export class ControllerView {
     return this.stuck.has(brokerId) || this.handicaps.has(brokerId)
   }
 
-  /** Whether the directory refuses the records of producers. If it is not chosen yet: whether all directories do. */
-  isFull(brokerId: BrokerId, directoryId?: Uuid): boolean {
-    return this.#isAmong(this.handicaps.get(brokerId)?.fullLogDirs, brokerId, directoryId)
+  /** False: the broker is stuck, or the directory is full. If that is not chosen yet: all directories are. */
+  takesRecords(brokerId: BrokerId, directoryId?: Uuid): boolean {
+    if (this.stuck.has(brokerId) && this.demoted.has(brokerId)) return false
+    return !this.#isAmong(this.handicaps.get(brokerId)?.fullLogDirs, brokerId, directoryId)
   }
 
   #isAmong(directories: readonly Uuid[] | undefined, brokerId: BrokerId, directoryId: Uuid | undefined): boolean {
@@ -174,7 +175,7 @@ export class ControllerView {
       canLead,
       hasDirectory: (id, directoryId) => hasDirectory(this.image, id, directoryId),
       isDemoted: (id) => this.demoted.has(id),
-      takesRecords: (id, directoryId) => !(this.stuck.has(id) && this.demoted.has(id)) && !this.isFull(id, directoryId),
+      takesRecords: (id, directoryId) => this.takesRecords(id, directoryId),
       minInsyncReplicas,
       elrEnabled: this.elrEnabled,
       directoryOf: (id) => directoryFor(this.image, id),

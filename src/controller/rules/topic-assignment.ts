@@ -149,8 +149,8 @@ export function place(
     )
   if (!brokers.some((broker) => !broker.fenced))
     return impossible("All brokers are currently fenced or in controlled shutdown.")
-  // Like fenced brokers, full ones get replicas only where the others are not enough.
-  const ranked = brokers.map((broker) => (defaults.isFull?.(broker.brokerId) ? { ...broker, fenced: true } : broker))
+  // Like fenced brokers, these get replicas only where the others are not enough.
+  const ranked = brokers.map((broker) => (defaults.isAvoided?.(broker.brokerId) ? { ...broker, fenced: true } : broker))
   const candidates = ranked.some((broker) => !broker.fenced) ? ranked : brokers
   return { ok: placeReplicas(candidates, first, count, factor, defaults.randomInt, load) }
 }

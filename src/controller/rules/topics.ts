@@ -52,8 +52,8 @@ export interface TopicDefaults {
   readonly randomInt: (below: number) => number
   /** The index of the controller. Without it, each decision visits all partitions. */
   readonly index?: PartitionIndex
-  /** Whether all disks of the broker are full. */
-  readonly isFull?: (brokerId: number) => boolean
+  /** Whether the broker is full or stuck. */
+  readonly isAvoided?: (brokerId: number) => boolean
 }
 
 /** What the cluster has, including the topics that the same decision has accepted. */

@@ -60,7 +60,8 @@ interface Marker {
 
 interface Destination {
   waiting: Marker[]
-  requests: number
+  /** The markers of each request without a response. */
+  readonly requests: Set<readonly Marker[]>
   isComing: boolean
   peer: Peer | undefined
 }
@@ -85,6 +86,18 @@ export class MarkerSender {
     for (const marker of markers) this.#assign(marker)
   }
 
+  /** Ends the wait for brokers that lead none of the partitions in their requests any more. They may be unreachable. */
+  onMetadata(): void {
+    const { topics } = this.options.image()
+    for (const [brokerId, destination] of this.#destinations) {
+      const isLed = ({ topic, partition }: Marker): boolean =>
+        topics.get(topic)?.partitions[partition]?.leader === brokerId
+      if (destination.requests.size === 0 || [...destination.requests].some((markers) => markers.some(isLed))) continue
+      destination.peer?.close()
+      destination.peer = undefined
+    }
+  }
+
   stop(): void {
     this.#isStopped = true
     for (const { peer } of this.#destinations.values()) peer?.close()
@@ -105,7 +118,7 @@ export class MarkerSender {
     }
     let destination = this.#destinations.get(partition.leader)
     if (destination === undefined) {
-      destination = { waiting: [], requests: 0, isComing: false, peer: undefined }
+      destination = { waiting: [], requests: new Set(), isComing: false, peer: undefined }
       this.#destinations.set(partition.leader, destination)
     }
     destination.waiting.push(marker)
@@ -113,7 +126,8 @@ export class MarkerSender {
   }
 
   #sendSoon(brokerId: BrokerId, destination: Destination): void {
-    if (destination.isComing || destination.waiting.length === 0 || destination.requests >= markerRequestsMax) return
+    if (destination.isComing || destination.waiting.length === 0 || destination.requests.size >= markerRequestsMax)
+      return
     destination.isComing = true
     this.options.env.timers.soon(() => {
       destination.isComing = false
@@ -132,11 +146,11 @@ export class MarkerSender {
   async #sendWaiting(brokerId: BrokerId, destination: Destination): Promise<void> {
     const markers = destination.waiting.splice(0, markersPerRequestMax).filter(({ job }) => job.isWanted())
     if (this.#isStopped) return
-    if (markers.length > 0) destination.requests++
+    if (markers.length > 0) destination.requests.add(markers)
     this.#sendSoon(brokerId, destination)
     if (markers.length === 0) return
     const errors = await this.#request(brokerId, destination, requestFor(markers))
-    destination.requests--
+    destination.requests.delete(markers)
     this.#sendSoon(brokerId, destination)
     for (const marker of markers) this.#handle(marker, errors?.get(keyOf(marker.job, marker.topic, marker.partition)))
   }

@@ -42,6 +42,7 @@ export function transactionsPart(context: PartContext): BrokerPart<"transactions
   })
   return {
     services: { transactions, transactionConfirmations: confirmations },
+    onMetadata: () => markers.onMetadata(),
     onServing: () => transactions.onMetadata(),
     collect: (samples) => collectTransactions(samples, transactions, env.clock.wallMs()),
     stop() {
