@@ -2,7 +2,7 @@
  * Sends clients to other brokers while this broker gets no metadata, because of its disk or its link to the controller.
  *
  * Such a broker would not learn that it has lost its leaderships, and its clients would wait for their time limits. So
- * it asks the other brokers. Only a newer answer has an effect: in a cluster without a controller, all go on serving.
+ * it asks the other brokers. In a cluster without a controller none knows more, and all go on serving.
  * This only refuses requests. No acknowledgement depends on it.
  */
 import type { BrokerId, Offset } from "../base/ids.js"
@@ -32,6 +32,8 @@ export interface OutdatedMetadataOptions {
   readonly partitions: () => Iterable<Partition>
   /** Whether this broker may be missing metadata. */
   readonly isInDoubt: () => boolean
+  /** False: this broker cannot store metadata, so the controller moves all leaderships that it can. */
+  readonly takesMetadata: () => boolean
   /** Partitions were superseded, or no longer are. */
   readonly onChanged: () => void
   readonly onBroken: (error: unknown) => void
@@ -43,13 +45,20 @@ export class OutdatedMetadata {
   readonly #asked = new Set<BrokerId>()
   readonly #pauses: Pauses
   #isWatching = false
+  /** Monotonic time of the last answer, or of the start of the doubt. */
+  #answeredMs = 0
+  #isAssumed = false
 
   constructor(private readonly options: OutdatedMetadataOptions) {
     this.#pauses = new Pauses(options.env.timers)
   }
 
+  get isInDoubt(): boolean {
+    return this.options.metadata.image.brokers.size > 1 && this.options.isInDoubt()
+  }
+
   get isOutdated(): boolean {
-    return this.options.metadata.image.offset < this.#newestOffset
+    return this.#isAssumed || this.options.metadata.image.offset < this.#newestOffset
   }
 
   /**
@@ -77,9 +86,11 @@ export class OutdatedMetadata {
   }
 
   async #watch(): Promise<void> {
-    const { nodeId, metadata, isInDoubt, peers, onBroken } = this.options
+    const { env, nodeId, metadata, isInDoubt, peers, onBroken } = this.options
     this.#isWatching = true
+    this.#answeredMs = env.clock.monotonicMs()
     for (let round = 1; !this.#pauses.isOver && isInDoubt(); round++) {
+      if (env.clock.monotonicMs() - this.#answeredMs > 2 * answerMs) this.#assumeIfUnfit()
       const others = [...metadata.image.brokers.keys()].filter((id) => id !== nodeId)
       for (let turn = 0; turn < Math.min(askedMax, others.length); turn++)
         this.#ask(others[(round * askedMax + turn) % others.length]!).catch(onBroken)
@@ -99,6 +110,8 @@ export class OutdatedMetadata {
         .of(brokerId)
         ?.request(describeLeaderships, request, { timeoutMs: answerMs })
       if (answer === undefined) return
+      this.#answeredMs = this.options.env.clock.monotonicMs()
+      if (this.#isAssumed) this.#forget()
       const isNews = answer.response.metadataOffset > Math.max(request.metadataOffset, this.#knownOffset)
       if (isNews && this.#isWatching && !this.#pauses.isOver) this.#learn(answer.response)
       answer.release()
@@ -125,8 +138,17 @@ export class OutdatedMetadata {
     this.#supersede(({ topicId, partition }) => led.get(topicId)?.has(partition) !== true)
   }
 
+  /** Without file descriptors, a broker can neither store metadata nor ask another one. */
+  #assumeIfUnfit(): void {
+    if (this.isOutdated || this.options.takesMetadata()) return
+    this.#isAssumed = true
+    this.options.env.log.log("warn", "this broker can neither store nor ask for metadata: it sends its clients away")
+    this.#supersede(({ state }) => state.isr.length > 1)
+  }
+
   #forget(): void {
-    if (this.#newestOffset === -1) return
+    if (this.#newestOffset === -1 && !this.#isAssumed) return
+    this.#isAssumed = false
     this.#newestOffset = -1
     this.#supersede(() => false)
   }

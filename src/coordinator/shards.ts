@@ -71,7 +71,7 @@ export class Shards<S extends ShardState<R>, R extends ShardRecord> {
 
   #ledPartition(index: number): Partition | undefined {
     const partition = this.options.replicas.partition(this.options.topic, index)
-    return partition?.isLeader && !partition.isSuperseded ? partition : undefined
+    return partition?.servesAsLeader ? partition : undefined
   }
 
   #shard(index: number): Shard<S, R> | undefined {

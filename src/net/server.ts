@@ -2,6 +2,7 @@
  * Listens for connections and limits their number. Closes connections that are idle, and those whose current frame
  * makes no progress.
  */
+import { groupBy } from "../base/group-by.js"
 import type { Connection, Env, Listener, Timer } from "../env/env.js"
 import type { BudgetClient } from "../observe/budget.js"
 import { RareWarning } from "../observe/rare-warning.js"
@@ -76,10 +77,10 @@ export class Server {
 
   /** The newest connection of the address that has the most. */
   busiestClient(): BudgetClient | undefined {
-    const countOf = ({ remoteAddress }: ServerConnection): number => this.#countsByAddress.get(remoteAddress) ?? 0
-    let busiest: ServerConnection | undefined
-    for (const each of this.#connections) if (busiest === undefined || countOf(each) >= countOf(busiest)) busiest = each
-    return busiest?.client
+    const largest = (all: readonly ServerConnection[], keyOf: (each: ServerConnection) => string | undefined) =>
+      [...groupBy(all, keyOf).values()].reduce((most, each) => (each.length > most.length ? each : most), [])
+    const ofAddress = largest([...this.#connections], ({ remoteAddress }) => remoteAddress)
+    return largest(ofAddress, ({ clientId }) => clientId?.replace(/\d+/g, ""))[0]?.client
   }
 
   get connections(): ReadonlySet<ServerConnection> {

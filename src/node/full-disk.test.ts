@@ -163,3 +163,11 @@ test("three equal disks that fill together keep all replicas in sync", () =>
     await user.expectWrites()
     await client.close()
   }))
+
+test("deleting all records frees a full disk also if each partition has only one segment", () =>
+  onSmallDisk(async (_, user) => {
+    await user.createTopic("large", { "segment.bytes": String(1 << 30) })
+    await user.fill()
+    await user.waysToMakeRoom.DeleteRecords!()
+    await user.expectWrites()
+  }))

@@ -1,11 +1,15 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { WireClient } from "../net/wire-client.js"
 import { Errors } from "../protocol/errors.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
+import { fetch } from "../protocol/messages/fetch.js"
+import { findCoordinator } from "../protocol/messages/find-coordinator.js"
 import { produce } from "../protocol/messages/produce.js"
 import { produceRequest } from "./fixtures/broker-world.js"
-import type { ClusterWorld } from "./fixtures/cluster-world.js"
+import { clientPort, type ClusterWorld } from "./fixtures/cluster-world.js"
 import { gap, ids, isWhole, otherThan, quorum, states, underLoad, victim } from "./fixtures/loaded-cluster.js"
+import { TransactionalProducer } from "./fixtures/transactional-producer.js"
 
 const capacityBytes = 1 << 30
 
@@ -115,3 +119,55 @@ test("a broker that sends heartbeats but that its followers cannot reach gives u
     t.world.network.heal()
     await t.until("it is in sync again", isWhole(t, id))
   }))
+
+const connect = (t: ClusterWorld, id: number) =>
+  WireClient.connect(t.clients.env.network, { host: t.addressOf(id), port: clientPort })
+
+test("with two full disks of three, producers are refused before their records are appended", () =>
+  underLoad(1, async (t, pulses) => {
+    await t.passTime(2000)
+    fill(t, 2)
+    fill(t, 3)
+    await t.passTime(6000)
+    for (const pulse of pulses) pulse.stop()
+    for (const partition of [0, 1, 2]) assert.equal(await send(t, 1, partition), Errors.NOT_ENOUGH_REPLICAS)
+  }))
+
+test("a broker without descriptors sends its readers away, although it cannot ask other brokers", () =>
+  underLoad(1, async (t) => {
+    const id = await victim(t, 1)
+    const reader = await connect(t, id)
+    t.of(id).machine.disk.options.openFilesMax = 0
+    t.world.network.withoutDescriptors.add(`node-${id}`)
+    await t.until("it has left", async () => (await hasNoRole(t, id)) || undefined)
+    await t.passTime(3000)
+    const topics = [{ topic: "t", partitions: [{ partition: id - 1, fetchOffset: 0, partitionMaxBytes: 1 }] }]
+    const { responses } = await reader.send(fetch, 12, {
+      maxWaitMs: 0,
+      minBytes: 1,
+      topics,
+      forgottenTopicsData: [],
+    } as never)
+    assert.equal(responses[0]!.partitions[0]!.errorCode, Errors.NOT_LEADER_OR_FOLLOWER)
+  }))
+
+test("a replaced coordinator and leader gives a transactional producer only errors that lead to the new one", () =>
+  underLoad(
+    1,
+    async (t, pulses) => {
+      for (const pulse of pulses) pulse.stop()
+      const { nodeId: id } = await t.ask(
+        1,
+        findCoordinator,
+        { key: "a", keyType: 1, coordinatorKeys: [] },
+        { version: 3 },
+      )
+      const producer = new TransactionalProducer(await connect(t, id), "a", 2)
+      await t.until("it has an id", async () => (await producer.init()) === Errors.NONE || undefined)
+      for (const other of ids) t.world.network.cutLink(`node-${id}`, `node-${other}`)
+      await t.passTime(5000)
+      assert.equal(await producer.end(true), Errors.NOT_COORDINATOR)
+      assert.equal(await producer.produce(["x"], "t", id - 1), Errors.NOT_LEADER_OR_FOLLOWER)
+    },
+    { "transaction.state.log.num.partitions": "1" },
+  ))

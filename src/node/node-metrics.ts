@@ -26,7 +26,7 @@ export async function collectPartitions(samples: Samples, replicas: ReplicaManag
     samples.add("ottla_log_size_bytes", await sizeOf(log), labels)
     count++
     topics.set(topic, partition.traffic)
-    if (!partition.isLeader) continue
+    if (!partition.servesAsLeader) continue
     led++
     const { isr, replicas: assigned, addingReplicas } = partition.state
     // Replicas that a reassignment adds are not in sync yet.

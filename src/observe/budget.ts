@@ -67,11 +67,17 @@ export class Budget {
     const used = this.options.used()
     const use = `${this.#useText(used)} are in use`
     this.#levelOfUse = this.#levelAt(used / this.options.limit())
-    if (this.#refused !== undefined && this.env.clock.monotonicMs() - this.#refused.atMs < reachedForMs)
-      return { kind, level: "reached", text: `${use}; refused: ${clientText(this.#refused.client)}`, remedy }
-    if (this.#levelOfUse === undefined) return undefined
+    const refused =
+      this.#refused && this.env.clock.monotonicMs() - this.#refused.atMs < reachedForMs ? this.#refused : undefined
+    const level = refused === undefined ? this.#levelOfUse : "reached"
+    if (level === undefined) return undefined
     const user = largestUser?.()
-    return { kind, level: this.#levelOfUse, text: user ? `${use}; largest user: ${clientText(user)}` : use, remedy }
+    const parts = [
+      use,
+      user && `largest user: ${clientText(user)}`,
+      refused && `refused: ${clientText(refused.client)}`,
+    ]
+    return { kind, level, text: parts.filter(Boolean).join("; "), remedy }
   }
 
   /** Logs the condition if its level is new. */

@@ -245,9 +245,9 @@ export class Partition implements LogListener {
       : `${this.name} is not led by this broker`
   }
 
-  /** Another broker leads, according to metadata that this broker does not have yet. */
-  get isSuperseded(): boolean {
-    return this.#isSuperseded
+  /** It leads, and this broker has not heard of a newer leader than its metadata names. */
+  get servesAsLeader(): boolean {
+    return this.isLeader && !this.#isSuperseded
   }
 
   /** A superseded replica refuses requests. Its leadership keeps its state, because only metadata ends that. */

@@ -73,6 +73,8 @@ export class SimulatedNetwork {
   readonly #listeners = new Map<Machine, Map<number, BoundListener>>()
   readonly #cut = new Set<string>()
   readonly #blocked = new Set<string>()
+  /** Names of the machines that cannot connect, and that close each new connection, until `heal`. */
+  readonly withoutDescriptors = new Set<string>()
   readonly #slow = new Map<string, { least: number; spread: number }>()
   /** Sees every frame that is sent, and may delay it. */
   watcher: FrameWatcher | undefined
@@ -146,6 +148,7 @@ export class SimulatedNetwork {
   heal(): void {
     this.#cut.clear()
     this.#blocked.clear()
+    this.withoutDescriptors.clear()
     this.#slow.clear()
     this.options.resetChance = 0
     this.options.stallChance = 0
@@ -241,8 +244,8 @@ export class SimulatedNetwork {
         void this.scheduler.after(delayNs, incarnation, `connect ${code}`, () =>
           reject(new NetworkError(code, `connect ${address.host}:${address.port}: ${code}`)),
         )
-      if (target === undefined) {
-        fail("ENOTFOUND", 100_000)
+      if (target === undefined || this.withoutDescriptors.has(machine.name)) {
+        fail(target === undefined ? "ENOTFOUND" : "EMFILE", 100_000)
         return
       }
       const knock = () => {
@@ -271,7 +274,8 @@ export class SimulatedNetwork {
         this.#connections.add(far)
         this.scheduler.after(0, listener.incarnation, "accept", () => {
           invariant(far.incarnation.alive, "a dead listener accepts")
-          listener.accept(far)
+          if (this.withoutDescriptors.has(target.name)) far.destroy()
+          else listener.accept(far)
         })
         this.scheduler.after(backNs, incarnation, "connected", () => resolve(near))
       }

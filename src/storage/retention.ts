@@ -34,6 +34,8 @@ export interface RetentionRules {
   readonly trustedMs: number
   /** False: only the log start offset counts, because the topic is compacted without `delete`. */
   readonly deleteByPolicy: boolean
+  /** The disk is full or almost full. */
+  readonly needsSpace?: boolean
 }
 
 export interface RetentionPlan {
@@ -61,9 +63,8 @@ export function planRetention(segments: readonly RetainedSegment[], rules: Reten
     const lastWritten = segment.maxTimestamp >= 0 ? segment.maxTimestamp : segment.modifiedMs
     const tooOld = rules.deleteByPolicy && rules.retentionMs >= 0 && isTooOld(rules, lastWritten, segment.quietMs)
     const tooMuch = rules.deleteByPolicy && rules.retentionBytes >= 0 && excessBytes - segment.size >= 0
-    // The active segment stays if the log starts at its end. Only DeleteRecords causes this, and the log must continue
-    // there.
-    const belowStart = index < segments.length - 1 && endOffset <= rules.logStartOffset
+    // After DeleteRecords the log can start at its end. Kafka keeps the active segment then.
+    const belowStart = (index < segments.length - 1 || rules.needsSpace === true) && endOffset <= rules.logStartOffset
     if (!tooOld && !tooMuch && !belowStart) break
     excessBytes -= segment.size
     count++

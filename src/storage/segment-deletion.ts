@@ -109,6 +109,7 @@ export class SegmentDeletion {
     if (unknownSizes) await this.#loadSizes()
     const known = new Map<Segment, number>()
     const monotonicMs = this.#common.home.env.clock.monotonicMs()
+    const { space } = this.#common.home
     let hasSynced = false
     for (;;) {
       const segments = [...this.#common.segments]
@@ -125,6 +126,7 @@ export class SegmentDeletion {
           retentionMs,
           retentionBytes,
           deleteByPolicy,
+          needsSpace: space.lacksSpace || space.isAlmostFull,
           logStartOffset: this.#common.localStartOffset,
           logEndOffset: this.#common.logEndOffset,
           highWatermark: Math.min(this.#common.highWatermark, hasSynced ? this.#common.syncedOffset : Infinity),

@@ -239,7 +239,7 @@ function configOf(options: ClusterOptionsDrawn, spec: NodeSpec, addressOf: (spec
       "ottla.hot.cache.bytes": String(options.hotCacheBytes),
       // A broken link must be found before an unreachable leader has removed all its followers.
       "replica.lag.time.max.ms": String(
-        options.lasting?.fault.endsWith("one direction") ? 30_000 : options.lagTimeMaxMs,
+        /direction|descriptors/.test(options.lasting?.fault ?? "") ? 30_000 : options.lagTimeMaxMs,
       ),
       "log.flush.offset.checkpoint.interval.ms": String(options.checkpointMs),
       "replica.high.watermark.checkpoint.interval.ms": String(options.checkpointMs),

@@ -61,7 +61,7 @@ function hostedTopics({ replicas }: Services, sees: Sees): Answer["topics"] {
       topicId: partitions[0]!.topicId,
       ...partitions[0]!.traffic,
       ledPartitions: partitions
-        .filter(({ isLeader }) => isLeader)
+        .filter(({ servesAsLeader }) => servesAsLeader)
         .map((each) => ({
           index: each.partition,
           startOffset: each.logStartOffset,

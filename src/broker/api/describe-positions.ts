@@ -26,7 +26,7 @@ export async function describeLedPositions(
   for (const { topic, partition: index, offset } of positions) {
     await slices.next()
     const partition = replicas.partition(topic, index)
-    if (partition?.isLeader && partition.offsets.knowsCommitted) {
+    if (partition?.servesAsLeader && partition.offsets.knowsCommitted) {
       const isMeasured = offset >= 0 && env.clock.monotonicMs() < deadlineMs
       const ageMs = isMeasured ? await recordAgeMs(partition, offset, env.clock.wallMs(), tiered?.tiering) : -1
       described.push({ start: partition.logStartOffset, end: partition.highWatermark, ageMs })

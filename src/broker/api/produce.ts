@@ -137,7 +137,7 @@ function produceInTransaction(services: Services, request: Request, context: Req
       if (topic === undefined || !access.allows("write", "topic", topic.name)) continue
       for (const { index, records } of data.partitionData) {
         const partition = services.replicas.partition(topic.name, index)
-        if (partition?.isLeader !== true || !hasSequence(records)) continue
+        if (partition?.servesAsLeader !== true || !hasSequence(records)) continue
         if (!isTransactionalBatch(records) || !partition.transactions.needsConfirmation(producerOf(records))) continue
         producer ??= producerOf(records)
         waiting.set(partition, partition.transactions.beginConfirmation(producer))
@@ -160,8 +160,12 @@ async function confirmThenProduce(
     isAdding,
     knowsAbortable: context.version >= abortableSince,
   })
-  for (const [{ topic, partition }, confirmation] of waiting)
-    confirmation.errorCode = confirmationError(errorOf(topic, partition), isAdding)
+  for (const [{ topic, partition }, confirmation] of waiting) {
+    const errorCode = confirmationError(errorOf(topic, partition), isAdding)
+    // Only this error makes producers look for a newer leader.
+    const looksElsewhere = errorCode === Errors.NOT_ENOUGH_REPLICAS && services.outdatedMetadata.isInDoubt
+    confirmation.errorCode = looksElsewhere ? Errors.NOT_LEADER_OR_FOLLOWER : errorCode
+  }
   while (services.replicas.appendsHeld !== undefined) await services.replicas.appendsHeld
   const handled = await new ProduceRound(services, request, context, waiting).run()
   for (const [partition, confirmation] of waiting) partition.transactions.endConfirmation(confirmation)
@@ -330,7 +334,7 @@ class ProduceRound {
     const valid = checked ?? this.#check(entry, partition)
     if (valid instanceof Promise) return { checked: valid }
     if (!valid.ok) return invalid(index, valid)
-    if (valid.isTransactional && partition.isLeader) {
+    if (valid.isTransactional && partition.servesAsLeader) {
       const isAdding = context.version >= addsPartitionsSince
       const confirmation = this.confirmations?.get(partition)
       const unfit = transactionFailure(request.transactionalId, partition, valid.bytes, confirmation, isAdding)
@@ -340,8 +344,12 @@ class ProduceRound {
     return hasEntry ? this.#append(entry, partition, valid) : failed(index, tooManyProducers)
   }
 
-  #claimProducerEntry({ topicData }: Entry, { isLeader, log, partition }: Partition, producerId: number): boolean {
-    if (producerId < 0 || !isLeader || log.producers.get(producerId) !== undefined) return true
+  #claimProducerEntry(
+    { topicData }: Entry,
+    { servesAsLeader, log, partition }: Partition,
+    producerId: number,
+  ): boolean {
+    if (producerId < 0 || !servesAsLeader || log.producers.get(producerId) !== undefined) return true
     const { identity, clientId, connection } = this.context
     const refused = RefusedBatches.of(connection.state, this.services.replicas.absentPartitions)
     const awaited = refused.awaitedOf(this.#byId ? topicData.topicId : topicData.name, partition, producerId)

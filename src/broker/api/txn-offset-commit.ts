@@ -111,7 +111,7 @@ async function confirmGroup(services: Services, request: Request, version: numbe
   const count = services.image().topics.get(consumerOffsetsTopic)?.partitions.length ?? 0
   const index = coordinatorPartition(groupId, Math.max(1, count))
   const partition = services.replicas.partition(consumerOffsetsTopic, index)
-  if (partition?.isLeader !== true) return count === 0 ? Errors.COORDINATOR_NOT_AVAILABLE : Errors.NOT_COORDINATOR
+  if (partition?.servesAsLeader !== true) return count === 0 ? Errors.COORDINATOR_NOT_AVAILABLE : Errors.NOT_COORDINATOR
   const { transactions } = partition
   const producer = { producerId, producerEpoch }
   if (!transactions.needsConfirmation(producer)) return { transactions, confirmation: undefined }

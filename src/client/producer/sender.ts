@@ -7,6 +7,7 @@
 import type { Env, Timer } from "../../env/env.js"
 import { backoffMs } from "../../env/waiting.js"
 import { PeerError } from "../../net/peer.js"
+import { RareWarning } from "../../observe/rare-warning.js"
 import type { CompressionType } from "../../protocol/batch-header.js"
 import { Errors, errorByCode } from "../../protocol/errors.js"
 import type { ResponseOf } from "../../protocol/message.js"
@@ -118,6 +119,7 @@ export class Sender {
   #identity: ProducerIdentity | undefined
   #identityIsComing = false
   #identityFailures = 0
+  #storageWarning: RareWarning | undefined
   #isComing = false
   #timer: Timer | undefined
   #timerDueMs = Number.POSITIVE_INFINITY
@@ -451,6 +453,12 @@ export class Sender {
     }
   }
 
+  /** This error can last until an operator acts, and the delivery time-out is minutes away. */
+  #warnOfStorage({ topic, partition }: PartitionQueue, reason: string | null): void {
+    this.#storageWarning ??= new RareWarning(this.env, "a broker cannot store records: they are sent again")
+    this.#storageWarning.log({ topic, partition, reason })
+  }
+
   #handleResult(queue: PartitionQueue, batch: ProducerBatch, answer: PartitionAnswer, hasMoved: boolean): void {
     const { errorCode, baseOffset, logAppendTimeMs, recordErrors } = answer
     // The message for the batch contains only the number of refused records.
@@ -468,6 +476,7 @@ export class Sender {
     }
     const info = errorByCode(errorCode)
     if (info?.retriable === true) {
+      if (errorCode === Errors.KAFKA_STORAGE_ERROR) this.#warnOfStorage(queue, errorMessage)
       if (info.invalidMetadata && !hasMoved) this.cluster.refresh()
       const delayMs = errorCode === Errors.CONCURRENT_TRANSACTIONS ? previousTransactionMs : undefined
       this.#retry(queue, batch, new BrokerError(errorCode, "the broker", errorMessage).message, delayMs)

@@ -14,6 +14,7 @@ import {
   type TopicImage,
 } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
+import { rankOfTopic, ranks } from "../../storage/space/rules.js"
 import type { Handicap } from "./handicaps.js"
 import {
   changePartition,
@@ -128,13 +129,19 @@ export class ControllerView {
     return this.image.brokers.get(brokerId)?.logDirs.every((id) => directories.includes(id)) === true
   }
 
-  /** Whether this member cannot copy records, and `isr` has enough members that can. It would only delay commits. */
+  /**
+   * Whether this member cannot copy records, and `isr` has enough members that can. A member without room also leaves
+   * below the minimum if the leader takes records: producers are then refused, instead of waiting and sending again.
+   * Internal topics can still use the reserve.
+   */
   isBetterWithout(place: Place, isr: readonly BrokerId[], brokerId: BrokerId): boolean {
     const partition = this.partition(place)
     const copies = (id: BrokerId): boolean =>
       !this.stuck.has(id) &&
       !this.#isAmong(this.handicaps.get(id)?.exhaustedLogDirs, id, replicaDirectory(partition, id))
     if (copies(brokerId)) return false
+    const appends = (id: BrokerId): boolean => copies(id) && this.takesRecords(id, replicaDirectory(partition, id))
+    if (!this.stuck.has(brokerId) && rankOfTopic(place.topic) === ranks.producer && isr.some(appends)) return true
     const enough = Math.min(this.settings(place.topic).minInsyncReplicas, partition.replicas.length)
     return isr.filter(copies).length >= Math.max(1, enough)
   }

@@ -7,7 +7,7 @@ import type { Handicap } from "./handicaps.js"
 function cluster(): ClusterTest {
   const t = new ClusterTest()
   t.start([1, 2, 3])
-  t.topic("a", [[1, 2, 3]], { minInsyncReplicas: 2 })
+  for (const name of ["a", "__consumer_offsets"]) t.topic(name, [[1, 2, 3]], { minInsyncReplicas: 2 })
   return t
 }
 
@@ -28,13 +28,15 @@ test("disks that fill up together stay in sync, and share the leaderships again"
   assert.equal(t.state("a"), "1@3 isr 1,2,3")
 })
 
-test("a replica without room for copies is out of the ISR exactly while enough others go on", () => {
+test("a replica without room for copies is out of the ISR while another one takes records", () => {
   const t = cluster()
   report(t, 1, exhausted(t, 1))
   assert.equal(t.state("a"), "2@1 isr 2,3")
   assert.equal(t.alterIsr("a", [2, 3, 1]), 107)
   report(t, 2, exhausted(t, 2))
-  assert.equal(t.state("a"), "3@2 isr 2,3")
+  assert.equal(t.state("a"), "3@2 isr 3 elr 2")
+  assert.equal(t.state("__consumer_offsets"), "3@2 isr 2,3")
+  report(t, 3, full(t, 3))
   assert.equal(t.alterIsr("a", [2, 3, 1]), 0)
 })
 

@@ -7,7 +7,7 @@
  */
 import type { Env } from "../../env/env.js"
 import type { MetadataImage } from "../../metadata/image.js"
-import { Errors, type ErrorCode } from "../../protocol/errors.js"
+import { errorByCode, type ErrorCode, Errors } from "../../protocol/errors.js"
 import type { ReplicaManager } from "../../replication/replica-manager.js"
 import type { Now, Shard } from "../shard.js"
 import { type Respond, Shards } from "../shards.js"
@@ -39,6 +39,8 @@ export interface TransactionCoordinatorOptions {
   readonly batchBytesMax: () => number
   /** Undefined: there is none at present. */
   readonly newProducerId: () => Promise<number | undefined>
+  /** Whether another broker may have taken over, without this one knowing. */
+  readonly isInDoubt: () => boolean
   readonly onBroken: (error: unknown) => void
 }
 
@@ -107,7 +109,8 @@ export class TransactionCoordinator {
         refusedProducer,
         (state, respond, now) => decide(state, newProducerId, respond, now),
       )
-      if (answer !== needsProducerId) return answer
+      if (answer !== needsProducerId)
+        return this.#isUnproven(answer.errorCode) ? refusedProducer(Errors.NOT_COORDINATOR) : answer
       newProducerId = await this.options.newProducerId()
       if (newProducerId === undefined) return refusedProducer(Errors.COORDINATOR_LOAD_IN_PROGRESS)
     }
@@ -130,23 +133,33 @@ export class TransactionCoordinator {
     partitions: TopicPartitions,
     clientTransactionVersion: number,
   ): Promise<ErrorCode> {
-    return this.#shards.askInTime<ErrorCode>(
-      transactionalId,
-      (error) => error,
-      (state, respond, now) =>
-        state.addPartitions(transactionalId, producer, partitions, clientTransactionVersion, respond, now),
-    )
+    return this.#shards
+      .askInTime<ErrorCode>(
+        transactionalId,
+        (error) => error,
+        (state, respond, now) =>
+          state.addPartitions(transactionalId, producer, partitions, clientTransactionVersion, respond, now),
+      )
+      .then((errorCode) => (this.#isUnproven(errorCode) ? Errors.NOT_COORDINATOR : errorCode))
+  }
+
+  /** A refusal writes no record, so it may come from an old state. A producer does not survive these errors. */
+  #isUnproven(errorCode: ErrorCode): boolean {
+    return errorCode !== Errors.NONE && errorByCode(errorCode)?.retriable !== true && this.options.isInDoubt()
   }
 
   /** Returns NONE, an error for all partitions, or the partitions that are not part of the transaction. */
-  verifyPartitions(
+  async verifyPartitions(
     transactionalId: string,
     producer: ProducerIdentity,
     partitions: TopicPartitions,
   ): Promise<ErrorCode | TopicPartitions> {
-    return this.#shards.read<TopicPartitions>(transactionalId, (state) =>
+    const missing = await this.#shards.read<TopicPartitions>(transactionalId, (state) =>
       state.verifyPartitions(transactionalId, producer, partitions),
     )
+    const errorCode =
+      typeof missing === "number" ? missing : missing.length > 0 ? Errors.INVALID_TXN_STATE : Errors.NONE
+    return this.#isUnproven(errorCode) ? Errors.NOT_COORDINATOR : missing
   }
 
   endTransaction(

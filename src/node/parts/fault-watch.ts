@@ -39,6 +39,7 @@ export function faultWatchPart(
     peers: new BrokerPeers(context),
     partitions: () => replicas.partitions(),
     isInDoubt: () => lifecycle.mayBeFenced || faults.isDiskSlow || faults.behindMs > checkMs || !takesMetadata(),
+    takesMetadata,
     onChanged: onSuperseded,
     onBroken,
   })

@@ -33,6 +33,7 @@ export function transactionsPart(context: PartContext): BrokerPart<"transactions
     image,
     trustedWallMs: () => logs.trustedClock.wallMs(),
     batchBytesMax: () => configs.logConfig(transactionStateTopic).maxMessageBytes,
+    isInDoubt: () => services().outdatedMetadata.isInDoubt,
     newProducerId: () => services().producerIds.next(),
     onBroken,
   })

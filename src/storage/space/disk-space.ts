@@ -171,7 +171,7 @@ export class DiskSpace {
     const wasFull = !this.takes(ranks.producer)
     const refused = rank > ranks.coordinator ? "records, offsets of groups and transactions" : "records"
     if (!wasFull || (rank > ranks.coordinator && this.takes(ranks.coordinator)))
-      this.plain.log.log("error", `${reason}: ${refused} are refused until the log directory has room`, {
+      this.plain.log.log("error", `${reason}: ${refused} are refused until this ends`, {
         path: this.path,
         ...(error !== undefined && { error: error.message }),
       })

@@ -59,8 +59,16 @@ export const lastingFaults = {
   },
   "no descriptors": {
     isOfDisk: true,
-    gapMsMax: 15_000,
-    begin: (machine) => withDisk(machine, { openFilesMax: 0 }),
+    gapMsMax: 25_000,
+    begin(machine) {
+      const { network } = machine.world
+      const repairDisk = withDisk(machine, { openFilesMax: 0 })
+      network.withoutDescriptors.add(machine.name)
+      return () => {
+        network.heal()
+        repairDisk()
+      }
+    },
   },
   "packets pass in one direction": {
     isOfDisk: false,

@@ -70,7 +70,7 @@ async function askBroker(
 
 const reasonOf = (error: PeerError, address: PeerAddress): string =>
   error.code === "closed"
-    ? `${address.host}:${address.port}: it closes connections, and may have too many`
+    ? `${address.host}:${address.port}: it closes connections, and may have too many, or no file descriptors`
     : describeError(error, address)
 
 async function addReport(
