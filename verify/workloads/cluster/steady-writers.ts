@@ -36,7 +36,12 @@ export class SteadyWriters {
 
   async start(): Promise<void> {
     const admin = this.#client.admin()
-    const configs = { "min.insync.replicas": String(this.minInsyncReplicas) }
+    const configs = {
+      "min.insync.replicas": String(this.minInsyncReplicas),
+      // Earlier faults may have changed the clocks.
+      "message.timestamp.after.max.ms": "9223372036854775807",
+      "retention.ms": "-1",
+    }
     throwFirst(
       await admin.createTopics([{ name: topic, partitions: this.#partitions.length, replicationFactor, configs }]),
     )
