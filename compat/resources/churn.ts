@@ -37,6 +37,7 @@ const settings = {
   "transactional.id.expiration.ms": "30000",
   "transaction.remove.expired.transaction.cleanup.interval.ms": "10000",
   "log.retention.ms": "30000",
+  "log.cleaner.delete.retention.ms": "30000",
   "log.roll.ms": "30000",
   "log.retention.check.interval.ms": "10000",
   "log.segment.delete.delay.ms": "1000",

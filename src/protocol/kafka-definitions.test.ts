@@ -76,10 +76,10 @@ const ownTagsFrom = 10_000
 /** All fields that Ottla adds to messages of Kafka. */
 const ownFields = [
   "AllocateProducerIdsRequest.usedProducerId",
+  "BrokerHeartbeatRequest.exhaustedLogDirs",
+  "BrokerHeartbeatRequest.fullLogDirs",
   "BrokerHeartbeatRequest.stalledMs",
   "BrokerHeartbeatRequest.syncMs",
-  "BrokerHeartbeatRequest.fullLogDirs",
-  "BrokerHeartbeatRequest.exhaustedLogDirs",
   "BrokerHeartbeatRequest.unreachableBrokers",
   "BrokerHeartbeatRequest.wallMs",
   "BrokerHeartbeatResponse.clockAheadMs",
@@ -197,9 +197,9 @@ test("fields that Ottla adds to Kafka's messages are tagged, have a default and 
   const own = (fields: Fields, path: string): string[] =>
     Object.entries(fields).flatMap(([name, field]) => {
       if (!isOwn(field)) return own((field.element ?? field).fields ?? {}, `${path}.${name}`)
-      // Apache Kafka omits these fields, and Ottla then reads their defaults.
+      // Apache Kafka omits these fields, and Ottla then reads their defaults. That of an array is empty.
       assert.deepEqual(field.versions, field.taggedVersions)
-      assert.notEqual(field.default, emptyDefault)
+      if (field.element === undefined) assert.notEqual(field.default, emptyDefault)
       return [`${path}.${name}`]
     })
   assert.deepEqual(kafkaMessages.flatMap((message) => own(message.fields, message.name)).sort(), ownFields)

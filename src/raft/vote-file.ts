@@ -6,6 +6,7 @@
  */
 import type { Env } from "../env/env.js"
 import { pause } from "../env/waiting.js"
+import { RareWarning } from "../observe/rare-warning.js"
 import { replaceFile } from "../storage/checkpoint-files.js"
 import { isShortage } from "../storage/resource-errors.js"
 import type { RaftCore } from "./core.js"
@@ -69,6 +70,7 @@ export class VoteFile {
   async #write(): Promise<void> {
     const { env, core, log, perform } = this.parts
     this.#isWriting = true
+    const warning = new RareWarning(env, "this node's vote cannot be saved", "error")
     while (this.#unwritten !== undefined && !this.#isStopped) {
       const election = this.#unwritten
       const dataVersion = log.history.latest.kraftVersion > 0 ? 1 : 0
@@ -80,7 +82,7 @@ export class VoteFile {
           this.parts.onFailed(error)
           break
         }
-        env.log.log("error", "the disk is full: this node's vote cannot be saved", { file: quorumStateFile })
+        warning.log({ error: error.message })
         this.parts.onDiskFull()
         await pause(env.timers, retryMs)
         continue

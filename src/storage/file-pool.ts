@@ -10,6 +10,8 @@ import type { File } from "../env/env.js"
 
 export class PooledFile {
   holders = 0
+  /** Since the last `closeUnused`. */
+  wasUsed = true
   constructor(
     readonly pool: FilePool,
     readonly key: object,
@@ -104,6 +106,7 @@ export class FilePool {
   release(pooled: PooledFile): void {
     invariant(pooled.holders > 0, "a file was released more often than it was acquired")
     pooled.holders--
+    pooled.wasUsed = true
     if (pooled.holders > 0) return
     if (this.#retired.delete(pooled)) this.#close(pooled)
     else this.#trim()
@@ -122,6 +125,14 @@ export class FilePool {
   async closeIdle(): Promise<void> {
     this.#trim(0)
     await Promise.all(this.#closing)
+  }
+
+  /** Closes the files that nothing has used since the last call. */
+  closeUnused(): void {
+    for (const pooled of this.#open.values()) {
+      if (pooled.holders === 0 && !pooled.wasUsed) this.retire(pooled.key)
+      pooled.wasUsed = false
+    }
   }
 
   #trim(size: number = this.openFilesMax): void {

@@ -26,6 +26,9 @@ import { RecurringWork } from "./recurring-work.js"
 import { EarlyCleanup } from "./space/early-cleanup.js"
 import { clockWindowMs, openTrustedClock, saveTrustedClock, TrustedClock } from "./trusted-clock.js"
 
+/** A file is closed when nothing has used it for this time, or at most twice as long. */
+const unusedFileMs = 60_000
+
 export interface LogManagerOptions {
   /** Paths of the log directories, at least one. */
   readonly directories: readonly string[]
@@ -189,6 +192,7 @@ export class LogManager {
       const cleanup = new EarlyCleanup(this.env.clock, this.#work, directory.logs, () => this.deleteOldSegments())
       directory.whileFull = () => cleanup.start()
     }
+    this.#work.every(unusedFileMs, async () => this.metadataDirectory.files.closeUnused())
     this.#work.every(options.retentionCheckIntervalMs, () => this.deleteOldSegments())
     this.#work.every(
       () => Math.max(cleanerPauseMsMin, options.cleanerSettings().backoffMs),

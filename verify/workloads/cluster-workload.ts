@@ -29,6 +29,9 @@ import type { Workload } from "./workload.js"
 /** Time for clients to finish their work. */
 const finishesWithinMs = 180_000
 
+/** A broker reports a fault that has come back for 10 s after its end, and leaders ask for its return every 5 s. */
+const returnsWithinMs = 15_000
+
 /** Chance that a run ends with all nodes on one busy processor; how late turns are there, and for how long. */
 const sharedProcessorChance = 0.5
 const sharedSlowTurnMsMax = 800
@@ -112,7 +115,7 @@ export class ClusterRun {
     await ending.settles()
     if (options.lasting !== undefined) {
       await lastingPhase(faults, options.lasting)
-      await ending.settles()
+      await ending.settles(returnsWithinMs)
     }
     model.isEnding = true
     const finished = await Promise.race([actors.then(() => true), world.sleep(finishesWithinMs).then(() => false)])

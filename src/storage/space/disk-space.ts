@@ -6,8 +6,8 @@
  */
 import { Slots } from "../../base/slots.js"
 import { type DiskError, type Env, mediumBlockBytes, type Timer } from "../../env/env.js"
-import { reserveFile } from "../checkpoint-files.js"
-import { isLackOfSpace } from "../resource-errors.js"
+import { metaPropertiesFile, reserveFile } from "../checkpoint-files.js"
+import { isHandleShortage, isLackOfSpace } from "../resource-errors.js"
 import { repeatingDisk } from "./repeating-disk.js"
 import { orUndefined, Reserve } from "./reserve.js"
 import { defaultReserveBytes, keptShare, pieceBytes, type Rank, ranks, roomLimits } from "./rules.js"
@@ -197,7 +197,7 @@ export class DiskSpace {
 
   async #look(): Promise<void> {
     this.#isLooking = true
-    if (await this.#measure()) {
+    if ((await this.#hasDescriptor()) && (await this.#measure())) {
       await this.#fillReserve()
       await this.#resume()
     }
@@ -206,6 +206,19 @@ export class DiskSpace {
     if (this.lacksSpace) this.#user?.whileFull()
     if (isFull || this.isAlmostFull || this.reserveBytes < this.#targetBytes) this.#lookAfter(lookAgainMs.soon)
     else if (this.#canReserve) this.#lookAfter(lookAgainMs.usual)
+  }
+
+  /** A node whose files are open would not notice that it accepts no connections, and would keep its roles. */
+  async #hasDescriptor(): Promise<boolean> {
+    try {
+      const file = await this.plain.disk.open(`${this.path}/${metaPropertiesFile}`, { readOnly: true })
+      await file.close()
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      if (isHandleShortage(error)) this.refused(error, 0)
+      return !isHandleShortage(error)
+    }
+    return true
   }
 
   /** False: the system does not tell. A failing disk is noticed by the writes that must succeed. */
@@ -259,7 +272,7 @@ export class DiskSpace {
     this.plain.log.log("info", "the log directory has room again: appends are accepted", fields)
   }
 
-  /** Takes the space for a moment, because the free space does not show a quota or a lack of file handles. */
+  /** Takes the space for a moment, because the free space does not show a quota. */
   async #hasRoomFor(bytes: number): Promise<boolean> {
     if (this.freeBytes < bytes) return false
     if (this.#targetBytes === 0) return true

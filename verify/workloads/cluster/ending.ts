@@ -69,11 +69,13 @@ export class ClusterEnding {
   }
 
   /** Waits for leaders, producers and in-sync replicas, each with its own limit. */
-  async settles(): Promise<void> {
+  async settles(extraMs = 0): Promise<void> {
     const client = this.#client()
     await this.allServe()
     await this.#within(leadersWithinMs, "LIV1: every partition has a leader", () => this.#whyNoLeaders(client))
-    await this.#within(producesWithinMs, "LIV2: every partition accepts records", () => this.#whyNoProduce(client))
+    await this.#within(producesWithinMs + extraMs, "LIV2: every partition accepts records", () =>
+      this.#whyNoProduce(client),
+    )
     client.close()
   }
 
