@@ -387,3 +387,20 @@ test("the files of partitions that nothing uses are closed after some minutes", 
     await t.passTime(240_000)
     assert.ok(t.disk.openFiles < 10, `${t.disk.openFiles}`)
   }))
+
+test("an idle node without descriptors says so until it has some again", () =>
+  inBrokerWorld(
+    async (t) => {
+      await t.passTime(10_000)
+      t.disk.options.openFilesMax = 0
+      await t.passTime(6000)
+      for (const _ of range(8)) {
+        assert.deepEqual(levelsOf(t.broker), ["file-descriptors reached"])
+        await t.passTime(500)
+      }
+      t.disk.options.openFilesMax = 4096
+      await t.passTime(2000)
+      assert.deepEqual(levelsOf(t.broker), [])
+    },
+    { settings: { "ottla.log.dir.reserve.bytes": "0" } },
+  ))

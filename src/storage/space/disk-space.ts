@@ -5,7 +5,7 @@
  * the limits. Without a reserve, appends are refused only after the disk has refused a write.
  */
 import { Slots } from "../../base/slots.js"
-import { type DiskError, type Env, mediumBlockBytes, type Timer } from "../../env/env.js"
+import { DiskError, type Env, mediumBlockBytes, type Timer } from "../../env/env.js"
 import { metaPropertiesFile, reserveFile } from "../checkpoint-files.js"
 import { isHandleShortage, isLackOfSpace } from "../resource-errors.js"
 import { repeatingDisk } from "./repeating-disk.js"
