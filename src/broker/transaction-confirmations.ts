@@ -97,6 +97,12 @@ export class TransactionConfirmations {
     }
   }
 
+  /** Ends the wait for brokers that no longer coordinate anything. They may be unreachable. */
+  onMetadata(): void {
+    const partitions = this.options.image().topics.get(transactionStateTopic)?.partitions ?? []
+    this.#peers.keepOnly((brokerId) => partitions.some(({ leader }) => leader === brokerId))
+  }
+
   stop(): void {
     this.#peers.close()
   }

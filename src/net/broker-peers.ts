@@ -24,8 +24,16 @@ export class BrokerPeers {
     return peer
   }
 
+  /** Ends the requests to all other brokers. */
+  keepOnly(isKept: (brokerId: BrokerId) => boolean): void {
+    for (const [brokerId, peer] of this.#peers) {
+      if (isKept(brokerId)) continue
+      peer.close()
+      this.#peers.delete(brokerId)
+    }
+  }
+
   close(): void {
-    for (const peer of this.#peers.values()) peer.close()
-    this.#peers.clear()
+    this.keepOnly(() => false)
   }
 }

@@ -185,7 +185,7 @@ export class BrokerRole {
       const bootstrap = `${host.includes(":") ? `[${host}]` : host}:${port}`
       return { bootstrap, security: options.brokerSecurity, topic: config.string("ottla.registry.topic") ?? undefined }
     })
-    const applied = () => resultWithin(env.timers, appliedWaitMs, this.replicas.applied())
+    const applied = () => resultWithin(env.timers, this.faults.isDiskSlow ? 0 : appliedWaitMs, this.replicas.applied())
     const topics = new TopicCreation({ env, channel: this.channel, metadata: this.#metadata, applied })
     const tiered = tieredStorageOf(config)
     const internalTopics = new InternalTopicCreation({

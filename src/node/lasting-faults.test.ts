@@ -3,6 +3,7 @@ import { test } from "node:test"
 import { WireClient } from "../net/wire-client.js"
 import { Errors } from "../protocol/errors.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
+import { deleteRecords } from "../protocol/messages/delete-records.js"
 import { fetch } from "../protocol/messages/fetch.js"
 import { findCoordinator } from "../protocol/messages/find-coordinator.js"
 import { produce } from "../protocol/messages/produce.js"
@@ -171,3 +172,16 @@ test("a replaced coordinator and leader gives a transactional producer only erro
     },
     { "transaction.state.log.num.partitions": "1" },
   ))
+
+test("a follower that could not store a deletion of records returns to the in-sync set of an idle partition", () =>
+  underLoad(1, async (t, pulses) => {
+    for (const pulse of pulses) pulse.stop()
+    await t.passTime(2000)
+    const { options } = t.of(3).machine.disk
+    options.openFilesMax = 0
+    const topics = [{ name: "t", partitions: [{ partitionIndex: 0, offset: 5 }] }]
+    await t.ask(1, deleteRecords, { topics, timeoutMs: 500 })
+    await t.until("it has left", async () => (await hasNoRole(t, 3)) || undefined)
+    options.openFilesMax = 4096
+    await t.until("it is in sync again", isWhole(t, 1))
+  }))

@@ -34,6 +34,7 @@ export interface AnsweredFetcher extends Fetcher {
 
 export type PartitionData = ResponseOf<typeof fetch>["responses"][number]["partitions"][number]
 
+const checkpointRetryMs = 1000
 const earliest = -2
 const latest = -1
 const noRecords = Buffer.alloc(0)
@@ -162,9 +163,17 @@ export class FetchAnswers {
     state.checkpointedStartOffset = log.logStartOffset
     this.options
       .checkpointLogStart(partition)
-      .then(() => {
+      .then((isStored) => {
         // The fetcher may have changed meanwhile.
         if (state.hasChanges) state.fetcher?.ready(state, false)
+        if (isStored || log.offlineReason !== undefined) return
+        // Without new records nothing else would try again, and the replica could not become in sync.
+        this.options.env.timers.after(checkpointRetryMs, () => {
+          state.checkpointedStartOffset = -1
+          if (state.fetcher === undefined) return
+          this.#maybeCheckpointStart(state)
+          if (state.hasChanges) state.fetcher.ready(state, false)
+        })
       })
       .catch((error: unknown) => this.options.onBroken(error))
   }

@@ -266,3 +266,12 @@ test("a follower that the controller refuses neither delays commits nor keeps an
   t.leader.proposalRefused(t.nowMsNow)
   assert.deepEqual(t.leader.proposeExpansion(50, 0, t), [0, 2])
 })
+
+test("commits do not wait for a follower outside the in-sync set that needs many seconds for each fetch", () => {
+  const t = Object.assign(new LeaderTest({ isr: [0] }), { lagTimeMaxMs: 30_000 }) as LeaderTest
+  t.fetch(1, 40)
+  t.nowMsNow += 10_000
+  t.logEndOffset = 60
+  t.fetch(1, 50)
+  assert.equal(t.committable(60), 60)
+})

@@ -44,7 +44,8 @@ const longAgo = Number.NEGATIVE_INFINITY
  */
 export const refusedPauseMs = 100
 const refusedPauseMsMax = 5000
-/** The high watermark waits only this long for a follower that the controller has refused before. */
+/** How far behind a follower outside the in-sync set may be for commits to wait for it, and after a refusal. */
+const joiningLagMsMax = 5000
 export const refusedLagMsMax = 500
 
 export class Follower {
@@ -208,7 +209,7 @@ export class LeaderState {
     let offset = ownSafeOffset
     for (const follower of this.#followers) {
       if (follower.safeOffset >= offset) continue
-      const lagMsMax = follower.refusals > 0 ? refusedLagMsMax : brokers.lagTimeMaxMs
+      const lagMsMax = follower.refusals > 0 ? refusedLagMsMax : Math.min(joiningLagMsMax, brokers.lagTimeMaxMs)
       const counts =
         this.#isInMaximalIsr(follower.brokerId) ||
         (follower.isCaughtUp(logEndOffset, brokers.nowMs(), lagMsMax) && this.#isEligible(follower, brokers))

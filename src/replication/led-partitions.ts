@@ -41,7 +41,7 @@ export class LedPartitions {
     this.#check = this.env.timers.after(this.lagTimeMaxMs / lagChecksPerLagTime, () => {
       this.#check = undefined
       for (const partition of this.#replicated) partition.maybeShrinkIsr()
-      for (const partition of this.#underReplicated) partition.maybeExpandIsr()
+      for (const partition of this.#underReplicated) partition.followersChanged()
       if (this.#replicated.size > 0) this.#checkLater()
     })
   }

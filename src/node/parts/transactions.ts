@@ -43,7 +43,10 @@ export function transactionsPart(context: PartContext): BrokerPart<"transactions
   })
   return {
     services: { transactions, transactionConfirmations: confirmations },
-    onMetadata: () => markers.onMetadata(),
+    onMetadata() {
+      markers.onMetadata()
+      confirmations.onMetadata()
+    },
     onServing: () => transactions.onMetadata(),
     collect: (samples) => collectTransactions(samples, transactions, env.clock.wallMs()),
     stop() {

@@ -32,6 +32,8 @@ export class ClusterAdministrator {
   readonly #random: SeededRandom
   readonly #client: ClusterClient
   readonly #changes: TopicChanges
+  /** Such a request names its topic, so after a long delay it would change a new topic with that name. */
+  #hasUnansweredChange = false
 
   constructor(
     readonly model: ClusterModel,
@@ -60,6 +62,7 @@ export class ClusterAdministrator {
   /** Sends the request once. Undefined: no response. */
   async #ask<A extends Api>(api: A, request: RequestInputOf<A>): Promise<ResponseOf<A> | undefined> {
     const answer = await this.#client.ask(api, request)
+    this.#hasUnansweredChange ||= !answer.ok && /^(CreatePartitions|IncrementalAlterConfigs)$/.test(api.name)
     return answer.ok ? answer.value : undefined
   }
 
@@ -71,7 +74,7 @@ export class ClusterAdministrator {
     if (topic === undefined || !topic.isLive) return this.#create(slot)
     switch (random.int(7)) {
       case 0:
-        if (topic.options.isRecreated) return this.#recreate(slot, topic)
+        if (topic.options.isRecreated) return this.#hasUnansweredChange ? undefined : this.#recreate(slot, topic)
         return this.#deleteRecords(topic)
       case 1:
         return this.#addPartition(topic)
