@@ -3,13 +3,14 @@ import { invariant } from "../base/assert.js"
 import { topicPartitionName, type Uuid } from "../base/ids.js"
 import type { LogConfig } from "../config/log-config.js"
 import { DiskError, type File } from "../env/env.js"
+import { pause } from "../env/waiting.js"
 import type { Journal } from "./journal/journal.js"
 import type { LeaderEpochCache } from "./leader-epoch-cache.js"
 import { type LogHome, type LogListener, type LogState, silentListener, type SyncedLog } from "./log-contract.js"
 import { LogOffsets } from "./log-offsets.js"
 import type { ProducerState } from "./producer-state.js"
 import { Segment, segmentSuffixes } from "./segment.js"
-import { isShortage } from "./resource-errors.js"
+import { handleRetryMs, isShortage } from "./resource-errors.js"
 
 export class LogCommon extends LogOffsets {
   readonly topic: string
@@ -147,6 +148,24 @@ export class LogCommon extends LogOffsets {
     if (this.offlineReason !== undefined) return
     if (isShortage(error)) this.home.reportFull(error, 0)
     else this.home.fail(error)
+  }
+
+  /**
+   * Repeats a step until there are space and descriptors for it. For work that cannot be left half done. If the log is
+   * closed meanwhile, the directory fails, so that the next start recovers it.
+   */
+  async untilDone<T>(step: () => Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        return await step()
+      } catch (error) {
+        if (!isShortage(error)) throw error
+        if (this.closing) this.home.fail(error)
+        if (this.closing || this.offlineReason !== undefined) throw error
+        this.home.reportFull(error, 0)
+        await pause(this.home.env.timers, handleRetryMs)
+      }
+    }
   }
 }
 

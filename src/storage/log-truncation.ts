@@ -5,6 +5,7 @@
  * is lowered on the disk first, so that a recovery checks everything that may have changed. Replication decides when to
  * truncate.
  */
+import type { File } from "../env/env.js"
 import { batchLastOffset } from "../protocol/batch-header.js"
 import { scanBatches } from "./batch-scan.js"
 import type { LogCommon } from "./log-common.js"
@@ -58,11 +59,11 @@ export class LogTruncation {
       this.#common.lowerHighWatermark(offset)
       // The recovery point is lowered first: when other records are written above it, index entries of the old ones
       // must not be used.
-      await this.#common.home.checkpoint()
+      await this.#common.untilDone(() => this.#common.home.checkpoint())
       const slot = floorSegment(this.#common.segments, offset)
       const segment = this.#common.segments[slot]!
       await this.#deletion.removeSegments(this.#common.segments.slice(slot + 1).reverse(), "in order")
-      const endOffset = await this.#common.withFile(segment, async (file) => {
+      const cut = async (file: File): Promise<number> => {
         const kept = new Segment(segment.baseOffset, segment.createdMs, segment.jitterMs).startEmpty()
         if (segment.size < 0) segment.size = segment.writtenBytes = await file.size()
         const scan = await scanBatches(
@@ -88,11 +89,12 @@ export class LogTruncation {
         segment.indexesDurable = false
         this.#common.home.indexCache.forget(segment)
         return scan.position === 0 ? segment.baseOffset : scan.nextOffset
-      })
+      }
+      const endOffset = await this.#common.untilDone(() => this.#common.withFile(segment, cut))
       this.#common.truncatedTo(endOffset)
       this.#memory.dropFrom(endOffset)
       this.#common.epochs.truncateFromEnd(endOffset)
-      await this.#seals.persistEpochs()
+      await this.#common.untilDone(() => this.#seals.persistEpochs())
       await this.#reloadProducers(await this.#removeSnapshotsAbove(endOffset))
     })
     this.#common.advanced()
@@ -110,19 +112,19 @@ export class LogTruncation {
     const { disk, clock } = common.home.env
     await this.#writer.exclusively(async () => {
       await this.#empty(logStartOffset)
-      await writeSnapshot(disk, common.path, offset, producers)
-      await disk.syncDirectory(common.path)
+      await this.#common.untilDone(() => writeSnapshot(disk, common.path, offset, producers))
+      await this.#common.untilDone(() => disk.syncDirectory(common.path))
       // After a crash from here on, the next start does the rest.
-      await writeLocalStart(disk, common.path, { offset, epochs })
+      await this.#common.untilDone(() => writeLocalStart(disk, common.path, { offset, epochs }))
       const going = common.segments
       common.segments = [common.newSegment(offset, clock.wallMs())]
       common.remoteBelow = offset
       common.restartedAt(offset, logStartOffset)
       common.epochs.restore(epochs)
       await this.#reloadProducers([offset])
-      await this.#deletion.removeSegments(going)
-      await this.#seals.persistEpochs()
-      await this.#deletion.ensureActiveFile()
+      await this.#deletion.removeSegments(going, "in order")
+      await this.#common.untilDone(() => this.#seals.persistEpochs())
+      await this.#common.untilDone(() => this.#deletion.ensureActiveFile())
     })
     common.advanced()
   }
@@ -134,12 +136,12 @@ export class LogTruncation {
     // A recovery may remove everything from here on: the old records are of no use, and their files may disappear in
     // any order.
     common.distrustFrom(Math.min(common.segments[0]!.baseOffset, common.logStartOffset, offset))
-    await common.home.checkpoint()
+    await this.#common.untilDone(() => common.home.checkpoint())
     this.#memory.dropFrom(-1)
     await this.#deletion.removeSegments(going.reverse(), "in order")
     if (common.remoteBelow > 0) {
-      await disk.unlink(`${common.path}/${localStartFile}`)
-      await disk.syncDirectory(common.path)
+      await this.#common.untilDone(() => disk.unlink(`${common.path}/${localStartFile}`))
+      await this.#common.untilDone(() => disk.syncDirectory(common.path))
     }
     await this.#removeSnapshotsAbove(-1)
     common.segments = [common.newSegment(offset, clock.wallMs())]
@@ -147,24 +149,32 @@ export class LogTruncation {
     common.restartedAt(offset)
     common.producers.clear()
     common.epochs.clear()
-    await this.#seals.persistEpochs()
-    await this.#deletion.ensureActiveFile()
-    await common.home.checkpoint()
+    await this.#common.untilDone(() => this.#seals.persistEpochs())
+    await this.#common.untilDone(() => this.#deletion.ensureActiveFile())
+    await this.#common.untilDone(() => common.home.checkpoint())
   }
 
   async #removeSnapshotsAbove(offset: number): Promise<number[]> {
     const { disk } = this.#common.home.env
-    return removeSnapshotsAbove(disk, this.#common.path, await disk.list(this.#common.path), offset)
+    const { path } = this.#common
+    let tries = 0
+    return this.#common.untilDone(async () => {
+      // An earlier try may have removed files without a sync.
+      if (tries++ > 0) await disk.syncDirectory(path)
+      return removeSnapshotsAbove(disk, path, await disk.list(path), offset)
+    })
   }
 
   async #reloadProducers(snapshots: readonly number[]): Promise<void> {
-    const loaded = await loadProducers(
-      this.#common.home.env,
-      this.#common.path,
-      snapshots,
-      this.#common.logEndOffset,
-      this.#common.segments,
-      (segment, use) => this.#common.withFile(segment, use),
+    const loaded = await this.#common.untilDone(() =>
+      loadProducers(
+        this.#common.home.env,
+        this.#common.path,
+        snapshots,
+        this.#common.logEndOffset,
+        this.#common.segments,
+        (segment, use) => this.#common.withFile(segment, use),
+      ),
     )
     this.#common.producers.replaceWith(loaded)
   }

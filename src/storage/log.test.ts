@@ -592,3 +592,33 @@ for (const isTruncated of [true, false])
       },
       { config: { cleanupPolicy: { compact: true, delete: false } } },
     ))
+
+for (const how of ["truncateTo", "truncateFullyAndStartAt"] as const)
+  test(`${how} comes to its end, at whichever step the descriptors run out for a while`, async () => {
+    for (let step = 1, isHit = true; isHit; step++)
+      await inLogWorld(async (t) => {
+        for (let i = 0; i < 4; i++) {
+          t.append(2, { producerId: 7, producerEpoch: 0, baseSequence: 2 * i }, { leaderEpoch: i })
+          await t.log.flush()
+          t.log.roll(0)
+        }
+        await t.world.sleep(100)
+        await t.manager.checkpoint()
+        const { disk } = t.node
+        const failing = disk.operationCount + step
+        disk.intercept = ({ number }) => {
+          if (number !== failing) return undefined
+          disk.options.openFilesMax = 0
+          t.world.at(250, "descriptors are free", () => (disk.options.openFilesMax = 4096))
+          return undefined
+        }
+        await t.log[how](4)
+        isHit = disk.operationCount >= failing
+        disk.intercept = undefined
+        await t.world.sleep(3000)
+        assert.equal(t.log.producers.get(7)?.batches.at(-1)?.lastSequence, how === "truncateTo" ? 3 : undefined)
+        t.append(2, {}, { leaderEpoch: 5 })
+        assert.ok(await t.log.flush())
+        assert.equal(t.log.flushedOffset, 6)
+      })
+  })

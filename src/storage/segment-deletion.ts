@@ -191,20 +191,22 @@ export class SegmentDeletion {
    */
   async removeSegments(going: readonly Segment[], order?: "in order"): Promise<void> {
     const { disk } = this.#common.home.env
+    // A truncation must come to its end. Other removals are repeated by the next start.
+    const run = (step: () => Promise<void>) => (order === undefined ? step() : this.#common.untilDone(step))
     await this.#common.journal?.cancel(this.#common.folder, going)
     this.#common.segments = this.#common.segments.filter((segment) => !going.includes(segment))
     this.#positions.clear()
     this.#seals.forget(going)
     const paths: string[] = []
     for (const segment of going) {
-      if (order !== undefined && paths.length > 0) await disk.syncDirectory(this.#common.path)
+      if (order !== undefined && paths.length > 0) await run(() => disk.syncDirectory(this.#common.path))
       this.#common.home.indexCache.forget(segment)
       const suffixes = Object.values(segmentSuffixes)
       const names = suffixes.map((suffix) => segment.fileName(suffix))
       segment.nameSuffix = deletedSuffix
       for (const name of names) {
         try {
-          await disk.rename(`${this.#common.path}/${name}`, `${this.#common.path}/${name}${deletedSuffix}`)
+          await run(() => disk.rename(`${this.#common.path}/${name}`, `${this.#common.path}/${name}${deletedSuffix}`))
           paths.push(`${this.#common.path}/${name}${deletedSuffix}`)
         } catch (error) {
           if (!isMissing(error)) throw error
@@ -213,7 +215,7 @@ export class SegmentDeletion {
       this.#writer.forget(segment)
       this.#common.home.files.retire(segment)
     }
-    await disk.syncDirectory(this.#common.path)
+    await run(() => disk.syncDirectory(this.#common.path))
     this.#common.home.removals.after(this.#common.config.fileDeleteDelayMs, () => {
       // A reader may have opened a file again, and an open file keeps its space.
       for (const segment of going) this.#common.home.files.retire(segment)

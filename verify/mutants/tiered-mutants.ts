@@ -118,7 +118,7 @@ export const tieredMutants: readonly Mutant[] = [
   mutant(
     "starts a new replica without the state of the producers",
     "new-disk",
-    edit("storage/log-truncation", "await writeSnapshot(disk, common.path, offset, producers);", ""),
+    edit("storage/log-truncation", "writeSnapshot(disk, common.path, offset, producers)", "Promise.resolve()"),
     edit("storage/log-truncation", "this.#reloadProducers([offset])", "this.#reloadProducers([])"),
   ),
   mutant(

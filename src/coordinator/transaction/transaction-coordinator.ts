@@ -7,7 +7,7 @@
  */
 import type { Env } from "../../env/env.js"
 import type { MetadataImage } from "../../metadata/image.js"
-import { errorByCode, type ErrorCode, Errors } from "../../protocol/errors.js"
+import { type ErrorCode, Errors } from "../../protocol/errors.js"
 import type { ReplicaManager } from "../../replication/replica-manager.js"
 import type { Now, Shard } from "../shard.js"
 import { type Respond, Shards } from "../shards.js"
@@ -143,9 +143,9 @@ export class TransactionCoordinator {
       .then((errorCode) => (this.#isUnproven(errorCode) ? Errors.NOT_COORDINATOR : errorCode))
   }
 
-  /** A refusal writes no record, so it may come from an old state. A producer does not survive these errors. */
+  /** A refusal writes no record, so it may come from an old state. The producer would end, or ask for ever. */
   #isUnproven(errorCode: ErrorCode): boolean {
-    return errorCode !== Errors.NONE && errorByCode(errorCode)?.retriable !== true && this.options.isInDoubt()
+    return errorCode !== Errors.NONE && this.options.isInDoubt()
   }
 
   /** Returns NONE, an error for all partitions, or the partitions that are not part of the transaction. */
