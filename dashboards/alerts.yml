@@ -49,7 +49,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A replica that may lack records has become a leader."
-          remedy: "Send the lost records again. Keep `unclean.leader.election.enable` off where no record may be lost."
+          remedy: "Send the missing records again. If you did not intend this election, check `unclean.leader.election.enable`, which is off by default."
 
       - alert: OttlaResourceNearItsEnd
         expr: ottla_condition >= 1

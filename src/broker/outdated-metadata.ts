@@ -21,7 +21,7 @@ const askMsMax = 500
 const answerMs = 1000
 /** Brokers that are asked at the same time, because one of them may be unreachable. */
 const askedMax = 2
-/** How long a request waits for metadata that may be on its way. */
+/** How long a request waits until this broker has received the newer metadata. */
 const catchUpMs = 100
 
 export interface OutdatedMetadataOptions {
