@@ -40,7 +40,8 @@ const bytesPerHttpConnection = 512 * KiB
 const bytesPerConnection = 128 * KiB
 /** `max.connections` can take descriptors from the files, but not these. */
 const filesInUseMin = 64
-const unlimitedConnections = 2147483647
+/** If the settings of the node itself have this `max.connections`, a stored value does not apply. */
+export const unlimitedConnections = 2147483647
 /** Three times an entry with one batch, because followers cannot refuse entries. */
 const heapBytesPerProducerEntry = KiB
 

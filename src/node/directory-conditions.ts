@@ -1,15 +1,14 @@
 /** Names the log directories of a node that need the attention of an operator. */
+import { mebibytes } from "../observe/budget.js"
 import type { Condition } from "../observe/conditions.js"
 import type { LogManager } from "../storage/log-manager.js"
 import { ranks } from "../storage/space/rules.js"
-
-const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
 
 export function* directoryConditions(logs: LogManager): Iterable<Condition> {
   for (const directory of logs.allDirectories) {
     const { path, failureReason, space } = directory
     const hasRecords = logs.directories.includes(directory)
-    const figures = `${mebibytes(space.freeBytes)} of ${mebibytes(space.sizeBytes)} free, ${mebibytes(space.reserveBytes)} in reserve`
+    const figures = `${mebibytes(space.freeBytes)} MiB of ${mebibytes(space.sizeBytes)} MiB free, ${mebibytes(space.reserveBytes)} MiB in reserve`
     const remedy = hasRecords
       ? "lower the retention of a topic, delete a topic or other files, or enlarge the disk"
       : "delete other files, or enlarge the disk"

@@ -1,4 +1,5 @@
 /** Compares the open connections of a node with `max.connections`, the limits of listeners and the budget (KIP-402). */
+import { unlimitedConnections } from "../../config/budget-sizes.js"
 import { listenerPrefix } from "../../config/config-tables.js"
 import type { ServerConfig } from "../../config/server-config.js"
 import type { ConfigView } from "../config-view.js"
@@ -10,9 +11,6 @@ export interface ConnectionUse {
   /** False: the limit follows the resources of the process. */
   readonly isSetting: boolean
 }
-
-/** If the settings of the node itself have this value, a stored value does not apply. */
-const unlimited = 2147483647
 
 const shareOf = ({ open, max }: ConnectionUse): number => (max === 0 ? Infinity : open / max)
 const fullest = (uses: readonly ConnectionUse[]): ConnectionUse =>
@@ -44,8 +42,10 @@ export class ConnectionLimits {
       // A stored limit must not stop the quorum, or prevent its own removal.
       const own = this.config.values.get(name)
       const max =
-        isForControllers || Number(own) === unlimited ? Number(own ?? unlimited) : this.configs.brokerNumber(name)
-      return { open, max: max === unlimited ? Infinity : max, isSetting: true }
+        isForControllers || Number(own) === unlimitedConnections
+          ? Number(own ?? unlimitedConnections)
+          : this.configs.brokerNumber(name)
+      return { open, max: max === unlimitedConnections ? Infinity : max, isSetting: true }
     }
     return fullest([
       setting("max.connections", this.isForBrokers(listenerName) ? ofListener : ofRole),
