@@ -1,9 +1,9 @@
 /**
  * `npm run bench`: compares Ottla with Apache Kafka and with the physical limits of the machine.
  *
- * Prints a table to stdout, and writes bench/results.json and one section of docs/performance.md. They are written
- * after every group, every ordinary load and a signal, so an interrupted run keeps its figures. With `--profile`, it
- * records a profile of Ottla instead (see `profile/profiler.ts`).
+ * Prints a table to stdout, and writes bench/results.json and one section of docs/reference/performance.md. They are
+ * written after every group, every ordinary load and a signal, so an interrupted run keeps its figures. With
+ * `--profile`, it records a profile of Ottla instead (see `profile/profiler.ts`).
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"

@@ -39,8 +39,8 @@ export const usage = `npm run bench [-- names...] [--runs N] [--seconds S] [--qu
 --seconds    the duration of one run of an ordinary load; the figures are not stored
 --quick      smaller loads and a shorter warm-up
 --peer       the folder with the jars of Apache Kafka; none: Ottla runs alone
---no-write   does not store the figures in bench/results.json and docs/performance.md
---page-only  writes docs/performance.md from the stored figures
+--no-write   does not store the figures in bench/results.json and docs/reference/performance.md
+--page-only  writes docs/reference/performance.md from the stored figures
 --profile    shows where Ottla's time goes`
 
 const switches = ["--quick", "--no-write", "--page-only", "--profile"]

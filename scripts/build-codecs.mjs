@@ -1,5 +1,6 @@
 // Compiles liblz4, Snappy, libzstd and libdeflate to the WebAssembly modules in src/protocol/compression/wasm.
-// The modules are committed, so only an update of a library needs this script. docs/compression.md lists its tools.
+// The modules are committed, so only an update of a library needs this script. docs/reference/compression.md lists its
+// tools.
 // Arguments select codecs. With `--check`, it fails if a committed module differs from what the sources give.
 import { execFileSync } from "node:child_process"
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"

@@ -1,6 +1,7 @@
-// Finds names of files, folders and modules in the documentation and in comments that do not exist in the repository.
+// Finds links and names of files, folders and modules that lead to nothing, in the documentation and in comments.
 import { readdirSync, readFileSync } from "node:fs"
 import { join, relative } from "node:path"
+import { brokenLinks } from "./links.mjs"
 import { root, sourceFiles, sourceRoots } from "./prepare.mjs"
 
 const folders = [...sourceRoots, "scripts", "docs", "bin", "dashboards"]
@@ -10,7 +11,7 @@ const files = [
 ]
 const source = /\.(ts|cts|mjs)$/
 /** These pages also name modules without their folder, such as `replica-placer`. */
-const pagesAboutCode = ["docs/architecture.md", "docs/pitfalls.md"]
+const pagesAboutCode = ["docs/internals/architecture.md", "docs/internals/pitfalls.md"]
 /** Files that the documentation tells its readers to create. */
 const filesOfReaders = ["first.ts"]
 
@@ -52,7 +53,10 @@ function exists(text) {
   return [...texts].some(([file, code]) => source.test(file) && code.includes(`"${path}"`))
 }
 
-let wrong = 0
+const pages = [...texts.keys()].filter((file) => file.endsWith(".md"))
+const broken = brokenLinks(root, pages)
+for (const line of broken) process.stderr.write(`${line}\n`)
+let wrong = broken.length
 for (const [file, text] of texts) {
   const isPage = file.endsWith(".md")
   let isExample = false

@@ -107,13 +107,13 @@ function monitoringPage() {
   const alerts = [...rules.matchAll(/alert: (\w+).*?remedy: "(.*?)"/gs)].map(([, name, remedy]) => [code(name), remedy])
   return `# Monitoring
 
-A broker serves metrics for Prometheus at \`http://127.0.0.1:8082/metrics\`. [dashboards/ottla.json](../dashboards/ottla.json) is a Grafana dashboard that shows all of them.
+A broker serves metrics for Prometheus at \`http://127.0.0.1:8082/metrics\`. [dashboards/ottla.json](../../dashboards/ottla.json) is a Grafana dashboard that shows all of them.
 
 | path | meaning |
 |---|---|
 | \`/healthz\` | Status 200 if the process runs. |
 | \`/readyz\` | Status 200 if requests can be served. Otherwise status 503 with the checks that fail. |
-| \`/metrics\` | Metrics in Prometheus' text format. On a secured node it [needs a login](http-api.md#security). |
+| \`/metrics\` | Metrics in Prometheus' text format. On a secured node it [needs a login](../build/http-api.md#security). |
 
 ## Health
 
@@ -127,11 +127,11 @@ A node logs why it closes the connection of a client, with address, client id, A
 
 ## Alerts
 
-Add [dashboards/alerts.yml](../dashboards/alerts.yml) to \`rule_files\` of Prometheus. Give each cluster its own job, and scrape all nodes, also the controllers, at least once a minute. A rolling restart causes no alert if each partition can spare a replica and each node is back within five minutes.
+Add [dashboards/alerts.yml](../../dashboards/alerts.yml) to \`rule_files\` of Prometheus. Give each cluster its own job, and scrape all nodes, also the controllers, at least once a minute. A rolling restart causes no alert if each partition can spare a replica and each node is back within five minutes.
 
 ${table(["alert", "remedy"], alerts)}
 
-With another system, watch these first: whether every node responds, whether the sum of \`ottla_active_controller\` is 1, and \`ottla_condition\`. Without a controller, the numbers of offline and under-replicated partitions do not change. [Metrics of Apache Kafka](kafka-metrics.md) translates existing rules and dashboards.
+With another system, watch these first: whether every node responds, whether the sum of \`ottla_active_controller\` is 1, and \`ottla_condition\`. Without a controller, the numbers of offline and under-replicated partitions do not change. [Metrics of Apache Kafka](../reference/kafka-metrics.md) translates existing rules and dashboards.
 
 ## Metrics
 
@@ -144,8 +144,8 @@ ${table(["metric", "type", "labels", "meaning"], rows)}
 }
 
 const pages = {
-  "docs/settings.md": settingsPage(),
-  "docs/monitoring.md": monitoringPage(),
+  "docs/reference/settings.md": settingsPage(),
+  "docs/operate/monitoring.md": monitoringPage(),
   ...(await sizingFiles({ built, generated, table, code })),
 }
 let outdated = 0

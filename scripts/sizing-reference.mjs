@@ -36,7 +36,7 @@ const typicalLoads = [
 ]
 
 const source = "bench/results.json"
-const page = "docs/clusters.md"
+const page = "docs/operate/clusters.md"
 const read = (path) => readFileSync(join(root, path), "utf8")
 
 function readCosts() {
@@ -112,7 +112,7 @@ One machine is added, so that the others can do the work of a lost one. Disks th
 
 A partition gets at most ${rateText(rules.partitionRateMax)} and ${bytesText(rules.partitionBytesMax)}, and at most ${percentText(rules.partitionDiskShareMax)} of \`--disk\`. A group with more members than partitions needs more: \`--partitions\` sets a minimum. Memory includes each broker with its full caches (\`ottla.hot.cache.bytes\`, \`ottla.frame.buffer.pool.bytes\`), and a page cache for ${rules.pageCacheSeconds} s of writes. From ${rules.largeClusterMachines} machines on, there are ${rules.largeClusterControllers} controllers.
 
-These costs were [measured](performance.md) on busy brokers, with large batches unless the table says otherwise. The compressed records are JSON that shrinks to a third with lz4 and snappy, and to a fifth with zstd and gzip. Producers with many partitions and little traffic send batches far below their \`batch.size\`, and consumers that wait for each record cost more too, so test with your own clients. A follower costs half of the difference between three replicas and one, and is assumed to have the extra cost of batches of 16 KB if batches are small. The replicas ran on one host, where sending costs less than on a network. The command warns above ${testedSize.brokers} brokers or ${countText(testedSize.partitions)} partitions, the largest cluster that was [simulated](verification.md#large-cluster).
+These costs were [measured](../reference/performance.md) on busy brokers, with large batches unless the table says otherwise. The compressed records are JSON that shrinks to a third with lz4 and snappy, and to a fifth with zstd and gzip. Producers with many partitions and little traffic send batches far below their \`batch.size\`, and consumers that wait for each record cost more too, so test with your own clients. A follower costs half of the difference between three replicas and one, and is assumed to have the extra cost of batches of 16 KB if batches are small. The replicas ran on one host, where sending costs less than on a network. The command warns above ${testedSize.brokers} brokers or ${countText(testedSize.partitions)} partitions, the largest cluster that was [simulated](../internals/verification.md#large-cluster).
 
 ${table(["work", "cost"], costRows)}`
   return {

@@ -17,14 +17,14 @@ const page = (name: string): string => readFileSync(name === "README" ? "README.
 /** The order matters: later programs read records that earlier ones have stored. */
 const pagesWithPrograms = [
   "getting-started",
-  "client",
-  "queues",
-  "kafkajs",
-  "testing",
-  "schema-registry",
-  "streams",
-  "streams-monitoring",
-  "streams-sql",
+  "reference/client",
+  "build/queues",
+  "build/kafkajs",
+  "build/testing",
+  "build/schema-registry",
+  "build/streams",
+  "build/streams-monitoring",
+  "build/streams-sql",
 ]
 const data = temporaryDirectory("manual")
 /** Inside the checkout, where the package can be imported by its own name. */
@@ -88,7 +88,7 @@ test("every program of the manual compiles, runs, and prints the lines in its co
 })
 
 test("every page that contains a program is tested", () => {
-  const names = readdirSync("docs")
+  const names = readdirSync("docs", { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
     .map((name) => name.replace(/\.md$/, ""))
   const withPrograms = names.filter((name) => blocksOf("ts", page(name)).length > 0)
@@ -97,9 +97,9 @@ test("every page that contains a program is tested", () => {
 
 test("the client's page describes every option", () => {
   const declared = readFileSync("src/client/options.ts", "utf8").split("const defaultPort")[0]!
-  const text = page("client")
+  const text = page("reference/client")
   for (const [, name] of declared.matchAll(/^ {2}readonly (\w+)\??:/gm))
-    assert.ok(text.includes(`\`${name}`), `${name} is missing in docs/client.md`)
+    assert.ok(text.includes(`\`${name}`), `${name} is missing in docs/reference/client.md`)
 })
 
 test("the curl commands store a record, read it as a group, and commit it", async () => {
@@ -119,14 +119,14 @@ test("the curl commands store a record, read it as a group, and commit it", asyn
 })
 
 test("the curl commands of a worker receive a delayed record and acknowledge it", async () => {
-  const script = blocksOf("sh", page("http-api")).find((text) => text.includes("/queues/"))!
+  const script = blocksOf("sh", page("build/http-api")).find((text) => text.includes("/queues/"))!
   const { stdout } = await run("sh", ["-euc", withPorts(script)])
   assert.match(stdout, /"attempt":1,.*"valueJson":\{"image":"tea.png"\}.*\n.*"outcome":"accepted"/)
 })
 
 test("the page about the command line lists every command", async () => {
   const { stdout } = await run(process.execPath, ["dist/ottla.js", "--help"])
-  const rows = page("command-line")
+  const rows = page("operate/command-line")
     .split("\n")
     .filter((line) => line.startsWith("| `"))
   const commands = [...stdout.matchAll(/^ {2}ottla ([a-z]+)(?: ([a-z|-]+) \.\.\.| ([a-z]+) \.\.\.)?/gm)]
@@ -138,7 +138,7 @@ test("the page about the command line lists every command", async () => {
       assert.ok(row.includes(`\`${each}\``), `ottla ${noun} ${each} is not in the table`)
   }
   const exitCodes = /Exit codes: .*$/m.exec(stdout)![0]
-  assert.ok(page("command-line").includes(exitCodes))
+  assert.ok(page("operate/command-line").includes(exitCodes))
 })
 
 test("the paths on the page about the HTTP API exist", async () => {
@@ -148,6 +148,6 @@ test("the paths on the page about the HTTP API exist", async () => {
   for (const [name] of readFileSync("dashboards/ottla.json", "utf8").matchAll(/ottla_group_lag_\w+/g))
     assert.ok(metrics.includes(name), name)
   const { paths } = (await (await fetch(`${base}/openapi.json`)).json()) as { paths: Record<string, object> }
-  for (const [, path] of page("http-api").matchAll(/(?:GET|POST) (\/[\w{}/]+)`/g))
+  for (const [, path] of page("build/http-api").matchAll(/(?:GET|POST) (\/[\w{}/]+)`/g))
     assert.ok(path === "/metrics" || path! in paths, path)
 })

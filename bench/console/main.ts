@@ -1,5 +1,6 @@
 /**
- * `npm run bench:console`: measures the web console in Chromium, and writes the section in docs/performance.md.
+ * `npm run bench:console`: measures the web console in Chromium, and writes the section in
+ * docs/reference/performance.md.
  * `--no-write` keeps the page.
  */
 import { mkdirSync } from "node:fs"

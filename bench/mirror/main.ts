@@ -1,6 +1,6 @@
 /**
- * `npm run bench:mirror`: measures exact mirroring, and writes the section in docs/performance.md. `--no-write` keeps
- * the page. `--quick` is a short trial that keeps it too.
+ * `npm run bench:mirror`: measures exact mirroring, and writes the section in docs/reference/performance.md.
+ * `--no-write` keeps the page. `--quick` is a short trial that keeps it too.
  */
 import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"

@@ -1,6 +1,6 @@
 /**
  * `npm run bench:tiered`: measures producing during uploads and reading from the store, and writes the section in
- * docs/performance.md. Options: `--store NAME`, `--runs N`, `--quick`, `--no-write`.
+ * docs/reference/performance.md. Options: `--store NAME`, `--runs N`, `--quick`, `--no-write`.
  */
 import { once } from "node:events"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"

@@ -16,7 +16,7 @@ const samples = join(repository, "compat/clients/kafkajs-samples")
 
 /**
  * Checks that objects of one library are accepted where the other library's types are expected. The exceptions are
- * listed in docs/kafkajs.md.
+ * listed in docs/build/kafkajs.md.
  */
 const types = `
 import type * as theirs from "kafkajs"
@@ -77,16 +77,18 @@ export class Writer {
 }
 `
 
-/** Checks that every exported type of kafkajs exists, except those in the row "other types" of docs/kafkajs.md. */
+/**
+ * Checks that every exported type of kafkajs exists, except those in the row "other types" of docs/build/kafkajs.md.
+ */
 function names(directory: string): string {
   const declared = readFileSync(join(directory, "node_modules/kafkajs/types/index.d.ts"), "utf8")
-  const readme = readFileSync(join(repository, "docs/kafkajs.md"), "utf8")
+  const readme = readFileSync(join(repository, "docs/build/kafkajs.md"), "utf8")
   const row = readme.split("\n").find((line) => line.startsWith("| other types"))
   const absent = new Set([...(row ?? "").matchAll(/`(\w+)`/g)].map(([, name]) => name))
   return [...declared.matchAll(/^export (?:const|type|interface|class|enum|var) (\w+)/gm)]
     .map(([, name]) => {
       const line = `export type { ${name} } from "ottla/compat/kafkajs"`
-      return absent.has(name) ? `// @ts-expect-error: docs/kafkajs.md says that it is missing.\n${line}` : line
+      return absent.has(name) ? `// @ts-expect-error: docs/build/kafkajs.md says that it is missing.\n${line}` : line
     })
     .join("\n")
 }

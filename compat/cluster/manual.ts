@@ -1,5 +1,6 @@
 /**
- * `npm run compat -- manual-recovery`: runs the commands of docs/recovery.md, while a producer and a consumer continue.
+ * `npm run compat -- manual-recovery`: runs the commands of docs/operate/recovery.md, while a producer and a consumer
+ * continue.
  *
  * Only systemd, folders and ports are replaced; "Logs from a backup" is left out. Each acknowledged record must be in
  * its topic once, and the consumer must have received all.
@@ -63,7 +64,7 @@ async function valuesIn(bootstrap: string, count: number): Promise<number[]> {
 
 export const manualRecovery: Check = {
   name: "manual-recovery",
-  about: "the commands of docs/recovery.md",
+  about: "the commands of docs/operate/recovery.md",
   needsBroker: false,
   byNameOnly: true,
   async run() {
@@ -76,7 +77,7 @@ export const manualRecovery: Check = {
     await machines.sh("the first node", `systemctl start ottla@1\nuntil ottla topic create ${topic}; do sleep 1; done`)
     const traffic = new Traffic(machines.bootstrap)
     const took: string[] = []
-    for (const { title, commands } of sections("docs/recovery.md", machines.adapt)) {
+    for (const { title, commands } of sections("docs/operate/recovery.md", machines.adapt)) {
       // This section applies only if the records of all nodes are lost.
       if (commands === "" || title === "Logs from a backup") continue
       const beganMs = Date.now()

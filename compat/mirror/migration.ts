@@ -1,5 +1,5 @@
 /**
- * Moves a topic and its group from Apache Kafka to Ottla and back, with the commands of docs/migration.md.
+ * Moves a topic and its group from Apache Kafka to Ottla and back, with the commands of docs/operate/migration.md.
  *
  * Java's console consumer is the group. It must get each record exactly once over both moves. A queue must
  * continue in Ottla at the start offset that Apache Kafka reports.

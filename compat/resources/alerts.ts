@@ -148,7 +148,7 @@ async function tryExpressions(prometheus: Prometheus): Promise<string> {
   const ofDashboard = matches(read("dashboards/ottla.json"), /"expr": (".*")/g).map((text) =>
     (JSON.parse(text) as string).replaceAll("$instance", ".*").replaceAll("$__rate_interval", "1m"),
   )
-  const ofTable = matches(read("docs/kafka-metrics.md"), /\| `([^`]*)` \|$/gm)
+  const ofTable = matches(read("docs/reference/kafka-metrics.md"), /\| `([^`]*)` \|$/gm)
   for (const expression of [...ofDashboard, ...ofTable]) {
     const names = matches(expression, /(ottla_\w+?)(?:_bucket|_sum|_count)?\b/g)
     expect(names.length > 0 && names.every((name) => name in metrics), `${expression} names an unknown metric`)

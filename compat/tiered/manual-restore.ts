@@ -1,6 +1,6 @@
 /**
- * `npm run compat -- manual-restore`: runs the commands of docs/restore.md with MinIO. Three nodes under load are
- * killed and lose all their files. An exactly-once application, a group and a queue must continue afterwards.
+ * `npm run compat -- manual-restore`: runs the commands of docs/operate/restore.md with MinIO. Three nodes under load
+ * are killed and lose all their files. An exactly-once application, a group and a queue must continue afterwards.
  */
 import { setTimeout as sleep } from "node:timers/promises"
 import { Client } from "../../src/client/index.js"
@@ -103,12 +103,12 @@ ottla topic create table -c cleanup.policy=compact`,
 
 export const manualRestore: Check = {
   name: "manual-restore",
-  about: "the commands of docs/restore.md after all disks of three nodes are lost",
+  about: "the commands of docs/operate/restore.md after all disks of three nodes are lost",
   needsBroker: false,
   async run() {
     const httpPort = await freePort()
     const machines = await startCluster(httpPort)
-    const [save, restore, takeOver] = sections("docs/restore.md", machines.adapt)
+    const [save, restore, takeOver] = sections("docs/operate/restore.md", machines.adapt)
     await machines.sh(save!.title, save!.commands)
     const subject = `http://127.0.0.1:${httpPort}/subjects/orders-value/versions`
     await fetch(subject, {

@@ -1,5 +1,6 @@
 /**
- * Encodes and decodes the manifest of a backup, and gives the names of its objects. docs/restore.md has the format.
+ * Encodes and decodes the manifest of a backup, and gives the names of its objects. docs/operate/restore.md has the
+ * format.
  *
  * A manifest has the metadata of the cluster, and for each log the places of its records in packs. A cluster begins a
  * new generation with each restore, so that it never replaces the backups of the cluster from which it was made.

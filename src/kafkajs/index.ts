@@ -1,7 +1,7 @@
 /**
  * `ottla/compat/kafkajs`: the API of kafkajs on top of Ottla's client.
  *
- * Programs only change their import. docs/kafkajs.md lists the differences.
+ * Programs only change their import. docs/build/kafkajs.md lists the differences.
  */
 import { createNodeEnv } from "../env/node/index.js"
 import { KafkaCore, type KafkaConfig } from "./kafka.js"

@@ -1,12 +1,12 @@
 /**
- * Writes the sections of docs/performance.md. Each benchmark has one section and replaces the whole of it.
+ * Writes the sections of docs/reference/performance.md. Each benchmark has one section and replaces the whole of it.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
 const introduction = `# Performance
 
-Each section is written by the command that it names. A ratio above 1 means that Ottla has the larger value. [Profiles](verification.md#profiles) show where the time of a row goes.
+Each section is written by the command that it names. A ratio above 1 means that Ottla has the larger value. [Profiles](../internals/verification.md#profiles) show where the time of a row goes.
 `
 
 /**
@@ -26,6 +26,6 @@ export function withSection(page: string, title: string, text: string): string {
 }
 
 export function writeSection(root: string, title: string, text: string): void {
-  const file = join(root, "docs", "performance.md")
+  const file = join(root, "docs", "reference", "performance.md")
   writeFileSync(file, withSection(existsSync(file) ? readFileSync(file, "utf8") : "", title, text))
 }

@@ -18,7 +18,7 @@ export const confirmTieringOff = (topic: string, yes: boolean): Promise<void> =>
 /** Kafka's text of this refusal does not name the setting. */
 export function sayHowToTier(errors: readonly (ClientError | undefined)[], say: Session["say"]): void {
   if (errors.some((error) => error?.message.includes("Tiered Storage functionality is disabled")))
-    say("start the brokers with remote.log.storage.system.enable=true and a store; see docs/tiered-storage.md")
+    say("start the brokers with remote.log.storage.system.enable=true and a store; see docs/operate/tiered-storage.md")
 }
 
 /** Names the changes that the exact mirror of a topic undoes. */

@@ -2,7 +2,7 @@
  * Stories about disks that are replaced, partly lost, or restored from an earlier copy.
  *
  * A copy is restored only if the node has restarted since the copy was made. Otherwise the node cannot notice that its
- * disk has older contents (docs/pitfalls.md).
+ * disk has older contents (docs/internals/pitfalls.md).
  */
 import { returnMetadata } from "../copies.js"
 import type { OperatedNode } from "../operated-node.js"

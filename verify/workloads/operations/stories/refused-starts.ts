@@ -108,7 +108,7 @@ export const refusedStartStories: readonly Story[] = [
       // controllers accept it, so that the lost votes do not matter.
       if (node.directories[0] !== home) return t.start(node)
       await t.refuses(node, new RegExp(`${home}/${metadataFolder} is missing.*ottla cluster restore`))
-      // These steps are in docs/recovery.md.
+      // These steps are in docs/operate/recovery.md.
       await t.removeVoter(node)
       await t.until(`node ${node.id} may fetch the metadata`, () => tried(node, home, allowMetadataFetch))
       t.start(node)

@@ -1,7 +1,7 @@
 /**
  * Stories about clusters that lose the metadata of most or all controllers and continue with a copy.
  *
- * The steps with `ottla cluster restore` and `recover` follow docs/recovery.md.
+ * The steps with `ottla cluster restore` and `recover` follow docs/operate/recovery.md.
  */
 import { writeBackup } from "../../../../src/node/restore/metadata-copy.js"
 import {
