@@ -1,10 +1,16 @@
 /** Finds the schemas of the sources of `ottla query`, registers those of its results, and converts their records. */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { SchemaMismatchError, SchemaRegistryError } from "../../client/schema/errors.js"
+import { LoadingCache } from "../../client/schema/loading-cache.js"
 import type { SchemaReader } from "../../client/schema/reader.js"
+import { sourceOf } from "../../client/schema/references.js"
+import { cachedSchemasMax, type SchemaText } from "../../client/schema/registry-client.js"
 import type { Serde } from "../../client/schema/serde.js"
 import { lastHeader, type RecordHeaders, schemaHeaderNames, unframe } from "../../client/schema/wire-format.js"
 import type { SchemaWriter } from "../../client/schema/writer.js"
+import { complete } from "../../schema/avro/completion.js"
+import type { AvroType } from "../../schema/avro/model.js"
+import { parseAvro } from "../../schema/avro/parser.js"
 import { InvalidSchemaError } from "../../schema/format.js"
 import type { Part, TopicSchemas } from "../../streams/sql/definitions.js"
 import type { ResultSchema } from "../../streams/sql/result-schemas.js"
@@ -34,6 +40,8 @@ export class QueryRegistry implements Registry {
   readonly #readers: Readonly<Record<Part | "json", SchemaReader>>
   /** By subject. */
   readonly #writers = new Map<string, SchemaWriter>()
+  /** By id or guid. A schema of another language has no root. */
+  readonly #avro = new LoadingCache<number | string, { readonly root?: AvroType }>(cachedSchemasMax)
 
   constructor(
     private readonly session: Session,
@@ -45,8 +53,31 @@ export class QueryRegistry implements Registry {
 
   readonly decodeJson = async (bytes: Buffer): Promise<string> => this.#readers.json.decodeJson(bytes)
 
-  decode(part: Part, bytes: Buffer, headers: RecordHeaders | undefined): unknown {
-    return this.#readers[part].decode(bytes, headers)
+  decode(part: Part, bytes: Buffer, headers: RecordHeaders | undefined, schemas: TopicSchemas | undefined): unknown {
+    const decoded = this.#readers[part].decode(bytes, headers)
+    const wanted = schemas?.[part]?.id
+    const written = unframe(bytes, lastHeader(headers ?? [], schemaHeaderNames[part]))!.schema
+    return wanted === undefined || wanted === written ? decoded : this.#completed(decoded, wanted, written)
+  }
+
+  async #completed(decoded: unknown, wanted: number | string, written: number | string): Promise<unknown> {
+    const value = await decoded
+    const [reader, writer] = [await this.#avroOf(wanted), await this.#avroOf(written)]
+    if (reader && writer) complete(reader, writer, value)
+    return value
+  }
+
+  async #avroOf(id: number | string): Promise<AvroType | undefined> {
+    const { root } = await this.#avro.get(id, async () => {
+      const text = await this.#textOf(id)
+      return text.schemaType === "AVRO" ? parseAvro(await sourceOf(this.serde.registry, text, undefined), false) : {}
+    })
+    return root
+  }
+
+  #textOf(id: number | string): Promise<SchemaText> {
+    const { registry } = this.serde
+    return typeof id === "number" ? registry.byId(id) : registry.byGuid(id)
   }
 
   encode(topic: string, part: Part, value: Value): Buffer {
@@ -93,14 +124,13 @@ export class QueryRegistry implements Registry {
   async #ofSubject(subject: string): Promise<Found> {
     const { id, schemaType } = await this.serde.registry.version(subject)
     const { type } = await this.serde.writer({ id, subject, logicalTypes: true })
-    return { format: formats[schemaType], type: typeOfSchema(type) }
+    return { format: formats[schemaType], type: typeOfSchema(type), id: schemaType === "AVRO" ? id : undefined }
   }
 
   async #ofRecord(record: ConsumerRecord, part: Part, id: number | string): Promise<Found> {
-    const { registry } = this.serde
     const { type } = await this.#readers[part].decodeTyped(record[part]!, record.headers)
-    const { schemaType } = await (typeof id === "number" ? registry.byId(id) : registry.byGuid(id))
-    return { format: formats[schemaType], type: typeOfSchema(type) }
+    const { schemaType } = await this.#textOf(id)
+    return { format: formats[schemaType], type: typeOfSchema(type), id: schemaType === "AVRO" ? id : undefined }
   }
 }
 

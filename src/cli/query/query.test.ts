@@ -305,3 +305,23 @@ test("--schema reads values in the format of the schema registry", async () => {
   assert.equal((await broker.run(["produce", "orders", ...flags], '{"total":2}\n{"total":3}\n')).code, 0)
   assert.equal(await printed("SELECT SUM(total) AS sum FROM orders", ...flags), "SUM\n5\n")
 })
+
+test("a field that an older record lacks has its Avro default or the value of its alias, at each level", async () => {
+  const record = (name: string, ...fields: object[]) => ({ type: "record", name, fields })
+  const version = (name: object, ...added: object[]) => {
+    const item = record("Item", { name: "n", type: ["int", "null"], default: 5 }, ...added)
+    const items = { name: "items", type: { type: "array", items: "Item" } }
+    return codec({ avro: record("Cart", name, { name: "top", type: ["null", item] }, items, ...added) })
+  }
+  const parts = { top: { n: null }, items: [{ n: 1 }] }
+  await sendTyped("carts", { value: version({ name: "who", type: "string" }) }, [{ value: { who: "a", ...parts } }])
+  const other = codec({ avro: record("Other"), subject: "other" })
+  await sendTyped("carts", { value: other }, [{ value: {} }])
+  const day = { name: "day", type: { type: "int", logicalType: "date" }, default: 1 }
+  const value = version({ name: "owner", type: "string", aliases: ["who"], default: "" }, day)
+  await topic("carts", { key: string, value }).encode({ key: "k", value: { owner: "b", ...parts } })
+  const select = "SELECT owner, top->day a, items[1]->day b, top->n, top->dya FROM carts WHERE day IS NOT NULL"
+  const { out, err } = await broker.run(["query", select, "-o", "jsonl", ...withSchema])
+  assert.deepEqual(Object.values(JSON.parse(out || "{}")), ["a", "1970-01-02", "1970-01-02", null, null], err)
+  assert.match(err, /the schema has no field dya/)
+})

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto"
 import type { ExactNumber } from "../../schema/typed/json.js"
 import { compare, distinct, identityOf } from "./comparisons.js"
 import { calculate, doubleOf, numberOf } from "./numbers.js"
-import { arrayOf, isKnown, type Type, types } from "./types.js"
+import { arrayOf, isInteger, isKnown, type Type, types } from "./types.js"
 import type { Value } from "./values.js"
 
 export interface Aggregate<State = unknown> {
@@ -39,15 +39,18 @@ function sumType(type: Type): Type {
   return { ...type, size: { ...type.size, precision: type.size.precision + countDigitsMax } }
 }
 
-const summing = (type: Type, amount: (value: Value) => ExactNumber): Aggregate =>
-  aggregate<ExactNumber>({
+/** The state has all digits, so it lacks no value if the result overflows for a time. */
+function summing(type: Type, amount: (value: Value) => ExactNumber): Aggregate {
+  const summed = isInteger(type) ? types.any : type
+  return aggregate<ExactNumber>({
     type,
     initial: 0,
-    add: (sum, value) => calculate("+", sum, amount(value), type),
-    subtract: (sum, value) => calculate("-", sum, amount(value), type),
-    merge: (one, other) => calculate("+", one, other, type),
-    result: same,
+    add: (sum, value) => calculate("+", sum, amount(value), summed),
+    subtract: (sum, value) => calculate("-", sum, amount(value), summed),
+    merge: (one, other) => calculate("+", one, other, summed),
+    result: isInteger(type) ? (sum) => calculate("+", sum, 0, type) : same,
   })
+}
 
 function average(type: Type): Aggregate {
   type State = readonly [sum: ExactNumber, count: number]

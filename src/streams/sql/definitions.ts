@@ -37,7 +37,14 @@ export interface Definition {
 
 export type Part = "key" | "value"
 export type TopicSchemas = {
-  readonly [part in Part]?: { readonly format: SchemaFormat; readonly type: Type } | undefined
+  readonly [part in Part]?: TopicSchema | undefined
+}
+
+interface TopicSchema {
+  readonly format: SchemaFormat
+  readonly type: Type
+  /** The id or the guid of an Avro schema. It has the defaults for records of other versions. */
+  readonly id?: number | string | undefined
 }
 
 /** The key of a topic for which none is declared. */

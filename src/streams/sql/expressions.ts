@@ -11,10 +11,13 @@ import { argumentOf, type ScalarFunction, scalarFunctions, textCharactersMax } f
 import { calculate, doubleOf, isNumber, numberOf, type Operator, Overflow, resultType } from "./numbers.js"
 import { isLike } from "./patterns.js"
 import { inType } from "./rounding.js"
+import type { Sighting } from "./sightings.js"
 import type { Expression } from "./syntax.js"
 import { timestampOf, unitsOf } from "./times.js"
+import type { Token } from "./tokens.js"
 import {
   arrayOf,
+  type Column,
   columnsIn,
   commonType,
   findColumn,
@@ -42,6 +45,10 @@ export interface Resolver {
   resolve(expression: Expression): Compiled | undefined
   /** Tells the user why a result is NULL. */
   warn(at: Place, reason: string): void
+  /** The same object for each use of the field `id`. */
+  sighting(id: string, at: Token, inSchema: readonly Column[]): Sighting
+  /** Wraps an operation that can overflow. */
+  guarded?(at: Place, operation: Compiled): Compiled
 }
 
 type Present = NonNullable<Value>
@@ -341,7 +348,10 @@ function called(scalar: ScalarFunction, args: readonly Compiled[], expression: E
   }
 }
 
-function field(inner: Compiled, { at, args }: Expression): Compiled {
+const pathOf = ({ at, args }: Expression): string => `${args.map(pathOf).join()}->${at.name}`
+
+function field(inner: Compiled, expression: Expression, resolver: Resolver): Compiled {
+  const { at, args } = expression
   const { type } = inner
   need(args[0]!, inner, "a STRUCT before ->", ({ kind }) => kind === "STRUCT")
   const isExact = at.kind === "quoted"
@@ -353,7 +363,14 @@ function field(inner: Compiled, { at, args }: Expression): Compiled {
   const names = fields.map(({ name }) => name)
   if (type.kind === "STRUCT" && !isFromSchema)
     throw new SqlError(at, `there is no field ${at.text}${advice(at.text, names)}`)
-  return { type: itemOf(type), run: (row) => fieldOf(inner.run(row), at.text, isExact, isFromSchema) ?? null }
+  const sighting = resolver.sighting(pathOf(expression), at, fields)
+  const run = (row: Row): Value => {
+    const outer = inner.run(row)
+    const value = fieldOf(outer, at.text, isExact, isFromSchema)
+    sighting.see(outer, value)
+    return value ?? null
+  }
+  return { type: itemOf(type), run }
 }
 
 function cast({ type: from, run }: Compiled, type: Type, at: Place, resolver: Resolver): Compiled {
@@ -383,13 +400,14 @@ export function compile(expression: Expression, resolver: Resolver): Compiled {
   }
   const args = expression.args.map((each) => compile(each, resolver))
   const [first] = args as [Compiled]
+  const guarded = (operation: Compiled): Compiled => resolver.guarded?.(at, operation) ?? operation
   switch (expression.kind) {
     case "literal":
       return { type: expression.type, run: () => expression.value }
     case "operator":
-      return operations[expression.name]!(args, expression)
+      return guarded(operations[expression.name]!(args, expression))
     case "call":
-      return called(scalarFunctions.get(expression.name)!, args, expression)
+      return guarded(called(scalarFunctions.get(expression.name)!, args, expression))
     case "cast":
       return cast(first, expression.type, at, resolver)
     case "struct": {
@@ -400,7 +418,7 @@ export function compile(expression: Expression, resolver: Resolver): Compiled {
       }
     }
     default:
-      return field(first, expression)
+      return field(first, expression, resolver)
   }
 }
 

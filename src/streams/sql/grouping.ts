@@ -58,6 +58,12 @@ export class Grouping implements Resolver {
     this.scope.warn(at, reason)
   }
 
+  readonly sighting: Resolver["sighting"] = (id, at, inSchema) => this.scope.sighting(id, at, inSchema)
+
+  guarded(at: Place, { type, run }: Compiled): Compiled {
+    return { type, run: this.scope.nullOnOverflow(at, run) }
+  }
+
   resolve(expression: Expression): Compiled | undefined {
     const part = (part: number, index: number, { type }: Pick<Compiled, "type">): Compiled => ({
       type,
@@ -115,7 +121,7 @@ export class Grouping implements Resolver {
         at,
         `the rows of a table change, and ${at.name} cannot remove one. Use COUNT, SUM, AVG or COLLECT_LIST`,
       )
-    return { ...argument, aggregate }
+    return { ...argument, aggregate: { ...aggregate, result: this.scope.nullOnOverflow(at, aggregate.result) } }
   }
 
   /** Call it after the expressions of SELECT are compiled. */

@@ -2,7 +2,7 @@
 import type { Codec } from "../../client/codecs.js"
 import { type Binary, binaryOf } from "../binary.js"
 import type { Stream } from "../dsl/stream.js"
-import { typed } from "./conversions.js"
+import { converted, typed } from "./conversions.js"
 import {
   checkLayout,
   countProperty,
@@ -16,6 +16,7 @@ import { SqlError, unsupported } from "./errors.js"
 import type { Row } from "./expressions.js"
 import { decodeKey, encode, hasSameBytes, type Layout, recordOf } from "./formats.js"
 import { jsonText } from "./json.js"
+import { Overflow } from "./numbers.js"
 import { keyLayout, literalAsDouble, transcoded } from "./relation.js"
 import { resultSchema, type ResultSchema } from "./result-schemas.js"
 import { queryText } from "./saved-query.js"
@@ -115,6 +116,17 @@ function schemaKeyCodec(key: Layout, write: (fields: Fields) => Buffer): Codec<B
   return { encode: (inner) => write(recordOf(key.columns, decodeKey(key, inner))), decode: binaryCodec.decode }
 }
 
+/** An INT is calculated with 64 bits, and only plain JSON can hold these. */
+function with32Bits(column: ResultColumn, { scope }: Selection, create: Create): ResultColumn {
+  if (column.type.kind !== "INT") return column
+  const run = (row: Row): Value => {
+    const value = column.run(row)
+    if (converted(value, column.type) !== undefined) return value
+    throw new Overflow(`${value} in the column ${column.name} is too large for INT. Use CAST to BIGINT`)
+  }
+  return { ...column, run: scope.nullOnOverflow(create.name, run) }
+}
+
 const savedColumn = ({ name, type, isFromSchema }: Column): Column => ({ name, type, isFromSchema })
 
 /** The columns that show the key are written only to the key, as in ksqlDB. */
@@ -134,11 +146,13 @@ export function writtenQuery(
   const sources = sourcesOf(selection)
   const all = columnsOf(selection)
   // The key has the window already, and a column of this name could not be read.
-  const items = selection.items.filter(
+  const inValue = selection.items.filter(
     (item) =>
       !("name" in item) ||
       (item.keyIndex === undefined && !(item.boundIndex !== undefined && /^WINDOW(START|END)$/.test(item.name))),
   )
+  const isNarrow = relation.isTable && (format !== "JSON" || schema !== undefined)
+  const items = inValue.map((item) => (isNarrow && "name" in item ? with32Bits(item, selection, create) : item))
   const columns = items.filter((item) => "name" in item)
   const isOpen = columns.length < items.length
   const keyColumns = relation.key.columns.map(({ name, type }, index) => ({

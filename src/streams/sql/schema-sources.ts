@@ -25,7 +25,7 @@ import { type Fields, isFields, mapScalars, type Value } from "./values.js"
 
 /** What queries need of a schema registry. Values have their logical types. */
 export interface Registry {
-  decode(part: Part, bytes: Buffer, headers: RecordHeaders | undefined): unknown
+  decode(part: Part, bytes: Buffer, headers: RecordHeaders | undefined, schemas: TopicSchemas | undefined): unknown
   /** The schema of the result must be registered. */
   encode(topic: string, part: Part, value: Value): Buffer
 }

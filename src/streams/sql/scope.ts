@@ -4,12 +4,13 @@ import { identityOf } from "./comparisons.js"
 import { type Definition, isRowKey, pseudoColumns, rowKey } from "./definitions.js"
 import { advice, type Place, SqlError } from "./errors.js"
 import { compile, type Compiled, type Resolver, type Row } from "./expressions.js"
-import { doubleOf } from "./numbers.js"
+import { doubleOf, Overflow } from "./numbers.js"
+import { quoteAdvice, Sighting } from "./sightings.js"
 import { firstKeySlot } from "./sources.js"
 import type { Expression } from "./syntax.js"
 import type { Token } from "./tokens.js"
 import { type Column, columnsIn, findColumn, isLiteralDecimal, type Type, types } from "./types.js"
-import { fieldOf, type Fields, isFields, type Value } from "./values.js"
+import { fieldOf, type Value } from "./values.js"
 
 export interface Source {
   readonly definition: Definition
@@ -28,13 +29,6 @@ export interface ColumnTerm extends Term {
   readonly isFromSchema?: boolean | undefined
   /** Empty for the key of a join. Several if a name without its source can be a field of several topics. */
   readonly sources: readonly Source[]
-}
-
-/** What the records have shown about a field that is not declared. */
-interface Sighting {
-  readonly at: Token
-  isFound: boolean
-  example: Fields | undefined
 }
 
 export const isOpen = ({ definition }: Source): boolean => definition.value.columns.length === 0
@@ -76,6 +70,7 @@ export const schemaColumns = (source: Source): ColumnTerm[] =>
 export interface ScopeOptions {
   /** For a saved query without a version, whose columns and keys have these types. */
   readonly hasDoubleLiterals?: boolean | undefined
+  readonly isWritten?: boolean | undefined
   /** It is called once for each place in the text. */
   readonly onWarning?: ((message: string) => void) | undefined
 }
@@ -156,19 +151,17 @@ export class Scope implements Resolver {
 
   #field(at: Token, sources: readonly Source[]): ColumnTerm {
     const id = `${sources.map(({ index }) => index).join()}:${at.kind}:${at.name}`
-    const sighting = this.#sightings.get(id) ?? { at, isFound: false, example: undefined }
-    this.#sightings.set(id, sighting)
+    const inSchemas = sources.map(schemaColumns)
+    const lacksIt = inSchemas.every((each) => each.length > 0 && !findColumn(each, at.text, at.kind === "quoted"))
+    const sighting = this.sighting(id, at, lacksIt ? inSchemas.flat() : [])
     // All spellings of one column must find the same field.
     const { text, kind } = sighting.at
     const run = (row: Row): Value => {
       for (const source of sources) {
         const json = jsonOf(source, row)
         const value = fieldOf(json, text, kind === "quoted", source.definition.schemas?.value !== undefined)
-        if (value !== undefined) {
-          sighting.isFound = true
-          return value
-        }
-        if (isFields(json)) sighting.example ??= json
+        sighting.see(json, value)
+        if (value !== undefined) return value
       }
       return null
     }
@@ -177,11 +170,29 @@ export class Scope implements Resolver {
 
   /** A message for each field that was looked for in records and was in none of them. */
   missingFields(): string[] {
-    return [...this.#sightings.values()].flatMap(({ at, isFound, example }) => {
-      if (isFound || example === undefined) return []
-      const hint = advice(at.text, Object.keys(example)) + quoteAdvice(at)
-      return [new SqlError(at, `no record so far has the field ${at.text}, so it is NULL${hint}`).message]
-    })
+    return [...this.#sightings.values()].flatMap(({ note }) => note ?? [])
+  }
+
+  sighting(id: string, at: Token, inSchema: readonly Column[]): Sighting {
+    if (!this.#sightings.has(id))
+      this.#sightings.set(id, new Sighting(at, inSchema, this.options.isWritten === true, this.warn.bind(this)))
+    return this.#sightings.get(id)!
+  }
+
+  /**
+   * For the results of groups: if their record were skipped, the earlier row would stay, with a part of a sum.
+   * Without `onWarning` a NULL would be silent, so the record fails.
+   */
+  nullOnOverflow<T>(at: Place, run: (input: T) => Value): (input: T) => Value {
+    return (input) => {
+      try {
+        return run(input)
+      } catch (error) {
+        if (!(error instanceof Overflow) || this.options.onWarning === undefined) throw error
+        this.warn(at, `a result is NULL, because ${error.message}`)
+        return null
+      }
+    }
   }
 
   resolve(expression: Expression): Compiled | undefined {
@@ -209,5 +220,3 @@ export class Scope implements Resolver {
     return expression.args.flatMap((each) => this.sourcesOf(each))
   }
 }
-
-const quoteAdvice = ({ source, start }: Token): string => (source[start] === '"' ? " (a text needs single quotes)" : "")

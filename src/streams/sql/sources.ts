@@ -71,7 +71,7 @@ function codecsOf(
   const schemaKey: Codec<Binary> = {
     encode: binaryCodec.encode,
     decode: (bytes, headers?: RecordHeaders) =>
-      decodedAs(registry!.decode("key", bytes, headers), (each) => keyOfSchema(key, each)!),
+      decodedAs(registry!.decode("key", bytes, headers, schemas), (each) => keyOfSchema(key, each)!),
   }
   // Only the text has the zeros of 10.50.
   const isText = (schemas?.value?.format ?? value.schema) === "JSON_SR"
@@ -80,7 +80,7 @@ function codecsOf(
     // The format of the registry starts with a zero byte, and JSON does not.
     const isTyped = bytes[0] === 0 ? !isText : lastHeader(headers ?? [], schemaHeaderNames.value) !== null
     if (registry && schemas && isTyped)
-      return decodedAs(registry.decode("value", bytes, headers), (decoded) => ({ decoded }))
+      return decodedAs(registry.decode("value", bytes, headers, schemas), (decoded) => ({ decoded }))
     return decodeSchema && bytes[0] === 0 ? decodeSchema(bytes).then((json) => Buffer.from(json)) : bytes
   }
   return { key: keyCodec(window, key.schema && schemaKey), value: { decode: payloadOf } }
