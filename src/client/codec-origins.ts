@@ -27,6 +27,8 @@ export interface LoadedCodec {
 export interface RegistryOrigin {
   /** The text of the program's schema. */
   readonly schema: string | undefined
+  /** It writes only to topics whose subject has a schema already. */
+  readonly needsSubject: boolean
   /** Errors: SchemaRegistryError; ConfigError. */
   load(request: LoadRequest): Promise<LoadedCodec>
 }

@@ -159,6 +159,8 @@ export function schemaCodec(env: Pick<Env, "web" | "timers" | "random">, options
     decode: (bytes) => alone.decode(bytes),
     inTopic: (context) => new SchemaCodec(shared, context),
   }
-  registryCodecs.set(codec, { schema: literal?.schema, load: (request) => load(shared, request) })
+  const registers = literal !== undefined && options.version === undefined && options.autoRegister !== false
+  const needsSubject = !registers && options.id === undefined && options.subject === undefined
+  registryCodecs.set(codec, { schema: literal?.schema, needsSubject, load: (request) => load(shared, request) })
   return codec
 }

@@ -92,7 +92,7 @@ export function repartitioned(flow: Flow, name: string, options: Repartitioning 
   const waits = options.value !== undefined && !isSynchronous(options.value)
   const values = waits ? new StoredCodec(topic, options.value!, "fixed") : stored(topic, options.value, flow.value)
   const parts = keyAndValue(new StoredCodec(topic, key, "fixed"), values)
-  const use = { name: topic, key, value: waits ? values.given : values, partitions, parts }
+  const use = { name: topic, key: parts[0].codec.ofTopic, value: waits ? values.ofTopic : values, partitions, parts }
   const withKey =
     (step: Step): Processor =>
     (record) =>

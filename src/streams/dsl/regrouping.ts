@@ -98,7 +98,8 @@ export class Regrouping {
     const [keyPart, valuePart] = keyAndValue(new StoredCodec(topic, key, "fixed"), values)
     const parts = [keyPart, { ...valuePart, bytesIn: singleValueIn }]
     const source =
-      this.#shared ?? through(graph, this.#node, { name: topic, key, value: changeCodec(values.binary), parts })
+      this.#shared ??
+      through(graph, this.#node, { name: topic, key: keyPart.codec.ofTopic, value: changeCodec(values.binary), parts })
     if (this.options.name !== undefined) this.#shared = source
     const [checked, checkedSubtract] = [checkedAggregation(name, aggregation), synchronous(name, subtract)]
     return aggregatedTable(

@@ -7,8 +7,9 @@ import { defaultCodec } from "../default-codec.js"
 import type { Plan } from "../plan/plan.js"
 import type { AnyCodec } from "../stores/store-codec.js"
 import { inJson, withRegistry } from "./adapters.js"
+import { withBorrowedSchema } from "./borrowed-schema.js"
 import { type Place, placesOf } from "./places.js"
-import { type Format, StoredCodec, type StoredPart } from "./stored-codec.js"
+import { type Format, type Opened, StoredCodec, type StoredPart } from "./stored-codec.js"
 
 const builtIn = { default: defaultCodec, string, bytes, long, int, double }
 export const builtInNames = new Map<object, string>(Object.entries(builtIn).map(([name, codec]) => [codec, name]))
@@ -43,11 +44,6 @@ export function newFormat({ kind }: Place, part: StoredPart): Format {
   return isOwn ? formatOf(part, name) : unrecordedFormat(part)
 }
 
-export interface Opened {
-  readonly format: Format
-  readonly codec: AnyCodec
-}
-
 function adapted({ given, unrecorded, use }: StoredCodec, bytes: string): AnyCodec | undefined {
   const name = nameOf(given)
   if (use === "fixed") return asText(name) === asText(bytes) ? given : undefined
@@ -74,14 +70,16 @@ export async function openFormat(
     topics.map(({ value }) => value).filter((each) => registryCodecs.has(each)),
   )
   const origin = given === defaultCodec && format.bytes === "schema" && another === undefined ? ofSource : given
-  const registry = use === "fixed" ? undefined : registryCodecs.get(origin)
-  if (registry === undefined) {
+  const sources = topics.filter((each) => each[part.part] === origin).map(({ name }) => name)
+  const registry = registryCodecs.get(origin)
+  if (use === "fixed" && origin === given && format.bytes === "schema" && registry?.needsSubject)
+    return withBorrowedSchema(given, registry, format, { part: part.part, topic, sources })
+  if (use === "fixed" || registry === undefined) {
     const codec = adapted(part.codec, format.bytes)
     return codec && { codec, format: codec === defaultCodec ? { ...format, bytes: "default" } : format }
   }
   if (format.bytes !== "schema" && format.bytes !== "default") return undefined
   const writing = format.bytes === "default" ? "none" : part.codec.isStrict ? "needed" : "optional"
-  const sources = topics.filter((each) => each[part.part] === origin).map(({ name }) => name)
   const loaded = await registry.load({ part: part.part, topic, sources, writing, id: format.id, samples })
   const id = loaded.writer?.id
   const codec = withRegistry(loaded, part)

@@ -33,7 +33,7 @@ async function changedKey(
   records: readonly ConsumerRecord[],
 ): Promise<Buffer | undefined> {
   const reader = inTopic(codec.given, { topic, part: "key" })
-  const writer = inTopic(codec.use === "fixed" ? codec.given : codec, { topic: place.topic, part: "key" })
+  const writer = inTopic(codec.use === "fixed" ? codec.ofTopic : codec, { topic: place.topic, part: "key" })
   let changed: Buffer | undefined
   for (const { key, headers } of records) {
     if (key === null) continue

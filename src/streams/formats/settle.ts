@@ -17,7 +17,6 @@ import {
   innerOf,
   nameOf,
   newFormat,
-  type Opened,
   openFormat,
   unrecordedFormat,
   useNewFormats,
@@ -26,7 +25,7 @@ import { checkJoinedKeys } from "./joined-keys.js"
 import { refuseNewStores } from "./new-stores.js"
 import { type Place, placesOf } from "./places.js"
 import { isJsonText, likelyFormats, misfit } from "./samples.js"
-import { type Format, jsonOrStrings, type StoredCodec, type StoredPart } from "./stored-codec.js"
+import { type Format, jsonOrStrings, type Opened, type StoredCodec, type StoredPart } from "./stored-codec.js"
 
 const partName = ({ side, part }: StoredPart): string => (side === undefined ? part : `${side} ${part}`)
 const keyOf = (place: Place, part: StoredPart): string => `${place.topic} ${partName(part)}`
@@ -139,7 +138,8 @@ export async function settleFormats(run: EarlierRun, plan: Plan, user: object): 
   const formats = new Map<string, Format>()
   for (const question of questions.sort((one, other) => turnOf(one) - turnOf(other))) {
     const { place, part } = question
-    const { format, codec } = await settlement.choose(question).catch(registryFailed)
+    const { format, codec, warning } = await settlement.choose(question).catch(registryFailed)
+    if (warning !== undefined) run.client.cluster.env.log.log("warn", warning)
     const { users, format: used } = part.codec
     users.delete(user)
     if (users.size > 0 && (used?.bytes !== format.bytes || used.id !== format.id))

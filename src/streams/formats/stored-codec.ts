@@ -5,6 +5,7 @@
  */
 import { jsonCodecs, registryCodecs } from "../../client/codec-origins.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
+import { inTopic } from "../../client/topic.js"
 import type { BinaryCodec } from "../codecs.js"
 import { defaultCodec } from "../default-codec.js"
 import { StreamsError } from "../errors.js"
@@ -20,6 +21,12 @@ export interface Format {
   readonly id?: number | undefined
   /** How often a store without a changelog was emptied for a new format. */
   readonly generation?: number | undefined
+}
+
+export interface Opened {
+  readonly format: Format
+  readonly codec: AnyCodec
+  readonly warning?: string
 }
 
 /** "chosen": by an option of the operator. "fixed": the bytes must be exactly those of the codec. */
@@ -61,6 +68,12 @@ export class StoredCodec implements AnyCodec {
   get hasGivenBytes(): boolean {
     if (registryCodecs.has(this.given) || this.unrecorded !== this.given) return false
     return !jsonCodecs.has(this.given) || this.format?.bytes !== "default"
+  }
+
+  /** For the records of a topic with "fixed" bytes. It may return promises. */
+  get ofTopic(): AnyCodec {
+    if (!registryCodecs.get(this.given)?.needsSubject) return this.given
+    return { ...this.given, inTopic: (context) => inTopic(this.#codec, context) }
   }
 
   settle(format: Format, codec: AnyCodec): void {
