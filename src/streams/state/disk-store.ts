@@ -84,7 +84,8 @@ export class DiskStore implements KeptStore {
     } catch (error) {
       if (!(error instanceof UnusableFile)) throw diskFailure(files.folder, error)
       const fields = { store: files.path, reason: thrownText(error) }
-      this.env.log.log("warn", "the files of a store are deleted, and it is restored from the changelog", fields)
+      const result = files.isOnlyCopy ? "starts empty, because it has no changelog" : "is restored from the changelog"
+      this.env.log.log("warn", `the files of a store are deleted, and it ${result}`, fields)
       await this.clear()
       return undefined
     }

@@ -8,7 +8,7 @@ import { type Disk, DiskError } from "../../env/env.js"
 import { type Binary, bytesOf, copyBinary } from "../binary.js"
 import { StreamsError } from "../errors.js"
 import type { Entry } from "./byte-store.js"
-import { neededBytes } from "./lmdb-size.js"
+import { hasUsedPages, neededBytes } from "./lmdb-size.js"
 import { diskKeyBytesMax, longEntryOf, longRange, merged, shortKeyOf, withRestOfKey } from "./long-keys.js"
 import type { Page } from "./page.js"
 import { UnusableFile } from "./snapshot-file.js"
@@ -93,7 +93,8 @@ export class LmdbFile {
     try {
       const size = await file.size()
       // A healthy file is short too if `#extend` has not run, so this does not prove that entries are lost.
-      if (size > 0 && size < (await neededBytes(file)) && !isOnlyCopy) throw new UnusableFile("its end is missing")
+      const isShort = size > 0 && size < (await neededBytes(file))
+      if (isShort && !(isOnlyCopy && (await hasUsedPages(file)))) throw new UnusableFile("its end is missing")
       if (size === 0 && (await disk.freeBytes(path)).free < freeBytesMin) throw new DiskError("ENOSPC", "create", path)
     } finally {
       await file.close()
