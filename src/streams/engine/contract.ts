@@ -4,6 +4,7 @@ import type { ClientError } from "../../client/errors.js"
 import type { Header } from "../../client/producer/producer-batch.js"
 import type { Timer } from "../../env/env.js"
 import type { ErrorPolicy } from "../errors.js"
+import type { Binary } from "../binary.js"
 import type { ByteStore } from "../state/byte-store.js"
 import type { OperatorCounts } from "./counts.js"
 import type { TaskProgress } from "./task-progress.js"
@@ -27,7 +28,13 @@ export interface TaskHost {
    */
   send(record: OutputRecord, origin?: { readonly operator: string; readonly record: ConsumerRecord | undefined }): void
   /** Why a changelog would refuse a record of this size and time. */
-  problemOfChange?(topic: string, bytes: number, timestamp: number): ClientError | undefined
+  problemOfChange?(
+    topic: string,
+    bytes: number,
+    timestamp: number,
+    id: Binary,
+    value: Binary | null,
+  ): ClientError | undefined
   /** Known for all topics of the plan. Undefined for other topics. */
   partitionCount(topic: string): number | undefined
   /** The restored bytes of a store of this task, or of a global table. */

@@ -115,9 +115,9 @@ export class TaskContext {
         if (!this.isWritable) throw new Error(`the store ${name} can change only until its processor has finished`)
         return this.writeTimes.get(name) ?? host.wallMs()
       },
-      check: (store, id, bytes, timestamp) => {
+      check: (store, id, bytes, timestamp, value) => {
         if (topic === undefined) return
-        const problem = host.problemOfChange?.(topic, bytes, timestamp)
+        const problem = host.problemOfChange?.(topic, bytes, timestamp, id, value)
         if (problem !== undefined) throw new RefusedChange(problem, topic, bytesOf(store.keyIn(id)))
       },
       log: (key, value, timestamp, headers) => {

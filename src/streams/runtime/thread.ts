@@ -212,7 +212,7 @@ export class StreamThread {
       taskOptions: { cacheBytes, onError, deadLetterTopic, functionTimeoutMs, idleTimeoutMs, futureMsMax },
       host: {
         partitionCount: (topic) => topics.partitionCount(topic),
-        problemOfChange: (topic, bytes, timestamp) => limits.problemOfChange(topic, bytes, timestamp),
+        problemOfChange: limits.problemOfChange.bind(limits),
         wallMs: () => env.clock.wallMs(),
         monotonicMs: () => env.clock.monotonicMs(),
         after: (delayMs, run) => env.timers.after(delayMs, run),

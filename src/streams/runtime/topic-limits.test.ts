@@ -1,4 +1,5 @@
 import assert from "node:assert/strict"
+import { createHash } from "node:crypto"
 import { test } from "node:test"
 import { string } from "../../client/codecs.js"
 import { topic } from "../../client/topic.js"
@@ -71,4 +72,22 @@ for (const kind of ["table", "session"])
       await assert.rejects(t.create("a", app).app.run(), { message: /write .* offset 1 of lines-0.*the key "k"/ })
       await t.start("a", app, { onError: "skip" })
       await endsWith(t, "600001")
+    }))
+
+for (const [compression, ofTopic, length] of [
+  ["gzip", "producer", "50001"],
+  ["lz4", "producer", "50001"],
+  ["gzip", "uncompressed", "1"],
+] as const)
+  test(`an entry is skipped only if it is too large with ${compression} and compression.type=${ofTopic}`, () =>
+    inAppWorld({ topics }, async (t) => {
+      const app = topology()
+      const topicConfigs = { "max.message.bytes": "5000", "compression.type": ofTopic }
+      const grouped = app.stream(texts("lines")).dropNullValues().groupByKey()
+      const joined = grouped.reduce((a, b) => a + b, { topicConfigs }).toStream()
+      joined.mapValues((all) => String(all?.length)).to(texts("copies"))
+      const noise = createHash("shake256", { outputLength: 6_000 }).digest("base64")
+      await t.send(line("x".repeat(50_000)), line(noise), line("x"))
+      await t.start("a", app, { onError: "skip", producer: { compression } })
+      await endsWith(t, length)
     }))

@@ -8,11 +8,14 @@ import type { Admin } from "../../client/admin/admin.js"
 import { ClientError } from "../../client/errors.js"
 import { ProducerBatch } from "../../client/producer/producer-batch.js"
 import type { Clock } from "../../env/env.js"
+import type { Binary } from "../binary.js"
 import type { OutputRecord } from "../engine/contract.js"
+import { type Compression, fitsCompressed } from "./compressed-size.js"
 import type { StreamsProducerConfig } from "./options.js"
 
 interface Limits {
   readonly bytesMax: number
+  readonly compressionType?: string | null | undefined
   readonly needsKey: boolean
   /** The distances of a timestamp from the clock. */
   readonly beforeMsMax: number
@@ -23,6 +26,7 @@ const none = Number.POSITIVE_INFINITY
 const unknown: Limits = { bytesMax: none, needsKey: false, beforeMsMax: none, afterMsMax: none }
 const settingNames = {
   bytes: "max.message.bytes",
+  compression: "compression.type",
   policy: "cleanup.policy",
   timeType: "message.timestamp.type",
   before: "message.timestamp.before.max.ms",
@@ -60,18 +64,20 @@ export class TopicLimits {
   /** A recent reading of the clock. */
   #wallMs = 0
   readonly #requestBytesMax: number
-  /** Then only the broker knows the size that counts. */
+  /** Then only the broker knows the size of a result. */
   readonly #isCompressed: boolean
+  readonly #compression: Compression
 
   constructor(
     private readonly clock: Clock,
     private readonly admin: Admin,
     /** Those whose settings may not be read are removed. */
     private readonly topics: Set<string>,
-    { maxRequestBytes = 1 << 20, compression = "none" }: StreamsProducerConfig,
+    { maxRequestBytes = 1 << 20, compression = "none", compressionLevel }: StreamsProducerConfig,
   ) {
     this.#requestBytesMax = maxRequestBytes
     this.#isCompressed = compression !== "none"
+    this.#compression = { type: compression, level: compressionLevel }
   }
 
   /** Call it when the topics exist. */
@@ -97,7 +103,8 @@ export class TopicLimits {
       const limit = (name: string, applies: boolean): number => (applies ? Number(values.get(name) ?? none) : none)
       const keepsTime = values.get(settingNames.timeType) !== "LogAppendTime"
       this.#described.set(topic, {
-        bytesMax: limit(settingNames.bytes, !this.#isCompressed),
+        bytesMax: limit(settingNames.bytes, true),
+        compressionType: values.get(settingNames.compression),
         needsKey: values.get(settingNames.policy)?.includes("compact") ?? false,
         beforeMsMax: limit(settingNames.before, keepsTime) + clockSlackMs,
         afterMsMax: limit(settingNames.after, keepsTime) + clockSlackMs,
@@ -133,7 +140,7 @@ export class TopicLimits {
     const limits = this.#limits.get(topic) ?? unknown
     if (key === null && limits.needsKey)
       return new ClientError("INVALID_RECORD", `the topic ${topic} is compacted, so its records need a key`, false)
-    const bytesMax = limits.bytesMax + estimateSlackBytes
+    const bytesMax = this.#isCompressed ? none : limits.bytesMax + estimateSlackBytes
     // A character has at most three bytes in UTF-8.
     let atMost = 3 * ((key?.length ?? 0) + (value?.length ?? 0)) + framingBytesMax
     for (const header of record.headers)
@@ -146,10 +153,17 @@ export class TopicLimits {
     )
   }
 
-  /** For a change of a store. `bytes` is not below the size of its batch. */
-  problemOfChange(topic: string, bytes: number, timestamp: number): ClientError | undefined {
+  /** For a change of a store. `bytes` is not below the size of its batch without compression. */
+  problemOfChange(
+    topic: string,
+    bytes: number,
+    timestamp: number,
+    id: Binary,
+    value: Binary | null,
+  ): ClientError | undefined {
     const limits = this.#limits.get(topic) ?? unknown
-    return this.#sizeProblem(topic, bytes, limits.bytesMax) ?? this.#timeProblem(topic, timestamp, limits)
+    const fits = bytes <= this.#requestBytesMax && fitsCompressed(bytes, id, value, this.#compression, limits)
+    return this.#sizeProblem(topic, bytes, fits ? none : 0) ?? this.#timeProblem(topic, timestamp, limits)
   }
 
   #sizeProblem(topic: string, bytes: number, bytesMax: number): ClientError | undefined {

@@ -18,7 +18,7 @@ export interface StoreAccess {
   /** Returns the time of the record in work. Throws if the store must not change now. */
   writeTime(): number
   /** Throws if the changelog would refuse a record of this size and time. */
-  check?(store: LoggedStore, id: Binary, bytes: number, timestamp: number): void
+  check?(store: LoggedStore, id: Binary, bytes: number, timestamp: number, value: Binary | null): void
   log(key: Binary, value: Binary | null, timestamp: number, headers: readonly Header[]): void
 }
 
@@ -87,7 +87,7 @@ export abstract class LoggedStore {
     let bytes = framingBytes + id.length + (value?.length ?? 0)
     for (const header of headers)
       bytes += headerFramingBytes + Buffer.byteLength(header.key) + Buffer.byteLength(header.value ?? "")
-    this.access.check?.(this, id, bytes, timestamp)
+    this.access.check?.(this, id, bytes, timestamp, value)
   }
 
   /** Changes the entry without a changelog record. */
