@@ -1,6 +1,7 @@
 // `npm run reference [-- --check]`: writes the files that come from declarations and measurements, or compares them.
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { commandsPage } from "./commands-reference.mjs"
 import { prepare, root } from "./prepare.mjs"
 import { sizingFiles } from "./sizing-reference.mjs"
 
@@ -39,10 +40,7 @@ function settings(scope) {
   const [used, unused] = [true, false].map((wanted) => shown.filter((entry) => (entry.effect !== "none") === wanted))
   return {
     used: table(head, used.map(row)),
-    unused: table(
-      head.slice(0, 3),
-      unused.map((entry) => row(entry).slice(0, 3)),
-    ),
+    unused: unused.map((entry) => code(entry.name)).join(", "),
   }
 }
 
@@ -97,17 +95,11 @@ ${topic.unused}
 }
 
 function monitoringPage() {
-  const rows = Object.entries(metrics).map(([name, { kind, labels, help }]) => [
-    code(name),
-    kind,
-    labels.join(", "),
-    help,
-  ])
   const rules = readFileSync(join(root, "dashboards/alerts.yml"), "utf8")
   const alerts = [...rules.matchAll(/alert: (\w+).*?remedy: "(.*?)"/gs)].map(([, name, remedy]) => [code(name), remedy])
   return `# Monitoring
 
-A broker serves metrics for Prometheus at \`http://127.0.0.1:8082/metrics\`. [dashboards/ottla.json](../../dashboards/ottla.json) is a Grafana dashboard that shows all of them.
+A broker serves [metrics](../reference/metrics.md) for Prometheus at \`http://127.0.0.1:8082/metrics\`. [dashboards/ottla.json](../../dashboards/ottla.json) is a Grafana dashboard that shows all of them.
 
 | path | meaning |
 |---|---|
@@ -132,8 +124,19 @@ Add [dashboards/alerts.yml](../../dashboards/alerts.yml) to \`rule_files\` of Pr
 ${table(["alert", "remedy"], alerts)}
 
 With another system, watch these first: whether every node responds, whether the sum of \`ottla_active_controller\` is 1, and \`ottla_condition\`. Without a controller, the numbers of offline and under-replicated partitions do not change. [Metrics of Apache Kafka](../reference/kafka-metrics.md) translates existing rules and dashboards.
+`
+}
 
-## Metrics
+function metricsPage() {
+  const rows = Object.entries(metrics).map(([name, { kind, labels, help }]) => [
+    code(name),
+    kind,
+    labels.join(", "),
+    help,
+  ])
+  return `# Metrics
+
+[Monitoring](../operate/monitoring.md) shows how to collect these metrics, and has the alerts.
 
 A node has at most 10,000 series of each metric, so groups and topics cannot push out the series that the alerts need. Series end with their topic, group or mirror; those of a share group within a minute.
 
@@ -146,6 +149,8 @@ ${table(["metric", "type", "labels", "meaning"], rows)}
 const pages = {
   "docs/reference/settings.md": settingsPage(),
   "docs/operate/monitoring.md": monitoringPage(),
+  "docs/reference/metrics.md": metricsPage(),
+  "docs/reference/commands.md": await commandsPage({ built, generated, table, code }),
   ...(await sizingFiles({ built, generated, table, code })),
 }
 let outdated = 0

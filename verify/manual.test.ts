@@ -13,11 +13,16 @@ import { hangMs } from "./harness/until.js"
  * Tests the manual: runs its programs and commands against a broker that is started like `npm start`, on free ports.
  */
 const run = promisify(execFile)
-const page = (name: string): string => readFileSync(name === "README" ? "README.md" : `docs/${name}.md`, "utf8")
+const page = (name: string): string => readFileSync(`docs/${name}.md`, "utf8")
+const readme = "../README"
 /** The order matters: later programs read records that earlier ones have stored. */
 const pagesWithPrograms = [
   "getting-started",
-  "reference/client",
+  "build/produce",
+  "build/consume",
+  "build/transactions",
+  "build/typed-topics",
+  "build/admin",
   "build/queues",
   "build/kafkajs",
   "build/testing",
@@ -51,19 +56,19 @@ after(async () => {
 })
 
 test("the README shows the line that the broker prints when it is ready", () => {
-  const promised = /^ottla is ready: .*$/m.exec(page("README"))![0]
+  const promised = /^ottla is ready: .*$/m.exec(page(readme))![0]
   assert.equal(broker.stdout.trim().replace(data, "data"), withPorts(promised))
 })
 
 test("the first commands of the README store a record and print it", async () => {
-  const script = blocksOf("sh", page("README")).find((text) => text.includes("produce greetings"))!
+  const script = blocksOf("sh", page(readme)).find((text) => text.includes("produce greetings"))!
   const env = { ...process.env, OTTLA_BOOTSTRAP: `127.0.0.1:${ports[0]}` }
   const { stdout } = await run("sh", ["-euc", script], { env })
   assert.equal(stdout.trim().split("\n").at(-1), "hello world")
 })
 
 test("every program of the manual compiles, runs, and prints the lines in its comments", async () => {
-  const texts = pagesWithPrograms.flatMap((name) => blocksOf("ts", page(name)))
+  const texts = [readme, ...pagesWithPrograms].flatMap((name) => blocksOf("ts", page(name)))
   assert.ok(texts.length >= 12)
   for (const [index, text] of texts.entries()) writeFileSync(join(programs, `${index}.ts`), text)
   const config = join(programs, "tsconfig.json")

@@ -1,5 +1,5 @@
 /**
- * Encodes and decodes the manifest of a backup, and gives the names of its objects. docs/operate/restore.md has the
+ * Encodes and decodes the manifest of a backup, and gives the names of its objects. docs/reference/formats.md has the
  * format.
  *
  * A manifest has the metadata of the cluster, and for each log the places of its records in packs. A cluster begins a

@@ -1,7 +1,7 @@
 /**
  * Declares every metric: its name, type, labels and description.
  *
- * docs/operate/monitoring.md is generated from this list, and a test compares the dashboard with it.
+ * docs/reference/metrics.md is generated from this list, and a test compares the dashboard with it.
  */
 export type MetricKind = "counter" | "gauge" | "histogram" | "summary"
 
