@@ -11,6 +11,7 @@ import { byTier } from "../../../verify/harness/series.js"
 import { hangMs } from "../../../verify/harness/until.js"
 import { int32 } from "../binary.js"
 import { batchEntriesMax } from "./disk-store.js"
+import { DraftBuffer } from "./draft-buffer.js"
 import { openDiskStore } from "./fixtures/disk-world.js"
 import { operations, perform, sorted } from "./fixtures/store-model.js"
 import { requireLmdb } from "./lmdb-file.js"
@@ -203,4 +204,27 @@ test("a large first restore is kept if it is finished or closed, and is not used
       await store.close(false)
     }
   }
+})
+
+test("a first restore of large values keeps the last write of each key, also while it is read", async (t) => {
+  const folder = newFolder(t)
+  const before = await openDiskStore(folder)
+  const model = new Map<string, string>()
+  before.store.writes.remembers = false
+  for (const [round, writes] of [10_000, 4_000, 4_000, 100].entries()) {
+    for (let index = 0; index < writes; index++) {
+      const key = `${(index * 7919 + round) % (round === 0 ? 10_000 : 3_000)}`.padEnd(index % 99 === 0 ? 2_000 : 0)
+      const value = index % 7 === 0 ? undefined : `${round} ${index}`.padEnd(2_000)
+      perform(before.store.bytes, model, { kind: "write", key, value })
+    }
+    assert.equal(before.store.writes.entries instanceof DraftBuffer, round > 0)
+    if (round === 3) await before.store.finishDraft()
+    before.commit(round)
+    if (round === 2) assert.deepEqual([...before.store.bytes.range("", undefined)], sorted(model))
+    await before.buffers.written
+  }
+  await before.store.close(true)
+  const { store, offset } = await openDiskStore(folder)
+  assert.deepEqual([offset, [...store.bytes.range("", undefined)]], [3, sorted(model)])
+  await store.close(false)
 })

@@ -9,11 +9,12 @@
  */
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env } from "../../env/env.js"
+import { DraftBuffer } from "./draft-buffer.js"
 import type { Checkpoint, KeptStore, StoreFiles } from "./kept-store.js"
 import { LayeredStore } from "./layered-store.js"
-import { type Lmdb, LmdbFile } from "./lmdb-file.js"
+import { type Batch, type Lmdb, LmdbFile } from "./lmdb-file.js"
 import type { MemoryStore } from "./memory-store.js"
-import type { Page } from "./page.js"
+import { type EntryInPage, Page } from "./page.js"
 import { headerText, parseHeader, readSnapshot, removeFile, UnusableFile, writeSnapshot } from "./snapshot-file.js"
 import { diskFailure } from "./state-folder.js"
 import { UndoableStore } from "./undoable-store.js"
@@ -26,19 +27,21 @@ export const batchEntriesMax = 16_384
 const batchBytesMax = 16 << 20
 /** lmdb needs less time per entry in small transactions, and those of a draft cost no sync. */
 const draftEntriesMax = 2_048
+/** Smaller entries need less memory in sorted pages than in a `DraftBuffer`. */
+const unsortedEntryBytesMin = 512
 
-function batchesOf(pages: readonly Page[], entriesMax = batchEntriesMax): Page[][] {
-  const batches: Page[][] = [[]]
+function batchesOf(parts: Batch, entriesMax = batchEntriesMax): Batch[] {
+  const batches: (Page | EntryInPage)[][] = [[]]
   let entries = 0
   let bytes = 0
-  for (const page of pages) {
+  for (const part of parts) {
     if (entries >= entriesMax || bytes >= batchBytesMax) {
       batches.push([])
       entries = bytes = 0
     }
-    batches.at(-1)!.push(page)
-    entries += page.count
-    bytes += page.usedBytes
+    batches.at(-1)!.push(part)
+    entries += part instanceof Page ? part.count : 1
+    bytes += part instanceof Page ? part.usedBytes : part.page.valueBytes(part.index)
   }
   return batches
 }
@@ -135,12 +138,13 @@ export class DiskStore implements KeptStore {
     if (checkpoint === undefined || this.savableBytes === 0) return
     this.#savedMs = this.env.clock.monotonicMs()
     this.#older = buffer
-    this.writes.entries = this.buffers.newBuffer()
-    this.bytes.setLayers(buffer, this.#file)
     const isLarge = buffer.size > batchEntriesMax || buffer.bytes > batchBytesMax
     const startsDraft = isLarge && !this.isDraft && !this.writes.remembers && this.#file!.header === undefined
     this.isDraft ||= startsDraft
-    const batches = batchesOf(buffer.freeze(), this.isDraft ? draftEntriesMax : batchEntriesMax)
+    this.writes.entries = this.buffers.newBuffer(this.isDraft && buffer.bytes >= buffer.size * unsortedEntryBytesMin)
+    this.bytes.setLayers(buffer, this.#file)
+    const entries = this.isDraft && buffer instanceof DraftBuffer ? buffer.inOrder() : undefined
+    const batches = batchesOf(entries ?? buffer.freeze(), this.isDraft ? draftEntriesMax : batchEntriesMax)
     this.#saving = this.buffers.write(buffer, async () => {
       try {
         if (startsDraft) await this.#startDraft()
@@ -153,6 +157,7 @@ export class DiskStore implements KeptStore {
         throw diskFailure(this.files.folder, error)
       }
       this.#older = undefined
+      if (buffer instanceof DraftBuffer && this.isDraft) this.buffers.reuse(buffer)
       this.bytes.setLayers(undefined, this.#file)
     })
   }
@@ -174,6 +179,7 @@ export class DiskStore implements KeptStore {
     const checkpoint = this.#checkpoint
     this.#checkpoint = undefined
     await this.#saving
+    this.buffers.dropSparePages()
     try {
       if (this.#older !== undefined) throw new Error("an earlier write has failed")
       // This reports write errors that have happened since lmdb opened the file, because nothing else has synced it.
@@ -210,6 +216,7 @@ export class DiskStore implements KeptStore {
   async #closeFile(): Promise<void> {
     this.#checkpoint = undefined
     await this.#saving
+    this.buffers.dropSparePages()
     const file = this.#file
     this.#file = this.#older = undefined
     this.writes.entries.clear()
@@ -217,7 +224,7 @@ export class DiskStore implements KeptStore {
     await file?.close()
   }
 
-  async #apply(batches: readonly Page[][], checkpoint: Checkpoint): Promise<void> {
+  async #apply(batches: readonly Batch[], checkpoint: Checkpoint): Promise<void> {
     for (const batch of batches)
       await this.#file!.write(batch, batch === batches.at(-1) ? headerText(this.files, checkpoint) : undefined)
   }

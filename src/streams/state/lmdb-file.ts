@@ -10,7 +10,7 @@ import { StreamsError } from "../errors.js"
 import type { Entry } from "./byte-store.js"
 import { hasUsedPages, neededBytes } from "./lmdb-size.js"
 import { diskKeyBytesMax, longEntryOf, longRange, merged, shortKeyOf, withRestOfKey } from "./long-keys.js"
-import type { Page } from "./page.js"
+import { type EntryInPage, Page } from "./page.js"
 import { UnusableFile } from "./snapshot-file.js"
 
 /** The first byte of a value in a write buffer. */
@@ -20,18 +20,15 @@ export const deletedMark = "\x00"
 /** Ordinary keys start with 1 in the file. The header and the keys of `long-keys.ts` start with 0. */
 type Key = Binary | { readonly short: Binary }
 const headerKey: Key = { short: "" }
-/** A key that is copied from its page, without a string. */
-interface KeyInPage {
-  readonly page: Page
-  index: number
-}
+
+export type Batch = readonly (Page | EntryInPage)[]
 
 /** The part of lmdb's API that is used. */
 interface Database {
   getBinaryFast(key: Key): Buffer | undefined
   getRange(options: { start: Key; end: Key | undefined; reverse: boolean }): Iterable<{ key: Key; value: Buffer }>
-  put(key: Key | KeyInPage, value: Uint8Array): unknown
-  remove(key: Key | KeyInPage): unknown
+  put(key: Key | EntryInPage, value: Uint8Array): unknown
+  remove(key: Key | EntryInPage): unknown
   batch(write: () => void): Promise<unknown>
   resetReadTxn(): void
   close(): Promise<void>
@@ -55,7 +52,7 @@ export function requireLmdb(load: () => unknown, store: string): Lmdb {
 }
 
 const keyEncoder = {
-  writeKey(key: Key | KeyInPage, target: Buffer, at: number): number {
+  writeKey(key: Key | EntryInPage, target: Buffer, at: number): number {
     const isShort = typeof key !== "string" && "short" in key
     target[at] = isShort ? 0 : 1
     if (isShort || typeof key === "string") {
@@ -169,21 +166,14 @@ export class LmdbFile {
     }
   }
 
-  /** Applies pages of a write buffer, and the header if there is one: all of it or nothing. */
-  async write(pages: readonly Page[], header: string | undefined): Promise<void> {
+  /** Applies a part of a write buffer, and the header if there is one: all of it or nothing. */
+  async write(batch: Batch, header: string | undefined): Promise<void> {
     const database = this.#database
     try {
       await database.batch(() => {
-        for (const page of pages) {
-          const memory = page.bytes.buffer
-          for (const key = { page, index: 0 }; key.index < page.count; key.index++) {
-            const mark = page.keyEnd(key.index)
-            if (mark - page.start(key.index) > diskKeyBytesMax)
-              this.#writeLong(page.key(key.index), page.value(key.index))
-            else if (page.bytes[mark] === 0) database.remove(key)
-            else database.put(key, new Uint8Array(memory, mark + 1, page.valueBytes(key.index) - 1))
-          }
-        }
+        for (const part of batch)
+          if (!(part instanceof Page)) this.#writeEntry(part)
+          else for (let index = 0; index < part.count; index++) this.#writeEntry({ page: part, index })
         if (header !== undefined) database.put(headerKey, Buffer.from(header))
       })
     } catch (error) {
@@ -193,6 +183,14 @@ export class LmdbFile {
     }
     database.resetReadTxn()
     if (header !== undefined) await this.#extend()
+  }
+
+  #writeEntry(entry: EntryInPage): void {
+    const { page, index } = entry
+    const mark = page.keyEnd(index)
+    if (mark - page.start(index) > diskKeyBytesMax) this.#writeLong(page.key(index), page.value(index))
+    else if (page.bytes[mark] === 0) this.#database.remove(entry)
+    else this.#database.put(entry, new Uint8Array(page.bytes.buffer, mark + 1, page.valueBytes(index) - 1))
   }
 
   #writeLong(key: Binary, marked: Binary): void {

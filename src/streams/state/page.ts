@@ -18,6 +18,11 @@ function capacityFor(bytes: number): number {
   return bytes + 4 <= sharedPageBytesMax ? sharedPageBytesMax : (bytes + (bytes >>> 4) + 7) & ~3
 }
 
+export interface EntryInPage {
+  readonly page: Page
+  readonly index: number
+}
+
 export class Page {
   readonly bytes: Buffer
   count = 0
@@ -109,6 +114,16 @@ export class Page {
     for (let at = 0; at < keyLength; at++) bytes[start + at] = key[at]!
     copyBinary(value, bytes, start + keyLength)
     this.count++
+  }
+
+  /** Adds an entry after the last one, whatever its key is. It must fit. */
+  push(key: Binary, value: Binary): void {
+    const start = this.start(this.count)
+    copyBinary(key, this.bytes, start)
+    copyBinary(value, this.bytes, start + key.length)
+    this.count++
+    this.#words[this.#top - 2 * this.count + 1] = start + key.length
+    this.#words[this.#top - 2 * this.count] = start + key.length + value.length
   }
 
   /** The value must fit. */

@@ -5,10 +5,13 @@
  * large buffer, because more of them share a page.
  */
 import type { StreamsError } from "../errors.js"
+import { DraftBuffer, draftPageBytes } from "./draft-buffer.js"
 import { emptyBytes, MemoryStore } from "./memory-store.js"
+import type { Page } from "./page.js"
 
 export class WriteBuffers {
   readonly stores = new Set<{ readonly savableBytes: number; save(): void }>()
+  readonly #sparePages: Page[] = []
   #bytes = 0
   /** The part of `#bytes` that is being written. */
   #writingBytes = 0
@@ -38,10 +41,20 @@ export class WriteBuffers {
     return this.#last
   }
 
-  newBuffer(): MemoryStore {
-    return new MemoryStore((growth) => {
+  newBuffer(isDraft = false): MemoryStore {
+    const resized = (growth: number): void => {
       this.#bytes += growth
-    })
+    }
+    return isDraft ? new DraftBuffer(resized, this.#sparePages) : new MemoryStore(resized)
+  }
+
+  /** Keeps the pages of a written buffer for the next ones, up to a quarter of the limit. */
+  reuse(buffer: DraftBuffer): void {
+    buffer.release(this.bytesMax / 4 / draftPageBytes)
+  }
+
+  dropSparePages(): void {
+    this.#sparePages.length = 0
   }
 
   /** Call it when stores have new committed entries. */
@@ -60,7 +73,8 @@ export class WriteBuffers {
       .then(write)
       .catch(this.failed)
       .then(() => {
-        this.#bytes -= bytes
+        // A read can change the size of a draft buffer.
+        this.#bytes -= buffer.bytes - emptyBytes
         this.#writingBytes -= bytes
         this.#writes--
         this.saveIfFull()
