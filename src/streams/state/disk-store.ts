@@ -26,7 +26,7 @@ const draftMark = ".draft"
 export const batchEntriesMax = 16_384
 const batchBytesMax = 16 << 20
 /** lmdb needs less time per entry in small transactions, and those of a draft cost no sync. */
-const draftEntriesMax = 2_048
+const draftEntriesMax = 1_024
 /** Smaller entries need less memory in sorted pages than in a `DraftBuffer`. */
 const unsortedEntryBytesMin = 512
 
