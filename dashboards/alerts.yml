@@ -4,11 +4,11 @@ groups:
   - name: ottla
     rules:
       - alert: OttlaNodeDown
-        expr: up == 0 and on (job) last_over_time(ottla_active_controller[1440m])
+        expr: (up == 0 and on (job) last_over_time(ottla_active_controller[1440m])) or ottla_process_starting == 1
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} does not respond."
+          summary: "{{ $labels.instance }} does not respond, or does not finish its start."
           remedy: "Read the log of the node, and start it again."
 
       - alert: OttlaNoController

@@ -24,6 +24,7 @@ import { chosenRegistry, transportFor } from "./schema/registry.js"
 import { exitCodeOf, reasonOf, say } from "./session.js"
 import { readText } from "./kafka/client-properties.js"
 import { version } from "./version.js"
+import { serviceLines } from "./service-lines.js"
 
 export interface GatewayStartOptions {
   readonly bootstrapServer?: string
@@ -70,6 +71,7 @@ export async function startGateway(options: GatewayStartOptions, service: Servic
   const isRegistry = service.kind === "registry"
   const schemasTopic = isRegistry ? service.topic : undefined
   outliveReaders()
+  const { ready, failed } = serviceLines(options.log)
   const env = createNodeEnv({ json: options.log === "json" })
   try {
     if (isRegistry && !isValidTopicName(service.topic))
@@ -110,12 +112,12 @@ export async function startGateway(options: GatewayStartOptions, service: Servic
     )
     runUntilStopped(env, () => http.close().then(() => true))
     const what = serviceNames[service.kind]
-    process.stdout.write(`ottla is ready: ${what} at ${http.urls.join(", ")}, in front of ${bootstrap.join(", ")}\n`)
+    ready(`${what} at ${http.urls.join(", ")}, in front of ${bootstrap.join(", ")}`)
     if (console !== undefined && access === undefined) void warnWithoutBroker(env, bootstrap)
   } catch (error) {
     const exitCode = error instanceof HttpStartError ? exitCodes.failed : exitCodeOf(error)
     if (exitCode === undefined) throw error
-    say(!(error instanceof HttpStartError) ? reasonOf(error) : withFlagNames(reasonOf(error)))
+    failed(!(error instanceof HttpStartError) ? reasonOf(error) : withFlagNames(reasonOf(error)))
     process.exit(exitCode)
   }
 }

@@ -24,6 +24,8 @@ export interface HttpService {
 }
 
 export interface HttpSettings {
+  /** For messages. Default: `ottla.http.listeners`. */
+  readonly setting?: string
   readonly listeners: readonly HttpListener[]
   /** The listeners are set explicitly, so a listener that cannot open is an error. */
   readonly areSet: boolean
@@ -40,8 +42,7 @@ export interface HttpSettings {
 }
 
 export const httpSettings = (config: ServerConfig, insecure: boolean): HttpSettings => ({
-  // A node that is only a controller does not serve clients.
-  listeners: config.isBroker ? config.httpListeners : [],
+  listeners: config.httpListeners,
   areSet: config.values.has("ottla.http.listeners"),
   insecure,
   allowed: config.httpAllowed,
@@ -85,10 +86,10 @@ export class HttpGateway {
     })
   }
 
-  /** Resolves when all listeners are open or their problems are logged. Errors: HttpStartError. */
-  static async listen(env: Env, settings: HttpSettings): Promise<HttpGateway> {
+  /** Opens all listeners or logs their problems. `first` gets the requests before `serve`. Errors: HttpStartError. */
+  static async listen(env: Env, settings: HttpSettings, first = refuseForNow(settings.allowed)): Promise<HttpGateway> {
     const gateway = new HttpGateway(env, settings)
-    gateway.#server.handle(refuseForNow(settings.allowed))
+    gateway.#server.handle(first)
     for (const listener of settings.listeners) await gateway.#listen(listener)
     return gateway
   }
@@ -107,9 +108,10 @@ export class HttpGateway {
       const { code } = error as NodeJS.ErrnoException
       const why = code === "EADDRINUSE" ? "the port is in use" : `the listener cannot open (${code ?? String(error)})`
       if (this.settings.areSet) {
+        const { setting } = this.settings
         this.#server.close()
         throw new HttpStartError(
-          `ottla.http.listeners: ${url}: ${why}; choose another address, or set an empty value to disable the HTTP API`,
+          `${setting ?? "ottla.http.listeners"}: ${url}: ${why}; choose another address, or set an empty value to disable ${setting === undefined ? "the HTTP API" : "it"}`,
         )
       }
       this.env.log.log(

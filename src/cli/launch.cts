@@ -19,6 +19,13 @@ function brokersOnThisMachine(): number {
 process.env.UV_THREADPOOL_SIZE ??= String(
   Math.min(threadsMax, Math.max(threadsMin, threadsPerBroker * brokersOnThisMachine())),
 )
+// The first process of a container gets no signal for which it has no listener.
+if (process.pid === 1)
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
+    process.on(signal, () => {
+      const { signals } = (require("node:os") as typeof import("node:os")).constants
+      if (process.listenerCount(signal) === 1) process.exit(128 + signals[signal])
+    })
 // In the same folder of `dist`.
 const command = ["server", "dev"].includes(process.argv[2] ?? "") ? "./server-main.mjs" : "./main.mjs"
 void import(command)

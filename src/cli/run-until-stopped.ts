@@ -27,9 +27,7 @@ export function runUntilStopped(env: Env, stopAll: () => Promise<boolean>): void
     stopAll().then(
       (clean) => process.exit(clean ? 0 : 1),
       (error: unknown) => {
-        process.stderr.write(
-          `ottla: the stop was not clean: ${error instanceof Error ? error.message : String(error)}\n`,
-        )
+        env.log.log("error", `the stop was not clean: ${error instanceof Error ? error.message : String(error)}`)
         process.exit(1)
       },
     )

@@ -1,5 +1,6 @@
 /** Declares the commands that run a node: `ottla server start` and `ottla dev`. */
 import { buildCommand, buildRouteMap } from "@stricli/core"
+import type { LogLevel } from "../env/env.js"
 import type { DevFlags } from "./dev.js"
 import { UsageError } from "./errors.js"
 import { wholeNumber } from "./units.js"
@@ -10,6 +11,7 @@ interface StartFlags {
   readonly set?: readonly string[]
   readonly insecure: boolean
   readonly log: "text" | "json"
+  readonly logLevel: LogLevel
 }
 
 function brokerCount(text: string): number | "auto" {
@@ -54,6 +56,12 @@ const serverStart = buildCommand({
         default: false,
       },
       log: { kind: "enum", values: ["text", "json"], brief: "Format of the log on standard error", default: "text" },
+      logLevel: {
+        kind: "enum",
+        values: ["debug", "info", "warn", "error"],
+        brief: "Lowest level that is logged",
+        default: "info",
+      },
     },
   },
   loader: async () => {

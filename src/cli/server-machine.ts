@@ -12,12 +12,15 @@ import type { Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
 import type { BrokerEndpoint } from "./broker-addresses.js"
 import type { Overrides } from "./machine-config.js"
+import type { LoggerOptions } from "../env/node/logger.js"
+import type { OwnAddress } from "./own-addresses.js"
 
 export interface WorkerTask {
   readonly properties: string | undefined
   readonly overrides: Overrides
   readonly insecure: boolean
-  readonly json: boolean
+  readonly log: Pick<LoggerOptions, "json" | "level">
+  readonly ownAddresses: readonly OwnAddress[]
   /** The number of brokers in the process. */
   readonly nodes: number
 }

@@ -13,7 +13,6 @@ import type { Env, LogLevel } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import { withObjects } from "../env/node/objects/index.js"
 import { NodeResources, processLimits } from "../env/node/resources.js"
-import type { ProbeSource } from "../gateway/gateway.js"
 import type { Budget } from "../observe/budget.js"
 import { Samples } from "../observe/exposition.js"
 import { outliveReaders } from "./broken-pipe.js"
@@ -21,13 +20,17 @@ import { addressesOf } from "./broker-addresses.js"
 import { setCollectorFlags } from "./collector-flags.js"
 import { UsageError } from "./errors.js"
 import { adjustHeapGrowth, hasRoomForGrowth } from "./heap-growth.js"
-import { HttpGateway, HttpStartError, httpSettings } from "./http-gateway.js"
+import { type HttpGateway, HttpStartError } from "./http-gateway.js"
 import type { ChangedSettings, ServerFacts } from "./http-thread/thread.js"
 import { brokersOfMachine, brokersToRun } from "./machine-config.js"
 import { NodeRecordThreads } from "./record-threads/record-threads.js"
 import { runUntilStopped } from "./run-until-stopped.js"
-import type { ReadyBroker } from "./server-machine.js"
+import type { ReadyBroker, WorkerTask } from "./server-machine.js"
 import { keepFilesPrivate, readSettings, type SettingsFlags, type SettingsInput } from "./server-settings.js"
+import { type OwnAddress, ownAddressesOf, reachingOwn } from "./own-addresses.js"
+import { openServerSockets } from "./server-sockets.js"
+import { ServerState } from "./server-state.js"
+import { serviceLines } from "./service-lines.js"
 
 export interface StartOptions extends SettingsFlags {
   readonly brokers: number | "auto"
@@ -38,7 +41,8 @@ export interface StartOptions extends SettingsFlags {
 }
 
 /** One node, or the brokers of a machine. */
-interface Running extends Required<Pick<ProbeSource, "samples" | "readiness">> {
+interface Running {
+  readonly ownAddresses: readonly OwnAddress[]
   readonly brokers: readonly ReadyBroker[]
   changedSettings(): ChangedSettings
   /** False: the stop was not clean. */
@@ -50,19 +54,19 @@ const exitUsage = 2
 /** `onConsole` gets the address of the console, if there is one. */
 export async function startServer(options: StartOptions, onConsole?: (url: string) => void): Promise<void> {
   outliveReaders()
-  const say = (line: string) => process.stderr.write(`${line}\n`)
+  const { ready, failed } = serviceLines(options.log)
   let input: SettingsInput
   try {
     input = readSettings(options)
   } catch (error) {
     if (!(error instanceof UsageError)) throw error
-    say(`ottla: ${error.message}`)
+    failed(error.message)
     process.exitCode = error.exitCode
     return
   }
   const { config, warnings, errors } = loadServerConfig(input)
   if (config === undefined || errors.length > 0) {
-    for (const error of errors) say(`ottla: ${error}`)
+    for (const error of errors) failed(error)
     process.exitCode = exitUsage
     return
   }
@@ -72,6 +76,9 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
   const log = { json: options.log === "json", level: options.logLevel ?? "info" }
   const base = withObjects(createNodeEnv(log))
   for (const warning of warnings) base.log.log("warn", warning)
+  // A node recovers from an end at any point of its start.
+  let stop = async (): Promise<boolean> => true
+  runUntilStopped(base, () => stop())
   let count = 1
   try {
     const limits = processLimits()
@@ -79,26 +86,28 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
     count = await brokersToRun(base, config, options.brokers, threads)
     const env: Env = { ...base, resources: new NodeResources(count, limits) }
     const { httpConnections: connectionsMax, httpBodyBytes: bodyBytesInAllMax } = budgetSizes(env.resources, config)
-    const http = await HttpGateway.listen(env, { ...httpSettings(config, options.insecure), connectionsMax })
+    const state = new ServerState()
+    const { insecure } = options
+    const { api: http, monitoring } = await openServerSockets(env, config, { insecure, connectionsMax }, state)
+    state.sources.push(() => http.samples())
     setCollectorFlags()
     const running = await (count === 1
-      ? startNode(env, config, options, threads, http.budget)
-      : startMachine(env, config, input, options, count, http.budget))
-    runUntilStopped(env, () => http.close().then(running.stop))
-    const endpoints = running.brokers.flatMap((broker) => broker.endpoints)
-    announce(running.brokers, [...addressesOf(endpoints), ...http.urls])
-    serveHttp(env, config, http, running, {
-      settings: input,
-      endpoints,
-      insecure: options.insecure,
-      log,
-      bodyBytesInAllMax,
-    })
+      ? startNode(env, config, options, threads, http.budget, state)
+      : startMachine(env, config, input, { insecure, log, nodes: count }, http.budget, state))
+    state.isStarting = false
+    stop = () => http.close().then(running.stop)
+    const { brokers, ownAddresses } = running
+    const endpoints = brokers.flatMap((broker) => broker.endpoints)
+    if (monitoring.urls.length > 0) env.log.log("info", "probes and metrics are served", { at: monitoring.urls.join() })
+    ready(readyText(brokers, [...addressesOf(endpoints), ...http.urls]))
+    if (!config.isBroker) return
+    const facts: ServerFacts = { settings: input, endpoints, ownAddresses, insecure, log, bodyBytesInAllMax }
+    serveHttp(reachingOwn(env, ownAddresses), config, http, running, facts, state)
     if (http.urls.length > 0 && config.bool("ottla.console.enable")) onConsole?.(http.urls[0]!)
   } catch (thrown) {
     const error = startError(thrown)
     const isForUser = error instanceof StartError || error instanceof HttpStartError || count > 1
-    say(`ottla: ${isForUser ? reasonText(error as Error) : ((error as Error).stack ?? String(error))}`)
+    failed(isForUser ? reasonText(error as Error) : ((error as Error).stack ?? String(error)))
     process.exit(1)
   }
 }
@@ -117,22 +126,25 @@ async function startNode(
   { insecure }: StartOptions,
   threads: number,
   http: Budget,
+  state: ServerState,
 ): Promise<Running> {
+  const ownAddresses = ownAddressesOf(config)
   const recordThreads = new NodeRecordThreads(env.log, threads - 1)
-  const node = await Node.start({ ...env, recordThreads }, config, {
+  const node = await Node.start({ ...reachingOwn(env, ownAddresses), recordThreads }, config, {
     hostname: hostname(),
     budgets: [http],
     insecure,
+    onProgress: (readiness) => (state.readiness = readiness),
     onFatal: (reason) => {
       env.log.log("error", "the node stops at once", { reason })
       process.exit(1)
     },
   })
   if (hasRoomForGrowth(env.resources!.limits)) adjustHeapGrowth(env.timers)
+  state.sources.push(() => node.metrics())
   return {
     brokers: [node],
-    samples: () => node.metrics(),
-    readiness: () => node.readiness(),
+    ownAddresses,
     changedSettings: () => node.changedSettings(),
     stop: () => node.stop().then(() => !node.hasLeftJournal),
   }
@@ -142,47 +154,47 @@ async function startMachine(
   env: Env,
   config: ServerConfig,
   input: SettingsInput,
-  { insecure, log }: StartOptions,
-  count: number,
+  shared: Pick<WorkerTask, "insecure" | "log" | "nodes">,
   http: Budget,
+  state: ServerState,
 ): Promise<Running> {
-  const tasks = (await brokersOfMachine(env, config, count)).map((overrides) => ({
-    properties: input.properties,
-    overrides: { ...input.overrides, ...overrides },
-    insecure,
-    json: log === "json",
-    nodes: count,
-  }))
+  const { properties } = input
+  const all = (await brokersOfMachine(env, config, shared.nodes)).map((own) => ({ ...input.overrides, ...own }))
+  const ownAddresses = all.flatMap((overrides) => ownAddressesOf(loadServerConfig({ ...input, overrides }).config!))
   const { Machine } = await import("./server-machine.js")
-  const machine = new Machine(tasks, env.log)
-  return {
-    brokers: await machine.start(),
-    samples: async () => {
-      const own = new Samples({ node: config.nodeId })
-      http.collect(own)
-      return [...own.finish(), ...(await machine.observe("samples")).samples]
-    },
-    readiness: async () => (await machine.observe("checks")).checks,
-    changedSettings: () => new Map(),
-    stop: () => machine.stop(),
-  }
+  const machine = new Machine(
+    all.map((overrides) => ({ ...shared, properties, overrides, ownAddresses })),
+    env.log,
+  )
+  state.readiness = async () => (await machine.observe("checks")).checks
+  state.sources.push(async () => {
+    const own = new Samples({ node: config.nodeId })
+    http.collect(own)
+    return [...own.finish(), ...(await machine.observe("samples")).samples]
+  })
+  return { brokers: await machine.start(), ownAddresses, changedSettings: () => new Map(), stop: () => machine.stop() }
 }
 
-function serveHttp(env: Env, config: ServerConfig, http: HttpGateway, running: Running, facts: ServerFacts): void {
-  const { readiness, changedSettings } = running
+function serveHttp(
+  env: Env,
+  config: ServerConfig,
+  http: HttpGateway,
+  { changedSettings }: Running,
+  facts: ServerFacts,
+  state: ServerState,
+): void {
   http.serve(async () => {
-    const { ProcessMetrics } = await import("./process-metrics.js")
     const { ServerHttp } = await import("./http-thread/server-http.js")
-    const ownProcess = new ProcessMetrics()
-    const samples = async () => [...ownProcess.samples(), ...(await running.samples()), ...http.samples()]
-    return ServerHttp.open(env, { config, facts, changedSettings, probes: { samples, readiness } })
+    const probes = { samples: () => state.samplesWithoutApi(), readiness: () => state.readiness() }
+    const service = await ServerHttp.open(env, { config, facts, changedSettings, probes })
+    state.api = service
+    return service
   })
 }
 
-/** Prints the line that programs wait for. */
-function announce(brokers: readonly ReadyBroker[], addresses: readonly string[]): void {
+function readyText(brokers: readonly ReadyBroker[], addresses: readonly string[]): string {
   const ids = brokers.map(({ nodeId }) => nodeId).join(", ")
   const at = addresses.join(", ")
   const data = brokers.flatMap(({ directories }) => directories).join(", ")
-  process.stdout.write(`ottla is ready: node${brokers.length > 1 ? "s" : ""} ${ids} at ${at}, data in ${data}\n`)
+  return `node${brokers.length > 1 ? "s" : ""} ${ids} at ${at}, data in ${data}`
 }

@@ -7,6 +7,8 @@ import { createNodeEnv } from "../env/node/index.js"
 import { withObjects } from "../env/node/objects/index.js"
 import { NodeResources } from "../env/node/resources.js"
 import type { FromWorker, ToWorker, WorkerTask } from "./server-machine.js"
+import { type Check, stillStarting } from "../observe/health.js"
+import { reachingOwn } from "./own-addresses.js"
 
 const send = (message: FromWorker) => parentPort?.postMessage(message)
 
@@ -23,31 +25,35 @@ async function run(task: WorkerTask): Promise<void> {
     ...(task.properties !== undefined && { properties: task.properties }),
     overrides: task.overrides,
   })
-  const env = { ...withObjects(createNodeEnv({ json: task.json })), resources: new NodeResources(task.nodes) }
+  const base = reachingOwn(withObjects(createNodeEnv(task.log)), task.ownAddresses)
+  const env = { ...base, resources: new NodeResources(task.nodes) }
   const textOf = (error: unknown) => (error instanceof Error ? (error.stack ?? error.message) : String(error))
+  let readiness = (): Check[] => stillStarting("the broker starts")
+  let node: Node | undefined
   try {
-    const node = await Node.start(env, config!, {
-      hostname: hostname(),
-      insecure: task.insecure,
-      onFatal: (reason) => end({ kind: "failed", reason }, 1),
-    })
     parentPort?.on("message", (message: ToWorker) => {
       if (message.kind === "observe") {
         const { question, aspect } = message
-        if (aspect === "checks") return send({ kind: "observed", question, samples: [], checks: node.readiness() })
-        void node
-          .metrics()
+        if (aspect === "checks") return send({ kind: "observed", question, samples: [], checks: readiness() })
+        void (node?.metrics() ?? Promise.resolve([]))
           .catch(() => [])
           .then((samples) => send({ kind: "observed", question, samples, checks: [] }))
         return
       }
+      if (node === undefined) return end({ kind: "failed", reason: "it was stopped during its start" }, 1)
       node.stop().then(
         () =>
-          node.hasLeftJournal
+          node!.hasLeftJournal
             ? end({ kind: "failed", reason: "the stop has left a journal" }, 1)
             : end({ kind: "stopped" }, 0),
         (error: unknown) => end({ kind: "failed", reason: `the stop was not clean: ${textOf(error)}` }, 1),
       )
+    })
+    node = await Node.start(env, config!, {
+      hostname: hostname(),
+      insecure: task.insecure,
+      onProgress: (checks) => (readiness = checks),
+      onFatal: (reason) => end({ kind: "failed", reason }, 1),
     })
     send({ kind: "ready", nodeId: node.nodeId, endpoints: node.endpoints, directories: node.directories })
   } catch (error) {

@@ -32,6 +32,7 @@ export interface ServerConfig {
   readonly security: SecurityConfig
   /** Listeners of the HTTP API. Empty: it is disabled. */
   readonly httpListeners: readonly HttpListener[]
+  readonly monitoringListeners: readonly HttpListener[]
   readonly httpAllowed: HttpAllowed
   /** Explicit values and Ottla's own defaults, as DescribeConfigs returns them. The static layer of `BrokerLayers`. */
   readonly values: ConfigValues
@@ -138,6 +139,8 @@ export function loadServerConfig(input: {
     },
     errors,
   )
+  const monitoring = "ottla.monitoring.listeners"
+  const monitoringListeners = resolveHttpListeners(config.list(monitoring), errors, monitoring)
   const httpListeners = resolveHttpListeners(config.list("ottla.http.listeners"), errors)
   const httpAllowed = resolveHttpAllowed(
     config.list("ottla.http.allowed.hosts"),
@@ -180,6 +183,7 @@ export function loadServerConfig(input: {
       quorum,
       security,
       httpListeners,
+      monitoringListeners,
       httpAllowed,
     }),
     warnings,

@@ -7,6 +7,8 @@ import type { HistoryState } from "./load/history.js"
 import type { LoginMethod } from "./shared/session.js"
 
 export interface ConsoleSettings {
+  /** The addresses in the commands that pages show. Default: those that the console uses. */
+  readonly bootstrap?: readonly string[]
   readonly isReadOnly: boolean
   /** A login with it has the rights of a request without credentials. */
   readonly password?: string | undefined

@@ -25,7 +25,7 @@ export function consoleOptions(
   return {
     ...settings,
     version,
-    bootstrap,
+    bootstrap: settings.bootstrap ?? bootstrap,
     own: ownAccess(access, bootstrap),
     methods: [...new Set(methods)],
     async admit(sender) {

@@ -18,7 +18,7 @@ import { bodyBytesMaxDefault } from "../http/request-body.js"
 import type { Route } from "../http/route.js"
 import type { SimpleRequest } from "../http/simple-requests.js"
 import type { Series } from "../observe/exposition.js"
-import type { Check } from "../observe/health.js"
+import { type Check, withoutDetails } from "../observe/health.js"
 import { LazyStore } from "../registry/mount.js"
 import { type GatewayAccess, ownAccess } from "./callers/access.js"
 import { Caller, type CallerOptions } from "./callers/caller.js"
@@ -146,9 +146,7 @@ export class Gateway {
     const ofNode = (await this.options.probes?.readiness?.()) ?? []
     const brokers = this.#callers?.logins.reach().then(() => 1) ?? this.#common.services.lookup.brokers()
     const checks = [...ofNode, await reachable(this.env, brokers)]
-    if (this.#callers === undefined) return checks
-    // Everybody can read the checks, and the details have paths and addresses.
-    return checks.map((check) => ({ ...check, detail: check.isOk ? "ok" : "see the server's log" }))
+    return this.#callers === undefined ? checks : withoutDetails(checks)
   }
 
   async #samples(): Promise<readonly Series[]> {

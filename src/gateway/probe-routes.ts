@@ -5,7 +5,8 @@
  */
 import * as v from "valibot"
 import { jsonAnswer, type Route, route } from "../http/route.js"
-import { exposition } from "../observe/exposition.js"
+import { exposition, expositionType } from "../observe/exposition.js"
+import { readinessAnswer } from "../observe/health.js"
 import { visibleSeries } from "./callers/visible-metrics.js"
 import type { Services } from "./services.js"
 
@@ -36,10 +37,8 @@ export function probeRoutes({ probes, hasSecurity, lookup }: Services): Route[] 
         503: { description: "Requests cannot be served; the checks contain the reason.", schema: checksSchema },
       },
       async handle() {
-        const found = await probes.readiness()
-        const isReady = found.every(({ isOk }) => isOk)
-        const checks = found.map(({ name, isOk, detail }) => ({ name, ok: isOk, detail }))
-        return jsonAnswer({ status: isReady ? "ready" : "not ready", checks }, isReady ? 200 : 503)
+        const { status, body } = readinessAnswer(await probes.readiness())
+        return jsonAnswer(body, status)
       },
     }),
     route({
@@ -53,7 +52,7 @@ export function probeRoutes({ probes, hasSecurity, lookup }: Services): Route[] 
       async handle() {
         const all = await probes.samples()
         return new Response(exposition(hasSecurity ? await visibleSeries(all, lookup) : all), {
-          headers: { "content-type": "text/plain; version=0.0.4; charset=utf-8" },
+          headers: { "content-type": expositionType },
         })
       },
     }),

@@ -21,7 +21,7 @@ import { snapshotRecords } from "../metadata/snapshot.js"
 import type { Budget } from "../observe/budget.js"
 import type { Condition } from "../observe/conditions.js"
 import { Samples, type Series } from "../observe/exposition.js"
-import type { Check } from "../observe/health.js"
+import { type Check, stillStarting } from "../observe/health.js"
 import { collectResources, seriesConditions } from "../observe/resource-metrics.js"
 import { WorkSlices } from "../observe/work-slices.js"
 import { FramePool } from "../net/frame-pool.js"
@@ -66,6 +66,8 @@ export interface NodeOptions {
   readonly hostname?: string
   /** Budgets of the process that this node reports with its own. */
   readonly budgets?: readonly Budget[]
+  /** Called during the start. `readiness` tells what the node waits for. */
+  readonly onProgress?: (readiness: () => Check[]) => void
   /**
    * The node must stop at once, because an invariant is violated or the disk of the metadata log has failed. Called
    * once.
@@ -272,7 +274,9 @@ export class Node {
       const connect = peersOf("controller")
       const formation = { env, config, hostname: options.hostname ?? "localhost", connect, security }
       const metadataDirectory = await findMetadataDirectory(env, config)
-      const newClusterId = await findCluster({ ...formation, home: metadataDirectory })
+      const waits = (reason: string): void => options.onProgress?.(() => stillStarting(reason))
+      const newClusterId = await findCluster({ ...formation, home: metadataDirectory, waits })
+      waits("the node opens its log directories")
       logs = await openDirectories(env, config, {
         metadataDirectory,
         files,
@@ -428,10 +432,10 @@ export class Node {
       },
       {
         name: "log directories",
-        isOk: failed.length === 0,
+        isOk: failed.length === 0 && this.#logsAreOpen,
         detail:
           failed.length === 0
-            ? "all are online"
+            ? `all are online${this.#logsAreOpen ? "" : ", and their logs are being opened"}`
             : failed.map(({ path, failureReason }) => `${path}: ${failureReason}`).join("; "),
       },
       {
@@ -464,6 +468,7 @@ export class Node {
     if (this.#controller !== undefined) this.#controllerEndpoints = await this.#listen(isControllers)
     this.#endpoints = this.#controllerEndpoints
     const joining = this.#joinQuorum()
+    this.options.onProgress?.(() => this.readiness())
     // Awaited below. Until then a failure has no other handler.
     joining.catch(() => {})
     this.#membership?.start()

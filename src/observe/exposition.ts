@@ -142,3 +142,5 @@ export const labelText = (text: string): string =>
 
 const valueText = (value: number): string =>
   Number.isFinite(value) ? String(value) : Number.isNaN(value) ? "NaN" : value > 0 ? "+Inf" : "-Inf"
+
+export const expositionType = "text/plain; version=0.0.4; charset=utf-8"

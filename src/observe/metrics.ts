@@ -341,6 +341,7 @@ export const metrics = {
   ottla_event_loop_delay_seconds: metric("summary", ["quantile"], "Delay of the event loop since the last scrape."),
   ottla_process_cpu_seconds_total: metric("counter", [], "Processor time that the process has used."),
   ottla_process_resident_memory_bytes: metric("gauge", [], "Resident memory of the process."),
+  ottla_process_starting: metric("gauge", [], "1 until the server is ready. The metrics of its node follow then."),
   ottla_series_dropped: metric("gauge", ["metric"], "Series that are missing because a metric has too many."),
 } as const satisfies Readonly<Record<string, Metric>>
 

@@ -11,6 +11,7 @@ import { nodeAccess } from "../http-access.js"
 import { version } from "../version.js"
 import { withStartFiles } from "./start-files.js"
 import type { FromHttpWorker, HttpTask, ToHttpWorker } from "./thread.js"
+import { reachingOwn } from "../own-addresses.js"
 
 /** Time limit for the last bytes of responses when the gateway has closed. */
 const lastWritesMsMax = 100
@@ -27,7 +28,7 @@ function envOf({ log, clockOriginMs }: HttpTask): Env {
 async function run(task: HttpTask): Promise<void> {
   const { endpoints, insecure, history } = task
   let { changed } = task
-  const env = envOf(task)
+  const env = reachingOwn(envOf(task), task.ownAddresses)
   const config = loadServerConfig(task.settings).config!
   const settings = gatewaySettings(config)
   const openAccess = (env: Env) =>
@@ -42,9 +43,15 @@ async function run(task: HttpTask): Promise<void> {
     ...settings,
     bodyBytesInAllMax: task.bodyBytesInAllMax,
     version,
-    bootstrap: addressesOf(endpoints),
+    // Only this listener of the other brokers is sure to be reachable.
+    bootstrap: addressesOf(endpoints, config.listeners.interBrokerListenerName),
     access: await openAccess(env).catch(() => withStartFiles(env, task.files, openAccess)),
-    console: settings.console && { ...settings.console, recordsFromStart: true, history },
+    console: settings.console && {
+      ...settings.console,
+      recordsFromStart: true,
+      history,
+      bootstrap: addressesOf(endpoints),
+    },
     probes: { readiness: () => [{ name: "path", isOk: false, detail: "only /readyz has the state of the broker" }] },
   })
   const requests = new RelayReceiver(gateway.listener, (messages) => send({ kind: "relay", messages }))

@@ -21,6 +21,8 @@ import type { HttpService } from "../http-gateway.js"
 import { version } from "../version.js"
 import { type ChangedSettings, HttpThread, type ServerFacts } from "./thread.js"
 import { type StartFiles, withStartFiles } from "./start-files.js"
+import { usageSeries } from "../../gateway/usage.js"
+import type { Series } from "../../observe/exposition.js"
 
 export interface ServerHttpOptions {
   readonly config: ServerConfig
@@ -42,7 +44,10 @@ export class ServerHttp implements HttpService {
     private readonly access: OpenAccess | undefined,
     private readonly files: StartFiles,
   ) {
-    const own = ownAccess(access, addressesOf(options.facts.endpoints))
+    const own = ownAccess(
+      access,
+      addressesOf(options.facts.endpoints, options.config.listeners.interBrokerListenerName),
+    )
     if (options.config.bool("ottla.console.enable"))
       this.#recording = new ChartRecording(env, { own, recordsFromStart: true })
   }
@@ -88,10 +93,16 @@ export class ServerHttp implements HttpService {
     return loadGateway(this.env, {
       ...gatewaySettings(config),
       version,
-      bootstrap: addressesOf(facts.endpoints),
+      bootstrap: addressesOf(facts.endpoints, config.listeners.interBrokerListenerName),
       access: this.access,
       probes: { ...probes, otherUsage: async () => this.#thread?.usage() },
     })
+  }
+
+  /** The metrics of the HTTP thread, once it runs. */
+  async samples(): Promise<readonly Series[]> {
+    const usage = await this.#thread?.usage()
+    return usage === undefined ? [] : usageSeries(usage, undefined)
   }
 
   /** Undefined: the system has no resources for a thread. */

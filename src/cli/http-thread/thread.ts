@@ -10,12 +10,14 @@ import { RelaySender } from "../../http/sockets/relay/sender.js"
 import type { BrokerEndpoint } from "../broker-addresses.js"
 import type { SettingsInput } from "../server-settings.js"
 import type { StartFiles } from "./start-files.js"
+import type { OwnAddress } from "../own-addresses.js"
 
 export type ChangedSettings = ReadonlyMap<string, string>
 
 export interface ServerFacts {
   readonly settings: SettingsInput
   readonly endpoints: readonly BrokerEndpoint[]
+  readonly ownAddresses: readonly OwnAddress[]
   readonly insecure: boolean
   readonly bodyBytesInAllMax?: number
   readonly log: Pick<LoggerOptions, "json" | "level">

@@ -28,6 +28,9 @@ export const httpSettings = [
   restart("ottla.http.listeners", "list", "http://127.0.0.1:8082", {
     text: "Addresses of the HTTP API, as `http://host:port` or `https://host:port`, separated by commas; empty disables it.",
   }),
+  restart("ottla.monitoring.listeners", "list", "", {
+    text: "Addresses such as `http://0.0.0.0:9404` that serve only `/healthz`, `/readyz` and `/metrics`, without a login. Metrics contain the names of topics, groups and users.",
+  }),
   restart("ottla.registry.topic", "string", "_schemas", {
     text: "Topic in which the schema registry stores its schemas.",
   }),

@@ -8,7 +8,7 @@ import type { Socket } from "node:net"
 import { httpConnectionsPerListener } from "../../config/budget-sizes.js"
 
 /** A proxy may send the origin before the path. */
-export const probeTarget = /^(?:https?:\/\/[^/?#]+)?(?:\/v1)?\/(?:healthz|readyz|metrics)(?:[?#]|$)/
+export const probeTarget = /^(?:https?:\/\/[^/?#]+)?(?:\/v1)?\/(healthz|readyz|metrics)(?:[?#]|$)/
 
 /** Connections above the limit with a probe, and again for all others. A new one replaces the oldest. */
 export const spareConnectionsMax = 24

@@ -1,7 +1,7 @@
 /**
  * The sockets of the HTTP API: addresses, connection limits and time limits.
  *
- * They open before the gateway is loaded. Until then every request gets status 503.
+ * They open before the gateway is loaded. Until then its requests get status 503.
  */
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from "node:http"
 import type { AddressInfo } from "node:net"

@@ -42,6 +42,7 @@ export interface FormationOptions {
   readonly security: NodeSecurity
   /** The directory for the metadata log. */
   readonly home: string
+  readonly waits?: (reason: string) => void
 }
 
 /**
@@ -154,7 +155,8 @@ class Formation {
   }
 
   #notice(reason: string): void {
-    const { env } = this.options
+    const { env, waits } = this.options
+    waits?.(`waiting for a cluster: ${reason}`)
     const nowMs = env.clock.monotonicMs()
     if (nowMs < this.#nextNoticeMs) return
     this.#nextNoticeMs = nowMs + noticeIntervalMs
