@@ -25,6 +25,7 @@ import { Inode, pageBytes, type PowerCut, type SyncSnapshot } from "./inode.js"
 import { Folder, Names, parts } from "./names.js"
 import type { SeededRandom } from "./random.js"
 import type { Owner, Scheduler } from "./scheduler.js"
+import type { WindowsOptions } from "./windows-rules.js"
 import { WriteErrors } from "./write-errors.js"
 
 export interface DiskOptions {
@@ -51,6 +52,7 @@ export interface DiskOptions {
   keepsUnwritten: boolean
   /** See `Disk.isInMemory`. */
   isInMemory: boolean
+  windows?: WindowsOptions | undefined
 }
 
 export const defaultDiskOptions: DiskOptions = {

@@ -5,6 +5,7 @@
  * new `Env` with the data that survived on the disk.
  */
 import type { Env, LogLevel } from "../env/env.js"
+import { windowsDisk } from "../env/windows/windows-disk.js"
 import { type ClockOptions, MachineClock, SimulatedClock, SimulatedTimers } from "./clock.js"
 import { type DiskOptions, SimulatedDisk } from "./disk.js"
 import type { PowerCut } from "./inode.js"
@@ -113,7 +114,7 @@ export class SimulatedNode implements Machine {
     const { world, incarnation } = this
     const random = world.random.fork(`${this.name} life ${incarnation.number}`)
     const interleaving = random.fork("interleave")
-    return {
+    const env: Env = {
       clock: new SimulatedClock(this.clock),
       timers: new SimulatedTimers(this.clock, incarnation),
       disk: new IncarnationDisk(this.disk, incarnation),
@@ -142,5 +143,6 @@ export class SimulatedNode implements Machine {
       },
       buggify: (site: string, chance?: number) => incarnation.alive && world.buggify(site, chance),
     }
+    return this.disk.options.windows === undefined ? env : { ...env, disk: windowsDisk(env) }
   }
 }

@@ -74,6 +74,7 @@ export class SimulatedFile implements File {
     readonly path: string,
     readonly inode: Inode,
     readonly readOnly: boolean,
+    private readonly onClosed?: () => void,
   ) {
     this.#errors = new ErrorReports(inode.writeErrors)
   }
@@ -188,6 +189,7 @@ export class SimulatedFile implements File {
       "close",
       () => {
         this.#closed = true
+        this.onClosed?.()
         this.disk.openFiles -= 1
       },
       { abandon: () => {} },

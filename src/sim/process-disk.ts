@@ -5,12 +5,17 @@ import { Inode } from "./inode.js"
 import { Folder, parts, type Place } from "./names.js"
 import { SimulatedFile, SimulatedFileSystem } from "./open-files.js"
 import type { Owner } from "./scheduler.js"
+import { WindowsRules } from "./windows-rules.js"
 
 export class IncarnationDisk implements Disk {
+  readonly #windows: WindowsRules | undefined
+
   constructor(
     readonly disk: SimulatedDisk,
     readonly owner: Owner,
-  ) {}
+  ) {
+    this.#windows = disk.options.windows && new WindowsRules(disk.options.windows, disk.random)
+  }
 
   get isInMemory(): boolean {
     return this.disk.options.isInMemory
@@ -47,7 +52,7 @@ export class IncarnationDisk implements Disk {
         disk.names.add(place, named)
       }
       disk.takeHandle(path)
-      return new SimulatedFile(disk, this.owner, path, named, options.readOnly ?? false)
+      return new SimulatedFile(disk, this.owner, path, named, options.readOnly ?? false, this.#windows?.opened(named))
     })
   }
 
@@ -111,6 +116,7 @@ export class IncarnationDisk implements Disk {
       if (named instanceof Folder && replaced instanceof Inode) throw new DiskError("ENOTDIR", "rename", to)
       if (named instanceof Inode && replaced instanceof Folder) throw new DiskError("EISDIR", "rename", to)
       if (replaced instanceof Folder && replaced.cached.size > 0) throw new DiskError("ENOTEMPTY", "rename", to)
+      this.#windows?.checkRename(from, named, replaced)
       this.disk.names.rename(source, target)
     })
   }
@@ -121,6 +127,7 @@ export class IncarnationDisk implements Disk {
       const named = place.folder.cached.get(place.name)
       if (named === undefined) throw new DiskError("ENOENT", "unlink", path)
       if (named instanceof Folder) throw new DiskError("EISDIR", "unlink", path)
+      this.#windows?.checkRemoval("unlink", path, named)
       this.disk.names.remove(place)
     })
   }
@@ -131,6 +138,7 @@ export class IncarnationDisk implements Disk {
       const named = place.folder.cached.get(place.name)
       if (named === undefined) throw new DiskError("ENOENT", "removeDirectory", path)
       if (named instanceof Inode) throw new DiskError("ENOTDIR", "removeDirectory", path)
+      this.#windows?.checkRemoval("removeDirectory", path, named)
       const places: Place[] = []
       const walk = (folder: Folder) => {
         for (const [name, child] of folder.cached) {

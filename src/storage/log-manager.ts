@@ -8,6 +8,7 @@ import { invariant } from "../base/assert.js"
 import { topicPartitionName, type Uuid, zeroUuid } from "../base/ids.js"
 import type { LogConfig } from "../config/log-config.js"
 import { DiskError, type Env } from "../env/env.js"
+import { HeldFileError } from "../env/windows/held-files.js"
 import { type CleanerSettings, defaultCleanerSettings, LogCleaner } from "./compaction/log-cleaner.js"
 import { encodePartitionMetadata, neverInSyncFile, partitionMetadataFile, replaceFile } from "./checkpoint-files.js"
 import { checkDeletion, type Reason, reasons } from "./deletion-reasons.js"
@@ -539,7 +540,8 @@ export class LogManager {
     try {
       await task()
     } catch (error) {
-      directory.reportFailure(error)
+      // The former checkpoint is intact, and the next one tries again.
+      if (!(error instanceof HeldFileError)) directory.reportFailure(error)
     }
   }
 

@@ -2,6 +2,7 @@
 import { pbkdf2 } from "node:crypto"
 import { promisify } from "node:util"
 import type { Env } from "../env.js"
+import { windowsDisk } from "../windows/windows-disk.js"
 import { nodeClock } from "./clock.js"
 import { NodeDisk } from "./disk.js"
 import { createLogger, type LoggerOptions } from "./logger.js"
@@ -23,10 +24,15 @@ export interface NodeEnvOptions extends LoggerOptions {
 export function createNodeEnv(options: NodeEnvOptions = {}): Env {
   const native = options.native === false ? undefined : loadNative()
   const log = createLogger(options)
+  const disk = new NodeDisk(native)
   return {
     clock: nodeClock,
     timers: new NodeTimers(options.timersKeepAlive),
-    disk: new NodeDisk(native),
+    // A pause between two attempts keeps the process alive, as the call of the system does.
+    disk:
+      process.platform === "win32"
+        ? windowsDisk({ disk, timers: new NodeTimers(true), log, random: nodeRandom })
+        : disk,
     network: new NodeNetwork(native, log),
     random: nodeRandom,
     log,

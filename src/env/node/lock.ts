@@ -9,7 +9,7 @@
  * Linux: an open file description lock, which conflicts with the fcntl lock of a JVM and needs the package, and a
  * listening socket next to the file (`lock-socket.ts`), which does not need it.
  *
- * macOS: the file is opened with a lock (O_EXLOCK).
+ * macOS and Windows: the file is opened with a lock, which holds for every spelling of its path.
  *
  * All systems: also a socket whose name is derived from the path. Without the package, earlier versions check only this
  * lock.
@@ -30,8 +30,13 @@ interface Lock {
 }
 
 const holderCharactersMax = 20
-/** Flags of macOS. Node passes them to open(2) unchanged. */
-const openAndLock = 0x20
+/** The flags that lock a file as it is opened, and the error if it is locked. Node has no names for them. */
+const lockingOpens: Partial<Record<NodeJS.Platform, { readonly flags: number; readonly heldCode: string }>> = {
+  // O_EXLOCK and O_NONBLOCK.
+  darwin: { flags: 0x20 | 0x4, heldCode: "EAGAIN" },
+  // UV_FS_O_EXLOCK of libuv: the file is not shared.
+  win32: { flags: 0x10000000, heldCode: "EBUSY" },
+}
 
 export async function lockDirectory(path: string, native: Native | undefined): Promise<Lock> {
   const fd = await openLocked(path)
@@ -66,13 +71,13 @@ export async function lockDirectory(path: string, native: Native | undefined): P
 }
 
 async function openLocked(path: string): Promise<number> {
-  const { O_RDWR, O_CREAT, O_NONBLOCK } = fs.constants
-  const isMac = process.platform === "darwin"
-  const flags = O_RDWR | O_CREAT | (isMac ? openAndLock | O_NONBLOCK : 0)
+  const { O_RDWR, O_CREAT } = fs.constants
+  const locking = lockingOpens[process.platform]
+  const flags = O_RDWR | O_CREAT | (locking?.flags ?? 0)
   try {
     return await call<number>("lock", path, (done) => fs.open(path, flags, 0o644, done))
   } catch (error) {
-    if (isMac && error instanceof DiskError && error.code === "EAGAIN") throw held(path, undefined)
+    if (error instanceof DiskError && error.code === locking?.heldCode) throw held(path, undefined)
     throw error
   }
 }
