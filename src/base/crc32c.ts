@@ -4,7 +4,7 @@
  * Uses lookup tables, or for longer inputs the processor's instruction through an optional native module. The longest
  * inputs are first shortened by `crc32c-fold.ts`. All return the same result. Source: RFC 3720 B.4.
  */
-import { createRequire } from "node:module"
+import { unbundledRequire } from "./optional-packages.js"
 import { type Fold, foldStepBytes, loadFold } from "./crc32c-fold.js"
 
 const polynomial = 0x82f63b78
@@ -102,7 +102,7 @@ type NativeCrc32c = (bytes: Uint8Array, initialState?: number) => number
 /** The optional native module. Undefined: there is no build for this platform. It is loaded once. */
 function loadNative(): NativeCrc32c | undefined {
   try {
-    const loaded = createRequire(import.meta.url)("@node-rs/crc32") as { crc32c?: NativeCrc32c }
+    const loaded = unbundledRequire()("@node-rs/crc32") as { crc32c?: NativeCrc32c }
     const probe = loaded.crc32c?.(Buffer.from("123456789"))
     return probe === 0xe3069283 ? loaded.crc32c : undefined
   } catch {

@@ -7,6 +7,7 @@
  */
 import * as v8 from "node:v8"
 import type { Timers } from "../env/env.js"
+import { isNode } from "../env/node/internals.js"
 import type { ResourceFigures } from "../env/resources.js"
 
 /** The largest growth that V8 chooses itself. */
@@ -22,6 +23,7 @@ export const hasRoomForGrowth = ({ memoryBytes = Infinity }: ResourceFigures): b
 type Engine = Pick<typeof v8, "getHeapSpaceStatistics" | "setFlagsFromString">
 
 export function adjustHeapGrowth(timers: Pick<Timers, "after">, engine: Engine = v8): void {
+  if (!isNode) return
   let percent = 0
   const check = (): void => {
     let oldBytes = 0

@@ -12,10 +12,12 @@ import * as net from "node:net"
 import { getSystemErrorName } from "node:util"
 import { type Connection, isFileRegion, NetworkError, type FileRegion, type Payload, type Receiver } from "../env.js"
 import { NodeFile } from "./file.js"
+import { descriptorOf, handleOf, takeHandle } from "./internals.js"
 import { errorNumbers, type Native } from "./native.js"
 import { ensureCached } from "./page-cache.js"
 import { type RegionBuffers, regionBufferBytes } from "./region-buffers.js"
 import { unacknowledgedBytes } from "./send-queue.js"
+import { StreamReader } from "./stream-reader.js"
 
 /** Largest amount of memory that is passed to the socket at once, and the largest size of one `sendfile`. */
 const bytesPerCallMax = 1 << 20
@@ -29,19 +31,6 @@ const sparePieceBytes = 64 * 1024
 const fullSocketPieceBytes = 16 * 1024
 /** How long the peer has to close its side after `end`. */
 const lingerMs = 1000
-
-/** Internal fields of a Node.js socket that are not in its types: the handle and its file descriptor. */
-interface RawHandle {
-  readonly fd?: number
-  readonly writeQueueSize?: number
-  reading: boolean
-  readStart(): number
-  readStop(): number
-}
-interface RawSocket {
-  _handle: RawHandle | null
-}
-const raw = (socket: net.Socket) => socket as unknown as RawSocket
 
 interface Queued {
   readonly payload: Payload
@@ -65,6 +54,8 @@ export class NodeConnection implements Connection {
   readonly localPort: number
   #socket: net.Socket
   #receiver: Receiver | undefined
+  /** Undefined: the handle reads directly into the memory of the receiver. */
+  #reader: StreamReader | undefined
   #queue: Queued[] = []
   #queuedBytes = 0
   #busy = false
@@ -101,7 +92,7 @@ export class NodeConnection implements Connection {
     const fd = this.#fd
     const inKernel = fd === undefined ? 0 : unacknowledgedBytes(fd, this.#socket.remoteFamily === "IPv6")
     // `queuedBytes` has a write until its end. Only the handle shows how far it is.
-    return this.#queuedBytes + (raw(this.#socket)._handle?.writeQueueSize ?? 0) + inKernel
+    return this.#queuedBytes + (handleOf(this.#socket)?.writeQueueSize ?? 0) + inKernel
   }
 
   /** For TLS, which takes over the socket before `receive`. */
@@ -124,19 +115,25 @@ export class NodeConnection implements Connection {
       process.nextTick(() => receiver.closed(this.#error))
       return
     }
-    this.startReading(receiver)
+    if (this.#reader === undefined) this.#startReading(receiver)
+    this.#reader?.start(receiver)
     this.#pump()
   }
 
-  protected startReading(receiver: Receiver): void {
+  protected readByStream(): StreamReader {
+    this.#reader = new StreamReader(this.#socket, () => this.end())
+    if (this.#paused) this.#reader.pause()
+    return this.#reader
+  }
+
+  #startReading(receiver: Receiver): void {
     // Only a socket that is created with `onread` reads into our memory. So a new socket takes over the handle.
-    const first = this.#socket
-    const handle = raw(first)._handle
-    if (handle === null) {
-      first.destroy()
+    const handle = takeHandle(this.#socket)
+    if (handle === undefined) {
+      const reader = this.readByStream()
+      this.#socket.on("data", (bytes: Buffer) => reader.arrived(bytes))
       return
     }
-    raw(first)._handle = null
     const options = {
       handle,
       allowHalfOpen: true,
@@ -161,20 +158,22 @@ export class NodeConnection implements Connection {
 
   pause(): void {
     this.#paused = true
-    this.#setReading(false)
+    if (this.#reader === undefined) this.#setReading(false)
+    else this.#reader.pause()
   }
 
   resume(): void {
     this.#paused = false
-    this.#setReading(true)
+    if (this.#reader === undefined) this.#setReading(true)
+    else this.#reader.resume()
   }
 
   /**
    * The handle is paused directly, because `pause` and `resume` of the stream take effect later and allow another read.
    */
   #setReading(reading: boolean): void {
-    const handle = raw(this.#socket)._handle
-    if (this.#receiver === undefined || handle === null || handle.reading === reading) return
+    const handle = handleOf(this.#socket)
+    if (this.#receiver === undefined || handle === undefined || handle.reading === reading) return
     handle.reading = reading
     if (reading) handle.readStart()
     else handle.readStop()
@@ -298,8 +297,7 @@ export class NodeConnection implements Connection {
 
   /** The descriptor for calls that bypass the socket's stream, which has nothing queued when a send starts. */
   get #fd(): number | undefined {
-    const fd = raw(this.#socket)._handle?.fd
-    return fd === undefined || fd < 0 || "encrypted" in this.#socket ? undefined : fd
+    return "encrypted" in this.#socket ? undefined : descriptorOf(this.#socket)
   }
 
   /** Returns how many bytes the kernel has taken. The stream needs twice the time for a small message. */

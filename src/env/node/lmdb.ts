@@ -1,4 +1,4 @@
 /** Loads the package lmdb, which the user installs for stores on the disk. It throws if the package is missing. */
-import { createRequire } from "node:module"
+import { unbundledRequire } from "../../base/optional-packages.js"
 
-export const loadLmdb = (): unknown => createRequire(import.meta.url)("lmdb")
+export const loadLmdb = (): unknown => unbundledRequire()("lmdb")

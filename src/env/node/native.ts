@@ -5,8 +5,8 @@
  * slower: callers check for it and have an alternative.
  */
 import { openSync } from "node:fs"
-import { createRequire } from "node:module"
 import { release } from "node:os"
+import { unbundledRequire } from "../../base/optional-packages.js"
 
 interface ForeignFunction {
   (...values: unknown[]): unknown
@@ -89,7 +89,7 @@ export function loadNative(): Native | undefined {
 function declareFunctions(): Native | undefined {
   if (process.platform !== "linux" || (process.arch !== "x64" && process.arch !== "arm64")) return undefined
   try {
-    const koffi = createRequire(import.meta.url)(`@koromix/koffi-linux-${process.arch}`) as Koffi
+    const koffi = unbundledRequire()(`@koromix/koffi-linux-${process.arch}`) as Koffi
     const libc = koffi.load(null)
     const sendfile = libc.func("int64_t sendfile(int out, int in, void *offset, size_t count)")
     const fadvise = libc.func("int posix_fadvise(int fd, int64_t offset, int64_t length, int advice)")

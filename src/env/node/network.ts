@@ -7,6 +7,7 @@
 import * as net from "node:net"
 import type { Connection, Listener, Logger, Network } from "../env.js"
 import { NodeConnection, networkError } from "./connection.js"
+import { descriptorOf } from "./internals.js"
 import { tcpKeepAlive } from "./keep-alive.js"
 import { listenAtEach } from "./listen-addresses.js"
 import type { Native } from "./native.js"
@@ -69,8 +70,8 @@ export class NodeNetwork implements Network {
         const bound = server.address() as net.AddressInfo
         const { port } = bound
         // Connections inherit it. That is faster than the change in `NodeConnection`, after they have begun with BBR.
-        if (bound.address === "127.0.0.1" || bound.address === "::1")
-          this.native?.useReno((server as unknown as { _handle: { fd: number } })._handle.fd)
+        const fd = descriptorOf(server)
+        if (fd !== undefined && (bound.address === "127.0.0.1" || bound.address === "::1")) this.native?.useReno(fd)
         const close = () =>
           new Promise<void>((closed) => {
             // The port is free immediately. The callback of `close` would wait for the last connection.

@@ -1,13 +1,13 @@
 /**
  * Implements `SecureConnection` (`../tls.ts`) with a TLS socket after its handshake.
  *
- * It sends like a `NodeConnection` without `sendfile`. A paused TLS socket still decrypts the rest of its last read.
- * These bytes are held until `resume`, and the socket reads again only when all of them are delivered.
+ * It sends like a `NodeConnection` without `sendfile`.
  */
 import type { TLSSocket } from "node:tls"
-import type { Connection, Receiver } from "../env.js"
+import type { Connection } from "../env.js"
 import type { SecureConnection } from "../tls.js"
 import { NodeConnection, networkError } from "./connection.js"
+import { handleOf } from "./internals.js"
 import type { RegionBuffers } from "./region-buffers.js"
 import type { Side } from "./tls-alerts.js"
 import { tlsError } from "./tls-errors.js"
@@ -23,9 +23,6 @@ export const errorEvents = ["error", "_tlsError"] as const
 
 export class TlsConnection extends NodeConnection implements SecureConnection {
   readonly #socket: TLSSocket
-  readonly #held: (Buffer | "end")[] = []
-  #receiver: Receiver | undefined
-  #paused = false
 
   constructor(
     socket: TLSSocket,
@@ -42,11 +39,8 @@ export class TlsConnection extends NodeConnection implements SecureConnection {
       this.fail(code, message)
     }
     for (const event of errorEvents) socket.prependListener(event, failed)
-    readRecords(socket, (bytes) => this.#arrived(bytes))
-    socket.on("end", () => {
-      this.#held.push("end")
-      this.#deliverHeld()
-    })
+    const reader = this.readByStream()
+    readRecords(socket, (bytes) => reader.arrived(bytes))
   }
 
   override undeliveredBytes(): number {
@@ -67,60 +61,6 @@ export class TlsConnection extends NodeConnection implements SecureConnection {
     }
     super.write(buffers, written)
   }
-
-  protected override startReading(receiver: Receiver): void {
-    this.#receiver = receiver
-    if (!this.#paused) this.resume()
-  }
-
-  /** The socket is paused when its next bytes arrive. Most pauses end before that. */
-  override pause(): void {
-    this.#paused = true
-  }
-
-  override resume(): void {
-    this.#paused = false
-    if (this.#held.length > 0 || this.#socket.isPaused()) process.nextTick(() => this.#deliverHeld())
-  }
-
-  get #isReceiving(): boolean {
-    return this.#receiver !== undefined && !this.#paused && !this.#socket.destroyed
-  }
-
-  #arrived(bytes: Buffer): void {
-    const count = this.#held.length === 0 ? this.#deliver(bytes) : 0
-    if (count === bytes.length) return
-    this.#held.push(Buffer.from(bytes.subarray(count)))
-    this.#socket.pause()
-  }
-
-  /** Returns the number of bytes that the receiver has taken. */
-  #deliver(bytes: Buffer): number {
-    let at = 0
-    while (at < bytes.length && this.#isReceiving) {
-      const count = bytes.copy(this.#receiver!.buffer(), 0, at)
-      at += count
-      this.#receiver!.received(count)
-    }
-    return at
-  }
-
-  #deliverHeld(): void {
-    while (this.#isReceiving) {
-      const next = this.#held.shift()
-      if (next === undefined) {
-        this.#socket.resume()
-        return
-      }
-      if (next === "end") {
-        this.#receiver!.ended()
-        this.end()
-        return
-      }
-      const count = this.#deliver(next)
-      if (count < next.length) this.#held.unshift(next.subarray(count))
-    }
-  }
 }
 
 /**
@@ -131,8 +71,8 @@ function readRecords(socket: TLSSocket, arrived: (bytes: Buffer) => void): void 
   const symbols = Object.getOwnPropertySymbols(socket)
   const buffer = symbols.find(({ description }) => description === "kBuffer")
   const callback = symbols.find(({ description }) => description === "kBufferCb")
-  const handle = (socket as unknown as { _handle: { useUserBuffer?(buffer: Buffer): void } })._handle
-  if (buffer === undefined || callback === undefined || handle.useUserBuffer === undefined) {
+  const handle = handleOf(socket)
+  if (buffer === undefined || callback === undefined || handle?.useUserBuffer === undefined) {
     socket.on("data", arrived)
     return
   }

@@ -5,6 +5,7 @@
  */
 import type * as Inspector from "node:inspector"
 import { runInThisContext } from "node:vm"
+import { isNode } from "./internals.js"
 
 /** V8 keeps the timer of a finished call until its limit has passed. Each takes about 300 bytes. */
 export const timersMax = 50_000
@@ -27,7 +28,6 @@ export class Watchdog {
 
   /** Undefined: this runtime has no such inspector, or the process may not use it. */
   static open(): Watchdog | undefined {
-    const isNode = process.versions["bun"] === undefined && process.versions["deno"] === undefined
     if (!isNode || !process.features.inspector || process.permission !== undefined) return undefined
     return new Watchdog(process.getBuiltinModule("node:inspector"))
   }

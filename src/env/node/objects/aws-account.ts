@@ -3,8 +3,8 @@
  * `~/.aws`. Roles, single sign-on and the credentials of a machine need the package `@aws-sdk/credential-providers`.
  */
 import { readFile } from "node:fs/promises"
-import { createRequire } from "node:module"
 import { homedir } from "node:os"
+import { unbundledRequire } from "../../../base/optional-packages.js"
 import { ObjectStoreError, type S3Settings } from "../../objects.js"
 import type { Credentials } from "./signature.js"
 
@@ -30,13 +30,13 @@ export const processSources: AccountSources = {
   variables: process.env,
   home: homedir,
   loadProvider() {
-    const require = createRequire(import.meta.url)
+    const load = unbundledRequire()
     try {
-      require.resolve(providersPackage)
+      load.resolve(providersPackage)
     } catch {
       return undefined
     }
-    return (require(providersPackage) as { fromNodeProviderChain(): CredentialProvider }).fromNodeProviderChain()
+    return (load(providersPackage) as { fromNodeProviderChain(): CredentialProvider }).fromNodeProviderChain()
   },
 }
 
