@@ -212,7 +212,8 @@ try {
     strict: true,
     skipLibCheck: false,
     exactOptionalPropertyTypes: true,
-    types: ["node"],
+    // The default since TypeScript 6.
+    types: [],
   }
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions, include: ["*.ts", "*.cts"] }))
   writeFileSync(join(folder, "required.cts"), required)

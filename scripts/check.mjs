@@ -1,18 +1,20 @@
 // `npm run check [-- steps]`: the checks that need only Node, or the steps named.
 // `release` runs these steps and the long ones, and a skip that verify/skips.ts does not list is a failure.
 import { spawnSync } from "node:child_process"
-import { join } from "node:path"
-import { prepare, root } from "./prepare.mjs"
+import { prepare, root, tools } from "./prepare.mjs"
 
 prepare()
-const bin = (name) => join(root, "node_modules", ".bin", name)
 const simulationSeconds = process.env.OTTLA_CHECK_SIMULATION_SECONDS ?? "60"
 const fuzzSeconds = process.env.OTTLA_CHECK_FUZZ_SECONDS ?? "20"
 const steps = [
-  ["types", bin("tsc"), ["--noEmit"]],
-  ["types", bin("tsc"), ["-p", "src/console/web"]],
-  ["lint", bin("biome"), ["lint", "--error-on-warnings", "src", "verify", "bench", "compat", "examples", "scripts"]],
-  ["format", bin("biome"), ["format", "src", "verify", "bench", "compat", "examples"]],
+  ["types", process.execPath, [tools.tsc, "--noEmit"]],
+  ["types", process.execPath, [tools.tsc, "-p", "src/console/web"]],
+  [
+    "lint",
+    process.execPath,
+    [tools.biome, "lint", "--error-on-warnings", "src", "verify", "bench", "compat", "examples", "scripts"],
+  ],
+  ["format", process.execPath, [tools.biome, "format", "src", "verify", "bench", "compat", "examples"]],
   ["comments", process.execPath, ["scripts/comment-width.mjs"]],
   ["docs", process.execPath, ["scripts/reference.mjs", "--check"]],
   ["docs", process.execPath, ["scripts/file-names.mjs"]],

@@ -14,6 +14,12 @@ const buildDir = join(root, "build")
 const stampFile = join(buildDir, ".stamp")
 export const sourceRoots = ["src", "verify", "bench", "compat", "examples"]
 
+/** The scripts of the development tools, for Node. Windows cannot start those in node_modules/.bin. */
+export const tools = {
+  tsc: join(root, "node_modules/typescript/bin/tsc"),
+  biome: join(root, "node_modules/@biomejs/biome/bin/biome"),
+}
+
 const say = (line) => process.stderr.write(`ottla: ${line}\n`)
 
 export function sourceFiles(extension = ".ts", folders = sourceRoots) {

@@ -6,7 +6,7 @@ import { prepare, root } from "./prepare.mjs"
 import { sizingFiles } from "./sizing-reference.mjs"
 
 prepare()
-const built = (path) => import(join(root, "build/src", path))
+const built = (path) => import(new URL(`../build/src/${path}`, import.meta.url))
 const { configTables, isKeySetting } = await built("config/config-tables.js")
 const { conditionKinds } = await built("observe/conditions.js")
 const { metrics } = await built("observe/metrics.js")

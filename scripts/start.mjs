@@ -1,7 +1,8 @@
 // `npm start [-- options]`: builds the command if necessary, then runs `ottla server start` in this process.
 import { join } from "node:path"
+import { pathToFileURL } from "node:url"
 import { prepare, root } from "./prepare.mjs"
 
 prepare()
 process.argv = [process.argv[0], join(root, "dist/ottla.js"), "server", "start", ...process.argv.slice(2)]
-await import(join(root, "dist/ottla.js"))
+await import(pathToFileURL(process.argv[1]).href)

@@ -19,9 +19,9 @@ const words = process.argv.slice(2).filter((argument) => !argument.startsWith("-
 const options = process.argv.slice(2).filter((argument) => argument.startsWith("--"))
 // These examples need other packages. `npm run compat -- examples` installs them, checks the types and runs the tests.
 const { exclude } = JSON.parse(readFileSync(join(root, "tsconfig.json"), "utf8"))
-const needsPackages = (file) => exclude.includes(file.replaceAll("\\", "/").replace(/test\.ts$/, "*"))
+const needsPackages = (file) => exclude.includes(file.replace(/test\.ts$/, "*"))
 const files = sourceFiles(".test.ts")
-  .map((file) => relative(root, file))
+  .map((file) => relative(root, file).replaceAll("\\", "/"))
   .filter((file) => !needsPackages(file))
   .filter((file) => words.every((word) => file.includes(word)))
   .filter((file) => !options.includes("--quick") || isQuick(file))

@@ -1,10 +1,10 @@
 // Writes files to dist that only the npm package needs: type declarations, and CommonJS modules for Jest.
 // This takes seconds, so npm runs it only when it installs or packs the checkout.
 import { spawnSync } from "node:child_process"
-import { existsSync, writeFileSync } from "node:fs"
+import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { join } from "node:path"
-import { prepare, root } from "./prepare.mjs"
+import { prepare, root, tools } from "./prepare.mjs"
 
 prepare()
 const dist = join(root, "dist")
@@ -37,9 +37,16 @@ createRequire(join(root, "package.json"))("esbuild").buildSync({
 for (const name of entries)
   writeFileSync(join(dist, `${name}.cjs`), `module.exports = require("./library.cjs").${name}\n`)
 
-const tsc = join(root, "node_modules", "typescript", "bin", "tsc")
-const { status } = spawnSync(process.execPath, [tsc, "-p", "tsconfig.types.json"], { cwd: root, stdio: "inherit" })
+const { status } = spawnSync(process.execPath, [tools.tsc, "-p", "tsconfig.types.json"], {
+  cwd: root,
+  stdio: "inherit",
+})
+if (status !== 0) process.exit(status ?? 1)
+// Since version 6, TypeScript loads Node's types only if something asks for them.
+for (const name of entries) {
+  const path = join(dist, "types", name, "index.d.ts")
+  writeFileSync(path, `/// <reference types="node" />\n${readFileSync(path, "utf8")}`)
+}
 // Every setting of TypeScript allows CommonJS programs to require a package only if its types are CommonJS. ES modules
 // work with them, too.
-if (status === 0) writeFileSync(done, '{ "type": "commonjs" }\n')
-process.exit(status ?? 1)
+writeFileSync(done, '{ "type": "commonjs" }\n')

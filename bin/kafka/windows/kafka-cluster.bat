@@ -1,0 +1,3 @@
+@echo off
+rem Runs Ottla's version of Kafka's tool kafka-cluster.bat, with its usual flags.
+node "%~dp0..\..\..\dist\ottla.js" kafka cluster %*
