@@ -64,6 +64,7 @@ import { killLoop, powerCut } from "./crashes/loop.js"
 import { librdkafkaSuite } from "./librdkafka/suite.js"
 import { exactMirrorChecks } from "./mirror/exact.js"
 import { failBackAfterChanges } from "./mirror/fail-back.js"
+import { platformChecks } from "./platforms/checks.js"
 import { migration } from "./mirror/migration.js"
 import { promotion } from "./mirror/promotion.js"
 import { mirrorMaker } from "./mirror/mirror-maker.js"
@@ -104,6 +105,7 @@ const checks: readonly Check[] = [
   wire,
   ...readmeChecks,
   examples,
+  ...platformChecks,
   kcat,
   ottlaClient,
   unknownOutcomes,

@@ -73,3 +73,12 @@ export async function pathOf(...names: string[]): Promise<string> {
   }
   throw new Skip(`${names[0]} is missing`)
 }
+
+/** Runs the installer unless the program exists, and returns its path. Errors: Skip. */
+export async function installed(program: string, installer: string, args: string[], env = {}): Promise<string> {
+  if (existsSync(program)) return program
+  if (!onPath(installer)) throw new Skip(`${installer} is missing`)
+  const result = await run(installer, args, { env, timeoutMs: 900_000 })
+  if (result.code !== 0) throw new Skip(`${installer} ${args.join(" ")}: ${tail(result.stderr, 2)}`)
+  return program
+}

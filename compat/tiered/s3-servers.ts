@@ -5,7 +5,7 @@
  */
 import type { ChildProcess } from "node:child_process"
 import { once } from "node:events"
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs"
+import { closeSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { processSources } from "../../src/env/node/objects/aws-account.js"
@@ -13,7 +13,7 @@ import { readText, S3Requests } from "../../src/env/node/objects/s3-requests.js"
 import { S3Store, s3Limits } from "../../src/env/node/objects/s3-store.js"
 import { sourceOf } from "../../src/env/objects.conformance.js"
 import type { S3Settings } from "../../src/env/objects.js"
-import { atEnd, expect, freePort, onPath, run, Skip, start, tail, temporaryDirectory, workDirectory } from "../work.js"
+import { atEnd, expect, freePort, installed, start, tail, temporaryDirectory, workDirectory } from "../work.js"
 
 const credentials = { accessKeyId: "ottla-compat", secretAccessKey: "ottla-compat-secret" }
 const readyMsMax = 60_000
@@ -24,14 +24,6 @@ interface Product {
   /** Returns the path of the program. Errors: `Skip`. */
   install(): Promise<string>
   args(port: number, data: string): Promise<string[]>
-}
-
-async function installed(program: string, installer: string, args: string[], env = {}): Promise<string> {
-  if (existsSync(program)) return program
-  if (!onPath(installer)) throw new Skip(`${installer} is missing`)
-  const result = await run(installer, args, { env, timeoutMs: 900_000 })
-  if (result.code !== 0) throw new Skip(`${installer} ${args.join(" ")}: ${tail(result.stderr, 2)}`)
-  return program
 }
 
 function fromConda(name: string, version: string, program: string): Pick<Product, "version" | "install"> {

@@ -1,0 +1,98 @@
+/** Runs the smoke test of the packed package on each runtime, under Wine, and in a build of Next. */
+import { readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import type { Check } from "../check.js"
+import {
+  expect,
+  installed,
+  installer,
+  npmPackages,
+  pathOf,
+  repository,
+  run,
+  runOk,
+  temporaryDirectory,
+  workDirectory,
+} from "../work.js"
+import { inNext, nextPackages } from "./next.js"
+
+const smoke = join(repository, "compat/platforms/smoke.mjs")
+const timeoutMs = 900_000
+
+const packed = installer(async (): Promise<string> => {
+  const folder = temporaryDirectory("packed")
+  await runOk("npm", ["pack", "--loglevel=error", "--pack-destination", folder], { cwd: repository, timeoutMs })
+  return join(folder, readdirSync(folder)[0]!)
+})
+
+/** Returns a folder in which the packed package and these others are installed. */
+const project = installer(async (...others: string[]): Promise<string> => {
+  const cwd = temporaryDirectory("platform")
+  writeFileSync(join(cwd, "package.json"), "{}")
+  const flags = ["--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline"]
+  await runOk("npm", ["install", ...flags, await packed(), ...others], { cwd, timeoutMs })
+  return cwd
+})
+
+const condaNode = installer((name: string, program: string, ...wanted: string[]): Promise<string> => {
+  const folder = join(workDirectory, "platforms", name)
+  return installed(join(folder, program), "micromamba", [
+    "create",
+    "-q",
+    "-y",
+    "-p",
+    folder,
+    "-c",
+    "conda-forge",
+    ...wanted,
+  ])
+})
+
+async function smokeWith(program: string, ...args: string[]): Promise<string> {
+  const env = { DO_NOT_TRACK: "1", DENO_NO_UPDATE_CHECK: "1" }
+  return (await runOk(program, [...args, smoke, await project()], { env, timeoutMs })).trim()
+}
+
+async function underWine(): Promise<string> {
+  const wine = await pathOf("wine")
+  const node = await condaNode("windows", "node.exe", "--platform", "win-64", "--no-deps", "nodejs=22")
+  const env = {
+    WINEPREFIX: join(workDirectory, "platforms/wine"),
+    WINEDEBUG: "-all",
+    WINEDLLOVERRIDES: "mscoree,mshtml,winemenubuilder.exe=",
+    OUTPUT: join(temporaryDirectory("wine"), "output"),
+  }
+  // Under Wine, Node cannot use a pipe of Linux.
+  const toFile = ["-c", 'exec "$@" </dev/null >"$OUTPUT" 2>&1', "sh", wine]
+  await runOk("sh", [...toFile, "winecfg", "-v", "win10"], { env, timeoutMs })
+  const { code } = await run("sh", [...toFile, node, `Z:${smoke}`, `Z:${await project()}`], { env, timeoutMs })
+  const output = readFileSync(env.OUTPUT, "utf8").trim()
+  expect(code === 0, output)
+  return output
+}
+
+const check = (name: string, about: string, test: () => Promise<string>): Check => ({
+  name: `smoke-${name}`,
+  about,
+  needsBroker: false,
+  run: test,
+})
+
+export const platformChecks: readonly Check[] = [
+  ...[20, 22, 24, 26].map((major) =>
+    check(`node-${major}`, `Node ${major}`, async () => {
+      const isRunning = process.versions.node.startsWith(`${major}.`)
+      return smokeWith(isRunning ? process.execPath : await condaNode(`node-${major}`, "bin/node", `nodejs=${major}`))
+    }),
+  ),
+  check("bun", "Bun 1.5.0", async () => {
+    const folder = await npmPackages("platforms/bun", ["@oven/bun-linux-x64@1.5.0"])
+    return smokeWith(join(folder, "node_modules/@oven/bun-linux-x64/bin/bun"))
+  }),
+  check("deno", "Deno 2.9.10", async () => {
+    const folder = await npmPackages("platforms/deno", ["@deno/linux-x64-glibc@2.9.10"])
+    return smokeWith(join(folder, "node_modules/@deno/linux-x64-glibc/deno"), "run", "-A")
+  }),
+  check("next", nextPackages[0]!, async () => inNext(await project(...nextPackages))),
+  check("wine", "Node 22 for Windows", underWine),
+]
