@@ -49,6 +49,7 @@ import { toolsCompared } from "./clients/tools-compared.js"
 import { tap } from "./clients/tap.js"
 import { unknownOutcomes } from "./clients/unknown-outcomes.js"
 import { wire } from "./clients/wire.js"
+import { deployChecks } from "./deploy/checks.js"
 import { groupChecks } from "./groups/checks.js"
 import { startKafka } from "./kafka.js"
 import { busyCluster } from "./cluster/busy.js"
@@ -172,6 +173,7 @@ const checks: readonly Check[] = [
   ...budgetChecks,
   busyCluster,
   manualRecovery,
+  ...deployChecks,
   ...upgradeChecks,
 ]
 

@@ -32,11 +32,12 @@ export const ciChecks: readonly string[] = [
   "streams-word-count",
   "mirror-from-kafka",
   "tiered-storage-minio",
+  "deploy-workflow",
   "upgrade-ebdbab7",
   "upgrade-67cfb06",
 ]
 
-/** They measure times or rates. */
+/** They measure times or rates, or use the one set of network namespaces that a process has. */
 export const timedChecks: readonly string[] = [
   "alerts",
   "mirror-rate",
@@ -46,4 +47,9 @@ export const timedChecks: readonly string[] = [
   "busy-cluster",
   "one-full-disk",
   "restore-segments",
+  "deploy-variables",
+  "deploy-compose-single",
+  "deploy-compose-cluster",
+  "deploy-chart-secured",
+  "deploy-chart-open",
 ]

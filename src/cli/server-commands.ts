@@ -1,5 +1,5 @@
 /** Declares the commands that run a node: `ottla server start` and `ottla dev`. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildCommand, buildRouteMap, type FlagParametersForType } from "@stricli/core"
 import type { LogLevel } from "../env/env.js"
 import type { DevFlags } from "./dev.js"
 import { UsageError } from "./errors.js"
@@ -20,54 +20,64 @@ function brokerCount(text: string): number | "auto" {
   return Number(text)
 }
 
+const startFlags: FlagParametersForType<StartFlags> = {
+  config: {
+    kind: "parsed",
+    parse: String,
+    brief: "A server.properties file",
+    optional: true,
+    placeholder: "file",
+  },
+  brokers: {
+    kind: "parsed",
+    parse: brokerCount,
+    brief: "Number of brokers on this machine, each in its own thread; auto: one per core",
+    default: "1",
+    placeholder: "count",
+  },
+  set: {
+    kind: "parsed",
+    parse: String,
+    brief: "A setting such as listeners=PLAINTEXT://127.0.0.1:9093; may be given several times",
+    variadic: true,
+    optional: true,
+    placeholder: "name=value",
+  },
+  insecure: {
+    kind: "boolean",
+    brief: "Allow addresses that other machines can reach, although there is no authentication",
+    default: false,
+  },
+  log: { kind: "enum", values: ["text", "json"], brief: "Format of the log on standard error", default: "text" },
+  logLevel: {
+    kind: "enum",
+    values: ["debug", "info", "warn", "error"],
+    brief: "Lowest level that is logged",
+    default: "info",
+  },
+}
+
 const serverStart = buildCommand({
   docs: {
     brief: "Run a broker",
     fullDescription:
       "Runs a broker in the foreground. Settings have Kafka's names and come from --config (a server.properties file) and --set, which has priority. Without settings it listens on 127.0.0.1:9092 and keeps its data in ./data. SIGINT, SIGTERM and SIGHUP stop it cleanly.\nExample: ottla server start --config server.properties --set log.dirs=/var/lib/ottla",
   },
-  parameters: {
-    flags: {
-      config: {
-        kind: "parsed",
-        parse: String,
-        brief: "A server.properties file",
-        optional: true,
-        placeholder: "file",
-      },
-      brokers: {
-        kind: "parsed",
-        parse: brokerCount,
-        brief: "Number of brokers on this machine, each in its own thread; auto: one per core",
-        default: "1",
-        placeholder: "count",
-      },
-      set: {
-        kind: "parsed",
-        parse: String,
-        brief: "A setting such as listeners=PLAINTEXT://127.0.0.1:9093; may be given several times",
-        variadic: true,
-        optional: true,
-        placeholder: "name=value",
-      },
-      insecure: {
-        kind: "boolean",
-        brief: "Allow addresses that other machines can reach, although there is no authentication",
-        default: false,
-      },
-      log: { kind: "enum", values: ["text", "json"], brief: "Format of the log on standard error", default: "text" },
-      logLevel: {
-        kind: "enum",
-        values: ["debug", "info", "warn", "error"],
-        brief: "Lowest level that is logged",
-        default: "info",
-      },
-    },
-  },
+  parameters: { flags: startFlags },
   loader: async () => {
     const { startServer } = await import("./server-start.js")
     return (flags: StartFlags) => startServer(flags)
   },
+})
+
+const serverContainer = buildCommand<StartFlags>({
+  docs: {
+    brief: "Run a broker with the variables of a container",
+    fullDescription:
+      "Like `server start`, with the rules of the image apache/kafka: settings also come from KAFKA_* variables, CLUSTER_ID and /mnt/shared/config/server.properties. Listeners without authentication are served to other machines, with a warning; the HTTP API still needs --insecure for that.\nExample: ottla server container --log json",
+  },
+  parameters: { flags: startFlags },
+  loader: async () => (await import("./container/container-start.js")).startContainer,
 })
 
 const devCommand = buildCommand({
@@ -113,7 +123,7 @@ const devCommand = buildCommand({
 export const serverCommands = {
   dev: devCommand,
   server: buildRouteMap({
-    routes: { start: serverStart },
+    routes: { start: serverStart, container: serverContainer },
     docs: { brief: "Run a broker", fullDescription: "Example: ottla server start --config server.properties" },
   }),
 }

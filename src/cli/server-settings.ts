@@ -12,12 +12,17 @@ export interface SettingsFlags {
   readonly set?: readonly string[]
 }
 
+export interface SettingsSource extends SettingsFlags {
+  /** The text of a settings file, in place of `config`. */
+  readonly configText?: string
+}
+
 export interface SettingsInput {
   readonly properties?: string
   readonly overrides: Record<string, string>
 }
 
-export function readSettings({ config, set = [] }: SettingsFlags): SettingsInput {
+export function readSettings({ config, configText, set = [] }: SettingsSource): SettingsInput {
   const overrides = new Map<string, string>()
   for (const setting of set) {
     const equals = setting.indexOf("=")
@@ -25,7 +30,7 @@ export function readSettings({ config, set = [] }: SettingsFlags): SettingsInput
       throw new UsageError(`--set ${setting}: write it as name=value, such as --set log.dirs=/var/lib/ottla`)
     overrides.set(setting.slice(0, equals).trim(), setting.slice(equals + 1).trim())
   }
-  let properties = ""
+  let properties = configText ?? ""
   try {
     if (config !== undefined) properties = propertiesText(readFileSync(config))
   } catch (error) {
@@ -35,7 +40,7 @@ export function readSettings({ config, set = [] }: SettingsFlags): SettingsInput
   if (config !== undefined) checkWorkingDirectory(config, new Map(given))
   const used = given.filter(([name]) => isSupported(name) || name.startsWith("config.providers."))
   return {
-    ...(config !== undefined && { properties }),
+    ...((config ?? configText) !== undefined && { properties }),
     overrides: Object.fromEntries([...overrides, ...providedSettings(new Map(used))]),
   }
 }

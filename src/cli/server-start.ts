@@ -26,13 +26,13 @@ import { brokersOfMachine, brokersToRun } from "./machine-config.js"
 import { NodeRecordThreads } from "./record-threads/record-threads.js"
 import { runUntilStopped } from "./run-until-stopped.js"
 import type { ReadyBroker, WorkerTask } from "./server-machine.js"
-import { keepFilesPrivate, readSettings, type SettingsFlags, type SettingsInput } from "./server-settings.js"
+import { keepFilesPrivate, readSettings, type SettingsInput, type SettingsSource } from "./server-settings.js"
 import { type OwnAddress, ownAddressesOf, reachingOwn } from "./own-addresses.js"
 import { openServerSockets } from "./server-sockets.js"
 import { ServerState } from "./server-state.js"
 import { serviceLines } from "./service-lines.js"
 
-export interface StartOptions extends SettingsFlags {
+export interface StartOptions extends SettingsSource {
   readonly brokers: number | "auto"
   readonly insecure: boolean
   readonly log: "text" | "json"

@@ -255,7 +255,8 @@ export class Node {
    * Errors: StartError with a message for the user. Any other error is a defect.
    */
   static async start(given: Env, config: ServerConfig, options: NodeOptions): Promise<Node> {
-    checkListeners(config, { insecure: options.insecure === true })
+    for (const warning of checkListeners(config, { insecure: options.insecure === true }))
+      given.log.log("warn", warning)
     let logs: LogManager | undefined
     let node: Node | undefined
     const sizes = budgetSizes(given.resources, config)

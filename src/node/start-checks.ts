@@ -18,15 +18,21 @@ export class StartError extends Error {
   override name = "StartError"
 }
 
-/** Refuses unsafe listeners that other machines can reach, also for controllers. Errors: StartError. */
-export function checkListeners(config: ServerConfig, { insecure }: { readonly insecure: boolean }): void {
-  for (const { name, host } of config.listeners.listeners) {
+/**
+ * Refuses unsafe listeners that other machines can reach, also for controllers. Returns a warning for each one that the
+ * settings allow. Errors: StartError.
+ */
+export function checkListeners(config: ServerConfig, { insecure }: { readonly insecure: boolean }): string[] {
+  const isAllowed = config.bool("ottla.insecure.listeners.enable")
+  return config.listeners.listeners.flatMap(({ name, host }) => {
     const danger = insecure || isLoopbackHost(host) ? undefined : dangerOf(config, config.security.listeners.get(name)!)
-    if (danger !== undefined)
-      throw new StartError(
-        `listeners: ${name}://${host} can be reached from other machines, and ${danger}. Listen on 127.0.0.1, or add --insecure; \`ottla security init\` writes secure settings`,
-      )
-  }
+    if (danger === undefined) return []
+    const problem = `listeners: ${name}://${host} can be reached from other machines, and ${danger}`
+    if (isAllowed) return [problem]
+    throw new StartError(
+      `${problem}. Listen on 127.0.0.1, or add --insecure; \`ottla security init\` writes secure settings`,
+    )
+  })
 }
 
 function dangerOf(

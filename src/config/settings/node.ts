@@ -63,6 +63,12 @@ export const nodeSettings = [
     text: "A broker is fenced after this time without a heartbeat if its address does not respond either. 0: only `broker.session.timeout.ms` counts; this is the default if that setting or `broker.heartbeat.interval.ms` is set.",
     valid: "[0,...]",
   }),
+  restart("ottla.cluster.id", "string", null, {
+    text: "Id of the cluster: a new cluster takes it, and the node refuses any other; by default a new cluster gets a random id.",
+  }),
+  restart("ottla.insecure.listeners.enable", "boolean", "false", {
+    text: "Serves `listeners` without authentication to other machines, with a warning; unlike `--insecure`, it does not open the HTTP API.",
+  }),
   restart("ottla.machine.id", "string", null, {
     text: "Name of the machine, for brokers that share one; replicas of a partition are never on the same machine.",
   }),

@@ -187,3 +187,16 @@ test("a single server creates its cluster at once", async () => {
     assert.deepEqual(await votersOf(t, 1), [1])
   })
 })
+
+for (const members of [[1], ids])
+  test(`a new cluster of ${members.length} takes ottla.cluster.id, and a node refuses another cluster`, async () => {
+    await inClusterWorld([...members, 4], async (t) => {
+      const quorum = members.length > 1 && { "controller.quorum.bootstrap.servers": t.servers(ids) }
+      for (const node of await t.startAll({ ...quorum, "ottla.cluster.id": "chosen" }, members))
+        assert.equal(node.clusterId, "chosen")
+      const other = { ...quorum, "ottla.cluster.id": "other" }
+      if (quorum) await assert.rejects(t.start(4, other), /the quorum belongs to cluster chosen/)
+      t.crash(1, "power")
+      await assert.rejects(t.start(1, other), /belongs to cluster chosen/)
+    })
+  })

@@ -14,6 +14,7 @@ import type { ConnectPeer, Peer } from "../../net/peer.js"
 import { writeFirstVoters } from "../../raft/first-voters.js"
 import {
   type DirectoryLock,
+  clusterOfDirectories,
   isFormatted,
   lockDirectory,
   promisedDirectoryId,
@@ -45,9 +46,19 @@ export interface FormationOptions {
   readonly waits?: (reason: string) => void
 }
 
+const wantedCluster = (config: ServerConfig): string | undefined => config.string("ottla.cluster.id") || undefined
+
+function checkCluster(config: ServerConfig, found: string | undefined, owner: string): void {
+  const wanted = wantedCluster(config)
+  if (wanted !== undefined && found !== undefined && found !== wanted)
+    throw new FormationRefused(
+      `ottla.cluster.id (CLUSTER_ID in a container) is ${wanted}, but ${owner} belongs to cluster ${found}: correct or remove the setting`,
+    )
+}
+
 /**
  * Returns the cluster of this node's directories. Undefined: they belong to one already, or this node forms its own
- * quorum.
+ * quorum with a random id.
  *
  * Errors: FormationRefused; DiskError if another process uses a directory; NetworkError if the controller listener
  *         cannot open.
@@ -56,7 +67,9 @@ export async function findCluster(options: FormationOptions): Promise<Uuid | und
   const { env, config, home } = options
   const { voters, bootstrapServers } = config.quorum
   const isAlone = voters.length === 1 || (voters.length === 0 && bootstrapServers.length === 0)
-  if (config.isController && isAlone) return undefined
+  const wanted = wantedCluster(config)
+  if (wanted !== undefined) checkCluster(config, await clusterOfDirectories(env, [home]), home)
+  if (config.isController && isAlone) return wanted
   for (const path of [home, ...config.logDirs]) if (await isFormatted(env, path)) return undefined
   const lock: DirectoryLock = await lockDirectory(env, home)
   try {
@@ -100,6 +113,7 @@ class Formation {
         const decided = await this.#decide()
         if (decided.kind === "refuse") throw new FormationRefused(decided.reason)
         if (decided.kind === "join") {
+          checkCluster(config, decided.clusterId, "the quorum")
           this.#clusterId = decided.clusterId
           env.log.log("info", "this node joins a cluster, and its log directories are empty", {
             clusterId: decided.clusterId,
@@ -143,7 +157,7 @@ class Formation {
    */
   async #found(members: readonly { readonly server: string; readonly node: Introduction }[]): Promise<Uuid> {
     const { env, config, home } = this.options
-    const clusterId = env.random.uuid()
+    const clusterId = wantedCluster(config) ?? env.random.uuid()
     const name = config.listeners.controllerListenerNames[0] ?? "CONTROLLER"
     const voters = members.map(({ server, node }) => {
       const { host, port } = this.#quorum.addresses.get(server)!

@@ -1,0 +1,57 @@
+{{- $name := include "ottla.name" . }}
+{{- $domain := include "ottla.nodesDomain" . }}
+{{- $voters := list }}
+{{- range until (include "ottla.controllers" . | int) }}
+{{- $voters = append $voters (printf "%d@%s-%d.%s:9093" . $name . $domain) }}
+{{- end }}
+{{- $replicas := min 3 (len $voters) }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  labels: {{ include "ottla.labels" . }}
+data:
+  {{- (.Files.Glob "files/*").AsConfig | nindent 2 }}
+  server.properties: |
+    controller.quorum.voters={{ join "," $voters }}
+    controller.listener.names=CONTROLLER
+    inter.broker.listener.name=BROKER
+    log.dirs=/var/lib/kafka/data
+    default.replication.factor={{ $replicas }}
+    min.insync.replicas={{ max 1 (sub $replicas 1) }}
+    ottla.monitoring.listeners=http://0.0.0.0:9404
+    {{- if .Values.http.enabled }}
+    ottla.http.listeners={{ ternary "https" "http" .Values.security.enabled }}://0.0.0.0:8082
+    ottla.http.allowed.hosts={{ include "ottla.serviceHosts" . }},*.{{ $domain }}
+    {{- end }}
+    {{- if .Values.security.enabled }}
+    ottla.insecure.listeners.enable=false
+    listener.security.protocol.map=CLIENT:SASL_SSL,BROKER:SSL,CONTROLLER:SSL
+    listener.name.broker.ssl.client.auth=required
+    listener.name.controller.ssl.client.auth=required
+    ssl.keystore.location=/etc/ottla/tls/tls-combined.pem
+    ssl.truststore.location=/etc/ottla/tls/ca.crt
+    sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256
+    authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+    super.users=User:admin;User:{{ .Values.security.nodeSubject }}
+    config.providers=directory
+    config.providers.directory.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
+    ottla.initial.users=SCRAM-SHA-512=[name=admin,password="${directory:/etc/ottla/admin:password}"]
+    {{- else }}
+    listener.security.protocol.map=CLIENT:PLAINTEXT,BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT
+    {{- end }}
+    {{- range $setting, $value := .Values.settings }}
+    {{- if or (kindIs "map" $value) (kindIs "slice" $value) }}
+    {{- fail (printf "settings.%s must be text or a number; with --set, write a backslash before each dot of a name" $setting) }}
+    {{- end }}
+    {{- /* Without toJson, a large number would get an exponent. */}}
+    {{ $setting }}={{ ternary (toString $value) (toJson $value) (kindIs "string" $value) | replace "\\" "\\\\" | replace "\n" "\\n" }}
+    {{- end }}
+  # For commands in a pod.
+  client.properties: |
+    client.id=ottla-cli
+    {{- if .Values.security.enabled }}
+    security.protocol=SSL
+    ssl.keystore.location=/etc/ottla/tls/tls-combined.pem
+    ssl.truststore.location=/etc/ottla/tls/ca.crt
+    {{- end }}

@@ -1,0 +1,61 @@
+# Required. Build deploy/Dockerfile and push it to your registry: registry.example.com/ottla:0.1.0.
+image: ""
+imagePullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Each pod is a broker, and its number is its node id. Drain brokers before you lower this number.
+replicas: 3
+# The first pods are also controllers. Their number cannot change later.
+controllers: 3
+# Settings with Kafka's names, such as log.retention.hours: 72. They have priority over those of the chart.
+settings: {}
+
+security:
+  # TLS, SCRAM and ACLs. With false, every pod of the Kubernetes cluster may do everything. It cannot change later.
+  enabled: true
+  # Your Secret with the key "password", for the user admin of a new cluster. Empty: the chart creates one.
+  adminSecret: ""
+  # Your Secret with "tls-combined.pem" (key and certificate) and "ca.crt". Empty: the chart creates one.
+  tlsSecret: ""
+  # The subject of that certificate.
+  nodeSubject: CN=ottla-node
+  certificateDays: 1825
+
+storage:
+  size: 20Gi
+  className: ""
+
+racks:
+  # This label of the pod's machine becomes broker.rack. Reading it needs a ClusterRole. Empty: no racks.
+  nodeLabel: topology.kubernetes.io/zone
+
+http:
+  # Opens the HTTP API, the schema registry and the console on port 8082 of the Service.
+  enabled: false
+
+metrics:
+  # Needs the Prometheus Operator. Without it, the pods have prometheus.io annotations.
+  podMonitor: false
+  podMonitorLabels: {}
+
+# Before a pod stops, it waits at most this long until all replicas are in sync.
+inSyncWaitSeconds: 300
+clusterDomain: cluster.local
+resources:
+  requests: { cpu: 500m, memory: 2Gi }
+  limits: { memory: 2Gi }
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+serviceAccountAnnotations: {}
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+env: []
+volumes: []
+volumeMounts: []

@@ -1,0 +1,85 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { formatProperties } from "../../config/properties.js"
+import { loadServerConfig, type ServerConfig } from "../../config/server-config.js"
+import { checkListeners } from "../../node/start-checks.js"
+import { parseJaas } from "../../security/sasl/jaas.js"
+import { type ImageSettings, imageSettings } from "./image-settings.js"
+
+type Texts = Record<string, string>
+
+const image = (variables: Texts, mounted = "", files: Texts = {}): ImageSettings =>
+  imageSettings({ variables, mounted, read: (path) => files[path] ?? assert.fail(path) })
+
+function configOf(variables: Texts): ServerConfig {
+  const { config, errors } = loadServerConfig({ properties: formatProperties(image(variables).settings) })
+  return config ?? assert.fail(errors.join())
+}
+
+test("one, two and three underscores of a variable are a dot, an underscore and a hyphen", () => {
+  assert.equal(image({ KAFKA_A_B__C___D: "x=y\\n" }).settings["a.b_c-d"], "x=y\n")
+})
+
+test("variables for Java and for other programs are no settings", () => {
+  const variables = { KAFKA_HEAP_OPTS: "-Xmx1G", KAFKA_JMX_PORT: "1", KAFKA_LOG4J_ROOT_LOGLEVEL: "warn", HOME: "/" }
+  assert.deepEqual(image(variables), { ...image({}), logLevel: "warn" })
+})
+
+test("a variable has priority over the mounted file, and an empty list of listeners is not set", () => {
+  const { settings } = image({ KAFKA_NODE_ID: "7", KAFKA_ADVERTISED_LISTENERS: "" }, "node.id=1\nlisteners=A://:1")
+  assert.deepEqual(
+    [settings["node.id"], settings.listeners, settings["advertised.listeners"]],
+    ["7", "A://:1", undefined],
+  )
+})
+
+test("without listeners, the advertised ports are opened on all addresses", () => {
+  const { settings } = image({ KAFKA_ADVERTISED_LISTENERS: "A://kafka:1,B://[::1]:2" })
+  assert.equal(settings.listeners, "A://0.0.0.0:1,B://0.0.0.0:2")
+})
+
+test("the data is where Kafka's image has it, with a warning if nobody has chosen the place", () => {
+  assert.deepEqual(configOf({}).logDirs, ["/tmp/kraft-combined-logs"])
+  assert.deepEqual(configOf({ KAFKA_PROCESS_ROLES: "broker,controller" }).logDirs, ["/tmp/kafka-logs"])
+  assert.deepEqual(configOf({ KAFKA_LOG_DIRS: "/a" }).logDirs, ["/a"])
+  assert.deepEqual([image({}).warnings.length, image({ KAFKA_LOG_DIR: "/a" }).warnings.length], [1, 0])
+})
+
+test("PLAINTEXT is served with a warning, and the HTTP API stays on loopback", () => {
+  assert.match(checkListeners(configOf({}), { insecure: false }).join(), /PLAINTEXT has no authentication/)
+  assert.equal(configOf({}).httpListeners[0]?.host, "127.0.0.1")
+  const strict = configOf({ KAFKA_OTTLA_INSECURE_LISTENERS_ENABLE: "false" })
+  assert.throws(() => checkListeners(strict, { insecure: false }), /--insecure/)
+})
+
+test("ACLs apply only with an authorizer or super users", () => {
+  assert.equal(configOf({}).security.policy.isEnforced, false)
+  assert.equal(configOf({ KAFKA_SUPER_USERS: "User:a" }).security.policy.isEnforced, true)
+})
+
+test("stores and their passwords come from the folder of secrets", () => {
+  const variables = { KAFKA_SSL_KEYSTORE_FILENAME: "a.jks", KAFKA_SSL_KEY_CREDENTIALS: "key" }
+  assert.deepEqual(image(variables, "", { "/etc/kafka/secrets/key": "secret\n" }).settings, {
+    ...image({}).settings,
+    "ssl.keystore.location": "/etc/kafka/secrets/a.jks",
+    "ssl.key.password": "secret",
+  })
+})
+
+test("a listener takes its logins from its setting, its section of the JAAS file, or KafkaServer", () => {
+  const file = `KafkaServer { // a comment;
+      x.PlainLoginModule required /* user_old="1" */ user_a="};//";
+      x.ScramLoginModule required; };
+    b.KafkaServer { x.PlainLoginModule required user_b=two; };
+    KafkaClient { x.PlainLoginModule required user_client="3"; };`
+  const variables = {
+    KAFKA_OPTS: "-Xss1m -Djava.security.auth.login.config=/jaas",
+    KAFKA_LISTENERS: "A://:1,B://:2,C://:3",
+    KAFKA_LISTENER_NAME_C_PLAIN_SASL_JAAS_CONFIG: "x.PlainLoginModule required user_c=own;",
+  }
+  const { settings } = image(variables, "", { "/jaas": file })
+  const logins = (prefix: string): string =>
+    [...parseJaas(settings[`listener.name.${prefix}.sasl.jaas.config`]!).options].join()
+  const found = ["a.plain", "a.scram-sha-512", "b.plain", "c.plain"].map(logins)
+  assert.deepEqual(found, ["user_a,};//", "", "user_b,two", "user_c,own"])
+})

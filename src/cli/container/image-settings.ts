@@ -1,0 +1,120 @@
+/**
+ * Computes the settings of a node from the variables and files of a container, by the rules of the image apache/kafka.
+ *
+ * Source: Kafka's KafkaDockerWrapper and docker/resources/common-scripts.
+ */
+import { ownValue } from "../../base/own-value.js"
+import { parseProperties } from "../../config/properties.js"
+import type { LogLevel } from "../../env/env.js"
+import { jaasSettings } from "./jaas-file.js"
+
+export interface Container {
+  readonly variables: Readonly<Record<string, string | undefined>>
+  /** The text of the mounted server.properties, or an empty one. */
+  readonly mounted: string
+  /** Errors: UsageError that names `variable`. */
+  read(path: string, variable: string): string
+}
+
+export interface ImageSettings {
+  readonly settings: Readonly<Record<string, string>>
+  readonly logLevel: LogLevel | undefined
+  readonly warnings: readonly string[]
+}
+
+type Pair = readonly [name: string, value: string]
+
+const secretsFolder = "/etc/kafka/secrets"
+const javaVariables = /^KAFKA_(VERSION|(\w+_)?OPTS|JMX_\w+|(TOOLS_)?LOG4J_\w+)$/
+
+/** Each names a file in the folder of secrets. A location becomes its path, and a password its content. */
+const secretVariables: Readonly<Record<string, string>> = {
+  KAFKA_SSL_KEYSTORE_FILENAME: "ssl.keystore.location",
+  KAFKA_SSL_KEYSTORE_CREDENTIALS: "ssl.keystore.password",
+  KAFKA_SSL_KEY_CREDENTIALS: "ssl.key.password",
+  KAFKA_SSL_TRUSTSTORE_FILENAME: "ssl.truststore.location",
+  KAFKA_SSL_TRUSTSTORE_CREDENTIALS: "ssl.truststore.password",
+}
+
+const logLevels: Readonly<Record<string, LogLevel>> = {
+  ALL: "debug",
+  TRACE: "debug",
+  DEBUG: "debug",
+  INFO: "info",
+  WARN: "warn",
+  ERROR: "error",
+  FATAL: "error",
+  OFF: "error",
+}
+
+/** Kafka's own defaults, where those of `ottla server start` differ. */
+const kafkaDefaults: Readonly<Record<string, string>> = {
+  listeners: "PLAINTEXT://:9092",
+  "log.dir": "/tmp/kafka-logs",
+  "ottla.insecure.listeners.enable": "true",
+}
+
+/** What Kafka's image does without any settings. */
+const singleNode: Readonly<Record<string, string>> = {
+  "advertised.listeners": "PLAINTEXT://localhost:9092",
+  "log.dir": "/tmp/kraft-combined-logs",
+}
+
+const separators: Readonly<Record<string, string>> = { _: ".", __: "_", ___: "-" }
+
+const settingOf = (variable: string): string =>
+  variable
+    .slice("KAFKA_".length)
+    .toLowerCase()
+    .replace(/_{1,3}/g, (run) => separators[run]!)
+
+const pairsOf = (text: string): Pair[] => parseProperties(text).map(({ name, value }) => [name, value])
+
+function fromVariables({ variables }: Container): Pair[] {
+  const { KAFKA_LISTENERS: listeners, KAFKA_ADVERTISED_LISTENERS: advertised, CLUSTER_ID: clusterId } = variables
+  const completed = {
+    ...variables,
+    ...(clusterId && { KAFKA_OTTLA_CLUSTER_ID: clusterId }),
+    KAFKA_ADVERTISED_LISTENERS: advertised || undefined,
+    KAFKA_LISTENERS: listeners || advertised?.replace(/:\/\/[^,]*:/g, "://0.0.0.0:") || undefined,
+  }
+  return Object.entries(completed).flatMap(([name, value]) => {
+    const isSetting = name.startsWith("KAFKA_") && !javaVariables.test(name) && !Object.hasOwn(secretVariables, name)
+    // Kafka appends the value to a properties file as it is, so a backslash begins an escape.
+    return isSetting && value !== undefined ? pairsOf(`${settingOf(name)}=${value}`) : []
+  })
+}
+
+function fromSecrets({ variables, read }: Container): Pair[] {
+  return Object.entries(secretVariables).flatMap(([variable, setting]): Pair[] => {
+    if (!variables[variable]) return []
+    const path = `${secretsFolder}/${variables[variable]}`
+    return pairsOf(`${setting}=${setting.endsWith(".location") ? path : read(path, variable)}`).slice(0, 1)
+  })
+}
+
+function fromJaasFile({ variables, read }: Container, given: ReadonlyMap<string, string>): Pair[] {
+  const path = /-Djava\.security\.auth\.login\.config==?(?:file:)?(\S+)/.exec(variables.KAFKA_OPTS ?? "")?.[1]
+  if (path === undefined) return []
+  const listeners = ["listeners", "controller.listener.names"].flatMap((name) => given.get(name)?.split(",") ?? [])
+  const names = listeners.map((listener) => listener.split(":")[0]!.trim().toLowerCase())
+  return jaasSettings(read(path, "KAFKA_OPTS"), names)
+}
+
+/** Errors: those of `read`. */
+export function imageSettings(container: Container): ImageSettings {
+  const given = new Map([...pairsOf(container.mounted), ...fromVariables(container), ...fromSecrets(container)])
+  const settings: Record<string, string> = {
+    ...kafkaDefaults,
+    ...(!given.has("process.roles") && !given.has("listeners") && singleNode),
+    // Kafka has no ACLs without an authorizer. Ottla's default would refuse every client that has logged in.
+    ...(!given.has("super.users") && { "authorizer.class.name": "" }),
+    ...Object.fromEntries([...fromJaasFile(container, given), ...given]),
+  }
+  const noDirectory = `the data is in ${settings["log.dir"]}, as with Apache Kafka. To keep it, mount a volume at /var/lib/kafka/data and set KAFKA_LOG_DIRS to that path`
+  return {
+    settings,
+    logLevel: ownValue(logLevels, container.variables.KAFKA_LOG4J_ROOT_LOGLEVEL?.toUpperCase() ?? ""),
+    warnings: given.has("log.dirs") || given.has("log.dir") ? [] : [noDirectory],
+  }
+}
