@@ -41,9 +41,11 @@ export const installChart = (): Promise<string> =>
       spec: { ...template.spec, volumes },
     })
     assert.deepEqual((await install(server, { replicas: 5 })).template, template, "more brokers restart no pod")
-    const changed = await install(server, { settings: { "log.retention.ms": 604_800_000 } })
+    const changed = await install(server, { settings: { "log.retention.ms": 604_800_000, "config.providers": "env" } })
     assert.notDeepEqual(changed.template, template, "a changed setting restarts the pods")
-    assert.match(JSON.stringify(await server.call("GET", `${objects}/configmaps/ottla`)), /retention.ms=604800000\\n/)
+    const files = JSON.stringify(await server.call("GET", `${objects}/configmaps/ottla`))
+    assert.match(files, /retention.ms=604800000\\n/)
+    assert.deepEqual(files.match(/config.providers=[\w,]+/g), ["config.providers=chart,env"])
     for (const values of [{ replicas: 1 }, { security: { enabled: false } }])
       await assert.rejects(install(server, values), /an upgrade cannot change/)
     await server.helm("uninstall", "ottla", "-n", namespace)
@@ -80,7 +82,7 @@ export const runChart = (isDefault: boolean): Promise<string> =>
       const properties = isDefault ? login((await secretOf(server, "ottla-admin")).password) : ""
       const access = { host: client!, bootstrap: `${service}:9092`, properties }
       const get = (rest: string): Promise<string> => client!.run(["wget", "-O-", `http://${service}:${rest}`])
-      return rollingRestart(services, access, async () => {
+      return rollingRestart(services, access, async (nodes) => {
         assert.match(await get("9404/metrics"), /^ottla_under_replicated_partitions\S* 0/m)
         const inPod = "ottla cluster brokers -o json --command-config /mnt/shared/config/client.properties"
         const brokers: { rack: string | null }[] = JSON.parse(await hosts[0]!.run(inPod.split(" ")))
@@ -92,6 +94,9 @@ export const runChart = (isDefault: boolean): Promise<string> =>
         await assert.rejects(get("8082/topics"), /Connection refused/)
         const wrong = toolCommand({ ...access, properties: login("wrong") }, "topics --list")
         await assert.rejects(client!.run(wrong), /login|authentication/i)
+        await nodes[2]!.stop()
+        const hook = template.spec.containers[0].lifecycle.preStop.exec.command
+        await assert.rejects(hosts[0]!.run([...hook.slice(0, -1), "3"]), "a pod stops while a replica is missing")
       })
     })
   })

@@ -7,7 +7,8 @@ imagePullSecrets: []
 replicas: 3
 # The first pods are also controllers. Their number cannot change later.
 controllers: 3
-# Settings with Kafka's names, such as log.retention.hours: 72. They have priority over those of the chart.
+# Settings with Kafka's names, such as log.retention.hours: 72.
+# super.users and config.providers add to those of the chart. The chart decides ids, roles and listeners.
 settings: {}
 
 security:

@@ -5,6 +5,7 @@
 {{- $voters = append $voters (printf "%d@%s-%d.%s:9093" . $name . $domain) }}
 {{- end }}
 {{- $replicas := min 3 (len $voters) }}
+{{- $settings := .Values.settings }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -33,14 +34,15 @@ data:
     ssl.truststore.location=/etc/ottla/tls/ca.crt
     sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-    super.users=User:admin;User:{{ .Values.security.nodeSubject }}
-    config.providers=directory
-    config.providers.directory.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
-    ottla.initial.users=SCRAM-SHA-512=[name=admin,password="${directory:/etc/ottla/admin:password}"]
+    super.users=User:admin;User:{{ .Values.security.nodeSubject }}{{ with get $settings "super.users" }};{{ . }}{{ end }}
+    config.providers=chart{{ with get $settings "config.providers" }},{{ . }}{{ end }}
+    {{- $settings = omit $settings "super.users" "config.providers" }}
+    config.providers.chart.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
+    ottla.initial.users=SCRAM-SHA-512=[name=admin,password="${chart:/etc/ottla/admin:password}"]
     {{- else }}
     listener.security.protocol.map=CLIENT:PLAINTEXT,BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT
     {{- end }}
-    {{- range $setting, $value := .Values.settings }}
+    {{- range $setting, $value := $settings }}
     {{- if or (kindIs "map" $value) (kindIs "slice" $value) }}
     {{- fail (printf "settings.%s must be text or a number; with --set, write a backslash before each dot of a name" $setting) }}
     {{- end }}
