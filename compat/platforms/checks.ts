@@ -50,6 +50,7 @@ const condaNode = installer((name: string, program: string, ...wanted: string[])
 
 async function smokeWith(program: string, ...args: string[]): Promise<string> {
   const env = { DO_NOT_TRACK: "1", DENO_NO_UPDATE_CHECK: "1" }
+  await runOk(program, [...args, join(repository, "build/compat/platforms/certificates.js")], { env })
   return (await runOk(program, [...args, smoke, await project()], { env, timeoutMs })).trim()
 }
 

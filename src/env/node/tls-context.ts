@@ -11,6 +11,7 @@ import {
   type TlsMaterial,
   tlsErrorCode,
 } from "../tls.js"
+import { isNode } from "./internals.js"
 import { alerts, plainAlert, prepareAlert, type Side } from "./tls-alerts.js"
 import { errorEvents, TlsConnection } from "./tls-connection.js"
 import {
@@ -105,10 +106,19 @@ function checkMaterial({ ca = [], cert, key, passphrase = "" }: TlsMaterial): vo
     throw new Error(otherKeyMessage)
 }
 
-/** Node.js sets `authorized` only for the sockets of a `tls.Server`, which calls the same method. */
-function chainProblem(socket: TLSSocket): string | undefined {
-  const error = (socket as unknown as { ssl: { verifyError(): NodeJS.ErrnoException | null } }).ssl.verifyError()
-  return error ? (error.code ?? error.message) : undefined
+/**
+ * A server of Node.js sets `authorized` only for the sockets of a `tls.Server`, which calls the same internal method.
+ * Deno has that method too, but it reports no error for an untrusted certificate.
+ */
+function chainProblem(socket: TLSSocket, side: Side): string | undefined {
+  const { ssl } = socket as { ssl?: { verifyError?(): NodeJS.ErrnoException | null } }
+  if (side === "server" && isNode && ssl?.verifyError !== undefined) {
+    const error = ssl.verifyError()
+    return error ? (error.code ?? error.message) : undefined
+  }
+  return socket.authorized
+    ? undefined
+    : String(socket.authorizationError ?? "this runtime cannot verify it; use Node.js")
 }
 
 function handshake(
@@ -144,7 +154,7 @@ function handshake(
       if (isSettled) return
       try {
         const certificate = verify && socket.getPeerX509Certificate()
-        const refusal = verify?.(certificate, chainProblem(socket))
+        const refusal = verify?.(certificate, chainProblem(socket, side))
         if (refusal !== undefined) fail(new NetworkError(tlsErrorCode, refusal.message), alertOf?.(refusal.alert))
         // OpenSSL is still running. Node.js would crash if the caller destroyed both connections now.
         else inNextTurn(resolve, new TlsConnection(socket, connection, transport.regions, side, certificate?.raw))
