@@ -25,6 +25,7 @@ import { type ClusterOptionsDrawn, drawClusterOptions, drawLastingOptions, type 
 import { ClusterProducer } from "./cluster/producer.js"
 import { ClusterWatch } from "./cluster/watch.js"
 import type { Workload } from "./workload.js"
+import { windowsOf } from "./windows-seeds.js"
 
 /** Time for clients to finish their work. */
 const finishesWithinMs = 180_000
@@ -57,7 +58,7 @@ export class ClusterRun {
     readonly options: ClusterOptionsDrawn,
   ) {
     this.random = world.random.fork("workload")
-    const machines = options.nodes.map((spec) => world.addNode(`node${spec.id}`, machineOf(options)))
+    const machines = options.nodes.map((spec) => world.addNode(`node${spec.id}`, machineOf(world, options)))
     this.clients = Array.from({ length: options.clients }, (_, index) =>
       world.addNode(`client${index}`, { clock: { wallSkewMs: this.random.between(-5000, 5000) } }),
     )
@@ -207,10 +208,11 @@ export class ClusterRun {
   }
 }
 
-const machineOf = (options: ClusterOptionsDrawn) => ({
+const machineOf = (world: World, options: ClusterOptionsDrawn) => ({
   disk: {
     capacityBytes,
     syncFileSystem: options.syncFileSystem,
+    windows: windowsOf(world),
     latencyNs: { least: 5000, spread: 50_000 * options.readLatencyFactor },
     syncLatencyNs: { least: 100_000, spread: 400_000 * options.syncLatencyFactor },
   },

@@ -19,6 +19,7 @@ import { LogManager } from "../../src/storage/log-manager.js"
 import { ViolationError } from "../history.js"
 import { LogModel } from "./journal/log-model.js"
 import type { Workload } from "./workload.js"
+import { windowsOf } from "./windows-seeds.js"
 
 /** A log that is created again has the same id, as a replica that returns to a broker. */
 const topicId = "AAAAAAAAAAAAAAAAAAAAAQ"
@@ -58,7 +59,9 @@ class JournalRun {
   ) {
     const { syncFileSystem, keepsUnwritten, logs } = options
     this.#random = world.random.fork("workload")
-    this.#node = world.addNode("broker", { disk: { capacityBytes, syncFileSystem, keepsUnwritten } })
+    this.#node = world.addNode("broker", {
+      disk: { capacityBytes, syncFileSystem, keepsUnwritten, windows: windowsOf(world) },
+    })
     this.#models = Array.from({ length: logs }, (_, index) => new LogModel(`t${index}`, index % 2 === 1))
   }
 

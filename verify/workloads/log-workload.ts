@@ -22,6 +22,7 @@ import type { SimulatedNode } from "../../src/sim/node.js"
 import { SeededRandom } from "../../src/sim/random.js"
 import type { World } from "../../src/sim/world.js"
 import type { Workload } from "./workload.js"
+import { windowsOf } from "./windows-seeds.js"
 
 const topicId = "AAAAAAAAAAAAAAAAAAAAAQ"
 /** Kafka remembers this number of batches per producer, so no more may be open. */
@@ -120,6 +121,7 @@ class LogRun {
       disk: {
         capacityBytes,
         syncFileSystem: options.syncFileSystem,
+        windows: windowsOf(world),
         keepsUnwritten: options.keepsUnwritten,
         latencyNs: { least: 5000, spread: 50_000 * options.readLatencyFactor },
       },

@@ -12,6 +12,7 @@ import type { SeededRandom } from "../../../src/sim/random.js"
 import type { World } from "../../../src/sim/world.js"
 import { capacityBytes, type FaultOptions, Faults, hasDiskErrors } from "./faults.js"
 import type { ProcessModel } from "./process-model.js"
+import { windowsOf } from "../windows-seeds.js"
 
 /** LIV: time for a broker without faults to serve, and for clients to finish their work. */
 const startsWithinMs = 30_000
@@ -24,6 +25,7 @@ export function addBrokerNode(world: World, options: FaultOptions): SimulatedNod
     disk: {
       capacityBytes,
       syncFileSystem: options.syncFileSystem,
+      windows: windowsOf(world),
       latencyNs: { least: 5000, spread: 50_000 * options.readLatencyFactor },
       syncLatencyNs: { least: 100_000, spread: 400_000 * options.syncLatencyFactor },
     },

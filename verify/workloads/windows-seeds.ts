@@ -1,0 +1,9 @@
+/** Chooses the seeds whose disks have the rules of Windows for open files. */
+import { SeededRandom } from "../../src/sim/random.js"
+import type { WindowsOptions } from "../../src/sim/windows-rules.js"
+import type { World } from "../../src/sim/world.js"
+
+const windowsChance = 0.15
+
+export const windowsOf = ({ seed }: World): WindowsOptions | undefined =>
+  new SeededRandom(`windows ${seed}`).chance(windowsChance) ? { heldChance: 0.05 } : undefined
