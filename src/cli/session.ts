@@ -52,7 +52,7 @@ export async function runSession(
         ...options,
         ...(await clientOptionsFor(env, flags)),
       }
-      client = new Client(clientOptions)
+      client = new Client({ ...clientOptions, tracing: false })
       const admin = client.admin({ timeoutMs: commandTimeoutMs })
       return command({ client, clientOptions, admin, env, say })
     },

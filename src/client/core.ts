@@ -30,6 +30,7 @@ import {
   type ProducerConfig,
   type TransactionalProducerConfig,
   untilOption,
+  isUntraced,
 } from "./options.js"
 import { refuseUnknownOptions } from "./option-names.js"
 import { type Observer, unobserved } from "./observer.js"
@@ -40,6 +41,7 @@ import { type FetchWaits, fetchWaits } from "./queue/fetch-plan.js"
 import { type QueueConfig, queueOptions, type QueueTopic, type RecordOf } from "./queue/options.js"
 import { Queue } from "./queue/queue.js"
 import { connectionSecurity } from "./security-options.js"
+import { Tracing } from "./tracing/tracing.js"
 
 /** Pauses and timeouts of 0 are accepted, but must not lead to a busy loop. */
 const atLeastOne = (value: number): number => Math.max(1, value)
@@ -65,6 +67,8 @@ function inFlightMax({ maxInFlightRequests, idempotent }: ProducerConfig, isIdem
 }
 
 export class ClientCore implements AsyncDisposable {
+  /** @internal */
+  readonly tracing: Tracing | undefined
   readonly #cluster: Cluster
   readonly #log: Logger | undefined
   readonly #requestTimeoutMs: number
@@ -76,7 +80,10 @@ export class ClientCore implements AsyncDisposable {
 
   private readonly env: Env
 
-  /** Without `logger`, there are no warnings about unreachable brokers. `security` replaces `tls` and `sasl`. */
+  /**
+   * Without `logger`, there are no warnings about unreachable brokers, and without `tracing` no spans. `security`
+   * replaces `tls` and `sasl`.
+   */
   constructor(env: Env, options: ClientOptions = {}, observer: Observer = unobserved, security?: ConnectionSecurity) {
     refuseUnknownOptions("client", options)
     const log = options.logger === undefined ? undefined : linesTo(options.logger)
@@ -97,6 +104,7 @@ export class ClientCore implements AsyncDisposable {
       security: security ?? connectionSecurity(env, options),
     }
     this.#cluster = new Cluster(this.env, clusterOptions, observer, log)
+    if (options.tracing === true) this.tracing = new Tracing(env.clock, clusterOptions.clientId)
   }
 
   /**
@@ -141,6 +149,7 @@ export class ClientCore implements AsyncDisposable {
     return {
       acks: acks === "all" ? -1 : acks,
       isIdempotent,
+      tracing: isUntraced in config ? undefined : this.tracing,
       lingerMs: limitOption("lingerMs", config.lingerMs, 5),
       batchBytes,
       followingBatchBytes: config.batchBytes === undefined && isIdempotent ? followingBatchBytes : batchBytes,
@@ -196,6 +205,7 @@ export class ClientCore implements AsyncDisposable {
     const queue: Queue<RecordOf<T>> = new Queue(this.env, this.#cluster, options, {
       producer: () => this.#deadLetterProducer(),
       closed: () => this.#open.delete(queue),
+      tracing: this.tracing,
     })
     this.#open.add(queue)
     return queue
@@ -227,7 +237,7 @@ export class ClientCore implements AsyncDisposable {
       maxRequestBytes: answerBytesMax,
       compression: "gzip",
     })
-    return new Producer(this.env, this.#cluster, options, () => {})
+    return new Producer(this.env, this.#cluster, { ...options, tracing: undefined }, () => {})
   }
 
   #readSet({
@@ -256,6 +266,7 @@ export class ClientCore implements AsyncDisposable {
     return {
       from,
       until,
+      tracing: isUntraced in config ? undefined : this.tracing,
       resetTo: typeof from === "object" ? "earliest" : from,
       maxWaitMs: limitOption("maxWaitMs", config.maxWaitMs, 500),
       minBytes: bytes("minBytes", config.minBytes, 1),

@@ -31,7 +31,7 @@ export class Client extends ClientCore {
     const env = clientEnv()
     const to = (level: LogLevel) => (message: string, fields?: object) => env.log.log(level, message, { ...fields })
     const logger = options.logger ?? { info: to("info"), warn: to("warn"), error: to("error") }
-    super(env, { ...options, logger }, channels)
+    super(env, { ...options, logger, tracing: options.tracing ?? true }, channels)
   }
 }
 

@@ -32,6 +32,7 @@ export const clientOptionNames: Names<ClientOptions> = {
   retryBackoffMaxMs: true,
   allowAutoTopicCreation: true,
   logger: true,
+  tracing: true,
   tls: true,
   sasl: true,
 }

@@ -37,6 +37,8 @@ export interface ClientOptions extends SecurityOptions {
   readonly allowAutoTopicCreation?: boolean
   /** Default: lines of level `info` and above are written to standard error. */
   readonly logger?: ClientLogger
+  /** Reports spans and metrics to OpenTelemetry, if the program has registered an SDK. Default: true. */
+  readonly tracing?: boolean
 }
 
 export interface ProducerConfig {
@@ -185,6 +187,9 @@ export interface AdminConfig {
 export const excludesWaiting: unique symbol = Symbol("excludesWaiting")
 /** Another such key, for records of unrelated senders: a record that the topic refuses does not fail its batch. */
 export const isolatesRecords: unique symbol = Symbol("isolatesRecords")
+/** Another such key, also for consumers: the records are internal or copies, so they are not traced. */
+export const isUntraced: unique symbol = Symbol("isUntraced")
+export const untraced = <const T extends object>(config: T): T => ({ ...config, [isUntraced]: true })
 
 const defaultPort = 9092
 

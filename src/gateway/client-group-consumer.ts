@@ -26,7 +26,7 @@ export const openGroupConsumer =
   (config, sharing, onChanged) => {
     const client = new ClientCore(
       env,
-      { bootstrap, clientId: "ottla-gateway", allowAutoTopicCreation: false },
+      { bootstrap, clientId: "ottla-gateway", allowAutoTopicCreation: false, tracing: true },
       unobserved,
       security,
     )

@@ -34,17 +34,21 @@ import {
 } from "./payload.js"
 import { strictObject } from "../http/objects.js"
 import { badField, Problem, storedOf, storingProblem, unknownPartition } from "../http/problem.js"
-import type { SimpleAnswer } from "../http/simple-requests.js"
+import { type SimpleAnswer, headerOf, type SimpleRequest } from "../http/simple-requests.js"
 import { responseOf, type Route, route } from "../http/route.js"
 import { type Place, resultOf, resultSchema } from "./produce-results.js"
 import { hasSchema } from "./schema-records.js"
 import type { Services } from "./services.js"
+import { allWithTrace, type RequestTrace, traceOf, withTrace } from "./request-trace.js"
 
 const params = v.strictObject({ topic: topicNameSchema })
 /** Other parameters are ignored. */
 const query = v.object({ logical_types: logicalTypesSchema })
 const withQuery = <R extends RecordInput>(record: R, { logical_types: given }: TypesQuery): R =>
   given === undefined ? record : { ...record, logicalTypes: given === "true" }
+const traceIn = ({ req }: Context): RequestTrace => traceOf(req.header("traceparent"), req.header("tracestate"))
+const traceOfPlain = (request: SimpleRequest): RequestTrace =>
+  traceOf(headerOf(request, "traceparent"), headerOf(request, "tracestate"))
 const integer = v.pipe(v.number(), v.integer())
 
 export const storedSchema = v.strictObject({
@@ -120,7 +124,8 @@ export function produceRoutes(services: Services): Route[] {
   const place = async (topic: string): Promise<TopicView> =>
     lookup.known(topic) ?? (await services.missingTopics.findOrCreate(topic))
 
-  const sendRecord = (record: ProducerRecord, view: TopicView): Promise<RecordMetadata> => {
+  const sendRecord = (given: ProducerRecord, view: TopicView, trace: RequestTrace): Promise<RecordMetadata> => {
+    const record = withTrace(given, trace)
     const { topic, partition } = record
     return partition === undefined || partition < view.partitions.length
       ? producer.send(record)
@@ -128,12 +133,16 @@ export function produceRoutes(services: Services): Route[] {
   }
 
   /** Returns a function that sends records in the order of its calls, also if some wait for their schema. */
-  const senderFor = (topic: string, view: TopicView): ((input: RecordInput) => Promise<RecordMetadata>) => {
+  const senderFor = (
+    topic: string,
+    view: TopicView,
+    trace: RequestTrace,
+  ): ((input: RecordInput) => Promise<RecordMetadata>) => {
     let before: Promise<unknown> | undefined
     return (input) => {
-      if (before === undefined && !hasSchema(input)) return sendRecord(toProducerRecord(topic, input), view)
+      if (before === undefined && !hasSchema(input)) return sendRecord(toProducerRecord(topic, input), view, trace)
       const encoded = Promise.resolve(before).then(() => schemaRecords.encode(topic, input))
-      const stored = encoded.then((record) => sendRecord(record, view))
+      const stored = encoded.then((record) => sendRecord(record, view, trace))
       before = encoded.catch(() => {})
       return stored
     }
@@ -157,7 +166,12 @@ export function produceRoutes(services: Services): Route[] {
     return hasSchema(input) ? schemaRecords.encode(topic, input) : toProducerRecord(topic, input)
   }
 
-  const storeOne = async (topic: string, record: RecordInput, keyed?: KeyedRequest): Promise<SimpleAnswer> => {
+  const storeOne = async (
+    topic: string,
+    record: RecordInput,
+    trace: RequestTrace,
+    keyed?: KeyedRequest,
+  ): Promise<SimpleAnswer> => {
     if (keyed !== undefined) {
       const [result] = await keyed.store(topic, [record], async () => [await prepareOne(topic, record)])
       if (result instanceof Error) throw result
@@ -165,7 +179,7 @@ export function produceRoutes(services: Services): Route[] {
     }
     const view = await place(topic)
     try {
-      return done(200, storedText(topic, await senderFor(topic, view)(record)))
+      return done(200, storedText(topic, await senderFor(topic, view, trace)(record)))
     } catch (error) {
       throw await whyFailed(topic, error)
     }
@@ -209,8 +223,13 @@ export function produceRoutes(services: Services): Route[] {
     return records
   }
 
-  const storeAtomically = async (topic: string, messages: Messages, keyed?: KeyedRequest): Promise<SimpleAnswer> => {
-    const prepare = () => prepareAtomic(topic, messages)
+  const storeAtomically = async (
+    topic: string,
+    messages: Messages,
+    trace: RequestTrace,
+    keyed?: KeyedRequest,
+  ): Promise<SimpleAnswer> => {
+    const prepare = async () => allWithTrace(await prepareAtomic(topic, messages), trace)
     const stored = await (keyed?.storeAtomically(messages, prepare) ?? services.atomicRecords.store(await prepare()))
     const hasTopics = messages.some((message) => message.topic !== undefined)
     return done(
@@ -240,13 +259,18 @@ export function produceRoutes(services: Services): Route[] {
     return records
   }
 
-  const storeBatch = async (topic: string, body: BatchInput, keyed?: KeyedRequest): Promise<SimpleAnswer> => {
+  const storeBatch = async (
+    topic: string,
+    body: BatchInput,
+    trace: RequestTrace,
+    keyed?: KeyedRequest,
+  ): Promise<SimpleAnswer> => {
     const { messages, atomic } = body
-    if (atomic === true) return storeAtomically(topic, messages, keyed)
+    if (atomic === true) return storeAtomically(topic, messages, trace, keyed)
     const prepare = () => prepareBatch(topic, messages)
     const settled =
       keyed === undefined
-        ? await producer.sendAllSettled(await prepare())
+        ? await producer.sendAllSettled(allWithTrace(await prepare(), trace))
         : settledOf(await keyed.store(topic, messages, prepare))
     const { offsets, partitions, failed } = settled
     if (failed.size === 0) return done(200, JSON.stringify({ topic, offsets, partitions }))
@@ -270,21 +294,22 @@ export function produceRoutes(services: Services): Route[] {
   const answer = async (
     context: Context,
     bytes: Buffer,
-    work: (keyed?: KeyedRequest) => Promise<SimpleAnswer>,
+    work: (trace: RequestTrace, keyed?: KeyedRequest) => Promise<SimpleAnswer>,
   ): Promise<Response> => {
     const history = await historyOf(context, "json")
-    const answered = await work(history && new KeyedRequest(services, history, bytes))
+    const trace = traceIn(context)
+    const answered = await work(trace, history && new KeyedRequest(services, history, bytes, trace))
     return responseOf(history?.isReplay === true ? { ...answered, headers: replayHeaders } : answered)
   }
 
   const lineStore = async (context: Context, topic: string, query: TypesQuery): Promise<LineStore> => {
     const history = await historyOf(context, "lines")
     if (history === undefined) {
-      const send = senderFor(topic, await place(topic))
+      const send = senderFor(topic, await place(topic), traceIn(context))
       return { store: (input) => send(withQuery(input, query)) }
     }
     if (history.isEmpty) await place(topic)
-    const send = new KeyedSend(services.keyedBatches, history, topic, linesDigest)
+    const send = new KeyedSend(services.keyedBatches, history, topic, linesDigest, traceIn(context))
     return new KeyedLines(services.env, send, (input) => prepareOne(topic, withQuery(input, query)))
   }
 
@@ -318,9 +343,11 @@ export function produceRoutes(services: Services): Route[] {
       problems,
       read: readRecord,
       isSurely: isSurelyRecord,
-      plain: (topic, body) => storeOne(topic, body),
+      plain: (topic, body, request) => storeOne(topic, body, traceOfPlain(request)),
       handle: (call, bytes) =>
-        answer(call.context, bytes, (keyed) => storeOne(call.params.topic, withQuery(call.body, call.query), keyed)),
+        answer(call.context, bytes, (trace, keyed) =>
+          storeOne(call.params.topic, withQuery(call.body, call.query), trace, keyed),
+        ),
     }),
     route({
       method: "POST",
@@ -341,10 +368,10 @@ export function produceRoutes(services: Services): Route[] {
       problems,
       read: readBatch,
       isSurely: isSurelyBatch,
-      plain: (topic, body) => storeBatch(topic, body),
+      plain: (topic, body, request) => storeBatch(topic, body, traceOfPlain(request)),
       handle: ({ context, params, query, body }, bytes) => {
         const messages = body.messages.map((message) => withQuery(message, query))
-        return answer(context, bytes, (keyed) => storeBatch(params.topic, { ...body, messages }, keyed))
+        return answer(context, bytes, (trace, keyed) => storeBatch(params.topic, { ...body, messages }, trace, keyed))
       },
     }),
   ]

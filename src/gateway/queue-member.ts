@@ -21,6 +21,7 @@ import { pause } from "../env/waiting.js"
 import { joinWaitMsMax } from "./group-sessions.js"
 import { answerBytesMax } from "./limits.js"
 import type { Receipt } from "./receipt-token.js"
+import { untraced } from "../client/options.js"
 
 /** Requests with the same values share a member. */
 export interface QueueChoice {
@@ -84,7 +85,7 @@ export class QueueMember {
     this.#queue.keepWholeLocks()
     this.#attempts = new Attempts(env, admin, group, attempts)
     this.#queue.limitAttempts(this.#attempts)
-    const producer = () => this.#client.producer(letterOptions)
+    const producer = () => this.#client.producer(untraced(letterOptions))
     this.#failures = new FailedRecords(
       { env, groupId: group, topics, producer, retryTopicOf: this.#queue.retryTopicOf },
       { deadLetterTopic },

@@ -101,7 +101,7 @@ export class HttpApi {
       return this.#routed(
         route,
         () => senderOf(request),
-        async (own, taken) => own.plain!(topic, await bodyOf(bodyBytes, taken)),
+        async (own, taken) => own.plain!(topic, await bodyOf(bodyBytes, taken), request),
         itself,
       )
     }

@@ -14,7 +14,7 @@ import { withoutMark } from "../base/text-encoding.js"
 import { parseJson } from "./json.js"
 import type { AnySchema } from "./json-schema.js"
 import type { MountedAnswer } from "./mount.js"
-import type { SimpleAnswer, SimpleHandler } from "./simple-requests.js"
+import type { SimpleAnswer, SimpleHandler, SimpleRequest } from "./simple-requests.js"
 import { badField, Problem } from "./problem.js"
 
 export type ObjectSchema = v.StrictObjectSchema<v.ObjectEntries, undefined>
@@ -50,7 +50,7 @@ interface Declaration<P, Q, B> {
   /** A quick check. True: `body` accepts the value unchanged. False: use the schema. */
   readonly isSurely?: (value: unknown) => value is B
   /** Handles plain requests, see `SimpleRoutes`. */
-  readonly plain?: (topic: string, body: B) => Promise<SimpleAnswer>
+  readonly plain?: (topic: string, body: B, request: SimpleRequest) => Promise<SimpleAnswer>
   /** A missing body counts as an empty object. */
   readonly isBodyOptional?: boolean
   /**
@@ -108,7 +108,9 @@ export function route<P = Record<string, never>, Q = Record<string, never>, B = 
   }
   return {
     ...(rest as unknown as Omit<Route, "run" | "plain">),
-    ...(plain !== undefined && { plain: (topic: string, bytes: Buffer) => plain(topic, bodyIn(bytes)) }),
+    ...(plain !== undefined && {
+      plain: (topic: string, bytes: Buffer, request: SimpleRequest) => plain(topic, bodyIn(bytes), request),
+    }),
     async run(context, readBody) {
       const call = {
         context,

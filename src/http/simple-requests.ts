@@ -43,7 +43,7 @@ export interface SimpleAnswer {
 }
 
 /** Handles the body of a plain request. Errors: as the route. */
-export type SimpleHandler = (topic: string, bytes: Buffer) => Promise<SimpleAnswer>
+export type SimpleHandler = (topic: string, bytes: Buffer, request: SimpleRequest) => Promise<SimpleAnswer>
 
 interface PlainCall {
   readonly route: Route

@@ -392,7 +392,7 @@ class BrokerClient extends ClientCore {
     private readonly isManual: boolean,
     private readonly onClosed: (client: BrokerClient) => void,
   ) {
-    super(env, isManual ? withDefaults(options, manualClientDefaults) : options)
+    super(env, withDefaults(options, { tracing: true, ...(isManual && manualClientDefaults) }))
   }
 
   override producer(config: TransactionalProducerConfig): TransactionalProducer

@@ -70,7 +70,13 @@ export const run = (flags: RunFlags, name: string): Promise<void> =>
         const options = await clientOptionsFor(env, { properties }).catch((error: unknown) => {
           throw error instanceof CommandError ? new ConfigError(`the source: ${error.message}`) : error
         })
-        return new Client({ ...options, clientId: "ottla-mirror", allowAutoTopicCreation: false, logger: {} })
+        return new Client({
+          ...options,
+          clientId: "ottla-mirror",
+          allowAutoTopicCreation: false,
+          logger: {},
+          tracing: false,
+        })
       })
       const server = flags.metrics === undefined ? undefined : await serveMetrics(flags.metrics, runner, say)
       whenAskedToStop(() => runner.stop())

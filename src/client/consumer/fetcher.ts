@@ -20,6 +20,7 @@ import { denialOf, denialPauseMs } from "../denial.js"
 import { BrokerError, type ClientError } from "../errors.js"
 import { FetchSession, type Terms } from "./fetch-session.js"
 import { Position, type Reset } from "./position.js"
+import type { Tracing } from "../tracing/tracing.js"
 
 export interface FetcherOptions {
   readonly maxWaitMs: number
@@ -39,6 +40,7 @@ export interface FetcherOptions {
   readonly resetTo: "earliest" | "latest" | undefined
   /** Where reading ends. Undefined: it does not end. */
   readonly until?: Until | undefined
+  readonly tracing?: Tracing | undefined
 }
 
 /** Reading ends before the first record with this time or offset, and at the latest at the present end. */

@@ -99,7 +99,8 @@ export abstract class RecordReader implements AsyncDisposable {
    */
   async poll(options: PollOptions = {}): Promise<ConsumerRecord[]> {
     this.asked()
-    return this.take(options)
+    const { tracing } = this.fetcherOptions
+    return tracing?.isOn ? tracing.poll(this.groupId, this.take(options), (record) => record) : this.take(options)
   }
 
   protected async take({ max = batchRecordsMax, timeoutMs, signal }: PollOptions): Promise<ConsumerRecord[]> {

@@ -32,6 +32,8 @@ import { Sender, type SenderEvents, type SenderOptions } from "./sender.js"
 import type { SenderTransactions } from "./sender-transactions.js"
 import { WaitingRecords } from "./waiting-records.js"
 import { topicRefusal } from "../topic-refusal.js"
+import type { Tracing } from "../tracing/tracing.js"
+import { TracedDelivery } from "../tracing/traced-delivery.js"
 
 export interface ProducerRecord {
   readonly topic: string
@@ -67,6 +69,7 @@ export interface ProducerOptions extends SenderOptions {
   readonly maxBlockMs: number
   /** `deliveryTimeoutMs` includes the time that a record waits for memory or for its topic. */
   readonly limitsWaiting: boolean
+  readonly tracing?: Tracing | undefined
 }
 
 /** Number of unused batch buffers that are kept. */
@@ -225,8 +228,16 @@ export class Producer implements AsyncDisposable {
     else this.#take(record, delivery, signal)
   }
 
+  #take(given: ProducerRecord, delivery: QueuedDelivery, signal: AbortSignal | undefined): void {
+    const { tracing } = this.options
+    if (tracing === undefined || !tracing.isOn) return void this.#add(given, delivery, signal)
+    const { record, operation } = tracing.send(given)
+    // The headers must not make the record larger than a request.
+    this.#add(this.#problemOf(record) === undefined ? record : given, new TracedDelivery(delivery, operation), signal)
+  }
+
   /** Adds the record to a batch, or to the waiting records. */
-  #take(given: ProducerRecord, wanted: QueuedDelivery, signal: AbortSignal | undefined): void {
+  #add(given: ProducerRecord, wanted: QueuedDelivery, signal: AbortSignal | undefined): void {
     const record = isDelayed(given) ? withNotBefore(given, this.env.clock.wallMs()) : given
     const delivery = signal === undefined ? wanted : this.#aborted.watch(wanted, signal)
     if (!this.#waiting.hasOf(record.topic) && this.#put(record, delivery)) return

@@ -227,7 +227,8 @@ export class TransactionalProducer implements AsyncDisposable {
   async process(consumer: GroupConsumer, handler: RecordsHandler, options: ProcessOptions = {}): Promise<void> {
     this.#check()
     this.#identity ??= await this.#initialize()
-    await processInTransactions(this.env, this, this.#requests, consumer, handler, options)
+    const traced = this.options.tracing?.around(handler, consumer.transactional?.groupId) ?? handler
+    await processInTransactions(this.env, this, this.#requests, consumer, traced, options)
   }
 
   /** Aborts the open transaction, if there is one. */

@@ -31,6 +31,7 @@ import { Job, JobContext, RunningJobs } from "./running-jobs.js"
 import type { ShareMember, Taker } from "./share-member.js"
 import { StartGate } from "./start-gate.js"
 import { storeLetter } from "./store-letter.js"
+import type { Tracing } from "../tracing/tracing.js"
 
 export interface RunParts {
   readonly env: Env
@@ -40,6 +41,7 @@ export interface RunParts {
   readonly config: CheckedQueueConfig
   producer(): Producer
   retryTopicOf(topic: string): string | undefined
+  readonly tracing?: Tracing | undefined
 }
 
 /** Limit for `concurrency`, and for `max` of `receive`. */
@@ -227,7 +229,10 @@ export class QueueRun implements Taker {
     if (this.#timeoutMs !== undefined) job.timer = timers.after(this.#timeoutMs, () => this.#timedOut(job))
     let result: unknown
     try {
-      result = this.handler(record, new JobContext(job))
+      const { tracing, config } = this.parts
+      if (tracing?.isOn) job.operation = tracing.begin([job.first.record], config.group)
+      const context = new JobContext(job)
+      result = job.operation?.call(this.handler, record, context) ?? this.handler(record, context)
     } catch (thrown) {
       this.#failed(job, thrown)
       return
@@ -249,6 +254,8 @@ export class QueueRun implements Taker {
   #timedOut(job: Job): void {
     const error = new TimeoutError(`the handler has not ended within timeoutMs = ${this.#timeoutMs}`)
     const watched = job.watched ?? job.delivery
+    job.operation?.fail(error)
+    job.operation?.end()
     watched.abort(error)
     this.#failed(job, error)
   }

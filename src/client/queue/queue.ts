@@ -27,12 +27,14 @@ import { receiveFrom } from "./receive.js"
 import { mayRead, permitted, retryTopicOf } from "./retry-topics.js"
 import { type MemberOptions, ShareMember, type Taker } from "./share-member.js"
 import { noShareGroups } from "./share-membership.js"
+import type { Tracing } from "../tracing/tracing.js"
 
 export interface QueueOwner {
   /** Creates a producer for dead letters, which the queue closes. */
   producer(): Producer
   /** Called once, when the queue is closed. */
   closed(): void
+  readonly tracing?: Tracing | undefined
 }
 
 export class Queue<R = ConsumerRecord> implements AsyncDisposable {
@@ -158,7 +160,9 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     if (this.#closing !== undefined) throw new ClosedError("the queue")
     // The call fails as a taker, so that `wait` also limits the time for joining.
     if (!this.#hasJoined) this.#join().catch(this.#member.failed)
-    return receiveFrom(this.#member, max, waitMs, signal)
+    const received = receiveFrom(this.#member, max, waitMs, signal)
+    const { tracing } = this.owner
+    return tracing?.isOn ? tracing.poll(this.options.group, received, ({ record }) => record) : received
   }
 
   /**
@@ -172,7 +176,8 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
   async run(handler: QueueHandler<R>, options: QueueRunOptions = {}): Promise<void> {
     if (this.#closing !== undefined) throw new ClosedError("the queue")
     if (this.#run !== undefined) throw new ConfigError("run: this queue already has a running handler")
-    const parts = { env: this.env, member: this.#member, admin: this.#admin, producer: this.owner.producer }
+    const { producer, tracing } = this.owner
+    const parts = { env: this.env, member: this.#member, admin: this.#admin, producer, tracing }
     const run = new QueueRun(
       { ...parts, definer: this.definer, retryTopicOf: this.retryTopicOf, config: this.options },
       handler as QueueHandler<unknown>,

@@ -8,6 +8,7 @@ import type { Timer } from "../../env/env.js"
 import type { LockedRecord } from "./delivery.js"
 import type { Ack } from "./lock.js"
 import type { QueueContext } from "./options.js"
+import type { Operation } from "../tracing/operation.js"
 
 /** Results that no broker has confirmed. The oldest one is forgotten first. */
 const resultsMax = 20_000
@@ -17,6 +18,8 @@ const keyOf = ({ lock: { partition, offset }, record }: LockedRecord): string =>
   `${offset} ${partition.index} ${record.timestamp} ${partition.topicId}`
 
 export class Job {
+  /** @internal */
+  operation: Operation | undefined
   /** The newest one. */
   delivery: LockedRecord
   /** The delivery whose signal the handler has. */

@@ -64,6 +64,7 @@ export class Caller {
       requestTimeoutMs,
       metadataMaxAgeMs: 60_000,
       allowAutoTopicCreation: false,
+      tracing: true,
     }
     const newClient = () => new ClientCore(env, options, unobserved, security)
     // Two clients, so that records do not wait behind admin requests.
@@ -91,7 +92,7 @@ export class Caller {
       ...shared,
       occupancy,
       keys: new KeyStore(lookup.cluster, shared.localKeys, credentials?.owner ?? ""),
-      keyedBatches: new BatchSender(lookup, shared.idleProducerIds),
+      keyedBatches: new BatchSender(lookup, shared.idleProducerIds, client.tracing),
       hasSecurity: security !== undefined,
       hold: () => this.hold(),
       lookup,

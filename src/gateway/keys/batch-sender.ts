@@ -19,8 +19,9 @@ import { initProducerId } from "../../protocol/messages/init-producer-id.js"
 import { produce } from "../../protocol/messages/produce.js"
 import { DelayCheck } from "./delay-check.js"
 import type { BatchEnd } from "./key-entries.js"
-import { expected, type KeyedBatch } from "./key-history.js"
+import { expected, type KeyedBatch, placeIn } from "./key-history.js"
 import { askBroker, mayHaveArrived, withRetries } from "./retries.js"
+import type { Tracing } from "../../client/tracing/tracing.js"
 
 export interface SentBatch {
   /** Undefined: no record is known to be stored. */
@@ -51,6 +52,7 @@ export class BatchSender {
     readonly lookup: Lookup,
     /** Shared by all callers. There are at most as many as there were requests at the same time. */
     private readonly idle: ProducerIdentity[],
+    private readonly tracing: Tracing | undefined,
   ) {
     this.delays = new DelayCheck(lookup.cluster)
     this.#cluster = lookup.cluster
@@ -77,6 +79,7 @@ export class BatchSender {
   async send(batch: KeyedBatch, records: readonly ProducerRecord[]): Promise<SentBatch> {
     const sent: SentBatch = { end: undefined, errors: [], isInDoubt: false }
     const { errors } = sent
+    const operations = this.tracing?.isOn ? records.map((record) => this.tracing!.send(record).operation) : []
     for (let count = records.length; sent.end === undefined && errors.length < records.length; ) {
       const skipped = errors.length
       const bytes = encode(batch, records.slice(skipped, skipped + count))
@@ -90,6 +93,12 @@ export class BatchSender {
         else if (count > 1) count >>= 1
         else errors.push(error)
       }
+    }
+    // The records after the stored part get another batch, which reports them.
+    for (const [at, operation] of operations.slice(0, errors.length + (sent.end?.count ?? 0)).entries()) {
+      if (at < errors.length) operation.fail(errors[at])
+      else operation.at(batch.partition, Number(placeIn(batch, sent.end!, at, undefined).offset))
+      operation.end()
     }
     return sent
   }

@@ -35,6 +35,9 @@ const keyEntry = message({
     timeMs: int64(optional(5)),
     // the transaction version of the producer
     isVersion2: bool(optional(6)),
+    // A batch must have the same size in every request, so it keeps the trace context of the first one.
+    traceParent: string(optional(7)),
+    traceState: string(optional(8)),
   },
 })
 

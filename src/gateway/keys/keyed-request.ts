@@ -14,6 +14,7 @@ import type { Services } from "../services.js"
 import { expected, inDoubt, type KeyHistory } from "./key-history.js"
 import { KeyedSend } from "./keyed-send.js"
 import { KeyedTransaction } from "./keyed-transaction.js"
+import type { RequestTrace } from "../request-trace.js"
 
 type Prepare = () => Promise<ProducerRecord[]>
 
@@ -27,6 +28,7 @@ export class KeyedRequest {
     private readonly services: Services,
     private readonly history: KeyHistory,
     body: Buffer,
+    private readonly trace: RequestTrace,
   ) {
     this.#digest = createHash("sha256").update(body).digest().subarray(0, digestBytes)
     history.checkBody(this.#digest)
@@ -41,7 +43,7 @@ export class KeyedRequest {
       throw history.isEmpty ? error : inDoubt(error)
     })
     const results = new Array<Place | Error>(records.length)
-    const send = new KeyedSend(this.services.keyedBatches, history, topic, this.#digest)
+    const send = new KeyedSend(this.services.keyedBatches, history, topic, this.#digest, this.trace)
     for (const [index, record] of records.entries())
       send.pending.set(index, { record, settle: (result) => void (results[index] = result) })
     await send.run()

@@ -16,6 +16,7 @@ import type { Place } from "../produce-results.js"
 import { type BatchSender, bytesOf, type SentBatch } from "./batch-sender.js"
 import { emptyEnd, expected, inDoubt, isStored, type KeyedBatch, type KeyHistory, placeIn } from "./key-history.js"
 import { stepMsMax } from "./retries.js"
+import { type RequestTrace, withTrace } from "../request-trace.js"
 
 export interface KeyedRecord {
   readonly record: ProducerRecord
@@ -45,6 +46,7 @@ export class KeyedSend {
     readonly history: KeyHistory,
     private readonly topic: string,
     private readonly bodyDigest: Buffer,
+    private readonly trace: RequestTrace,
   ) {}
 
   /** Settles the pending records. Those of an open batch stay pending until all its records are there. */
@@ -98,7 +100,7 @@ export class KeyedSend {
     const begun = await this.#plan(fresh)
     if (begun.length === 0) return
     const identity = await sender.lend()
-    await history.append({ ...identity, begun, bodyDigest, timeMs: sender.lookup.env.clock.wallMs() })
+    await history.append({ ...identity, ...this.trace, begun, bodyDigest, timeMs: sender.lookup.env.clock.wallMs() })
     const own = [...history.open].filter(({ entry }) => entry.producerId === identity.producerId)
     if (own.length > 0) await this.#send(own)
     if (own.every(({ end }) => end !== undefined)) sender.giveBack(identity)
@@ -122,7 +124,7 @@ export class KeyedSend {
       const partition = record.partition ?? (key === null ? withoutKey : partitionOfKey(key, partitions.length))
       const batch = batches.get(partition) ?? { partition, indexes: [], digests: [], bytes: 0 }
       batches.set(partition, batch)
-      batch.bytes += bytesOf(record)
+      batch.bytes += bytesOf(withTrace(record, this.trace))
       if (batch.indexes.length >= (batch.bytes > batchBytesMax ? 1 : this.#batchRecordsMax)) continue
       batch.indexes.push(index)
       if (digest !== undefined) batch.digests.push(digest)
@@ -134,7 +136,7 @@ export class KeyedSend {
     const results = new Map<KeyedBatch, SentBatch>()
     await Promise.all(
       batches.map(async (batch) => {
-        const records = batch.indexes.map((index) => this.pending.get(index)!.record)
+        const records = batch.indexes.map((index) => withTrace(this.pending.get(index)!.record, batch.entry))
         results.set(batch, await this.sender.send(batch, records))
       }),
     )

@@ -8,6 +8,7 @@ import type { Binary } from "../binary.js"
 import type { ByteStore } from "../state/byte-store.js"
 import type { OperatorCounts } from "./counts.js"
 import type { TaskProgress } from "./task-progress.js"
+import type { Tracing } from "../../client/tracing/tracing.js"
 
 export interface OutputRecord {
   readonly topic: string
@@ -52,6 +53,7 @@ export interface TaskHost {
   awaitsOthers?(): void
   /** Shared by all tasks of a thread. */
   counts(operator: string): OperatorCounts
+  readonly tracing?: Tracing | undefined
 }
 
 export interface TaskOptions {

@@ -102,6 +102,7 @@ export class OrderedCalls {
     if (this.#first === undefined) this.#first = call
     else this.#last!.next = call
     this.#last = call
+    this.step.task.tracing?.hold(call.record)
     return call
   }
 
@@ -192,12 +193,12 @@ export class OrderedCalls {
       if ("error" in outcome && topic !== undefined) {
         const failure = { kind: "process", operator: step.node.name, record, error: outcome.error } as const
         step.task.failed(failure, step.counts, "deadLetter", topic)
-        continue
-      }
-      step.resume(record, () => {
-        if ("error" in outcome) throw outcome.error
-        this.emit(message, outcome.result)
-      })
+      } else
+        step.resume(record, () => {
+          if ("error" in outcome) throw outcome.error
+          this.emit(message, outcome.result)
+        })
+      step.task.tracing?.release(record)
     }
     this.#startWaiting()
   }
@@ -205,6 +206,9 @@ export class OrderedCalls {
   close(): void {
     this.#isClosed = true
     this.#arming?.cancel()
-    for (let call = this.#first; call !== undefined; call = call.next) call.timer?.cancel()
+    for (let call = this.#first; call !== undefined; call = call.next) {
+      call.timer?.cancel()
+      this.step.task.tracing?.release(call.record)
+    }
   }
 }

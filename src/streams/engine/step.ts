@@ -69,7 +69,8 @@ export class Step {
     task.record = record
     task.step = this
     try {
-      work()
+      if (task.tracing === undefined) work()
+      else task.tracing.resume(record, work)
     } catch (error) {
       this.failed(error)
     }

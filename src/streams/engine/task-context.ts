@@ -13,6 +13,7 @@ import type { OperatorClock } from "./operator-clock.js"
 import type { OrderedCalls } from "./ordered-calls.js"
 import { RefusedChange } from "./refusals.js"
 import type { Step } from "./step.js"
+import type { TaskTracing } from "./task-tracing.js"
 
 /** A time that is committed with the offsets. -1: none yet. */
 export interface SavedTime {
@@ -35,6 +36,8 @@ export class TaskContext {
   /** The record of the source topic and the operator that are in work. */
   record: ConsumerRecord | undefined
   step: Step | undefined
+  /** Undefined until the program has registered an SDK. */
+  tracing: TaskTracing | undefined
   /** By store: the time of the record that a processor with this store works on. */
   readonly writeTimes = new Map<string, number>()
   streamTime: number
@@ -136,6 +139,7 @@ export class TaskContext {
     policy: ErrorPolicy = this.options.onError,
     deadLetterTopic = this.options.deadLetterTopic,
   ): void {
+    this.tracing?.fail(failure.record, failure.error)
     if (decide(policy, failure) === "skip") return void counts.drop("skipped after an error", failure)
     this.host.send(deadLetter(deadLetterTopic, failure, this.host.wallMs()))
     counts.drop("dead letter", failure)

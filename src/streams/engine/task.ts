@@ -16,6 +16,7 @@ import { SourceQueue } from "./source-queue.js"
 import { type Message, Step } from "./step.js"
 import { type Schedule, TaskContext } from "./task-context.js"
 import { TaskProgress } from "./task-progress.js"
+import { TaskTracing } from "./task-tracing.js"
 
 /** While a task is idle, its stream time advances at least this often. */
 const idleStepMsMax = 1000
@@ -117,6 +118,7 @@ export class Task implements RunningTask {
     const wallMs = this.host.wallMs()
     const endMs = this.#nowMs() + processMsMax
     context.isWritable = true
+    if (this.host.tracing?.isOn) context.tracing ??= new TaskTracing(this.host.tracing, context.applicationId)
     let count = 0
     this.#advanceCalls()
     this.progress?.release(this.#drain)
@@ -130,7 +132,8 @@ export class Task implements RunningTask {
       if (next.timestamp > context.streamTime) context.streamTime = next.timestamp
       this.#lastSource = queue.step
       queue.step.counts.lastTimestamp = next.timestamp
-      queue.step.forward(next)
+      if (context.tracing === undefined) queue.step.forward(next)
+      else context.tracing.process(context.record, queue.step, next)
       this.#flushIfFull()
       count++
       if (this.#nowMs() >= endMs) break

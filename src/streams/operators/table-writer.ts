@@ -9,6 +9,7 @@ import type { Binary } from "../binary.js"
 import { type Message, message, type Step } from "../engine/step.js"
 import type { StoreSpec } from "../plan/graph.js"
 import { type LoggedStore, noHeaders, rowValue } from "../stores/logged-store.js"
+import { type KeptTrace, keptTraceBytes } from "../engine/task-tracing.js"
 
 export interface TableOutput {
   /** Later operators need the old value of each update. */
@@ -28,6 +29,7 @@ interface CachedUpdate {
   readonly topic: string | undefined
   readonly offset: bigint | undefined
   readonly headers: readonly Header[]
+  readonly trace: KeptTrace | undefined
   /** The flush that is in progress has reached it. */
   isSent: boolean
 }
@@ -113,7 +115,10 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     else cache.delete(id)
     task.cachedBytes += (value?.length ?? 0) - (earlier?.value?.length ?? 0)
     for (const header of headers) task.cachedBytes += updateBytes + (header.value?.length ?? 0)
+    const trace = task.tracing?.keep(task.record)
+    if (trace !== undefined && earlier === undefined) task.cachedBytes += keptTraceBytes
     cache.set(id, {
+      trace,
       before: earlier === undefined ? before : earlier.before,
       value,
       timestamp,
@@ -141,7 +146,8 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
           ? undefined
           : { topic, partition, offset, timestamp: causeTime, key: null, value: null, headers: noHeaders }
       const decoded = value === null ? null : store.values.decode(value)
-      step.resume(record, () => step.forward(message(store.keyOf(id), decoded, timestamp, headers, this.#old(before))))
+      const cause = record && update.trace ? update.trace(record) : record
+      step.resume(cause, () => step.forward(message(store.keyOf(id), decoded, timestamp, headers, this.#old(before))))
     }
     cache.clear()
   }

@@ -23,6 +23,8 @@ import { KeptRecord } from "./kept-record.js"
 import type { Settings } from "./options.js"
 import type { TopicLimits } from "./topic-limits.js"
 import type { Topics } from "./topics.js"
+import { TracedDelivery } from "../../client/tracing/traced-delivery.js"
+import { Tracing } from "../../client/tracing/tracing.js"
 
 export interface Origin {
   readonly operator: string
@@ -114,13 +116,15 @@ interface Session {
 }
 
 export class Output {
+  /** The client itself is not traced, because it also sends the records of changelogs. */
+  readonly tracing: Tracing | undefined
   #session: Session | undefined
   /** Existing topics. A changelog has its deliveries by partition. */
   readonly #routes = new Map<string, (Logged | undefined)[] | null>()
   /** By topic: until when. */
   readonly #missing = new Map<string, number>()
   /** Records that wait for the producer's memory or for their topic. While there are any, nothing is processed. */
-  #held: (readonly [ProducerRecord, Sent])[] = []
+  #held: (readonly [ProducerRecord, QueuedDelivery])[] = []
   #heldHead = 0
   readonly #deferred: DeferredChanges
   #lookUp: Promise<void> | undefined
@@ -141,6 +145,7 @@ export class Output {
   ) {
     this.#transactionTimeoutMs = Math.min(commitIntervalMs + transactionSlackMs, transactionTimeoutMsMax)
     this.#deferred = new DeferredChanges(topics.changelogs)
+    if (settings.client.tracing !== false) this.tracing = new Tracing(env.clock, client.cluster.options.clientId)
   }
 
   /** Replaces the producer. When it resolves, the transaction of the previous one is committed or aborted. */
@@ -205,8 +210,11 @@ export class Output {
         ? (route[partition!] ??= new Logged(session, topic, undefined, null, undefined))
         : new Sent(session, topic, origin, key, origin && session.transaction === undefined ? undefined : output)
     this.#firstSentMs ??= this.env.clock.monotonicMs()
-    if (route === undefined || this.isFull) this.#held.push([record as ProducerRecord, sent])
-    else session.producer.deliver(record as ProducerRecord, sent)
+    const traced = origin && this.tracing?.isOn ? this.tracing.send(record as ProducerRecord, origin.record) : undefined
+    const final = traced?.record ?? (record as ProducerRecord)
+    const delivery = traced === undefined ? sent : new TracedDelivery(sent, traced.operation)
+    if (route === undefined || this.isFull) this.#held.push([final, delivery])
+    else session.producer.deliver(final, delivery)
   }
 
   get isFull(): boolean {

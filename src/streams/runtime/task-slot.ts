@@ -162,6 +162,7 @@ export class TaskSlot implements LocalTask {
     }
     const committed = [...this.#inputs.values()].map((input) => input.committed!)
     const own: TaskHost = {
+      tracing: this.parts.output.tracing,
       ...host,
       bytes: (store) => local.globalBytes(store) ?? this.state.bytes(store),
       send: (record, origin) => {

@@ -100,7 +100,7 @@ export class StreamThread {
   ) {
     const client = { clientId: settings.applicationId, retryBackoffMs, ...settings.client }
     // A source or internal topic must never be created with the defaults of the broker.
-    this.#client = new ClientCore(env, { ...client, allowAutoTopicCreation: false })
+    this.#client = new ClientCore(env, { ...client, allowAutoTopicCreation: false, tracing: false })
     this.env = this.#client.cluster.env
     this.#admin = this.#client.admin({ timeoutMs: Math.min(settings.taskTimeoutMs, 60_000) })
     this.#globalRetries = new Retries(this.env, settings.taskTimeoutMs, "a global table could not be updated")

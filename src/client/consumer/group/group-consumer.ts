@@ -432,7 +432,8 @@ export class GroupConsumer extends RecordReader {
       this.#active()
       this.wakeUp()
     }
-    const work = new RecordWork(this.env, handler, { concurrency, order, failures }, settled, () => this.fetcher.stir())
+    const traced = this.options.tracing?.around(handler, this.groupId) ?? handler
+    const work = new RecordWork(this.env, traced, { concurrency, order, failures }, settled, () => this.fetcher.stir())
     if (signal?.aborted === true) end()
     signal?.addEventListener("abort", end, { once: true })
     this.#processed.work = work

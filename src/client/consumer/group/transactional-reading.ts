@@ -48,6 +48,10 @@ export class TransactionalReading {
     private readonly host: TransactionalReadingHost,
   ) {}
 
+  get groupId(): string {
+    return this.options.groupId
+  }
+
   /**
    * Until `end`, the group waits for the commit of a transaction before partitions move to another member. Errors:
    * ConfigError.

@@ -6,6 +6,7 @@ import type { ClientCore } from "../../core.js"
 import { ClientError, ConfigError } from "../../errors.js"
 import { originOf } from "../retry-topics.js"
 import type { OffsetSet } from "./offset-set.js"
+import { untraced } from "../../options.js"
 
 export interface DeadLetter {
   /** Names the letter in `ids`: its partition and its offset in the dead-letter topic, such as "0:17". */
@@ -87,7 +88,7 @@ export async function* openLetters(
   }
   if (spans.size === 0 || max <= 0) return
   const partitions = [...spans.keys()].map((partition) => ({ topic, partition }))
-  await using consumer = client.consumer({ partitions, from: "earliest", until: "latest" })
+  await using consumer = client.consumer(untraced({ partitions, from: "earliest", until: "latest" }))
   for (const [partition, { first }] of spans) if (first > 0) consumer.seek(topic, partition, BigInt(first))
   let left = max
   for await (const all of consumer.batches(signal === undefined ? {} : { signal })) {

@@ -2,6 +2,7 @@
 import { groupBy } from "../../../base/group-by.js"
 import { isNotFound } from "../../admin/routing.js"
 import { type DeadLetter, type LetterTopic, resultOf } from "./letters.js"
+import { untraced } from "../../options.js"
 
 /** `found`: letters from one topic. Errors: those of the admin client and of a consumer. */
 export async function outdatedOf({ client, admin }: LetterTopic, found: readonly DeadLetter[]): Promise<DeadLetter[]> {
@@ -12,7 +13,7 @@ export async function outdatedOf({ client, admin }: LetterTopic, found: readonly
   if (isNotFound(described!.error) || !resultOf(described).configs[0]?.value?.includes("compact")) return []
   const byPartition = groupBy(keyed, ({ origin }) => origin.partition)
   const partitions = [...byPartition.keys()].map((partition) => ({ topic, partition }))
-  await using consumer = client.consumer({ partitions, until: "latest", isolationLevel: "read_uncommitted" })
+  await using consumer = client.consumer(untraced({ partitions, until: "latest", isolationLevel: "read_uncommitted" }))
   for (const [partition, own] of byPartition) {
     const first = own.reduce(
       (least, { origin }) => (origin.offset < least ? origin.offset : least),

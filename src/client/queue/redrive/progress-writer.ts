@@ -12,6 +12,7 @@ import type { TransactionalProducer } from "../../producer/transactional-produce
 import { isForbidden, type LetterTopic, resultOf } from "./letters.js"
 import { ensureOwnTopic } from "./own-topics.js"
 import { type Progress, progressTopicOf, redriveGroupOf } from "./progress.js"
+import { untraced } from "../../options.js"
 
 /** Small segments, because each call reads all that is not compacted yet. */
 const progressSettings = {
@@ -36,7 +37,7 @@ export class ProgressWriter implements AsyncDisposable {
     const { client, group } = this.letters
     try {
       await ensureOwnTopic(this.letters, progressTopicOf(group), progressSettings)
-      this.#producer = client.producer({ ...producerOptions, transactionalId: redriveGroupOf(group) })
+      this.#producer = client.producer(untraced({ ...producerOptions, transactionalId: redriveGroupOf(group) }))
       await this.#producer.transaction(() => {})
     } catch (error) {
       if (!isForbidden(error)) throw error

@@ -12,6 +12,7 @@ import { redrivenOf, retryTopicOf } from "../retry-topics.js"
 import { type DeadLetter, letterHeader, type LetterTopic, placeOfId, resultOf } from "./letters.js"
 import { ensureOwnTopic } from "./own-topics.js"
 import type { Progress } from "./progress.js"
+import { untraced } from "../../options.js"
 
 /** Time for each step. The longest is the wait until a worker has fetched from a new retry topic. */
 const stepMsMax = 60_000
@@ -47,7 +48,7 @@ export async function openRetryTopic(
 /** Apache Kafka stores a start offset only with an acknowledgement. Workers accept an empty record. */
 async function fixStart({ client, admin, group }: LetterTopic, topic: string): Promise<void> {
   const { clock, timers } = client.cluster.env
-  await using producer = client.producer({ lingerMs: 0 })
+  await using producer = client.producer(untraced({ lingerMs: 0 }))
   for (const endMs = clock.monotonicMs() + stepMsMax; clock.monotonicMs() < endMs; await pause(timers, startCheckMs)) {
     const offsets = await admin.listShareGroupOffsets(group)
     if (offsets.some((each) => each.topic === topic && each.partition === 0 && each.offset >= 0n)) return
@@ -63,7 +64,7 @@ async function fixStart({ client, admin, group }: LetterTopic, topic: string): P
 /** A group with `read_uncommitted` also gets the jobs of an aborted transaction. So they must not be sent again. */
 async function closeAborted({ client, topicId, ends }: LetterTopic, topic: string, progress: Progress): Promise<void> {
   const partitions = [{ topic, partition: 0 }]
-  await using consumer = client.consumer({ partitions, until: "latest", isolationLevel: "read_uncommitted" })
+  await using consumer = client.consumer(untraced({ partitions, until: "latest", isolationLevel: "read_uncommitted" }))
   const examined = progress.examined.get(topic)
   if (examined !== undefined) consumer.seek(topic, 0, BigInt(examined))
   for await (const records of consumer.batches()) {

@@ -1,0 +1,132 @@
+/**
+ * Has the hooks for OpenTelemetry: one before a record is encoded, one around a handler, and one around a poll.
+ *
+ * Callers check `isOn` first, so that a program without an SDK creates no objects. The members are internal, because
+ * the published types must not need `@opentelemetry/api`.
+ */
+import type { Clock } from "../../env/env.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import { ClosedError } from "../errors.js"
+import { listOf } from "../producer/producer-batch.js"
+import type { ProducerRecord } from "../producer/producer.js"
+import { Operation, type OperationStart } from "./operation.js"
+import { activeContext, contextOf, headersOf, registered, rootContext, spanOf, withSpan } from "./registered.js"
+
+/** The SDK's default limit. */
+const linksMax = 128
+
+export class Tracing {
+  constructor(
+    private readonly clock: Clock,
+    private readonly clientId: string,
+  ) {}
+
+  get isOn(): boolean {
+    const api = registered()
+    return api !== undefined && (api.trace !== undefined || api.metrics !== undefined)
+  }
+
+  /**
+   * Returns the record with the context of its new span. A record that has a context keeps it, unless it has only
+   * inherited it from `input`.
+   * @internal
+   */
+  send(record: ProducerRecord, input?: ConsumerRecord): { record: ProducerRecord; operation: Operation } {
+    const given = listOf(record.headers ?? [])
+    const active = activeContext()
+    const found = spanOf(contextOf(given))
+    const inherited = input && spanOf(contextOf(input.headers))
+    const own = found?.spanContext().spanId === inherited?.spanContext().spanId ? undefined : found
+    const operation = new Operation(this.clock, {
+      name: "send",
+      kind: own === undefined ? "producer" : "client",
+      topic: record.topic,
+      parent: spanOf(active) === undefined ? withSpan(active, found) : active,
+      linked: [own],
+      counted: 1,
+      details: this.#detailsOf([record]),
+    })
+    const added = own === undefined ? headersOf(operation.context) : []
+    if (added.length === 0) return { record, operation }
+    const headers = [...given.filter(({ key }) => !added.some((each) => each.key === key)), ...added]
+    // The fields may be getters of a class, which a spread would omit.
+    const { topic, key, value, partition, timestamp, notBefore, delay } = record
+    return {
+      record: { topic, key, value, headers, partition, timestamp, notBefore, delay } as ProducerRecord,
+      operation,
+    }
+  }
+
+  /**
+   * Begins the work on records. The work on one record continues its trace. The active context is not used: it belongs
+   * to whatever has started the consumer or has ended last.
+   * @internal
+   */
+  begin(records: readonly ConsumerRecord[], groupId: string | undefined, counted = records.length): Operation {
+    const parent = records.length === 1 ? contextOf(records[0]!.headers) : rootContext
+    return this.#about(records, { name: "process", kind: "consumer", groupId, parent, counted })
+  }
+
+  /**
+   * Traces the calls of a handler of one record, or of a list that a poll has already counted.
+   * @internal
+   */
+  around<R extends ConsumerRecord | ConsumerRecord[], C>(
+    handler: (given: R, context: C) => unknown,
+    groupId: string | undefined,
+  ): (given: R, context: C) => unknown {
+    return (given, context) => {
+      if (!this.isOn) return handler(given, context)
+      const operation = Array.isArray(given) ? this.begin(given, groupId, 0) : this.begin([given], groupId)
+      return operation.call(handler, given, context)
+    }
+  }
+
+  /**
+   * Reports a poll that returns records or fails.
+   * @internal
+   */
+  async poll<T>(
+    groupId: string | undefined,
+    polled: Promise<T[]>,
+    recordOf: (item: T) => ConsumerRecord,
+  ): Promise<T[]> {
+    const parent = activeContext()
+    const startMs = this.clock.monotonicMs()
+    const about = (records: readonly ConsumerRecord[]): Operation => {
+      const elapsedMs = this.clock.monotonicMs() - startMs
+      return this.#about(records, { name: "poll", kind: "client", groupId, parent, counted: records.length, elapsedMs })
+    }
+    try {
+      const items = await polled
+      if (items.length > 0) about(items.map(recordOf)).end()
+      return items
+    } catch (error) {
+      if (error instanceof ClosedError) throw error
+      const operation = about([])
+      operation.fail(error)
+      operation.end()
+      throw error
+    }
+  }
+
+  #about(records: readonly ConsumerRecord[], start: Omit<OperationStart, "topic" | "linked" | "details">): Operation {
+    const [first] = records
+    const topic = records.every((each) => each.topic === first!.topic) ? first?.topic : undefined
+    const linked = records.slice(0, linksMax).map(({ headers }) => spanOf(contextOf(headers)))
+    const operation = new Operation(this.clock, { ...start, topic, linked, details: this.#detailsOf(records) })
+    if (topic !== undefined && records.every(({ partition }) => partition === first!.partition))
+      operation.at(first!.partition, records.length === 1 ? Number(first!.offset) : -1)
+    return operation
+  }
+
+  /** Keys are omitted, because they may be personal data. */
+  #detailsOf(records: readonly Pick<ProducerRecord, "value">[]): OperationStart["details"] {
+    return {
+      "messaging.client.id": this.clientId,
+      ...(records.length > 1 && { "messaging.batch.message_count": records.length }),
+      ...(records.length === 1 &&
+        (records[0]!.value ?? null) === null && { "messaging.kafka.message.tombstone": true }),
+    }
+  }
+}
