@@ -7,11 +7,14 @@ import type { RegistryClient } from "../client/schema/registry-client.js"
 import type { Env } from "../env/env.js"
 import type { Histories } from "./load/histories.js"
 import type { Call } from "./shared/calls.js"
+import type { CallerAudit } from "../security/audit.js"
 
 /** Clients with the login of one user, so the brokers decide all rights. The object lives as long as its clients. */
 export interface UserClients {
   readonly env: Env
   readonly hasSecurity: boolean
+  /** Undefined without security. */
+  readonly audit: CallerAudit | undefined
   readonly lookup: Lookup
   readonly admin: Admin
   readonly producer: Producer

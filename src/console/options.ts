@@ -37,6 +37,8 @@ export interface ConsoleOptions extends ConsoleSettings {
   readonly own: { readonly bootstrap: readonly string[]; readonly security: ConnectionSecurity | undefined } | undefined
   /** The credentials that the brokers accept. */
   readonly methods: readonly LoginMethod[]
+  /** Undefined without security. */
+  readonly audit: { loginRefused(address: string, reason: string): Promise<void> } | undefined
   /** The console has already decided that a sender without credentials may come from its address. See `Gate`. */
   admit(sender: Sender): Promise<AdmittedUser>
 }

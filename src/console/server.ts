@@ -55,10 +55,10 @@ export class ConsoleServer {
     }
     const handler = ownValue(handlers, name)
     if (handler === undefined) throw refusal(404, `the call ${name} is unknown`, "load the page again")
-    return this.#run(handler, request)
+    return this.#run(name, handler, request)
   }
 
-  async #run(handler: Handler<unknown, unknown>, request: MountedRequest): Promise<MountedAnswer> {
+  async #run(call: string, handler: Handler<unknown, unknown>, request: MountedRequest): Promise<MountedAnswer> {
     const { clients, release } = await this.#users.admit(request)
     try {
       if (handler.kind === "change" && this.options.isReadOnly) throw refusal(403, "the console is read-only")
@@ -67,6 +67,8 @@ export class ConsoleServer {
       const output = await handler.run(clients, input, this.shared)
       return callAnswer(output, { [workHeader]: (this.env.clock.monotonicMs() - beganMs).toFixed(1) })
     } catch (error) {
+      if (handler.kind === "change" && error instanceof Problem && error.status === 403)
+        await clients.audit?.("request refused", [{ api: "Console", call, reason: error.body.detail }])
       // A page repeats a call with this status.
       if (handler.kind === "read" && error instanceof ClientError && isPassing(error)) throw refusal(503, error.message)
       if (!(error instanceof SchemaRegistryError)) throw error

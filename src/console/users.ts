@@ -105,6 +105,7 @@ export class Users {
     if (!this.#methods.includes(login.method)) throw refused
     if (login.method === "password" && !this.#password!.matches(login.password, request.address)) {
       this.env.log.log("warn", "a login to the console has a wrong password", { address: request.address })
+      await this.options.audit?.loginRefused(request.address, "the password of the console is wrong")
       throw refused
     }
     const authorization = authorizationOf(login)

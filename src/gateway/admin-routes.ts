@@ -103,7 +103,7 @@ export function adminRoutes(services: Services): Route[] {
   }
 }
 
-function topicRoutes({ lookup }: Services): Route[] {
+function topicRoutes({ lookup, audit }: Services): Route[] {
   return [
     route({
       method: "GET",
@@ -241,7 +241,10 @@ function topicRoutes({ lookup }: Services): Route[] {
         503: "no broker, or no controller, can be reached",
       },
       async handle({ params: { topic } }) {
-        if ((await lookup.metadata([topic])).topics[0]?.isInternal === true) throw internalTopic(topic)
+        if ((await lookup.metadata([topic])).topics[0]?.isInternal === true) {
+          await audit?.("request refused", [{ api: "HTTP", topic, reason: "an internal topic cannot be deleted" }])
+          throw internalTopic(topic)
+        }
         const { responses } = await lookup.ask(deleteTopics, {
           topics: [{ name: topic, topicId: noTopicId }],
           topicNames: [topic],

@@ -28,6 +28,7 @@ export function consoleOptions(
     bootstrap: settings.bootstrap ?? bootstrap,
     own: ownAccess(access, bootstrap),
     methods: [...new Set(methods)],
+    audit: callers instanceof Caller ? undefined : callers.audit,
     async admit(sender) {
       if (callers instanceof Caller) return { clients: clientsOf(callers), name: undefined, release: callers.hold() }
       const { caller, user, release } = await callers.hold(sender, true)
@@ -43,6 +44,7 @@ function userClients({ services }: Caller, { registry: transport }: ConsoleSetti
   )
   return {
     ...{ env, hasSecurity, lookup, admin, producer, isRegistryOwn: transport === undefined },
+    audit: services.audit,
     get registry() {
       return registry()
     },

@@ -180,7 +180,9 @@ export class Gateway {
     const callers = [this.#common, ...(this.#callers?.all ?? [])]
     await Promise.all(callers.flatMap(({ services }) => [services.groups.close(), services.queues.close()]))
     await this.#shared.occupancy.empty(this.env.timers, stopWaitMsMax)
-    await Promise.all([...callers, this.#shared.schemas.store, this.#console].map((each) => each?.close()))
+    await Promise.all(
+      [...callers, this.#shared.schemas.store, this.#console, this.#callers?.audit].map((each) => each?.close()),
+    )
   }
 }
 

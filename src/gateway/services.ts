@@ -19,6 +19,7 @@ import type { QueueReceipts } from "./queue-receipts.js"
 import type { QueueRoom } from "./queue-room.js"
 import type { SchemaRecords } from "./schema-records.js"
 import type { MissingTopics } from "./missing-topics.js"
+import type { CallerAudit } from "../security/audit.js"
 
 export interface Probes {
   samples(): Promise<readonly Series[]>
@@ -66,6 +67,8 @@ export interface Services extends SharedServices {
   readonly keys: KeyStore
   readonly keyedBatches: BatchSender
   readonly hasSecurity: boolean
+  /** Undefined without security. */
+  readonly audit: CallerAudit | undefined
   readonly lookup: Lookup
   readonly missingTopics: MissingTopics
   readonly producer: Producer

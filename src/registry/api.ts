@@ -19,6 +19,7 @@ import { settingsRoutes } from "./settings-routes.js"
 import { RegistryStore } from "./store.js"
 import { subjectRoutes } from "./subject-routes.js"
 import { contextNamed, defaultContext } from "./subjects.js"
+import type { CallerAudit } from "../security/audit.js"
 
 const answerTypes = [ownType, "application/vnd.schemaregistry+json", "application/json"]
 const requestTypes = [...answerTypes, "application/octet-stream"]
@@ -87,8 +88,8 @@ export class RegistryApi {
   #requests = 0
 
   /** `caller` has the login of the caller. Undefined: the cluster has no security. */
-  constructor(env: Env, store: RegistryStore, caller: Lookup | undefined, version: string) {
-    this.#services = { store, rights: new Rights(caller), version }
+  constructor(env: Env, store: RegistryStore, caller: Lookup | undefined, version: string, audit?: CallerAudit) {
+    this.#services = { store, rights: new Rights(caller, audit), audit, version }
     this.#idPrefix = `${env.random.uuid()}-`
   }
 

@@ -10,10 +10,12 @@ import { latest, type RegistryState, type Version } from "./state.js"
 import type { RegistryStore } from "./store.js"
 import { besideSubject, inContext } from "./subjects.js"
 import { tagsOf } from "./tags.js"
+import type { CallerAudit } from "../security/audit.js"
 
 export interface RegistryServices {
   readonly store: RegistryStore
   readonly rights: Rights
+  readonly audit: CallerAudit | undefined
   readonly version: string
 }
 

@@ -11,6 +11,7 @@ import type { SimpleAnswer } from "../http/simple-requests.js"
 import type { RegistryApi } from "./api.js"
 import { errors, RegistryError, registryMediaType } from "./errors.js"
 import type { RegistryStore, StoreOptions } from "./store.js"
+import type { CallerAudit } from "../security/audit.js"
 
 const ownPaths = /^\/(?:$|\/?(?:schemas|subjects|compatibility|config|mode|contexts|associations|v1\/metadata)(?:\/|$))/
 const probePaths = /^(?:\/v1)?\/(?:healthz|readyz|metrics)$/
@@ -46,6 +47,7 @@ export interface MountOptions {
   readonly store: LazyStore
   /** It has the login of the caller. Undefined: the cluster has no security. */
   readonly caller: Lookup | undefined
+  readonly audit?: CallerAudit | undefined
   readonly version: string
   /** There is no other API on the port. */
   readonly isAlone: boolean
@@ -78,8 +80,8 @@ export class RegistryMount implements Mount {
 
   async #open(): Promise<RegistryApi> {
     const { RegistryApi } = await loadRegistryCode()
-    const { store, caller, version } = this.options
-    return (this.#api ??= new RegistryApi(this.env, store.open(), caller, version))
+    const { store, caller, version, audit } = this.options
+    return (this.#api ??= new RegistryApi(this.env, store.open(), caller, version, audit))
   }
 
   refusal(problem: Problem): SimpleAnswer {

@@ -6,9 +6,10 @@
  */
 import type { Lookup } from "../client/lookup.js"
 import { describeCluster } from "../protocol/messages/describe-cluster.js"
-import { Operation, subjectResource } from "../security/acl.js"
+import { Operation, subjectResource, clusterResource } from "../security/acl.js"
 import { errors } from "./errors.js"
 import { isTopScope } from "./settings.js"
+import type { CallerAudit } from "../security/audit.js"
 
 export type SubjectOperation = "describe" | "read" | "write" | "delete" | "alterConfigs"
 
@@ -27,7 +28,10 @@ export class Rights {
   #sinceMs = Number.NEGATIVE_INFINITY
 
   /** `lookup` has the login of the caller. Undefined: the cluster has no security. */
-  constructor(private readonly lookup: Lookup | undefined) {}
+  constructor(
+    private readonly lookup: Lookup | undefined,
+    private readonly audit: CallerAudit | undefined,
+  ) {}
 
   /** The items whose subjects allow the operation. Errors: ClientError. */
   async filter<T>(
@@ -56,7 +60,15 @@ export class Rights {
   /** Errors: RegistryError 40301, ClientError. */
   async need(operation: SubjectOperation, subject: string): Promise<void> {
     const allowed = await this.filter(operation, [subject], String)
-    if (allowed.length === 0) throw errors.denied(titleOf(operation), `Subject: ${subject}`)
+    if (allowed.length === 0) throw await this.refuse(operation, subject, `Subject: ${subject}`)
+  }
+
+  /** Reports a refusal to the audit log, and returns its error. Without `subject`, it is about the cluster. */
+  async refuse(operation: SubjectOperation, subject: string | undefined, what: string): Promise<Error> {
+    const [resourceType, resourceName] =
+      subject === undefined ? ["cluster", clusterResource] : ["topic", subjectResource(subject)]
+    await this.audit?.("request refused", [{ api: "SchemaRegistry", operation, resourceType, resourceName }])
+    return errors.denied(titleOf(operation), what)
   }
 
   /** Everybody may read the settings of the whole registry. Changing them needs the right for the cluster. */
@@ -73,7 +85,8 @@ export class Rights {
       includeClusterAuthorizedOperations: true,
       includeFencedBrokers: false,
     })
-    if (!has(answer.clusterAuthorizedOperations, operation)) throw errors.denied(titleOf(operation), "the cluster")
+    if (!has(answer.clusterAuthorizedOperations, operation))
+      throw await this.refuse(operation, undefined, "the cluster")
   }
 }
 

@@ -47,7 +47,8 @@ async function find(
       return now
     })
   const versions = await rights.filter("read", found.versions, ({ subject }) => subject)
-  if (versions.length === 0) throw errors.denied("Read", `the subjects of schema ${name}`)
+  if (versions.length === 0)
+    throw await rights.refuse("read", found.versions[0]!.subject, `the subjects of schema ${name}`)
   return { state: found.state, versions }
 }
 

@@ -18,6 +18,7 @@ import {
 } from "./settings.js"
 import type { Change, RegistryState } from "./state.js"
 import { contextNamed, inContext, isValidSubject } from "./subjects.js"
+import { auditedChange } from "./audited-change.js"
 
 const configRequest = v.object({ compatibility: v.nullish(v.string()), ...configFields })
 const modeRequest = v.object({ mode: v.nullish(v.string()) })
@@ -45,12 +46,12 @@ async function read<T>(
 
 async function change<T>(
   { scope }: Call,
-  { store, rights }: RegistryServices,
+  { store, rights, audit }: RegistryServices,
   decide: (state: RegistryState, scope: string) => Change<T>,
 ): Promise<T> {
   if (!isValidSubject(scope, true)) throw errors.invalidSubject(scope)
   await rights.needForSettings("alterConfigs", scope)
-  return store.change((state) => decide(state, scope))
+  return auditedChange({ store, audit }, (state) => decide(state, scope))
 }
 
 export const settingsRoutes: readonly RegistryRoute[] = [
@@ -87,10 +88,10 @@ export const settingsRoutes: readonly RegistryRoute[] = [
     const prefix = call.query.get("contextPrefix") ?? ""
     return call.page(await store.read(({ allContexts }) => allContexts.filter((each) => each.startsWith(prefix))))
   }),
-  on("DELETE /contexts/{name}", async (call, { store, rights }) => {
+  on("DELETE /contexts/{name}", async (call, { store, rights, audit }) => {
     const context = contextNamed(call.params.name!)
     await rights.needForSettings("alterConfigs", inContext(context))
-    return store.change((state) => deleteContext(state, context))
+    return auditedChange({ store, audit }, (state) => deleteContext(state, context))
   }),
   on("GET /", () => ({})),
   on("POST /", () => ({})),

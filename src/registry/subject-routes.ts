@@ -20,6 +20,7 @@ import {
   isValidSubject,
 } from "./subjects.js"
 import { schemaTagsList } from "./tags.js"
+import { auditedChange } from "./audited-change.js"
 
 const schemaRequest = v.object({
   schema: v.nullish(v.string()),
@@ -111,14 +112,14 @@ function byNumber(call: Call, withDeleted = call.flag("deleted")): (state: Regis
 
 async function registered(
   call: Call,
-  { store, rights }: RegistryServices,
+  { store, rights, audit }: RegistryServices,
   subject: string,
   requestOf: (state: RegistryState) => RegisterRequest,
 ): Promise<object> {
   if (!isValidSubject(subject)) throw errors.invalidSubject(subject)
   const options = { normalize: call.flag("normalize"), isForced: call.flag("force") }
   if (options.isForced) await rights.need("alterConfigs", subject)
-  const result = await store.change((state) => register(state, subject, requestOf(state), options))
+  const result = await auditedChange({ store, audit }, (state) => register(state, subject, requestOf(state), options))
   if (!call.acceptsNewFields) return { id: result.id }
   const state = store.recent
   const stored = state?.version(subject, result.version, true)
@@ -179,7 +180,7 @@ export const subjectRoutes: readonly RegistryRoute[] = [
   }),
   on("DELETE /subjects/{subject}", async (call, services) => {
     const subject = await subjectFor("delete", call, services)
-    return services.store.change((state) => deleteSubject(state, subject, call.flag("permanent")))
+    return auditedChange(services, (state) => deleteSubject(state, subject, call.flag("permanent")))
   }),
   on("GET /subjects/{subject}/metadata", (call, services) => {
     const values = call.query.getAll("value")
@@ -228,7 +229,7 @@ export const subjectRoutes: readonly RegistryRoute[] = [
   on("DELETE /subjects/{subject}/versions/{version}", async (call, services) => {
     const number = call.version
     const subject = await subjectFor("delete", call, services)
-    return services.store.change((state) => deleteVersion(state, subject, number, call.flag("permanent")))
+    return auditedChange(services, (state) => deleteVersion(state, subject, number, call.flag("permanent")))
   }),
   on("POST /subjects/{subject}/versions/{version}/tags", async (call, services) => {
     const { newVersion, tagsToAdd, tagsToRemove, metadata, ruleSet, rulesToMerge, rulesToRemove } =

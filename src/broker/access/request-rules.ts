@@ -120,6 +120,7 @@ import type { Access } from "./access.js"
 import type { RequestRule } from "./guard.js"
 import { refusals } from "./refusals.js"
 import { copyLogs, cutLogs, endBackup, recoverFromStore } from "../../protocol/messages/store-backup.js"
+import { recordAudit } from "../../protocol/messages/record-audit.js"
 
 /** Returns the error if the sender lacks a permission. */
 type Need<Request = unknown> = (access: Access, request: Request, context: RequestContext) => Failure | undefined
@@ -253,6 +254,7 @@ const checkedByHandler: readonly Api[] = [
   offsetFetch,
   offsetForLeaderEpoch,
   describeRemoteLogs,
+  recordAudit,
   relayClient,
   renewDelegationToken,
 ]

@@ -30,6 +30,7 @@ export const describeBrokersHandler = handler(describeCluster, (services, reques
     ...base,
     errorCode: Errors.NONE,
     brokers: brokersOf(services.image(), listenerName, version >= 2 && request.includeFencedBrokers),
+    principal: request.asksForLoad ? context.identity.principal : "",
     hasQueues: request.asksForLoad,
     describesLoad: request.asksForLoad,
     describesConditions: request.asksForLoad,

@@ -339,6 +339,7 @@ function requests(name: string, topicId: string): Request[] {
     case "DescribeDelegationToken":
     case "SaslHandshake":
     case "SaslAuthenticate":
+    case "RecordAudit":
     case "RelayClient":
     case "CutLogs":
     case "CopyLogs":

@@ -98,6 +98,7 @@ import { shareFetchHandler } from "./share-fetch.js"
 import { shareStateHandlers } from "./share-state.js"
 import { writeTxnMarkersHandler } from "./write-txn-markers.js"
 import { changeDelegationTokenHandlers, describeDelegationTokenHandler } from "./delegation-tokens.js"
+import { recordAuditHandler } from "./record-audit.js"
 import { relayClientHandler } from "./relay-client.js"
 import { saslHandlers } from "./sasl.js"
 import { alterUserScramCredentialsHandler, describeUserScramCredentialsHandler } from "./scram-credentials.js"
@@ -124,6 +125,7 @@ export function brokerHandlers(): readonly ApiHandler[] {
     ...saslHandlers,
     describeUserScramCredentialsHandler,
     describeDelegationTokenHandler,
+    recordAuditHandler,
     relayClientHandler,
     deleteRecordsHandler,
     initProducerIdHandler,

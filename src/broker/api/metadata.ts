@@ -16,6 +16,7 @@ import { metadata } from "../../protocol/messages/metadata.js"
 import { accessOf } from "../access/access.js"
 import { clusterMetadataTopic, isInternalTopic } from "../internal-topics.js"
 import { endpointFor, handler, type Services } from "../services.js"
+import { subjectResource } from "../../security/acl.js"
 
 type TopicAnswer = ResponseInputOf<typeof metadata>["topics"][number]
 
@@ -23,6 +24,11 @@ export const metadataHandler = handler(metadata, (services, request, context) =>
   const { version, listenerName } = context
   const access = accessOf(services, context)
   const sees = (name: string) => access.allows("describe", "topic", name)
+  // The registry asks for the rights of subjects, also to filter a list. It reports its refusals itself.
+  const mayDescribe = (name: string): boolean =>
+    request.includeTopicAuthorizedOperations && name.startsWith(subjectResource(""))
+      ? sees(name)
+      : access.may("describe", "topic", name)
   const all = request.topics === null || (version === 0 && request.topics.length === 0)
   const answer = (failures: ReadonlyMap<string, ErrorCode>): ResponseInputOf<typeof metadata> => {
     const image = services.image()
@@ -35,7 +41,7 @@ export const metadataHandler = handler(metadata, (services, request, context) =>
           const topic = byId ? topicById(image, topicId) : image.topics.get(name)
           const knownName = byId ? topic?.name : name
           // The response repeats only what the request has: the name or the id.
-          if (knownName !== undefined && !access.may("describe", "topic", knownName))
+          if (knownName !== undefined && !mayDescribe(knownName))
             return missing(Errors.TOPIC_AUTHORIZATION_FAILED, byId && version >= 12 ? null : (name ?? ""), topicId)
           if (topic !== undefined) return describe(services, image, topic, listenerName)
           // Before version 12 topics are requested by name only, so the response needs a name.

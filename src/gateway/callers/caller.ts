@@ -25,12 +25,14 @@ import { RouteLookup } from "../route-lookup.js"
 import { SchemaRecords } from "../schema-records.js"
 import type { Services, SharedServices } from "../services.js"
 import type { Credentials } from "./credentials.js"
+import type { CallerAudit } from "../../security/audit.js"
 
 export interface CallerOptions {
   readonly bootstrap: string | readonly string[]
   /** Undefined: the cluster has no security. */
   readonly security?: ConnectionSecurity | undefined
   readonly credentials?: Credentials | undefined
+  readonly auditOf?: (lookup: RouteLookup) => CallerAudit
 }
 
 /** Time limit for storing a record. Afterwards the response has status 504. */
@@ -54,7 +56,7 @@ export class Caller {
 
   constructor(
     shared: SharedServices,
-    { bootstrap, security, credentials }: CallerOptions,
+    { bootstrap, security, credentials, auditOf }: CallerOptions,
     openGroupConsumer: OpenGroupConsumer,
   ) {
     const { env, bodyBytesMax, schemas } = shared
@@ -87,13 +89,15 @@ export class Caller {
     const occupancy = credentials === undefined ? shared.occupancy : shared.occupancy.half()
     const members = new NamedMembers(env, admin, lookup.cluster, credentials?.identity)
     const store = schemas.store ?? (this.#ownStore = new LazyStore(env, { topic: schemas.topic, bootstrap, security }))
-    const registry = new RegistryMount(env, { ...schemas, store, caller: security && lookup })
+    const audit = auditOf?.(lookup)
+    const registry = new RegistryMount(env, { ...schemas, store, caller: security && lookup, audit })
     this.services = {
       ...shared,
       occupancy,
       keys: new KeyStore(lookup.cluster, shared.localKeys, credentials?.owner ?? ""),
       keyedBatches: new BatchSender(lookup, shared.idleProducerIds, client.tracing),
       hasSecurity: security !== undefined,
+      audit,
       hold: () => this.hold(),
       lookup,
       missingTopics: new MissingTopics(lookup, admin),

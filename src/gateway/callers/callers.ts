@@ -12,6 +12,7 @@ import type { SaslLogin } from "../../security/connection-security.js"
 import type { GatewayAccess } from "./access.js"
 import type { Caller, CallerOptions } from "./caller.js"
 import { type Login, Logins } from "./logins.js"
+import { AuditReports } from "./audit-reports.js"
 
 /** Above this number, a new caller replaces the one that is idle for the longest time. */
 export const callersMax = 1000
@@ -32,6 +33,7 @@ export interface HeldCaller {
 
 export class Callers implements Gate {
   readonly logins: Logins
+  readonly audit: AuditReports
   readonly #entries = new Map<string, Entry>()
   #sweep: Timer | undefined
   #isClosed = false
@@ -41,7 +43,8 @@ export class Callers implements Gate {
     private readonly access: GatewayAccess,
     private readonly open: (options: CallerOptions) => Caller,
   ) {
-    this.logins = new Logins(env, access)
+    this.audit = new AuditReports(env, access.own)
+    this.logins = new Logins(env, access, this.audit)
     this.#sweepLater()
   }
 
@@ -93,7 +96,12 @@ export class Callers implements Gate {
         return sasl.begin(broker)
       },
     }
-    const caller = this.open({ bootstrap, security: securityFor(address, newest), credentials: login?.credentials })
+    const caller = this.open({
+      bootstrap,
+      security: securityFor(address, newest),
+      credentials: login?.credentials,
+      auditOf: (lookup) => this.audit.ofCaller(lookup, address, login?.credentials.user),
+    })
     const entry: Entry = { caller, login }
     this.#entries.set(key, entry)
     return entry

@@ -15,6 +15,7 @@ import { saslLogin } from "../../security/sasl/logins.js"
 import type { BrokerPath, GatewayAccess } from "./access.js"
 import { type Credentials, digestOf, parseCredentials } from "./credentials.js"
 import { LoginCheck } from "./login-check.js"
+import type { AuditReports } from "./audit-reports.js"
 
 export interface Login {
   readonly credentials: Credentials
@@ -54,6 +55,7 @@ export class Logins {
   constructor(
     private readonly env: Env,
     private readonly access: GatewayAccess,
+    private readonly audit: AuditReports,
   ) {
     this.#connecting = { env, clientId: "ottla-gateway", shared: new SharedReceiveBuffer(), pool: new FramePool(0) }
   }
@@ -63,7 +65,8 @@ export class Logins {
     const key = `${address} ${digestOf(authorization)}`
     const known = this.#accepted.get(key)
     const credentials = known?.credentials ?? parseCredentials(authorization)
-    if (credentials === undefined || credentials.expiresMs <= this.env.clock.wallMs()) return undefined
+    if (credentials === undefined) return this.#refuse(address, "the header Authorization is malformed")
+    if (credentials.expiresMs <= this.env.clock.wallMs()) return this.#refuse(address, "the token has expired")
     if (known === undefined) return this.#unknown.get(key) ?? this.#enqueue(key, credentials, address)
     const ageMs = this.env.clock.monotonicMs() - known.checkedMs
     if (ageMs > resultMsMax / 2 && known.checking === undefined) {
@@ -71,6 +74,11 @@ export class Logins {
       known.checking.catch(() => {})
     }
     return ageMs <= resultMsMax || (await known.checking) ? known : undefined
+  }
+
+  /** For credentials that no broker gets. */
+  async #refuse(address: string, reason: string): Promise<undefined> {
+    await this.audit.loginRefused(address, reason)
   }
 
   async #checkAgain(key: string, known: Accepted): Promise<boolean> {
@@ -87,8 +95,9 @@ export class Logins {
     }
   }
 
-  #enqueue(key: string, credentials: Credentials, address: string): Promise<Login | undefined> | undefined {
-    if (!this.access.methods.some(({ mechanism }) => credentials.loginsFor(mechanism).length > 0)) return undefined
+  #enqueue(key: string, credentials: Credentials, address: string): Promise<Login | undefined> {
+    if (!this.access.methods.some(({ mechanism }) => credentials.loginsFor(mechanism).length > 0))
+      return this.#refuse(address, "no listener accepts this kind of credentials")
     const queue = this.#queues.get(address) ?? { running: 0, waiting: [] }
     const count = queue.running + queue.waiting.length
     // Half of the places are for addresses that have no other login in progress.

@@ -5,7 +5,7 @@
  * Refusals that are repeated or too many are counted instead of written.
  */
 import type { Env, Timer } from "../../env/env.js"
-import type { Audit, AuditEvent } from "../../security/audit.js"
+import { type Audit, type AuditEvent, textCharactersMax } from "../../security/audit.js"
 import { anonymous, type Identity } from "../../security/identity.js"
 import { RotatingFile } from "./rotating-file.js"
 
@@ -14,8 +14,6 @@ export const refusalWindowMs = 5000
 /** Different refusals in this time: of all clients, and of one principal at one address. */
 export const refusalsPerWindowMax = 1000
 export const refusalsPerSenderMax = 100
-/** Longer texts are cut. */
-export const textCharactersMax = 1000
 
 type Entry = Readonly<Record<string, unknown>> & { readonly event: string }
 

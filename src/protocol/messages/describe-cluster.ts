@@ -39,5 +39,7 @@ export const describeCluster = api({
     describesLoad: bool({ taggedVersions: "0+", tag: 10_000 }),
     describesConditions: bool({ taggedVersions: "0+", tag: 10_001 }),
     hasQueues: bool({ taggedVersions: "0+", tag: 10_005 }),
+    // of the sender; a broker that returns it has RecordAudit
+    principal: string({ taggedVersions: "0+", tag: 10_006 }),
   },
 })

@@ -107,6 +107,7 @@ import { alterUserScramCredentials } from "./alter-user-scram-credentials.js"
 import { readLocalStart } from "./read-local-start.js"
 import { relayClient } from "./relay-client.js"
 import { copyLogs, cutLogs, endBackup, recoverFromStore } from "./store-backup.js"
+import { recordAudit } from "./record-audit.js"
 
 const declared: readonly Api[] = [
   produce,
@@ -211,6 +212,7 @@ export const ottlaApis: readonly Api[] = [
   introduceNode,
   readClusterMetadata,
   describeReplicaLogs,
+  recordAudit,
   relayClient,
   listThrottledClients,
   describeLoad,
