@@ -31,6 +31,7 @@ import { kafkaToolChecks } from "./clients/kafka-tools.js"
 import { ownToolChecks } from "./clients/own-tools.js"
 import { kafkajs } from "./clients/kafkajs.js"
 import { kcat } from "./clients/kcat.js"
+import { kafkajsAttached } from "./clients/kafkajs-attached.js"
 import { kafkajsFacade } from "./clients/kafkajs-facade.js"
 import { kafkajsGroups } from "./clients/kafkajs-groups.js"
 import { nodeRdkafka } from "./clients/node-rdkafka.js"
@@ -118,6 +119,7 @@ const checks: readonly Check[] = [
   consoleKafka,
   kafkajs,
   kafkajsFacade,
+  kafkajsAttached,
   platformaticKafka,
   nodeRdkafka,
   kafkaPython,

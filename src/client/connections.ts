@@ -80,7 +80,7 @@ export class Connections {
   /** Opens a connection that is not shared. The caller closes it. */
   connect(address: PeerAddress, ignoresProgress = false): BrokerConnection {
     const quietMs = Math.min(quietMsMax, this.requestTimeoutMs)
-    const options = { ignoresProgress, ...this.#options }
+    const options = { ignoresProgress, watcher: this.observer.watcher, ...this.#options }
     const connection = new BrokerConnection(address, options, this.observer.request, {
       watch: new ResponseWatchdog(this.env, quietMs, () => {
         // A broker that throttles this connection (quota) is there and responds later.

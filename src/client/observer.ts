@@ -4,6 +4,7 @@
  * `Client` publishes them on channels of `node:diagnostics_channel`. An event is only created while a channel has
  * subscribers. Subscribers must not change it.
  */
+import type { RequestWatcher } from "../net/request-watcher.js"
 
 /** `ottla:client:request`: a request has finished, successfully or not. */
 export interface RequestEvent {
@@ -60,6 +61,9 @@ export interface Observer {
   readonly request: Observed<RequestEvent>
   readonly send: Observed<SendEvent>
   readonly batch: Observed<BatchEvent>
+  readonly watcher?: RequestWatcher
+  /** A consumer sends a fetch request. It calls the result when the response has arrived. */
+  readonly fetching?: (nodeId: number) => () => void
 }
 
 const noSubscribers: Observed<unknown> = { hasSubscribers: false, publish: () => {} }

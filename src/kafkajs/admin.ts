@@ -91,7 +91,7 @@ export class Admin {
     },
   ) {
     this.#events = new Events(adminEvents, parts.clock, parts.logger)
-    parts.connection.onRequest = (payload) => this.#events.emit("admin.network.request", payload)
+    parts.connection.reportTo(this.#events)
   }
 
   get #core() {

@@ -106,9 +106,9 @@ export class AssignedPartitions {
     this.#assigned.clear()
   }
 
-  seek(core: GroupConsumer, topic: string, partition: number, to: SeekTarget): void {
+  seek(core: GroupConsumer | undefined, topic: string, partition: number, to: SeekTarget): void {
     const assigned = this.get(topic, partition)
-    if (assigned === undefined || !isKept(core, assigned)) {
+    if (core === undefined || assigned === undefined || !isKept(core, assigned)) {
       this.#sought.set(keyOf(topic, partition), to)
       return
     }
@@ -124,14 +124,16 @@ export class AssignedPartitions {
     if (isCommitted) void this.offsets.commit(core, [assigned])
   }
 
-  pause(core: GroupConsumer, topics: readonly { topic: string; partitions?: number[] }[]): void {
+  pause(core: GroupConsumer | undefined, topics: readonly { topic: string; partitions?: number[] }[]): void {
     this.#paused.add(topics)
+    if (core === undefined) return
     for (const each of this.#assigned.values())
       if (this.isPaused(each) && isKept(core, each)) core.pause(each.topic, each.partition)
   }
 
-  resume(core: GroupConsumer, topics: readonly { topic: string; partitions?: number[] }[]): void {
+  resume(core: GroupConsumer | undefined, topics: readonly { topic: string; partitions?: number[] }[]): void {
     this.#paused.remove(topics)
+    if (core === undefined) return
     for (const each of this.#assigned.values())
       if (each.work === undefined && !this.isPaused(each) && isKept(core, each)) core.resume(each.topic, each.partition)
   }

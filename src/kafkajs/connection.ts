@@ -5,19 +5,15 @@
  */
 import type { Admin } from "../client/admin/admin.js"
 import type { ClientCore } from "../client/core.js"
-import { type Observer, type RequestEvent, unobserved } from "../client/observer.js"
-import type { Clock, Timers } from "../env/env.js"
+import { type Observer, unobserved } from "../client/observer.js"
+import type { Timers } from "../env/env.js"
 import { pause } from "../env/waiting.js"
 import { KafkaJSConnectionError, KafkaJSError, translated } from "./errors.js"
-import type { RequestPayload } from "./event-payloads.js"
 import type { Logger } from "./logger.js"
+import { type NetworkEventParts, type NetworkListeners, networkEvents } from "./network-events.js"
 import { pauseAfterMs, type RetryOptions, retriesOf } from "./retry.js"
 
-export interface ConnectionParts {
-  /** Name for error messages, such as "producer". */
-  readonly name: string
-  readonly clientId: string
-  readonly clock: Pick<Clock, "wallMs">
+export interface ConnectionParts extends NetworkEventParts {
   readonly timers: Pick<Timers, "after">
   readonly logger: Logger
   readonly retry: RetryOptions
@@ -30,15 +26,14 @@ export class Connection {
   #admin: Admin | undefined
   /** Defined while the client connects. */
   #opening: { readonly done: Promise<void>; readonly stop: AbortController } | undefined
-  /** Called for every finished request, with its error if it has failed. */
-  onRequest: ((payload: RequestPayload, error: Error | undefined) => void) | undefined
+  #observer: Observer = unobserved
+  /** Known after the first `open`. */
+  clusterId: string | undefined
 
   constructor(private readonly parts: ConnectionParts) {}
 
-  #publish({ api, address, durationMs, error }: RequestEvent): void {
-    const { clientId, clock } = this.parts
-    const duration = Math.round(durationMs)
-    this.onRequest?.({ broker: address, clientId, apiName: api, createdAt: clock.wallMs() - duration, duration }, error)
+  reportTo(events: NetworkListeners): void {
+    this.#observer = { ...unobserved, ...networkEvents(this.parts, events) }
   }
 
   /**
@@ -70,14 +65,14 @@ export class Connection {
   }
 
   async #try(stop: AbortSignal): Promise<Error | undefined> {
-    const request = { hasSubscribers: true, publish: (event: RequestEvent) => this.#publish(event) }
-    const client = await this.parts.make({ ...unobserved, request })
+    const client = await this.parts.make(this.#observer)
     const end = () => void client.close()
     stop.addEventListener("abort", end, { once: true })
     try {
+      if (stop.aborted) throw this.#disconnected()
       // An admin client retries without a connection only after its first response.
       const admin = client.admin()
-      await translated(admin.describeCluster())
+      this.clusterId = (await translated(admin.describeCluster())).clusterId ?? undefined
       if (stop.aborted) {
         await client.close()
         return undefined

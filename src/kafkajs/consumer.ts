@@ -26,7 +26,7 @@ import type {
 } from "./consumer-types.js"
 import { asKafkaJSError, KafkaJSNonRetriableError, translated } from "./errors.js"
 import { Events } from "./events.js"
-import type { Failure } from "./failures.js"
+import { clientFailure, type Failure } from "./failures.js"
 import { describedGroups, type GroupDescriptions } from "./group-descriptions.js"
 import { type Logger, logThrown } from "./logger.js"
 import { OffsetCommits } from "./offset-commits.js"
@@ -55,6 +55,12 @@ export class Consumer {
   readonly #subscriptions = new Map<string, boolean>()
   readonly #offsets: OffsetCommits
   readonly #partitions: AssignedPartitions
+  /**
+   * A consumer that is restarting after a crash has emitted `stop` and `disconnect`, as in kafkajs. But it stays in its
+   * group if it can: as a new member it would skip the failed message of a partition without a committed offset.
+   */
+  #state: "stopped" | "running" | "restarting" = "stopped"
+  /** Also undefined while `run` connects. */
   #core: GroupConsumer | undefined
   #joined: Joined | undefined
   #loop: Promise<void> | undefined
@@ -85,11 +91,11 @@ export class Consumer {
         parts.logger.warn(`Offsets were not committed: ${message}`, { groupId: config.groupId }),
     })
     this.#partitions = new AssignedPartitions(this.#offsets)
-    parts.connection.onRequest = (payload, error) => {
-      this.#events.emit("consumer.network.request", payload)
-      if (payload.apiName === "Heartbeat" && error === undefined && this.#joined !== undefined)
+    parts.connection.reportTo(this.#events)
+    this.#events.on("consumer.network.request", ({ payload }) => {
+      if (payload.apiName === "Heartbeat" && this.#state === "running" && this.#joined !== undefined)
         this.#events.emit("consumer.heartbeat", this.#inGeneration())
-    }
+    })
   }
 
   get #rebalanceTimeoutMs(): number {
@@ -119,7 +125,7 @@ export class Consumer {
   on: Events<typeof consumerEvents>["on"] = (name, listener) => this.#events.on(name, listener)
 
   async subscribe(subscription: ConsumerSubscribeTopics | ConsumerSubscribeTopic): Promise<void> {
-    if (this.#core !== undefined)
+    if (this.#state !== "stopped")
       throw new KafkaJSNonRetriableError("Cannot subscribe to topic while consumer is running")
     const { fromBeginning = false } = subscription
     const { topic: only, topics = [only] } = subscription as Partial<ConsumerSubscribeTopics & ConsumerSubscribeTopic>
@@ -129,9 +135,9 @@ export class Consumer {
         throw new KafkaJSNonRetriableError(
           `Invalid topic ${String(topic)} (${typeof topic}), the topic name has to be a String or a RegExp`,
         )
-    const known = topics.some((topic) => topic instanceof RegExp)
-      ? (await translated(this.parts.connection.admin.listTopics())).map(({ name }) => name)
-      : []
+    const hasPattern = topics.some((topic) => topic instanceof RegExp)
+    if (hasPattern) await this.parts.connection.open()
+    const known = hasPattern ? (await translated(this.parts.connection.admin.listTopics())).map(({ name }) => name) : []
     for (const topic of topics as (string | RegExp)[])
       for (const name of topic instanceof RegExp ? known.filter((each) => each.search(topic) >= 0) : [topic])
         this.#subscriptions.set(name, fromBeginning)
@@ -143,24 +149,25 @@ export class Consumer {
    * `seek`, `pause` and `commitOffsets` can be called immediately, without waiting for this promise.
    */
   async run(config: ConsumerRunConfig = {}): Promise<void> {
-    if (this.#core !== undefined) {
+    if (this.#state !== "stopped") {
       this.parts.logger.warn("consumer#run was called, but the consumer is already running", {
         groupId: this.config.groupId,
       })
       return
     }
-    const core = this.#join()
+    if (this.parts.connection.isOpen) this.#join()
+    this.#state = "running"
     const joining = deferred()
     this.#joining = joining
     this.#failedJoins = 0
     this.#stop = new AbortController()
     this.#offsets.begin(config)
-    this.#loop = this.#runWithRetries(core, config, this.#stop.signal)
+    this.#loop = this.#runWithRetries(config, this.#stop.signal)
     await Promise.race([joining.promise, this.#loop.finally(joining.resolve)])
   }
 
   /** Starts a new member of the group. */
-  #join(): GroupConsumer {
+  #join(): void {
     const beginnings = new Map(this.#subscriptions)
     let core: GroupConsumer
     try {
@@ -171,7 +178,6 @@ export class Consumer {
     this.#core = core
     core.onRebalance((event) => this.#rebalanced(core, event, beginnings))
     core.onJoin((joined) => this.#hasJoined(core, joined))
-    return core
   }
 
   #coreConfig(beginnings: ReadonlyMap<string, boolean>): InternalGroupConfig {
@@ -201,6 +207,10 @@ export class Consumer {
     this.#isRebalancing = false
     this.#failedJoins = 0
     this.#joined = joined
+    if (this.#state !== "restarting") this.#emitJoin(core, joined)
+  }
+
+  #emitJoin(core: GroupConsumer, joined: Joined): void {
     const memberAssignment = partitionsByTopic(core.assignment)
     const { memberId } = core
     const { leaderId, assignor, durationMs, generationId, ignoredTopics } = joined
@@ -225,6 +235,7 @@ export class Consumer {
 
   #emitRebalancing({ memberId }: GroupConsumer): void {
     this.#isRebalancing = true
+    if (this.#state === "restarting") return
     this.#events.emit("consumer.rebalancing", { groupId: this.config.groupId, memberId })
   }
 
@@ -243,31 +254,55 @@ export class Consumer {
     await this.#partitions.remove(core, partitions, type === "lost")
   }
 
-  async #runWithRetries(first: GroupConsumer, config: ConsumerRunConfig, signal: AbortSignal): Promise<void> {
+  async #runWithRetries(config: ConsumerRunConfig, signal: AbortSignal): Promise<void> {
     const { retry = {} } = this.config
-    const { env, logger } = this.parts
-    for (let core = first; ; ) {
-      const failure = await new BatchProcessing({
-        ...{ core, config, logger, clock: env.clock, signal },
-        ...{ partitions: this.#partitions, offsets: this.#offsets, events: this.#events },
-        rebalanceTimeoutMs: this.#rebalanceTimeoutMs,
-        commitOffsets: (offsets) => this.commitOffsets(offsets),
-        pause: (topic, partition) => this.#pauseOne(topic, partition),
-      }).run()
+    let failure = await this.#start(signal)
+    while (!signal.aborted) {
+      failure ??= await this.#process(config, signal)
       if (failure === undefined || signal.aborted) return
       const isCrash = failure.tries > retriesOf(retry)
-      if (isCrash && !(await this.#crash(core, failure))) return
+      if (isCrash && !(await this.#crash(failure))) return
       const tries = failure.endsMembership ? ++this.#failedJoins : failure.tries
-      await pause(env.timers, pauseAfterMs(retry, Math.min(tries, retriesOf(retry))), signal)
+      await pause(this.parts.env.timers, pauseAfterMs(retry, Math.min(tries, retriesOf(retry))), signal)
       if (signal.aborted) return
-      if (failure.endsMembership) core = this.#join()
-      // Health checks, such as the status of NestJS, learn from this event that the crash is over.
-      if (isCrash) this.#events.emit("consumer.connect", null)
+      failure = isCrash ? await this.#start(signal) : undefined
     }
   }
 
+  /** Connects and joins if necessary. Health checks learn from the events that the consumer works. */
+  async #start(signal: AbortSignal): Promise<Failure | undefined> {
+    this.#state = "running"
+    try {
+      await this.parts.connection.open()
+      if (signal.aborted) return undefined
+      if (this.#core === undefined) this.#join()
+    } catch (error) {
+      return { ...clientFailure(error), endsMembership: true }
+    }
+    this.#events.emit("consumer.connect", null)
+    if (this.#joined !== undefined && !this.#isRebalancing) this.#emitJoin(this.#core!, this.#joined)
+    return undefined
+  }
+
+  #process(config: ConsumerRunConfig, signal: AbortSignal): Promise<Failure | undefined> {
+    const { env, logger } = this.parts
+    return new BatchProcessing({
+      core: this.#core!,
+      config,
+      logger,
+      clock: env.clock,
+      signal,
+      partitions: this.#partitions,
+      offsets: this.#offsets,
+      events: this.#events,
+      rebalanceTimeoutMs: this.#rebalanceTimeoutMs,
+      commitOffsets: (offsets) => this.commitOffsets(offsets),
+      pause: (topic, partition) => this.#pauseOne(topic, partition),
+    }).run()
+  }
+
   /** Returns true if the consumer restarts. */
-  async #crash(core: GroupConsumer, { crash, isFinal, endsMembership }: Failure): Promise<boolean> {
+  async #crash({ crash, isFinal, endsMembership }: Failure): Promise<boolean> {
     const { groupId } = this.config
     const { logger } = this.parts
     const joining = this.#joining
@@ -275,12 +310,17 @@ export class Consumer {
     const restart = !isFinal && (await this.#wantsRestart(crash))
     try {
       // A listener of the event may start the consumer again immediately.
-      if (!restart) await this.#end(core).then(() => this.#close())
-      else if (endsMembership) await this.#leave(core)
+      if (!restart) await this.#end().then(() => this.#close())
+      else if (endsMembership) await this.#leave()
     } catch (error) {
       logThrown(logger, "The consumer could not be stopped cleanly", error, { groupId })
     }
     for (const each of this.#partitions.all) each.failures = 0
+    if (restart) {
+      this.#state = "restarting"
+      this.#events.emit("consumer.stop", null)
+      this.#events.emit("consumer.disconnect", null)
+    }
     this.#events.emit("consumer.crash", { error: crash, groupId, restart })
     joining.resolve()
     return restart
@@ -297,8 +337,10 @@ export class Consumer {
   }
 
   async commitOffsets(topicPartitions: TopicPartitionOffsetAndMetadata[]): Promise<void> {
-    const core = this.#running("commitOffsets")
+    const current = this.#running("commitOffsets")
     await this.#joining.promise
+    const core = current ?? this.#core
+    if (core === undefined) throw new KafkaJSNonRetriableError("The consumer has not joined its group")
     await translated(
       core.commit(
         topicPartitions.map(({ topic, partition, offset, metadata }) => ({
@@ -333,16 +375,17 @@ export class Consumer {
     const named = [{ topic, partitions: [partition] }]
     this.pause(named)
     return () => {
-      if (this.#core !== undefined) this.resume(named)
+      if (this.#state !== "stopped") this.resume(named)
     }
   }
 
   async describeGroup(): Promise<GroupDescriptions["groups"][number]> {
+    await this.parts.connection.open()
     return (await describedGroups(this.parts.connection.admin, [this.config.groupId])).groups[0]!
   }
 
-  #running(what: string): GroupConsumer {
-    if (this.#core !== undefined) return this.#core
+  #running(what: string): GroupConsumer | undefined {
+    if (this.#state !== "stopped") return this.#core
     throw new KafkaJSNonRetriableError(`consumer#run must be called before consumer#${what}`)
   }
 
@@ -359,21 +402,26 @@ export class Consumer {
 
   async #finish(): Promise<void> {
     this.#stop.abort()
+    // This ends the attempts of `run` to connect.
+    if (this.#state !== "stopped" && !this.parts.connection.isOpen) await this.parts.connection.close()
     await this.#loop
-    if (this.#core !== undefined) await this.#end(this.#core)
+    if (this.#state !== "stopped") await this.#end()
   }
 
-  async #end(core: GroupConsumer): Promise<void> {
-    await this.#offsets.commit(core, this.#partitions.all)
+  async #end(): Promise<void> {
+    if (this.#core !== undefined) await this.#offsets.commit(this.#core, this.#partitions.all)
+    const wasRunning = this.#state === "running"
+    this.#state = "stopped"
+    await this.#leave()
+    if (wasRunning) this.#events.emit("consumer.stop", null)
+  }
+
+  async #leave(): Promise<void> {
+    const core = this.#core
     this.#core = undefined
-    await this.#leave(core)
-    this.#events.emit("consumer.stop", null)
-  }
-
-  #leave(core: GroupConsumer): Promise<void> {
     this.#joined = undefined
     this.#partitions.clear()
-    return translated(core.close())
+    if (core !== undefined) await translated(core.close())
   }
 
   async #close(): Promise<void> {

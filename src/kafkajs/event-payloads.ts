@@ -1,7 +1,4 @@
-/**
- * Payloads of kafkajs's instrumentation events. Some of these events are never emitted; their types exist so that
- * programs compile.
- */
+/** Payloads of kafkajs's instrumentation events. */
 import type { TopicOffsets } from "./consumer-types.js"
 
 interface Member {
@@ -13,15 +10,24 @@ interface InGeneration extends Member {
   readonly groupGenerationId: number
 }
 
-/** A finished request, successful or not. kafkajs has more fields here: size, version and waiting times. */
+/** A request that has got a response or has timed out. Times are in milliseconds. */
 export interface RequestPayload {
   /** host:port */
   readonly broker: string
   readonly clientId: string
   /** Kafka's name, such as "Fetch". */
   readonly apiName: string
+  readonly apiKey: number
+  readonly apiVersion: number
+  readonly correlationId: number
   readonly createdAt: number
+  readonly sentAt: number
+  /** Time before it was sent. */
+  readonly pendingDuration: number
+  /** Time after it was sent. */
   readonly duration: number
+  /** Bytes of the response. */
+  readonly size: number
 }
 
 interface BatchPayload {

@@ -41,7 +41,12 @@ export class Events<Names extends Readonly<Record<string, keyof EventPayloads>>>
     return () => void listeners.delete(listener as Listener)
   }
 
-  emit<Name extends Names[keyof Names]>(name: Name, payload: EventPayloads[Name]): void {
+  /** For events from inside the client, which listeners must not enter again. */
+  emitSoon<Name extends keyof EventPayloads>(name: Name, payload: EventPayloads[Name]): void {
+    if (this.#listeners.has(name)) void Promise.resolve().then(() => this.emit(name, payload))
+  }
+
+  emit<Name extends keyof EventPayloads>(name: Name, payload: EventPayloads[Name]): void {
     const listeners = this.#listeners.get(name)
     if (listeners === undefined || listeners.size === 0) return
     const event = { id: String(++this.#count), type: name, timestamp: this.clock.wallMs(), payload }

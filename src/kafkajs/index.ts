@@ -4,9 +4,12 @@
  * Programs only change their import. docs/build/kafkajs.md lists the differences.
  */
 import { createNodeEnv } from "../env/node/index.js"
-import { KafkaCore, type KafkaConfig } from "./kafka.js"
+import { created, KafkaCore, type KafkaConfig } from "./kafka.js"
 import { logLevel } from "./constants.js"
 import { type LogEntry, lineOf } from "./logger.js"
+import { tracerWarning } from "./tracer-warning.js"
+
+let hasWarned = false
 
 export class Kafka extends KafkaCore {
   constructor(config: KafkaConfig) {
@@ -18,6 +21,15 @@ export class Kafka extends KafkaCore {
       else console.log(line)
     }
     super(createNodeEnv({ native: false, timersKeepAlive: true }), config, write, process.env.KAFKAJS_LOG_LEVEL)
+  }
+
+  protected override [created]<T>(client: T): T {
+    const warning = hasWarned ? undefined : tracerWarning(globalThis)
+    if (warning === undefined) return client
+    hasWarned = true
+    // Many programs turn off the log of kafkajs.
+    process.emitWarning(warning, { code: "OTTLA_KAFKAJS_NOT_TRACED" })
+    return client
   }
 }
 

@@ -15,6 +15,8 @@ import type { ConsumerConfig } from "./consumer-types.js"
 import type { Mechanism } from "./custom-mechanism.js"
 import { KafkaJSNonRetriableError, KafkaJSNotImplemented, translated } from "./errors.js"
 import { createLogger, levelNamed, type LogEntry, type Logger, type logCreator, type LoggerParts } from "./logger.js"
+import type { ClientKind } from "./network-events.js"
+import { plainObject } from "./plain-object.js"
 import { Producer, type ProducerConfig } from "./producer.js"
 import type { RetryOptions } from "./retry.js"
 import { type SASLOptions, type SslOptions, saslOf, tlsOf } from "./security.js"
@@ -51,10 +53,21 @@ function checkBrokers(brokers: string[] | undefined): string[] {
   throw new KafkaJSNonRetriableError("brokers: add at least one address, such as localhost:9092")
 }
 
+/** The package in the folder `kafkajs/` overrides the method with this key. */
+export const created: unique symbol = Symbol.for("ottla.kafkajs.created")
+
+// Private fields would not work behind a Proxy, and names could collide with those of a subclass.
+const rootLogger: unique symbol = Symbol("logger")
+const configOf: unique symbol = Symbol("config")
+const connectionOf: unique symbol = Symbol("connection")
+
+/** All other methods of an admin client connect if necessary, as in kafkajs. */
+const methodsWithoutRequests: readonly string[] = ["connect", "disconnect", "logger"]
+
 export class KafkaCore {
-  readonly #logger: Logger
+  private readonly [rootLogger]: Logger
   /** It has secrets, which `util.inspect` must not show. */
-  readonly #config: KafkaConfig
+  private readonly [configOf]: () => KafkaConfig
 
   /**
    * `write`: writes log lines if the program has no `logCreator`. `wantedLevel`: a level such as "info" that overrides
@@ -70,23 +83,26 @@ export class KafkaCore {
       throw new KafkaJSNotImplemented(
         "socketFactory: Ottla's client opens its own sockets and does not support proxies",
       )
-    this.#config = config
+    this[configOf] = () => config
     const level = levelNamed(wantedLevel) ?? config.logLevel ?? logLevel.INFO
     const logs: LoggerParts = { clock: env.clock, write: config.logCreator?.(level) ?? write, shared: { level } }
-    this.#logger = createLogger(logs)
+    this[rootLogger] = createLogger(logs)
   }
 
   logger(): Logger {
-    return this.#logger
+    return this[rootLogger]
   }
 
-  #connection(name: string, { allowAutoTopicCreation, metadataMaxAge, retry = this.#config.retry }: TopicOptions) {
-    const { brokers, clientId = "kafkajs", requestTimeout, ssl, sasl } = this.#config
+  private [connectionOf](
+    name: ClientKind,
+    { allowAutoTopicCreation, metadataMaxAge, retry = this[configOf]().retry }: TopicOptions,
+  ) {
+    const { brokers, clientId = "kafkajs", requestTimeout, ssl, sasl } = this[configOf]()
     const make = async (observer: Observer) => {
       const bootstrap = checkBrokers(typeof brokers === "function" ? await brokers() : brokers)
       const options = {
-        ...{ bootstrap, clientId, logger: this.#logger.namespace("Client") },
-        ...{ tls: tlsOf(ssl), sasl: saslOf(sasl, this.#logger) },
+        ...{ bootstrap, clientId, logger: this[rootLogger].namespace("Client") },
+        ...{ tls: tlsOf(ssl), sasl: saslOf(sasl, this[rootLogger]) },
         ...(requestTimeout !== undefined && { requestTimeoutMs: requestTimeout }),
         ...(retry?.initialRetryTime !== undefined && { retryBackoffMs: Math.max(1, retry.initialRetryTime) }),
         ...(allowAutoTopicCreation !== undefined && { allowAutoTopicCreation }),
@@ -95,26 +111,37 @@ export class KafkaCore {
       return translated(() => new ClientCore(this.env, options, observer))
     }
     const { clock, timers } = this.env
-    const logger = this.#logger.namespace("Client")
+    const logger = this[rootLogger].namespace("Client")
     return new Connection({ name, clientId, clock, timers, logger, retry: retry ?? {}, make })
   }
 
+  /** Gets each new producer and consumer, and returns the object for the program. */
+  protected [created]<T>(client: T, _kind: ClientKind, _connection: Pick<Connection, "clusterId">): T {
+    return client
+  }
+
   producer(config: ProducerConfig = {}): Producer {
-    const logger = this.#logger.namespace("Producer")
-    return new Producer({ connection: this.#connection("producer", config), clock: this.env.clock, logger }, config)
+    const logger = this[rootLogger].namespace("Producer")
+    const connection = this[connectionOf]("producer", config)
+    const producer = new Producer({ connection, clock: this.env.clock, logger }, config)
+    return this[created](plainObject(producer), "producer", connection)
   }
 
   consumer(config: ConsumerConfig): Consumer {
-    const logger = this.#logger.namespace("Consumer")
+    const logger = this[rootLogger].namespace("Consumer")
     // A consumer has its own default for `retries`.
-    const { retries: _, ...shared } = this.#config.retry ?? {}
+    const { retries: _, ...shared } = this[configOf]().retry ?? {}
     const retry = { ...shared, ...config.retry }
-    const connection = this.#connection("consumer", config)
-    return new Consumer({ connection, env: this.env, logger }, { ...config, retry })
+    const connection = this[connectionOf]("consumer", config)
+    const consumer = new Consumer({ connection, env: this.env, logger }, { ...config, retry })
+    return this[created](plainObject(consumer), "consumer", connection)
   }
 
   admin(config: { readonly retry?: RetryOptions } = {}): Admin {
-    const logger = this.#logger.namespace("Admin")
-    return new Admin({ connection: this.#connection("admin", config), clock: this.env.clock, logger })
+    const logger = this[rootLogger].namespace("Admin")
+    const connection = this[connectionOf]("admin", config)
+    return plainObject(new Admin({ connection, clock: this.env.clock, logger }), (name, call) =>
+      connection.isOpen || methodsWithoutRequests.includes(name) ? call() : connection.open().then(call),
+    )
   }
 }

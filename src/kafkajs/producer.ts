@@ -97,7 +97,7 @@ export class Producer {
     private readonly config: ProducerConfig = {},
   ) {
     this.#events = new Events(producerEvents, parts.clock, parts.logger)
-    parts.connection.onRequest = (payload) => this.#events.emit("producer.network.request", payload)
+    parts.connection.reportTo(this.#events)
     this.#choose = config.createPartitioner?.()
   }
 

@@ -21,6 +21,7 @@ import { type FrameConsumer, FrameReader, type SharedReceiveBuffer } from "./fra
 import { isTransfer, LinkProgress } from "./link-progress.js"
 import { checkNoLoginIsNeeded, type LoginChannel, logIn, relayTo } from "./login.js"
 import { type PeerAddress, type PeerAnswer, PeerError, type PeerErrorCode, type PeerRequest } from "./peer.js"
+import type { RequestWatcher, WatchedRequest } from "./request-watcher.js"
 import type { ConnectionSecurity, SaslLogin } from "../security/connection-security.js"
 
 /** A longer response closes the connection. A fetch or snapshot response with one oversize batch fits. */
@@ -47,6 +48,7 @@ export interface ConnectionOptions {
   readonly ignoresProgress?: boolean
   /** Absent: no TLS and no login. */
   readonly security?: ConnectionSecurity | undefined
+  readonly watcher?: RequestWatcher | undefined
 }
 
 type Versions = ReadonlyMap<number, { readonly min: number; readonly max: number }>
@@ -237,8 +239,9 @@ export class OpenConnection implements Receiver, FrameConsumer {
   }
 
   request<A extends Api>(api: A, request: PeerRequest<A>, timeoutMs: number): Promise<PeerAnswer<A>> {
+    const watched = this.options.watcher?.created(this.name, api)
     return new Promise((resolve, reject) =>
-      this.#whenHeard(() => this.#ask(api, request, timeoutMs, resolve, reject), reject, timeoutMs),
+      this.#whenHeard(() => this.#ask(api, request, timeoutMs, resolve, reject, watched), reject, timeoutMs),
     )
   }
 
@@ -248,8 +251,10 @@ export class OpenConnection implements Receiver, FrameConsumer {
     timeoutMs: number,
     resolve: (answer: PeerAnswer<A>) => void,
     reject: (error: PeerError) => void,
+    watched: WatchedRequest | undefined = this.options.watcher?.created(this.name, api),
   ): void {
     const { version, correlationId, frame } = this.#encoded(api, request)
+    watched?.sent(version, correlationId)
     // A request behind a transfer must wait for it, and its time-out would end the transfer too.
     const countsProgress =
       (isTransfer(api) && !this.options.ignoresProgress) || this.#waiting.at(-1)?.countsProgress === true
@@ -271,10 +276,12 @@ export class OpenConnection implements Receiver, FrameConsumer {
         const response = api.response.decode(reader, isRefusedVersion ? 0 : version) as PeerAnswer<A>["response"]
         this.#isProven ||= api.key !== apiVersions.key
         this.#keepQuiet(api, version, response)
+        watched?.answered(bytes.length)
         resolve({ response, version, release })
       },
       fail: (error) => {
         timer.cancel()
+        watched?.failed(error)
         reject(error)
       },
     })
@@ -297,6 +304,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
   }
 
   #sendHeld(): void {
+    if (this.#held.length > 0) this.options.watcher?.held(this.name, 0)
     for (const send of this.#held.splice(0)) send()
   }
 
@@ -310,6 +318,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     }
     if (this.#held.length >= peerRequestsMax)
       throw unsent(new PeerError("timed out", `${peerRequestsMax} requests to ${this.name} are waiting`))
+    this.options.watcher?.held(this.name, this.#held.length + 1)
     this.#held.push(() => {
       try {
         this.#whenHeard(send, failed, timeoutMs)

@@ -417,11 +417,13 @@ export class Fetcher {
       for (const position of positions) position.preferredReplica = undefined
       this.cluster.refresh()
     }
+    const fetched = this.cluster.observer.fetching?.(nodeId)
     const over = peer
       .request(fetch, request, { timeoutMs: this.options.requestTimeoutMs + maxWaitMs })
       // The memory of the response is kept, because the records refer to it.
       .then(({ response }) => {
         if (this.#isClosed) return
+        fetched?.()
         const hasWaited = this.env.clock.monotonicMs() - nowMs >= maxWaitMs
         if (broker.session.answered(response.errorCode, response.sessionId)) {
           const hasArrived = this.#answered(nodeId, positions, generations, response)

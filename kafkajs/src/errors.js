@@ -1,0 +1,29 @@
+// Exports the error classes at the path that programs know from kafkajs.
+const ottla = require("ottla/compat/kafkajs")
+
+exports.KafkaJSAggregateError = ottla.KafkaJSAggregateError
+exports.KafkaJSAlterPartitionReassignmentsError = ottla.KafkaJSAlterPartitionReassignmentsError
+exports.KafkaJSBrokerNotFound = ottla.KafkaJSBrokerNotFound
+exports.KafkaJSConnectionClosedError = ottla.KafkaJSConnectionClosedError
+exports.KafkaJSConnectionError = ottla.KafkaJSConnectionError
+exports.KafkaJSCreateTopicError = ottla.KafkaJSCreateTopicError
+exports.KafkaJSDeleteGroupsError = ottla.KafkaJSDeleteGroupsError
+exports.KafkaJSDeleteTopicRecordsError = ottla.KafkaJSDeleteTopicRecordsError
+exports.KafkaJSError = ottla.KafkaJSError
+exports.KafkaJSGroupCoordinatorNotFound = ottla.KafkaJSGroupCoordinatorNotFound
+exports.KafkaJSLockTimeout = ottla.KafkaJSLockTimeout
+exports.KafkaJSMetadataNotLoaded = ottla.KafkaJSMetadataNotLoaded
+exports.KafkaJSNonRetriableError = ottla.KafkaJSNonRetriableError
+exports.KafkaJSNotImplemented = ottla.KafkaJSNotImplemented
+exports.KafkaJSNumberOfRetriesExceeded = ottla.KafkaJSNumberOfRetriesExceeded
+exports.KafkaJSOffsetOutOfRange = ottla.KafkaJSOffsetOutOfRange
+exports.KafkaJSPartialMessageError = ottla.KafkaJSPartialMessageError
+exports.KafkaJSProtocolError = ottla.KafkaJSProtocolError
+exports.KafkaJSRequestTimeoutError = ottla.KafkaJSRequestTimeoutError
+exports.KafkaJSSASLAuthenticationError = ottla.KafkaJSSASLAuthenticationError
+exports.KafkaJSServerDoesNotSupportApiKey = ottla.KafkaJSServerDoesNotSupportApiKey
+exports.KafkaJSStaleTopicMetadataAssignment = ottla.KafkaJSStaleTopicMetadataAssignment
+exports.KafkaJSTimeout = ottla.KafkaJSTimeout
+exports.KafkaJSTopicMetadataNotLoaded = ottla.KafkaJSTopicMetadataNotLoaded
+exports.KafkaJSUnsupportedMagicByteInMessageSet = ottla.KafkaJSUnsupportedMagicByteInMessageSet
+exports.isKafkaJSError = (error) => error instanceof ottla.KafkaJSError
