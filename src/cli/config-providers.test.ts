@@ -1,9 +1,17 @@
 import assert from "node:assert/strict"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { spawnSync } from "node:child_process"
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
 import { loadServerConfig } from "../config/server-config.js"
+import { createNodeEnv } from "../env/node/index.js"
+import { chosenProperties } from "./connection/connection.js"
+import { gatewayAccess } from "./gateway-access.js"
+import type { GatewayStartOptions } from "./gateway-start.js"
+import { clientProperties, unusedText } from "./kafka/client-properties.js"
+import { readOptions } from "./kafka/options.js"
+import { sourceProperties } from "./mirror/source.js"
 import { readSettings } from "./server-settings.js"
 
 function keyOf(variable: string) {
@@ -30,4 +38,45 @@ test("a variable gets its value from a file, a folder or the environment, and a 
   assert.throws(() => keyOf(`File:${folder}/secrets:other`), /has no value/)
   assert.throws(() => keyOf(`Directory:${folder}:other`), /cannot be read/)
   assert.throws(() => keyOf("vault:a:b"), /config.providers.vault.class/)
+})
+
+test("variables work in every file of client properties, and a profile stores them without their values", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "ottla-"))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const [secrets, commandConfig] = [join(folder, "secrets"), join(folder, "client.properties")]
+  const variable = (key: string): string => `\${file:${secrets.replaceAll("\\", "/")}:${key}}`
+  writeFileSync(secrets, "address=127.0.0.1:1\nprotocol=SASL_PLAINTEXT\npassword=hidden\npath=ca.pem")
+  const lines = [
+    "config.providers=file",
+    "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider",
+    `bootstrap.servers=${variable("address")}`,
+    `security.protocol=${variable("protocol")}`,
+    `ssl.truststore.location=${variable("path")}`,
+    "sasl.mechanism=PLAIN",
+    `sasl.jaas.config=PlainLoginModule required username="a" password="${variable("password")}";`,
+    `of.another.program=${variable("missing")}`,
+  ]
+  writeFileSync(commandConfig, lines.join("\n"))
+  const ofTool = clientProperties(readOptions({}, ["--command-config", commandConfig]))
+  for (const properties of [
+    ofTool,
+    chosenProperties({ commandConfig }),
+    sourceProperties({ sourceConfig: commandConfig }),
+  ])
+    assert.match(properties.get("sasl.jaas.config")!, /password="hidden"/)
+  assert.match(unusedText(ofTool)!, /\[of.another.program\]/)
+  const { bootstrap, access } = await gatewayAccess(createNodeEnv(), { commandConfig } as GatewayStartOptions, true)
+  assert.deepEqual([bootstrap, access?.anonymous], [["127.0.0.1:1"], undefined])
+
+  const env = { HOME: folder, XDG_CONFIG_HOME: folder, APPDATA: folder }
+  const ottla = (...args: string[]): string =>
+    spawnSync(process.execPath, ["dist/ottla.js", ...args], { env, encoding: "utf8" }).output.join("")
+  const saved = readFileSync(
+    ottla("profile", "set", "p", "--command-config", commandConfig).split(" is in ")[1]!.trim(),
+    "utf8",
+  )
+  assert.doesNotMatch(saved, /hidden|127\.0/)
+  assert.match(saved, /location=\$\{/)
+  writeFileSync(secrets, "")
+  assert.match(ottla("topic", "list", "--profile", "p"), /bootstrap.servers: .* has no value/)
 })

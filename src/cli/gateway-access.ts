@@ -5,7 +5,7 @@ import { connectionOf } from "./connection/connection.js"
 import { protocolOf } from "./connection/security-properties.js"
 import { UsageError } from "./errors.js"
 import type { GatewayStartOptions } from "./gateway-start.js"
-import { propertiesFile } from "./kafka/client-properties.js"
+import { propertiesFile, withProvided } from "./kafka/client-properties.js"
 
 /** `access` is undefined if the brokers need no login and no TLS. Errors: CommandError, ConfigError. */
 export async function gatewayAccess(
@@ -15,14 +15,17 @@ export async function gatewayAccess(
 ): Promise<{ bootstrap: string[]; access: GatewayAccess | undefined }> {
   if (sharedLogin && commandConfig === undefined) throw new UsageError("--shared-login needs --command-config")
   const properties = commandConfig === undefined ? new Map<string, string>() : propertiesFile(commandConfig)
-  const protocol = protocolOf(properties)
+  const protocol = protocolOf(withProvided(properties, (name) => name === "security.protocol"))
   const hasSasl = protocol.startsWith("SASL_")
   const hasOwnLogin = !hasSasl || sharedLogin || isRegistry
   if (!hasOwnLogin) {
     properties.set("security.protocol", protocol.slice("SASL_".length))
     for (const name of properties.keys()) if (name.startsWith("sasl.")) properties.delete(name)
   }
-  const connection = await connectionOf(env, { ...(bootstrapServer !== undefined && { bootstrapServer }), properties })
+  const connection = await connectionOf(env, {
+    ...(bootstrapServer !== undefined && { bootstrapServer }),
+    properties: withProvided(properties),
+  })
   const bootstrap = connection.bootstrap.split(",")
   if (protocol === "PLAINTEXT") return { bootstrap, access: undefined }
   if (!hasSasl && connection.hasCertificate && !sharedLogin)

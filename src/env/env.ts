@@ -284,10 +284,17 @@ export interface WebRequest {
   readonly bytesMax: number
 }
 
+export interface WebResponse {
+  readonly status: number
+  readonly body: Buffer
+  /** The target of a redirect. */
+  readonly location?: string
+}
+
 /** HTTP requests to other services, such as an identity provider. */
 export interface Web {
   /** Does not follow redirects. Rejects with `NetworkError`. */
-  request(url: string, request: WebRequest): Promise<{ readonly status: number; readonly body: Buffer }>
+  request(url: string, request: WebRequest): Promise<WebResponse>
 }
 
 export class NetworkError extends Error {

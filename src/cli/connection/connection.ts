@@ -5,7 +5,7 @@ import type { Env } from "../../env/env.js"
 import type { ConnectionSecurity } from "../../security/connection-security.js"
 import { UsageError } from "../errors.js"
 import { defaultBootstrap } from "../flags.js"
-import { type ClientProperties, clientOptionsOf, propertiesFile } from "../kafka/client-properties.js"
+import { type ClientProperties, clientOptionsOf, propertiesFile, withProvided } from "../kafka/client-properties.js"
 import { defaultProfile, readProfile } from "./profiles.js"
 import { securityOptionsOf } from "./security-properties.js"
 
@@ -35,17 +35,17 @@ export function chosenProperties({
   if (properties !== undefined) return properties
   if (commandConfig !== undefined && profile !== undefined)
     throw new UsageError("use either --command-config or --profile")
-  if (commandConfig !== undefined) return propertiesFile(commandConfig)
+  if (commandConfig !== undefined) return withProvided(propertiesFile(commandConfig))
   const named = profile ?? process.env.OTTLA_PROFILE
   if (named === "") return new Map()
-  if (named !== undefined) return readProfile(named)
+  if (named !== undefined) return withProvided(readProfile(named))
   const name = defaultProfile()
   if (name === undefined) return new Map()
   // The password of the default profile must not be sent to another cluster.
   const found = readProfile(name)
   const given = bootstrapServer ?? process.env.OTTLA_BOOTSTRAP
-  const own = addressesOf(bootstrapOf(found))
-  return !given || addressesOf(given).every((address) => own.includes(address)) ? found : new Map()
+  const own = addressesOf(bootstrapOf(withProvided(found, (property) => property === "bootstrap.servers")))
+  return !given || addressesOf(given).every((address) => own.includes(address)) ? withProvided(found) : new Map()
 }
 
 /** Returns the options for a client. Errors: CommandError. */

@@ -15,6 +15,7 @@ import type {
 } from "../../client/options.js"
 import { compressionOption, excludesWaiting } from "../../client/options.js"
 import { parseProperties, propertiesText } from "../../config/properties.js"
+import { providedSettings } from "../config-providers.js"
 import { CommandError } from "../errors.js"
 import { readLimited } from "../limited-input.js"
 import { OptionError, type Options, propertiesOf } from "./options.js"
@@ -25,6 +26,18 @@ export type ClientProperties = ReadonlyMap<string, string>
 export function propertiesFile(path: string | undefined): Map<string, string> {
   if (path === undefined) return new Map()
   return new Map(parseProperties(readText(path, propertiesText)).map(({ name, value }) => [name, value]))
+}
+
+/**
+ * Replaces the variables of `config.providers`. Those of other properties than the `wanted` ones need no value.
+ * Errors: UsageError.
+ */
+export function withProvided(
+  properties: ClientProperties,
+  wanted: (name: string) => boolean = isKnown,
+): Map<string, string> {
+  const used = [...properties].filter(([name]) => wanted(name) || name.startsWith("config.providers"))
+  return new Map([...properties, ...providedSettings(new Map(used))])
 }
 
 /** Errors: CommandError with the name of the file. */
@@ -46,7 +59,7 @@ export function clientProperties(
   { files = [], properties = [] }: { readonly files?: readonly string[]; readonly properties?: readonly string[] } = {},
 ): Map<string, string> {
   const given = [...files, "command-config"].flatMap((name) => [...propertiesFile(options.value(name))])
-  return new Map([...given, ...propertiesOf(options, ...properties, "command-property")])
+  return withProvided(new Map([...given, ...propertiesOf(options, ...properties, "command-property")]))
 }
 
 type Read<T> = (name: string, text: string) => T
@@ -144,7 +157,15 @@ const groupFields: Fields<Omit<GroupConsumerConfig, keyof ConsumerConfig>> = {
 
 /** Properties that other modules read, or that only a Java client needs. They cause no warning. */
 const needless =
-  /^(bootstrap\.servers|security\.protocol|(enable\.)?ssl\..*|sasl\..*|client\.dns\.lookup|(key|value)\.(de)?serializer|max\.poll\.records|schema\.registry\..*|basic\.auth\..*)$/
+  /^(bootstrap\.servers|metadata\.broker\.list|config\.providers(\..*)?|exclude\.internal\.topics|security\.protocol|(enable\.)?ssl\..*|sasl\..*|client\.dns\.lookup|(key|value)\.(de)?serializer|max\.poll\.records|schema\.registry\..*|basic\.auth\..*)$/
+
+const fieldNames: ReadonlySet<string> = new Set(
+  [clientFields, producerFields, transactionFields, consumerFields, groupFields].flatMap((fields) =>
+    Object.values(fields as Record<string, readonly [string, unknown]>).map(([name]) => name),
+  ),
+)
+
+export const isKnown = (name: string): boolean => fieldNames.has(name) || needless.test(name)
 
 type Chosen<T> = { -readonly [K in keyof T]?: T[K] }
 
@@ -176,13 +197,7 @@ export const groupConfigOf = (properties: ClientProperties): Chosen<Omit<GroupCo
  * Returns a warning about unknown properties. As in Kafka's clients, they are not an error. Undefined: there are none.
  */
 export function unusedText(properties: ClientProperties): string | undefined {
-  const known = new Set(
-    [clientFields, producerFields, transactionFields, consumerFields, groupFields].flatMap((fields) =>
-      Object.values(fields as Record<string, readonly [string, unknown]>).map(([name]) => name),
-    ),
-  )
-  known.add("exclude.internal.topics")
-  const unused = [...properties.keys()].filter((name) => !known.has(name) && !needless.test(name))
+  const unused = [...properties.keys()].filter((name) => !isKnown(name))
   return unused.length === 0
     ? undefined
     : `WARN These configurations '[${unused.join(", ")}]' were supplied but are not used yet.`

@@ -1,11 +1,12 @@
 /** `kafka-metadata-quorum.sh`: describes the controller quorum, and adds and removes controllers. */
 import { ownValue } from "../../base/own-value.js"
 import { BrokerError, type QuorumMember } from "../../client/index.js"
-import { propertiesText } from "../../config/properties.js"
+import { formatProperties } from "../../config/properties.js"
 import { loadServerConfig } from "../../config/server-config.js"
+import { isSupported } from "../../config/config-tables.js"
 import { CommandError, exitCodes } from "../errors.js"
 import type { Session } from "../session.js"
-import { readText } from "./client-properties.js"
+import { propertiesFile, withProvided } from "./client-properties.js"
 import { numberOf, OptionError, type Options, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
@@ -106,8 +107,9 @@ async function replication({ admin, env }: Session, options: Options): Promise<u
 
 /** Adds the controller whose configuration file --command-config names. This node must already be running. */
 async function addController({ admin }: Session, options: Options): Promise<undefined> {
+  const settings = withProvided(propertiesFile(required(options, "command-config")), isSupported)
   const { config, errors } = loadServerConfig({
-    properties: readText(required(options, "command-config"), propertiesText),
+    properties: formatProperties(Object.fromEntries(settings)),
     overrides: {},
   })
   if (config === undefined || errors.length > 0) throw new CommandError(errors.join("\n"))

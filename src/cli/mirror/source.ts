@@ -4,7 +4,7 @@ import { bootstrapOf } from "../connection/connection.js"
 import { readProfile } from "../connection/profiles.js"
 import { protocolOf, securityOptionsOf } from "../connection/security-properties.js"
 import { UsageError } from "../errors.js"
-import { propertiesFile } from "../kafka/client-properties.js"
+import { isKnown, propertiesFile, withProvided } from "../kafka/client-properties.js"
 import { parseSetting, settingValue } from "../units.js"
 
 export interface SourceFlags {
@@ -20,7 +20,8 @@ export const isSecuritySetting = (name: string): boolean => /^(security\.protoco
 export function sourceProperties({ source, sourceConfig, sourceProfile, set = [] }: SourceFlags): Map<string, string> {
   if (sourceConfig !== undefined && sourceProfile !== undefined)
     throw new UsageError("use either --source-config or --source-profile")
-  const saved = sourceProfile === undefined ? propertiesFile(sourceConfig) : readProfile(sourceProfile)
+  const written = sourceProfile === undefined ? propertiesFile(sourceConfig) : readProfile(sourceProfile)
+  const saved = withProvided(written, (name) => isKnown(name) || name.startsWith("mirror."))
   // A saved file also has settings of producers and consumers.
   const properties = new Map([...saved].filter(([name]) => isSecuritySetting(name) || name.startsWith("mirror.")))
   const bootstrap = source ?? bootstrapOf(saved)

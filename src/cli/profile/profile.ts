@@ -15,7 +15,7 @@ import {
 import { protocolOf } from "../connection/security-properties.js"
 import { UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
-import { propertiesFile } from "../kafka/client-properties.js"
+import { propertiesFile, withProvided } from "../kafka/client-properties.js"
 import { printLines, printListing } from "../output.js"
 import { registryProperty } from "../schema/registry.js"
 import { commandEnv, runToExitCode } from "../session.js"
@@ -33,16 +33,22 @@ export const set = ({ bootstrapServer, commandConfig, registry }: SetFlags, name
     const bootstrap = bootstrapServer ?? bootstrapOf(properties)
     if (bootstrap === undefined)
       throw new UsageError("a profile needs --bootstrap-server, or --command-config with bootstrap.servers")
-    parseBootstrap(bootstrap)
     properties.set("bootstrap.servers", bootstrap)
     if (registry !== undefined) {
       registryAddresses(registry)
       properties.set(registryProperty, registry)
     }
-    await clientOptionsFor(commandEnv(), { properties })
+    // The profile keeps the variables, because their values can be secret.
+    const provided = withProvided(properties)
+    parseBootstrap(bootstrapOf(provided) ?? "")
+    await clientOptionsFor(commandEnv(), { properties: provided })
     // A profile is used from any directory.
     for (const [key, value] of properties)
-      if (/^(schema\.registry\.)?ssl\..*\.location$/.test(key) && !["", "probe"].includes(value.trim()))
+      if (
+        /^(schema\.registry\.)?ssl\..*\.location$/.test(key) &&
+        provided.get(key) === value &&
+        !["", "probe"].includes(value.trim())
+      )
         properties.set(key, resolve(value.trim()))
     writeProfile(name, properties)
     printLines([`profile ${name} is in ${profilePath(name)}`])

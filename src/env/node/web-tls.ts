@@ -16,7 +16,11 @@ export async function fetchWithTls(
   url: string,
   { body, ...sent }: Sent,
   tls: WebTls,
-): Promise<{ readonly status: number; readonly body: AsyncIterable<Uint8Array> }> {
+): Promise<{
+  readonly status: number
+  readonly body: AsyncIterable<Uint8Array>
+  readonly location: string | undefined
+}> {
   const { servername, rejectUnauthorized = true, checkServerIdentity } = tls
   const options: RequestOptions = {
     ...sent,
@@ -32,5 +36,5 @@ export async function fetchWithTls(
   outgoing.on("error", () => {})
   outgoing.end(body ?? undefined)
   const [response] = (await once(outgoing, "response")) as [IncomingMessage]
-  return { status: response.statusCode!, body: response }
+  return { status: response.statusCode!, body: response, location: response.headers.location }
 }

@@ -17,7 +17,8 @@ export const nodeWeb: Web = {
         if (bytes > bytesMax) throw new NetworkError("EFBIG", `the response has more than ${bytesMax} bytes`)
         pieces.push(piece)
       }
-      return { status: response.status, body: Buffer.concat(pieces) }
+      const location = "headers" in response ? response.headers.get("location") : response.location
+      return { status: response.status, body: Buffer.concat(pieces), ...(location && { location }) }
     } catch (error) {
       const { code, message } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
       if (signal.aborted) throw new NetworkError("ETIMEDOUT", `no response within ${timeoutMs} ms`)

@@ -9,6 +9,7 @@ import type { SaslLogin } from "../connection-security.js"
 import { SecuritySettingError, type Settings } from "../settings.js"
 import { parseJaas } from "./jaas.js"
 import { type OauthOptions, type PasswordOptions, saslLogin } from "./logins.js"
+import { providerTls } from "./provider-tls.js"
 
 type JaasOptions = ReadonlyMap<string, string>
 
@@ -62,6 +63,7 @@ function oauthOptions(env: Env, settings: Settings, jaas: JaasOptions): OauthOpt
   return {
     ...common,
     tokenEndpoint: url,
+    tls: providerTls(env, url, settings),
     clientId: encode(id),
     clientSecret: encode(secret),
     scope: setting("scope") ?? jaas.get("scope"),

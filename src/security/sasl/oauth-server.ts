@@ -6,6 +6,7 @@
 import { errors, type JWTPayload, jwtVerify, type JWTVerifyOptions } from "jose"
 import type { Env } from "../../env/env.js"
 import { SecuritySettingError, type Settings } from "../settings.js"
+import { providerTls } from "./provider-tls.js"
 import { noBytes, otherAuthorizationId, type Refused, type SaslServer } from "./sasl-server.js"
 import { unescapeName } from "./scram.js"
 import { keysSetting, SigningKeys } from "./signing-keys.js"
@@ -31,6 +32,7 @@ export async function openOauthServer(env: Env, settings: Settings): Promise<{ s
     env,
     url,
     Number(settings("sasl.oauthbearer.jwks.endpoint.refresh.ms") ?? 3_600_000),
+    providerTls(env, url, settings),
   )
   const audience = settings("sasl.oauthbearer.expected.audience")
   const issuer = settings("sasl.oauthbearer.expected.issuer")

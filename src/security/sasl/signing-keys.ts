@@ -6,14 +6,16 @@
 import { fileURLToPath } from "node:url"
 import { createLocalJWKSet, errors, type JWTVerifyGetKey } from "jose"
 import { decodeText } from "../../base/text-encoding.js"
-import type { Env, Timer } from "../../env/env.js"
+import type { Env, Timer, WebTls } from "../../env/env.js"
 import { SecuritySettingError } from "../settings.js"
+import { providerProblem } from "./token-sources.js"
 
 export const keysSetting = "sasl.oauthbearer.jwks.endpoint.url"
 export const keysBytesMax = 1 << 20
 export const keysTimeoutMs = 5000
 /** Shortest time between two attempts, so that tokens with invented key ids cause no load. */
 export const keysRetryMs = 1000
+const redirectsMax = 20
 
 export class SigningKeys {
   #keys: JWTVerifyGetKey = createLocalJWKSet({ keys: [] })
@@ -27,6 +29,7 @@ export class SigningKeys {
     private readonly env: Env,
     private readonly url: string,
     private readonly refreshMs: number,
+    private readonly tls: (() => Promise<WebTls>) | undefined,
   ) {}
 
   /**
@@ -34,11 +37,11 @@ export class SigningKeys {
    *
    * Errors: SecuritySettingError for an invalid URL or file.
    */
-  static async open(env: Env, url: string, refreshMs: number): Promise<SigningKeys> {
+  static async open(env: Env, url: string, refreshMs: number, tls?: () => Promise<WebTls>): Promise<SigningKeys> {
     if (!/^(https?|file):/.test(url) || !URL.canParse(url))
       throw new SecuritySettingError(`${keysSetting}: write a URL that begins with https:// or file://`)
     const isFile = url.startsWith("file:")
-    const keys = new SigningKeys(env, url, isFile ? keysRetryMs : Math.max(refreshMs, keysRetryMs))
+    const keys = new SigningKeys(env, url, isFile ? keysRetryMs : Math.max(refreshMs, keysRetryMs), tls)
     const loaded = keys.#load()
     if (isFile) await loaded
     if (keys.#problem === undefined) return keys
@@ -70,7 +73,7 @@ export class SigningKeys {
       })
       .catch((error: Error) => {
         // The message of a SyntaxError quotes the text, and a wrong file may contain a secret.
-        const reason = error instanceof SyntaxError ? "the content is not JSON" : error.message
+        const reason = error instanceof SyntaxError ? "the content is not JSON" : providerProblem(error)
         if (reason !== this.#problem) log.log("warn", `the keys of ${keysSetting} cannot be loaded`, { reason })
         this.#problem = reason
       })
@@ -85,11 +88,21 @@ export class SigningKeys {
   }
 
   async #read(): Promise<Buffer> {
-    const { disk, web } = this.env
+    const { clock, disk, web } = this.env
     if (this.url.startsWith("file:")) return disk.readFile(fileURLToPath(this.url), keysBytesMax)
     if (web === undefined) throw new Error("HTTP requests are not available")
-    const { status, body } = await web.request(this.url, { timeoutMs: keysTimeoutMs, bytesMax: keysBytesMax })
-    if (status !== 200) throw new Error(`the provider has responded with status ${status}`)
-    return body
+    const tls = await this.tls?.()
+    const deadlineMs = clock.monotonicMs() + keysTimeoutMs
+    let url = new URL(this.url)
+    for (let redirects = 0; ; redirects++) {
+      const timeoutMs = Math.max(1, Math.round(deadlineMs - clock.monotonicMs()))
+      const { status, body, location } = await web.request(url.href, { tls, timeoutMs, bytesMax: keysBytesMax })
+      if (status === 200) return body
+      const next = status >= 300 && status < 400 && location ? new URL(location, url) : undefined
+      // As in Java, a redirect cannot change the protocol.
+      if (next?.protocol !== url.protocol || redirects === redirectsMax)
+        throw new Error(`the provider has responded with status ${status}`)
+      url = next
+    }
   }
 }

@@ -1,6 +1,6 @@
 /** Gets OAuth tokens for logins: from an identity provider (client credentials, RFC 6749 section 4.4), or a file. */
 import { decodeText } from "../../base/text-encoding.js"
-import { type Env, NetworkError } from "../../env/env.js"
+import { type Env, NetworkError, type WebTls } from "../../env/env.js"
 import { SecuritySettingError } from "../settings.js"
 
 const tokenBytesMax = 1 << 20
@@ -22,7 +22,15 @@ export interface ClientCredentials {
   readonly parameters?: Readonly<Record<string, string>> | undefined
   /** Of a request to the provider. Default: 10,000. */
   readonly timeoutMs?: number | undefined
+  /** Returns the certificates for a request to the provider. Default: the public authorities are trusted. */
+  readonly tls?: (() => Promise<WebTls>) | undefined
 }
+
+/** The message of a failed request to an identity provider, with advice if its authority is not known. */
+export const providerProblem = (error: Error): string =>
+  error instanceof NetworkError && /UNABLE_TO_(GET_ISSUER|VERIFY)|SELF_SIGNED/.test(error.code)
+    ? `${error.message}; name its authority with ssl.truststore.location in sasl.jaas.config, or with NODE_EXTRA_CA_CERTS`
+    : error.message
 
 export const readTokenFile = async ({ disk }: Pick<Env, "disk">, path: string): Promise<string> =>
   decodeText(await disk.readFile(path, tokenBytesMax)).trim()
@@ -84,10 +92,11 @@ export class TokenEndpoint {
       "content-type": "application/x-www-form-urlencoded",
     }
     const form = new URLSearchParams({ grant_type: "client_credentials", ...(scope && { scope }), ...parameters })
+    const tls = await this.#credentials.tls?.()
     const { status, body } = await web
-      .request(tokenEndpoint, { headers, body: form.toString(), timeoutMs, bytesMax: tokenBytesMax })
+      .request(tokenEndpoint, { headers, body: form.toString(), tls, timeoutMs, bytesMax: tokenBytesMax })
       .catch((error: NetworkError) => {
-        throw new NetworkError(error.code, `${this.#name} is not reachable: ${error.message}`)
+        throw new NetworkError(error.code, `${this.#name} is not reachable: ${providerProblem(error)}`)
       })
     if (status >= 500 || status === 408 || status === 429)
       throw new NetworkError("EAGAIN", `${this.#name} responded with status ${status}`)

@@ -131,7 +131,7 @@ export class CertificateStore {
     if (tls === undefined) throw new Error("TLS is not available in a simulation")
     if (this.#options.needsKey && sources.key === undefined)
       throw new Error("TLS needs a key and a certificate: set ssl.keystore.location, or run `ottla security init`")
-    const material = materialOf(sources)
+    const material = await materialOf(sources)
     const own = material.cert === undefined ? undefined : new X509Certificate(material.cert)
     return { context: await tls.context(material), material, own }
   }

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict"
 import { execSync, spawnSync } from "node:child_process"
-import { createPrivateKey } from "node:crypto"
+import { createPrivateKey, X509Certificate } from "node:crypto"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, test } from "node:test"
 import { createNodeEnv } from "../../env/node/index.js"
+import { Der, encode, tags } from "./der.js"
 import { createAuthority, issueCertificate } from "./issue-certificates.js"
 import { readTlsMaterial } from "./material.js"
 
@@ -98,6 +99,9 @@ test("PKCS12 files of openssl are read, and their authorities are not trusted", 
     ["sécret", "-certpbe AES-256-CBC"],
     ["sécret", "-certpbe PBE-SHA1-3DES -keypbe PBE-SHA1-3DES -macalg sha1"],
     ["secret", "-certpbe NONE -keypbe NONE -macalg sha512"],
+    ["sécret", "-legacy"],
+    ["", "-legacy"],
+    ["secret", "-legacy -certpbe PBE-SHA1-RC2-128 -keypbe PBE-SHA1-RC2-40 -macalg sha224"],
     ["secret", "-nomac -certpbe AES-128-CBC"],
   ] as const
   for (const [password, options] of variants) {
@@ -111,13 +115,72 @@ test("PKCS12 files of openssl are read, and their authorities are not trusted", 
   }
 })
 
-test("stores of keytool are read, and the error for JKS has a command that converts it", needs("keytool"), async () => {
-  shell("keytool -genkeypair -keyalg RSA -dname CN=a -keystore keys.jks -storepass secret")
-  assert.ok((await read({ "keystore.location": file("keys.jks"), "keystore.password": "secret" })).key)
-  shell("keytool -importcert -noprompt -file ca.pem -keystore 'my trust.jks' -storetype JKS -storepass secret")
-  const message = await read({ "truststore.location": file("my trust.jks") }).then(String, String)
-  shell(`${/keytool .*/.exec(message)![0]} -srcstorepass secret -deststorepass secret`)
-  const settings = { "truststore.location": file("my trust.p12") }
-  assert.deepEqual((await read({ ...settings, "truststore.password": "secret" })).ca, [authority.cert])
-  await assert.rejects(read(settings), /ssl.truststore.password is missing/)
+test(
+  "stores of keytool are read, and only JKS shows its certificates without a password",
+  needs("keytool"),
+  async () => {
+    shell("keytool -genkeypair -keyalg RSA -dname CN=a -keystore keys.jks -storepass secret")
+    assert.ok((await read({ "keystore.location": file("keys.jks"), "keystore.password": "secret" })).key)
+    shell("keytool -importcert -noprompt -file ca.pem -keystore 'my trust.jks' -storetype JKS -storepass secret")
+    assert.deepEqual((await read({ "truststore.location": file("my trust.jks") })).ca, [authority.cert])
+    shell("keytool -importcert -noprompt -file ca.pem -keystore 'my trust.p12' -storepass secret")
+    const settings = { "truststore.location": file("my trust.p12") }
+    assert.deepEqual((await read({ ...settings, "truststore.password": "secret" })).ca, [authority.cert])
+    await assert.rejects(read(settings), /ssl.truststore.password is missing/)
+  },
+)
+
+/** Written by go-pkcs12 0.5.0 with the three profiles of cert-manager, and by keytool 17. All have the same key. */
+const stores = ["go-rc2-*.p12", "go-des-*.p12", "go-modern-*.p12", "keytool-*.jks", "keytool-*.jceks"]
+const testdata = "src/security/tls/testdata"
+
+for (const store of stores)
+  test(`the stores ${store} are read, and wrong passwords and incomplete files are refused`, async () => {
+    const settings = {
+      "keystore.location": join(testdata, store.replace("*", "keys")),
+      "truststore.location": join(testdata, store.replace("*", "trust")),
+      "keystore.password": "secret",
+      "truststore.password": "secret",
+      "key.password": store.startsWith("keytool") ? "another" : "secret",
+    }
+    const material = await read(settings)
+    assert.equal(new X509Certificate(material.cert!).subject, "CN=test")
+    assert.deepEqual(material.ca, [material.cert])
+    for (const name of ["keystore.password", "truststore.password", "key.password"])
+      await assert.rejects(read({ ...settings, [name]: "x" }), new RegExp(`ssl.${name} is wrong`))
+    const bytes = readFileSync(settings["keystore.location"])
+    for (let length = bytes.length - 1; length > 4; length -= 61)
+      await assert.rejects(
+        read({ ...settings, "keystore.location": file("half", bytes.subarray(0, length)) }),
+        /incomplete/,
+      )
+  })
+
+test("a PKCS12 file can have values without a length and in pieces (BER)", async () => {
+  const der = new Der(readFileSync(join(testdata, "go-rc2-keys.p12")))
+  const open = (tag: number, ...parts: Buffer[]): Buffer =>
+    Buffer.concat([Buffer.of(tag, 0x80), ...parts, Buffer.alloc(2)])
+  const { content } = der.at(1, 1, 0)
+  const pieces = [content.subarray(0, 99), content.subarray(99)].map((piece) => encode(tags.octetString, piece))
+  const body = open(tags.sequence, der.at(1, 0).bytes, open(tags.explicit, open(0x24, ...pieces)))
+  const path = file("ber.p12", open(tags.sequence, der.at(0).bytes, body, der.at(2).bytes))
+  assert.ok((await read({ "keystore.location": path, "keystore.password": "secret" })).key)
 })
+
+test(
+  "a PEM key can have an old encryption, and an unknown one is not called a wrong password",
+  needs("openssl"),
+  async () => {
+    const readWith = (algorithm: string, password: string) => {
+      const pem = shell(
+        `openssl pkcs8 -topk8 -in own.pem -v1 ${algorithm} -passout pass:secret -provider legacy -provider default`,
+      )
+      return read({ "keystore.location": file("old.pem", pem + cert), "key.password": password })
+    }
+    for (const algorithm of ["PBE-MD5-DES", "PBE-SHA1-RC2-40", "PBE-SHA1-3DES"]) {
+      assert.equal((await readWith(algorithm, "secret")).key, key)
+      await assert.rejects(readWith(algorithm, "x"), /ssl.key.password is wrong/)
+    }
+    await assert.rejects(readWith("PBE-SHA1-RC4-128", "secret"), /rare algorithm/)
+  },
+)

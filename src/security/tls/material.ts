@@ -1,10 +1,11 @@
 /** Reads Kafka's `ssl.*` settings of a broker or client, and their files. Errors are `SecuritySettingError`. */
-import { createPrivateKey, type KeyObject, type X509Certificate } from "node:crypto"
+import type { KeyObject, X509Certificate } from "node:crypto"
 import { isAbsolute } from "node:path"
 import type { Disk, DiskError } from "../../env/env.js"
 import { cipherSuites, type TlsMaterial, type TlsVersion } from "../../env/tls.js"
 import { SecuritySettingError, type Settings } from "../settings.js"
-import { readStore, type StoreSource, storeError } from "./store-formats.js"
+import { StoreProblem } from "./binary-store.js"
+import { openKey, readStore, type StoreSource, storeError } from "./store-formats.js"
 
 /** All public authorities together have about 200 KiB. */
 const storeBytesMax = 8 << 20
@@ -70,29 +71,32 @@ export async function readTlsSources(disk: Disk, settings: Settings): Promise<Tl
   }
 }
 
-export const materialOf = ({ values, key, chain, trusted }: TlsSources): TlsMaterial => ({
+export const materialOf = async ({ values, key, chain, trusted }: TlsSources): Promise<TlsMaterial> => ({
   ...protocolsOf(values),
-  ...(key !== undefined && keyAndChain(values, key, chain)),
-  ...(trusted !== undefined && { ca: authorities(values, trusted) }),
+  ...(key !== undefined && (await keyAndChain(values, key, chain))),
+  ...(trusted !== undefined && { ca: await authorities(values, trusted) }),
 })
 
-function authorities(values: Values, source: StoreSource): string[] {
-  const { certificates } = readStore(source, values["ssl.truststore.password"])
+async function authorities(values: Values, source: StoreSource): Promise<string[]> {
+  const store = await readStore(source, values["ssl.truststore.password"])
+  const certificates = store.trusted ?? store.certificates
   if (certificates.length === 0) throw storeError(source, "there is no certificate in it")
   return certificates.map(String)
 }
 
-function keyAndChain(values: Values, source: StoreSource, chain: StoreSource | undefined): TlsMaterial {
-  const store = readStore(source, values["ssl.keystore.password"])
-  const { certificates } = chain === undefined ? store : readStore(chain, undefined)
+async function keyAndChain(values: Values, source: StoreSource, chain: StoreSource | undefined): Promise<TlsMaterial> {
+  const store = await readStore(source, values["ssl.keystore.password"])
+  const { certificates } = chain === undefined ? store : await readStore(chain, undefined)
   const [input] = store.keys
   if (input === undefined) throw storeError(source, "there is no private key in it")
   if (certificates.length === 0) throw storeError(chain ?? source, "there is no certificate in it")
   const passphrase = values["ssl.key.password"] ?? values["ssl.keystore.password"] ?? ""
   let key: KeyObject
   try {
-    key = createPrivateKey({ ...input, passphrase })
-  } catch {
+    key = await openKey(input, passphrase)
+  } catch (error) {
+    if (error instanceof StoreProblem && error.problem === "algorithm")
+      throw storeError(source, "the key has a rare algorithm, such as RC4, or ssl.key.password is wrong")
     if (typeof input.key === "string" && !input.key.includes("ENCRYPTED"))
       throw storeError(source, "the private key is damaged")
     throw storeError(source, `ssl.key.password is ${values["ssl.key.password"] === undefined ? "missing" : "wrong"}`)

@@ -4,12 +4,13 @@
  * The content decides the format, not `ssl.keystore.type`: its default is JKS, but keytool writes PKCS12, also into
  * files named `*.jks`.
  */
-import { type PrivateKeyInput, X509Certificate } from "node:crypto"
+import { createPrivateKey, type KeyObject, type PrivateKeyInput, X509Certificate } from "node:crypto"
 import { shellWord } from "../../base/shell-word.js"
 import { decodeText } from "../../base/text-encoding.js"
 import { SecuritySettingError } from "../settings.js"
+import { type BinaryStore, StoreProblem } from "./binary-store.js"
 import { Der, tags } from "./der.js"
-import { Pkcs12Error, readPkcs12 } from "./pkcs12.js"
+import { isJks, readJks } from "./jks.js"
 
 /** The content of a file, or the value of a setting. */
 export interface StoreSource {
@@ -20,29 +21,29 @@ export interface StoreSource {
 
 export interface StoreContent {
   readonly certificates: readonly X509Certificate[]
+  /** Those that count in a trust store. Default: all. */
+  readonly trusted?: readonly X509Certificate[] | undefined
   /** They can be encrypted. */
   readonly keys: readonly PrivateKeyInput[]
 }
 
-/** By the first four bytes. */
-const javaFormats: Readonly<Record<string, string>> = { feedfeed: "JKS", cececece: "JCEKS" }
-
 export const storeError = ({ setting, path }: Omit<StoreSource, "bytes">, problem: string): SecuritySettingError =>
   new SecuritySettingError(`${setting}${path === undefined ? "" : `=${path}`}: ${problem}`)
 
-export function readStore(source: StoreSource, password: string | undefined): StoreContent {
+export async function readStore(source: StoreSource, password: string | undefined): Promise<StoreContent> {
   const { bytes, setting } = source
-  const javaFormat = javaFormats[bytes.toString("hex", 0, 4)]
-  if (javaFormat !== undefined)
-    throw storeError(source, `the format ${javaFormat} is not supported. ${conversion(source)}`)
+  const isAsn1 = bytes[0] === tags.sequence && (bytes[1]! >= 0x80 || bytes[2] === tags.integer)
+  const pkcs12 = isAsn1 ? await import("./pkcs12.js") : undefined
   try {
-    const isBinary = bytes[0] === tags.sequence && (bytes[1]! >= 0x80 || bytes[2] === tags.integer)
-    return isBinary ? readBinary(bytes, password) : readPem(decodeText(bytes, "latin1"))
+    if (isJks(bytes)) return contentOf(readJks(bytes, password))
+    if (pkcs12 === undefined) return readPem(decodeText(bytes, "latin1"))
+    const isCertificate = bytes[1] !== 0x80 && new Der(bytes).at(0).tag === tags.sequence
+    return contentOf(isCertificate ? { certificates: [bytes], keys: [] } : pkcs12.readPkcs12(bytes, password))
   } catch (error) {
-    if (!(error instanceof Pkcs12Error))
-      throw storeError(source, "the content is incomplete, damaged, or neither PEM nor PKCS12")
+    if (!(error instanceof StoreProblem))
+      throw storeError(source, "the content is incomplete, damaged, or not PEM, PKCS12 or JKS")
     if (error.problem === "algorithm")
-      throw storeError(source, `the file uses an old or rare variant of PKCS12, such as RC2. ${conversion(source)}`)
+      throw storeError(source, `the file has a rare algorithm, such as RC4, or a secret key. ${conversion(source)}`)
     throw storeError(
       source,
       `${setting.replace(/\w+$/, "password")} is ${password === undefined ? "missing" : "wrong"}`,
@@ -56,11 +57,24 @@ function conversion({ path = "" }: StoreSource): string {
   return `Convert it and use the new file: ${command}`
 }
 
-function readBinary(bytes: Buffer, password: string | undefined): StoreContent {
-  const isCertificate = bytes[1] !== 0x80 && new Der(bytes).at(0).tag === tags.sequence
-  const { certificates, keys } = isCertificate ? { certificates: [bytes], keys: [] } : readPkcs12(bytes, password)
+/** Errors: `StoreProblem` for an unknown algorithm; any error for a wrong password or a damaged key. */
+export async function openKey(input: PrivateKeyInput, passphrase: string): Promise<KeyObject> {
+  try {
+    return createPrivateKey({ ...input, passphrase })
+  } catch (error) {
+    // Node.js has neither the old algorithms nor those of Java.
+    const { key } = input
+    if (typeof key === "string" && !key.includes("ENCRYPTED PRIVATE KEY")) throw error
+    const der = new Der(typeof key === "string" ? Buffer.from(key.replace(/-----.*/g, ""), "base64") : key)
+    const { decrypt } = await import("./password-encryption.js")
+    return createPrivateKey({ key: decrypt(der.at(0), der.at(1).content, passphrase), format: "der", type: "pkcs8" })
+  }
+}
+
+function contentOf({ certificates, trusted, keys }: BinaryStore): StoreContent {
   return {
     certificates: certificates.map((der) => new X509Certificate(der)),
+    trusted: trusted?.map((der) => new X509Certificate(der)),
     keys: keys.map((key) => ({ key, format: "der", type: "pkcs8" })),
   }
 }
