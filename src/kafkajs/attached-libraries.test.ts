@@ -3,6 +3,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { inWorld, produce, until } from "./fixtures/stage.js"
 import { type Consumer, type EventPayloads, Producer } from "./index.js"
+import { KafkaCore } from "./kafka.js"
 
 function statesOf(consumer: Consumer): string[] {
   const seen: string[] = []
@@ -94,3 +95,19 @@ test("events tell the size of each response and the node of each fetch", () =>
     assert.equal(Math.floor(requests.find(({ apiKey }) => apiKey === 1)!.size / 1000), 50)
     await consumer.disconnect()
   }))
+
+test("a request without a response in its time has the event request_timeout", () =>
+  inWorld(
+    async ({ t }) => {
+      await t.createTopic()
+      const kafka = new KafkaCore(t.clients.env, { brokers: [`${t.node.address}:9092`], requestTimeout: 100 }, () => {})
+      const producer = kafka.producer()
+      const late: string[] = []
+      producer.on("producer.network.request_timeout", ({ payload }) => late.push(payload.apiName))
+      await producer.connect()
+      await Promise.allSettled([producer.send({ topic: "t", messages: [{ value: "a" }] })])
+      assert.notDeepEqual(late, [])
+      await producer.disconnect()
+    },
+    { disk: { syncLatencyNs: { least: 500_000_000, spread: 1 } } },
+  ))

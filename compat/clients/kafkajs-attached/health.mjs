@@ -1,5 +1,6 @@
 // Prints the events of a consumer and the state of a health checker, for each way to fail and recover.
 import { EventEmitter, once } from "node:events"
+import { setTimeout } from "node:timers/promises"
 import { KafkaJSHealthChecker } from "@mia-platform/kafka-healthchecker"
 import { Kafka } from "kafkajs"
 
@@ -39,7 +40,11 @@ async function eventsOf([story, { connects = true, error = new Error("away"), re
   await consumer.subscribe({ topic, fromBeginning: true })
   await consumer.run({ eachMessage })
   await crashed
-  for (const method of afterCrash) await consumer[method]({ eachMessage })
+  for (const method of afterCrash) {
+    // kafkajs crashes again if it connects before its old sockets have closed, and it has no event for that.
+    if (method === "connect" || method === "run") await setTimeout(1_000)
+    await consumer[method]({ eachMessage })
+  }
   await processed
   await consumer.disconnect()
   return events
