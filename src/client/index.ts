@@ -4,25 +4,18 @@
  * Requests, sent records and read batches are published on the channels `ottla:client:request` (RequestEvent),
  * `ottla:producer:send` (SendEvent) and `ottla:consumer:batch` (BatchEvent) of `node:diagnostics_channel`.
  */
-import { channel } from "node:diagnostics_channel"
 import type { Env, LogLevel } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
 import type { AvroInput, AvroValue } from "../schema/avro/infer.js"
 import type { JsonSchemaValue } from "../schema/json/infer.js"
 import type { Codec } from "./codecs.js"
 import { ClientCore } from "./core.js"
-import type { Observer } from "./observer.js"
+import { channels } from "./channels.js"
 import type { ClientOptions } from "./options.js"
 import { registryOptionsOf, schemaCodec } from "./schema/codec.js"
 import type { SchemaOptions } from "./schema/options.js"
 import { RegistryClient } from "./schema/registry-client.js"
 import { type RegistryOptions, webTransport } from "./schema/transport.js"
-
-const channels: Observer = {
-  request: channel("ottla:client:request"),
-  send: channel("ottla:producer:send"),
-  batch: channel("ottla:consumer:batch"),
-}
 
 const clientEnv = (): Env => createNodeEnv({ native: false, timersKeepAlive: true })
 

@@ -20,6 +20,7 @@ import { plainObject } from "./plain-object.js"
 import { Producer, type ProducerConfig } from "./producer.js"
 import type { RetryOptions } from "./retry.js"
 import { type SASLOptions, type SslOptions, saslOf, tlsOf } from "./security.js"
+import { channels } from "../client/channels.js"
 
 export type BrokersFunction = () => string[] | Promise<string[]>
 
@@ -108,7 +109,9 @@ export class KafkaCore {
         ...(allowAutoTopicCreation !== undefined && { allowAutoTopicCreation }),
         ...(metadataMaxAge !== undefined && { metadataMaxAgeMs: metadataMaxAge }),
       }
-      return translated(() => new ClientCore(this.env, options, observer))
+      return translated(
+        () => new ClientCore(this.env, options, { ...observer, send: channels.send, batch: channels.batch }),
+      )
     }
     const { clock, timers } = this.env
     const logger = this[rootLogger].namespace("Client")

@@ -1,5 +1,6 @@
 // This file needs its own process, because it registers OpenTelemetry's SDK.
 import assert from "node:assert/strict"
+import { subscribe } from "node:diagnostics_channel"
 import { test } from "node:test"
 import { context, metrics, propagation, SpanKind, SpanStatusCode, trace } from "@opentelemetry/api"
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks"
@@ -181,9 +182,12 @@ test("the kafkajs entry, the registry's log and clients with tracing: false have
   await using sdk = startSdk()
   await using broker = await createBroker({ port: 0, http: true, topics: { lines: 1, copies: 1 } })
   const producer = new Kafka({ brokers: [broker.bootstrap], logLevel: 0 }).producer()
+  let batches = 0
+  subscribe("ottla:producer:send", () => batches++)
   await producer.connect()
   await producer.send({ topic: "lines", messages: [{ value: "v" }] })
   await producer.disconnect()
+  assert.equal(batches, 1, "the channel has the batches of the kafkajs entry")
   await broker.client({ tracing: false }).producer().send({ topic: "lines", value: "v" })
   await broker.streams(copy(String), { applicationId: "app", tracing: false })
   const change = { method: "PUT", headers: { "content-type": "application/json" }, body: '{"compatibility":"NONE"}' }

@@ -100,7 +100,7 @@ export abstract class RecordReader implements AsyncDisposable {
   async poll(options: PollOptions = {}): Promise<ConsumerRecord[]> {
     this.asked()
     const { tracing } = this.fetcherOptions
-    return tracing?.isOn ? tracing.poll(this.groupId, this.take(options), (record) => record) : this.take(options)
+    return tracing?.look() ? tracing.poll(this.groupId, this.take(options), (record) => record) : this.take(options)
   }
 
   protected async take({ max = batchRecordsMax, timeoutMs, signal }: PollOptions): Promise<ConsumerRecord[]> {

@@ -155,6 +155,7 @@ export class Producer implements AsyncDisposable {
    * AuthenticationError; ClosedError; the signal's reason.
    */
   send(record: ProducerRecord, { signal }: Abortable = {}): Promise<RecordMetadata> {
+    this.options.tracing?.look()
     return new Promise((resolve, reject) =>
       this.#accept(record, new PendingDelivery(resolve, reject), signal, this.#whyNoMore()),
     )
@@ -210,6 +211,7 @@ export class Producer implements AsyncDisposable {
     records: readonly ProducerRecord[],
     take: (record: ProducerRecord, delivery: QueuedDelivery) => void,
   ): Promise<Settled> {
+    this.options.tracing?.look()
     return new Promise((resolve) => {
       const settling = new Settling(records.length, resolve)
       for (let index = 0; index < records.length; index++) take(records[index]!, new SettlingDelivery(settling, index))

@@ -230,7 +230,7 @@ export class QueueRun implements Taker {
     let result: unknown
     try {
       const { tracing, config } = this.parts
-      if (tracing?.isOn) job.operation = tracing.begin([job.first.record], config.group)
+      if (tracing?.look()) job.operation = tracing.begin([job.first.record], config.group)
       const context = new JobContext(job)
       result = job.operation?.call(this.handler, record, context) ?? this.handler(record, context)
     } catch (thrown) {

@@ -162,7 +162,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     if (!this.#hasJoined) this.#join().catch(this.#member.failed)
     const received = receiveFrom(this.#member, max, waitMs, signal)
     const { tracing } = this.owner
-    return tracing?.isOn ? tracing.poll(this.options.group, received, ({ record }) => record) : received
+    return tracing?.look() ? tracing.poll(this.options.group, received, ({ record }) => record) : received
   }
 
   /**

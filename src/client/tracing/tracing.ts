@@ -1,7 +1,7 @@
 /**
  * Has the hooks for OpenTelemetry: one before a record is encoded, one around a handler, and one around a poll.
  *
- * Callers check `isOn` first, so that a program without an SDK creates no objects. The members are internal, because
+ * Callers call `look` first, so that a program without an SDK creates no objects. The members are internal, because
  * the published types must not need `@opentelemetry/api`.
  */
 import type { Clock } from "../../env/env.js"
@@ -16,14 +16,19 @@ import { activeContext, contextOf, headersOf, registered, rootContext, spanOf, w
 const linksMax = 128
 
 export class Tracing {
+  /** The result of the last `look`, for each record of a batch. Reading a missing global takes about 10 ns. */
+  isOn = false
+
   constructor(
     private readonly clock: Clock,
     private readonly clientId: string,
   ) {}
 
-  get isOn(): boolean {
+  /** Returns whether an SDK is registered now. */
+  look(): boolean {
     const api = registered()
-    return api !== undefined && (api.trace !== undefined || api.metrics !== undefined)
+    this.isOn = api !== undefined && (api.trace !== undefined || api.metrics !== undefined)
+    return this.isOn
   }
 
   /**

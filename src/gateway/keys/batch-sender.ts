@@ -79,7 +79,7 @@ export class BatchSender {
   async send(batch: KeyedBatch, records: readonly ProducerRecord[]): Promise<SentBatch> {
     const sent: SentBatch = { end: undefined, errors: [], isInDoubt: false }
     const { errors } = sent
-    const operations = this.tracing?.isOn ? records.map((record) => this.tracing!.send(record).operation) : []
+    const operations = this.tracing?.look() ? records.map((record) => this.tracing!.send(record).operation) : []
     for (let count = records.length; sent.end === undefined && errors.length < records.length; ) {
       const skipped = errors.length
       const bytes = encode(batch, records.slice(skipped, skipped + count))

@@ -118,7 +118,7 @@ export class Task implements RunningTask {
     const wallMs = this.host.wallMs()
     const endMs = this.#nowMs() + processMsMax
     context.isWritable = true
-    if (this.host.tracing?.isOn) context.tracing ??= new TaskTracing(this.host.tracing, context.applicationId)
+    if (this.host.tracing?.look()) context.tracing ??= new TaskTracing(this.host.tracing, context.applicationId)
     let count = 0
     this.#advanceCalls()
     this.progress?.release(this.#drain)

@@ -216,6 +216,7 @@ export class GroupConsumer extends RecordReader {
   }
 
   protected override handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void {
+    if (this.#run !== undefined) this.options.tracing?.look()
     this.#processed.handedOut(position, fromOffset, records)
     if (records.length > 0) this.#commits.busy()
   }
