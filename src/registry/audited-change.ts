@@ -2,7 +2,7 @@
 import type { ReportedLine } from "../security/audit.js"
 import type { RegistryServices } from "./call.js"
 import { readEntry, type StoredRecord } from "./records.js"
-import { type RegistryState, type Change } from "./state.js"
+import type { Change, RegistryState } from "./state.js"
 
 /** Schemas and rules are omitted, because they are large and may contain secrets. */
 function lineOf(record: StoredRecord): ReportedLine | undefined {
