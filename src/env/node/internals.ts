@@ -2,7 +2,7 @@
 import type { Server, Socket } from "node:net"
 
 /** Bun and Deno have some of Node's internal names, with other behavior. */
-export const isNode: boolean = process.versions["bun"] === undefined && process.versions["deno"] === undefined
+export const isNode: boolean = !("bun" in process.versions || "deno" in process.versions)
 
 export interface SocketHandle {
   readonly fd?: number
