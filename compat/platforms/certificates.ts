@@ -22,7 +22,10 @@ async function handshake(server: TlsMaterial, client: TlsMaterial, clientAuth: C
   const { port } = await network.listen({ host, port: 0 }, (plain) =>
     accept(contextOf(server).accept(plain, clientAuth)),
   )
-  await Promise.all([accepted, contextOf(client).connect(await network.connect({ host, port }), { host })])
+  await Promise.all([
+    accepted,
+    contextOf(client).connect(await network.connect({ host, port }), { host, verify: "host" }),
+  ])
 }
 
 await handshake(good, {}, "none")
