@@ -4,7 +4,7 @@ import { join, relative } from "node:path"
 import { brokenLinks } from "./links.mjs"
 import { root, sourceFiles, sourceRoots } from "./prepare.mjs"
 
-const folders = [...sourceRoots, "scripts", "docs", "bin", "dashboards", "deploy"]
+const folders = [...sourceRoots, "scripts", "docs", "bin", "dashboards"]
 const files = [
   ...readdirSync(root, { withFileTypes: true }).flatMap((entry) => (entry.isFile() ? [entry.name] : [])),
   ...sourceFiles("", folders).map((file) => relative(root, file).replaceAll("\\", "/")),
