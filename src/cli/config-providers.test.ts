@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
@@ -14,13 +14,14 @@ import { readOptions } from "./kafka/options.js"
 import { sourceProperties } from "./mirror/source.js"
 import { readSettings } from "./server-settings.js"
 
-function keyOf(variable: string) {
+function keyOf(variable: string, ...parameters: string[]) {
   const classes = ["File", "Directory", "EnvVar"].map(
     (name) => `config.providers.${name}.class=org.apache.kafka.common.config.provider.${name}ConfigProvider`,
   )
   const set = [
     "config.providers=File,Directory,EnvVar,vault",
     ...classes,
+    ...parameters.map((each) => `config.providers.${variable.split(":")[0]}.param.${each}`),
     `delegation.token.secret.key=<\${${variable}}>`,
   ]
   const { config, warnings } = loadServerConfig(readSettings({ set }))
@@ -79,4 +80,28 @@ test("variables work in every file of client properties, and a profile stores th
   assert.match(saved, /location=\$\{/)
   writeFileSync(secrets, "")
   assert.match(ottla("topic", "list", "--profile", "p"), /bootstrap.servers: .* has no value/)
+})
+
+test("a provider reads only what its parameters allow, and a key can have a colon", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "ottla-"))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const [open, closed] = [join(folder, "a"), join(folder, "ab")]
+  for (const each of [open, closed]) {
+    mkdirSync(each)
+    writeFileSync(join(each, "f"), "k=1\nk\\:l=2")
+  }
+  for (const variable of [
+    `File:${closed}/f:k`,
+    `File:${open}/../ab/f:k`,
+    `Directory:${closed}:f`,
+    `Directory:${open}:../ab/f`,
+  ])
+    assert.throws(() => keyOf(variable, `allowed.paths=${open}`), /allowed.paths does not/)
+  for (const paths of ["", `${open}/`, `${closed},${open}/f`])
+    assert.equal(keyOf(`File:${open}/f:k`, `allowed.paths=${paths}`), "<1>")
+  for (const pattern of ["", "PAT", "P|H", "(?!PATH).*", "("])
+    assert.throws(() => keyOf("EnvVar:PATH", `allowlist.pattern=${pattern}`), /cannot be read/)
+  for (const pattern of ["^PA.*", "(?i)path"])
+    assert.equal(keyOf("EnvVar:PATH", `allowlist.pattern=${pattern}`), `<${process.env.PATH}>`)
+  assert.equal(keyOf(`File:${open}/f:k:l`), "<2>")
 })

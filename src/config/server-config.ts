@@ -95,7 +95,7 @@ export function loadServerConfig(input: {
   const values = new Map<string, string>()
   for (const [name, value] of given) {
     const entry = configEntry("broker", name)
-    if (/^config\.providers\.[^.]+\.class$/.test(name)) continue
+    if (/^config\.providers\.[^.]+\.(class|param\.allowed\.paths|param\.allowlist\.pattern)$/.test(name)) continue
     if (entry === undefined) {
       if (openPrefixes.some((prefix) => name.startsWith(prefix))) warnings.push(notYet(name))
       else if (isOverride(name)) errors.push(unknown(name))
