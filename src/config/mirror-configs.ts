@@ -83,15 +83,21 @@ const credentials = /^(sasl\..*(jaas\.config|password|secret)|ssl\.(key\.passwor
 /** The other settings of the connection decide who gets the credentials. */
 const connection = /^(bootstrap\.servers$|security\.protocol$|ssl\.|sasl\.(mechanism|.*\.url|.*\.class)$)/
 
+/** The `ssl.*` options of a login decide which identity provider is trusted. */
+const hasProviderTls = (name: string, value: string | null | undefined): boolean =>
+  name === "sasl.jaas.config" && (value ?? "").includes("ssl.")
+
 /** Why these changes would let stored credentials go to a server that their owner has not chosen. */
 export function redirectionProblem(
   before: MirrorSettings,
   changes: ReadonlyMap<string, string | null>,
 ): string | undefined {
+  const choosesServer = (name: string, value: string | null): boolean =>
+    credentials.test(name)
+      ? hasProviderTls(name, value) || hasProviderTls(name, before.get(name))
+      : connection.test(name)
   const [moved] =
-    [...changes].find(
-      ([name, value]) => connection.test(name) && !credentials.test(name) && value !== (before.get(name) ?? null),
-    ) ?? []
+    [...changes].find(([name, value]) => choosesServer(name, value) && value !== (before.get(name) ?? null)) ?? []
   const kept = [...before.keys()].filter((name) => credentials.test(name) && !changes.has(name))
   if (moved === undefined || kept.length === 0) return undefined
   return `When ${moved} changes, ${kept.join(" and ")} must be given again or removed, for example with --source-config.`

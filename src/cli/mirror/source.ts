@@ -1,5 +1,8 @@
 /** Converts the options that name the source of a mirror to its settings. */
-import type { Env } from "../../env/env.js"
+import type { Env, WebTls } from "../../env/env.js"
+import { formatJaas, parseJaas } from "../../security/sasl/jaas.js"
+import { providerTls } from "../../security/sasl/provider-tls.js"
+import { SecuritySettingError } from "../../security/settings.js"
 import { bootstrapOf } from "../connection/connection.js"
 import { readProfile } from "../connection/profiles.js"
 import { protocolOf, securityOptionsOf } from "../connection/security-properties.js"
@@ -54,15 +57,31 @@ export async function portableSettings(
   if (typeof tls === "object") {
     if (tls.rejectUnauthorized === false)
       throw new UsageError("a mirror verifies the certificates of its source: set ssl.ca.location instead")
-    put("ssl.truststore.certificates", tls.ca)
-    put("ssl.keystore.certificate.chain", tls.cert)
-    put("ssl.keystore.key", tls.key)
+    for (const [name, pem] of pemSettings(tls)) put(name, pem)
     if (tls.checkServerIdentity !== undefined) put("ssl.endpoint.identification.algorithm", "")
     for (const name of ["ssl.enabled.protocols", "ssl.cipher.suites"]) put(name, properties.get(name))
   }
   if (sasl !== undefined) {
     put("sasl.mechanism", (properties.get("sasl.mechanism") ?? properties.get("sasl.mechanisms"))?.trim().toUpperCase())
     for (const [name, value] of properties) if (loginSettings.test(name)) put(name, value.trim())
+    if (settings["sasl.mechanism"] === "OAUTHBEARER") put("sasl.jaas.config", await portableJaas(env, settings))
   }
   return settings
+}
+
+function pemSettings({ ca, cert, key }: Partial<Record<"ca" | "cert" | "key", unknown>>): [string, string][] {
+  const all = { "ssl.truststore.certificates": ca, "ssl.keystore.certificate.chain": cert, "ssl.keystore.key": key }
+  return Object.entries(all).flatMap(([name, pem]) => (pem === undefined ? [] : [[name, [pem].flat().join("")]]))
+}
+
+/** Replaces the stores for the identity provider by their content. Undefined: there are none. */
+async function portableJaas(env: Env, settings: Readonly<Record<string, string>>): Promise<string | undefined> {
+  const read = providerTls(env, settings["sasl.oauthbearer.token.endpoint.url"] ?? "", (name) => settings[name])
+  if (read === undefined) return undefined
+  const tls: WebTls = await read().catch((error: unknown) => {
+    throw error instanceof SecuritySettingError ? new UsageError(error.message) : error
+  })
+  const { module, options } = parseJaas(settings["sasl.jaas.config"]!)
+  const others = [...options].filter(([name]) => !/^ssl\.(key|keystore|truststore)\./.test(name))
+  return formatJaas({ module, options: new Map([...others, ...pemSettings(tls)]) })
 }

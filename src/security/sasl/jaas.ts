@@ -48,3 +48,9 @@ export function parseJaas(text: string, setting = "sasl.jaas.config"): JaasEntry
   if (at < tokens.length - 1) throw wrong("there is text after the semicolon")
   return { module: module.slice(module.lastIndexOf(".") + 1), options }
 }
+
+export function formatJaas({ module, options }: JaasEntry): string {
+  const quoted = (text: string): string => `"${text.replace(/["\\]/g, "\\$&").replaceAll("\n", "\\n")}"`
+  const pairs = [...options].map(([name, value]) => `${/^[\w.]+$/.test(name) ? name : quoted(name)}=${quoted(value)}`)
+  return `${module} required ${pairs.join(" ")};`
+}
