@@ -5,6 +5,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, test } from "node:test"
+import { fileURLToPath, pathToFileURL } from "node:url"
+import { buildSync } from "esbuild"
 import { createNodeEnv } from "../../env/node/index.js"
 import { Der, encode, tags } from "./der.js"
 import { createAuthority, issueCertificate } from "./issue-certificates.js"
@@ -184,3 +186,11 @@ test(
     await assert.rejects(readWith("PBE-SHA1-RC4-128", "secret"), /rare algorithm/)
   },
 )
+
+test("a bundle of ES modules reads PKCS12", async () => {
+  const outfile = file("bundle.mjs")
+  const entryPoints = [fileURLToPath(new URL("pkcs12.js", import.meta.url))]
+  buildSync({ entryPoints, outfile, bundle: true, platform: "node", format: "esm" })
+  const { readPkcs12 }: typeof import("./pkcs12.js") = await import(pathToFileURL(outfile).href)
+  assert.equal(readPkcs12(readFileSync(join(testdata, "go-rc2-keys.p12")), "secret").certificates.length, 1)
+})

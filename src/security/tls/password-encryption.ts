@@ -1,13 +1,13 @@
 /**
  * Decrypts the parts of key stores with a password, and verifies the checksum of PKCS12.
  *
- * Import it only when it is needed, because it loads `node-forge`. That has what Node.js lacks: RC2 and the key
- * derivation of PKCS12. Errors: `StoreProblem`, `DerError`.
+ * Import it only when it is needed, because it loads `node-forge` for RC2.
+ * Errors: `StoreProblem`, `DerError`.
  */
 import { createDecipheriv, createHash, createHmac, pbkdf2Sync } from "node:crypto"
-import forge from "node-forge"
 import { StoreProblem } from "./binary-store.js"
 import { type Der, tags } from "./der.js"
+import { forge } from "./forge.js"
 
 /** Limits the time for a damaged file. Tools use 2048 to 600,000. */
 const iterationsMax = 1_000_000
@@ -69,8 +69,8 @@ function iterationsOf(value: Der | undefined): number {
   return iterations
 }
 
-const toForge = (bytes: Buffer): forge.util.ByteStringBuffer => forge.util.createBuffer(bytes.toString("latin1"))
-const fromForge = (bytes: forge.util.ByteStringBuffer): Buffer => Buffer.from(bytes.getBytes(), "latin1")
+const toForge = (bytes: Buffer): ReturnType<typeof forge.util.createBuffer> =>
+  forge.util.createBuffer(bytes.toString("latin1"))
 const digest = (name: string, ...parts: Buffer[]): Buffer => createHash(name).update(Buffer.concat(parts)).digest()
 
 interface KeySource {
@@ -80,23 +80,30 @@ interface KeySource {
   readonly iterations: number
 }
 
+/** RFC 7292, appendix B.2. */
 function derive(
   { hash, password, salt, iterations }: KeySource,
   purpose: keyof typeof purposes,
   length: number,
 ): Buffer {
-  // The library has no SHA-224, so it gets the hashes of Node.js.
-  let state = createHash(hash.name)
-  const md = {
-    digestLength: hash.bytes,
-    blockLength: hash.blockBytes,
-    start() {
-      state = createHash(hash.name)
-    },
-    update: (text: string) => state.update(text, "latin1"),
-    digest: () => toForge(state.digest()),
-  } as unknown as forge.md.MessageDigest
-  return fromForge(forge.pkcs12.generateKey(password, toForge(salt), purposes[purpose], iterations, length, md))
+  const { blockBytes } = hash
+  const inBlocks = (bytes: Buffer): Buffer => Buffer.alloc(Math.ceil(bytes.length / blockBytes) * blockBytes, bytes)
+  const input = Buffer.concat([inBlocks(salt), inBlocks(Buffer.from(`${password}\0`, "utf16le").swap16())])
+  const pieces: Buffer[] = []
+  while (pieces.length * hash.bytes < length) {
+    let piece: Buffer = Buffer.concat([Buffer.alloc(blockBytes, purposes[purpose]), input])
+    for (let round = 0; round < iterations; round++) piece = createHash(hash.name).update(piece).digest()
+    pieces.push(piece)
+    for (let start = 0; start < input.length; start += blockBytes) {
+      let carry = 1
+      for (let at = blockBytes - 1; at >= 0; at--) {
+        carry += input[start + at]! + piece[at % piece.length]!
+        input[start + at] = carry & 0xff
+        carry >>= 8
+      }
+    }
+  }
+  return Buffer.concat(pieces, length)
 }
 
 function decipher(name: string, key: Buffer, iv: Buffer, bytes: Buffer): Buffer {
@@ -105,7 +112,7 @@ function decipher(name: string, key: Buffer, iv: Buffer, bytes: Buffer): Buffer 
     rc2.start(toForge(iv))
     rc2.update(toForge(bytes))
     if (!rc2.finish()) throw new StoreProblem("password")
-    return fromForge(rc2.output)
+    return Buffer.from(rc2.output.getBytes(), "latin1")
   }
   const cipher = createDecipheriv(name, key, iv)
   try {

@@ -4,9 +4,9 @@
  * Node.js cannot read trust stores, which have no key. And it would trust the authorities in a key store, which Kafka
  * does not. Import this module only when it is needed, because it loads `node-forge`.
  */
-import forge from "node-forge"
 import { type BinaryStore, StoreProblem } from "./binary-store.js"
 import { Der } from "./der.js"
+import { forge } from "./forge.js"
 import { decrypt, verifyMac } from "./password-encryption.js"
 
 const oids = {

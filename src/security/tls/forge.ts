@@ -1,0 +1,8 @@
+/** Loads RC2 and BER of `node-forge`. Its other parts require modules of Node, which fails in a bundle of ES modules. */
+import type whole from "node-forge"
+import "node-forge/lib/asn1.js"
+import "node-forge/lib/rc2.js"
+// @ts-expect-error The files of the package have no types.
+import parts from "node-forge/lib/forge.js"
+
+export const forge: Pick<typeof whole, "asn1" | "rc2" | "util"> = parts
