@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { Buffer } from "node:buffer"
 import { test } from "node:test"
 import { type GatewayWorld, inGatewayWorld } from "./fixtures/gateway-world.js"
-import { traceOf } from "./request-trace.js"
+import { traceOf, withTrace } from "./request-trace.js"
 
 const parent = (digit: string): string => `00-${digit.repeat(32)}-${"b".repeat(16)}-01`
 const record = { valueText: "v" }
@@ -59,4 +59,9 @@ test("an invalid traceparent is ignored, a later version is read, and tracestate
     traceParent: valid,
     traceState: "a=1",
   })
+})
+
+test("a record's tracestate without a traceparent does not join the trace of the request", () => {
+  const given = { topic: "t", value: "v", headers: { tracestate: "old=1" } }
+  assert.deepEqual(withTrace(given, traceOf(parent("1"))).headers, [{ key: "traceparent", value: parent("1") }])
 })

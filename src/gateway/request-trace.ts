@@ -27,7 +27,7 @@ export function withTrace(record: ProducerRecord, { traceParent, traceState }: R
   if (traceParent === "") return record
   const given = listOf(record.headers ?? [])
   if (given.some(({ key }) => key === "traceparent")) return record
-  const headers = [...given, { key: "traceparent", value: traceParent }]
+  const headers = [...given.filter(({ key }) => key !== "tracestate"), { key: "traceparent", value: traceParent }]
   if (traceState !== "") headers.push({ key: "tracestate", value: traceState })
   return { ...record, headers }
 }

@@ -195,3 +195,11 @@ test("the kafkajs entry, the registry's log and clients with tracing: false have
   await broker.until.is("both are copied", async () => (await broker.records("copies")).length === 2)
   assert.deepEqual([sdk.all(), (await broker.records("copies")).map(headerKeys)], [[], ["", ""]])
 })
+
+test("a new traceparent does not get the tracestate of an invalid one", async () => {
+  await using _sdk = startSdk()
+  await using broker = await createBroker({ topics: { t: 1 } })
+  const producer = broker.client().producer()
+  await producer.send({ topic: "t", value: "v", headers: { traceparent: "invalid", tracestate: "old=1" } })
+  assert.deepEqual((await broker.records("t")).map(headerKeys), ["traceparent"])
+})

@@ -53,7 +53,8 @@ export class Tracing {
     })
     const added = own === undefined ? headersOf(operation.context) : []
     if (added.length === 0) return { record, operation }
-    const headers = [...given.filter(({ key }) => !added.some((each) => each.key === key)), ...added]
+    const replaced = added.flatMap(({ key }) => (key === "traceparent" ? [key, "tracestate"] : key))
+    const headers = [...given.filter(({ key }) => !replaced.includes(key)), ...added]
     // The fields may be getters of a class, which a spread would omit.
     const { topic, key, value, partition, timestamp, notBefore, delay } = record
     return {
