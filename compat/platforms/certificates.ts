@@ -4,8 +4,11 @@ import { createNodeEnv } from "../../src/env/node/index.js"
 import { NodeTlsContext } from "../../src/env/node/tls-context.js"
 import type { ClientAuth, TlsMaterial } from "../../src/env/tls.js"
 import { createAuthority, dayMs, issueCertificate } from "../../src/security/tls/issue-certificates.js"
+import { CertificateStore } from "../../src/security/tls/certificate-store.js"
+import { createBroker } from "../../src/testing/index.js"
 
-const { network } = createNodeEnv()
+const env = createNodeEnv()
+const { network } = env
 const host = "127.0.0.1"
 const request = { name: "node", hosts: [host], nowMs: Date.now(), days: 1 }
 const authority = await createAuthority({ ...request, name: "ca" })
@@ -29,8 +32,13 @@ async function handshake(server: TlsMaterial, client: TlsMaterial, clientAuth: C
 }
 
 await handshake(good, {}, "none")
-// Deno does not tell a server whether a certificate is trusted.
-if (!("deno" in process.versions)) await handshake(good, good, "required")
+if ("deno" in process.versions) {
+  const settings: Record<string, string> = { "ssl.keystore.key": good.key, "ssl.keystore.certificate.chain": good.cert }
+  const open = (needsKey: boolean) => CertificateStore.open(env, (name) => settings[name], { name: "test", needsKey })
+  await open(false)
+  await assert.rejects(open(true), /Deno cannot serve TLS/)
+  await assert.rejects(createBroker({ tls: true }), /Deno cannot serve TLS/)
+} else await handshake(good, good, "required")
 for (const [name, material] of Object.entries(untrusted)) {
   await assert.rejects(handshake(material, {}, "none"), `${name} server`)
   for (const clientAuth of ["required", "requested"] as const)

@@ -69,6 +69,9 @@ export interface TlsContext {
 }
 
 export interface Tls {
-  /** Rejects if the material is damaged, the password is wrong, or the key does not belong to the certificate. */
-  context(material: TlsMaterial): Promise<TlsContext>
+  /**
+   * Rejects if the material is damaged, the password is wrong, or the key does not belong to the certificate.
+   * `isServer`: also if this runtime cannot serve TLS.
+   */
+  context(material: TlsMaterial, isServer?: boolean): Promise<TlsContext>
 }

@@ -76,7 +76,7 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
   for (const line of ignoredSettings(settings, uses)) real.warn(`createBroker: ${line}`)
   const certificate = options.tls ? await certificateOf(options.tls, real.wallMs()) : undefined
   const tls: PortTls | undefined = certificate && {
-    context: await real.tls.context(certificate).catch((error: Error) => {
+    context: await real.tls.context(certificate, true).catch((error: Error) => {
       throw new ConfigError(`createBroker: tls: ${error.message}`)
     }),
     onRefused: (reason) => cluster.observer.env.log.log("warn", "a TLS handshake has failed", { reason }),

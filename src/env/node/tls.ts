@@ -2,7 +2,9 @@
 import type { Tls } from "../tls.js"
 
 export const nodeTls: Tls = {
-  async context(material) {
+  async context(material, isServer) {
+    // Its servers can lose the last bytes of a connection, and cannot verify the certificates of clients.
+    if (isServer && "deno" in process.versions) throw new Error("Deno cannot serve TLS reliably; use Node.js")
     const { NodeTlsContext } = await import("./tls-context.js")
     return new NodeTlsContext(material)
   },

@@ -22,6 +22,7 @@ type StoreEnv = Pick<Env, "clock" | "disk" | "log" | "timers" | "tls">
 export interface CertificateStoreOptions {
   /** For messages. */
   readonly name: string
+  /** True for a server. */
   readonly needsKey: boolean
 }
 
@@ -133,7 +134,7 @@ export class CertificateStore {
       throw new Error("TLS needs a key and a certificate: set ssl.keystore.location, or run `ottla security init`")
     const material = await materialOf(sources)
     const own = material.cert === undefined ? undefined : new X509Certificate(material.cert)
-    return { context: await tls.context(material), material, own }
+    return { context: await tls.context(material, this.#options.needsKey), material, own }
   }
 
   #use(next: Loaded, isStart: boolean): void {
