@@ -1,4 +1,4 @@
-/** Loads RC2 and BER of `node-forge`. Its other parts require modules of Node, which fails in a bundle of ES modules. */
+/** Loads RC2 and BER of `node-forge`. Other parts require modules of Node, which fails in a bundle of ES modules. */
 import type whole from "node-forge"
 import "node-forge/lib/asn1.js"
 import "node-forge/lib/rc2.js"
