@@ -16,6 +16,7 @@ import {
   mediumReadBytesMax,
   type OpenOptions,
 } from "../env.js"
+import { syncFolder } from "../windows/folder-sync.js"
 import { allocate } from "./allocation.js"
 import { directWriteFlags } from "./direct-writes.js"
 import { call, diskError, NodeFile } from "./file.js"
@@ -156,8 +157,7 @@ export class NodeDisk implements Disk {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    // Windows cannot open a folder, and it is not necessary: its file systems log names.
-    if (process.platform === "win32") return
+    if (process.platform === "win32") return syncFolder(() => this.open(path))
     const fd = await this.#openDirectory(path)
     try {
       await call<void>("syncDirectory", path, (done) => fs.fsync(fd, (error) => done(error, undefined)))
