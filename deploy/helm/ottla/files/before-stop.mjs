@@ -12,11 +12,17 @@ async function hasLaggingReplica({ address, family }) {
   return /^ottla_under_replicated_partitions\S* [1-9]/m.test(await response.text())
 }
 
-for (;;) {
-  // After an uninstall the name is unknown, and the error ends the wait.
-  const pods = await lookup(process.env.NODES_DOMAIN, { all: true })
-  // If a pod does not answer, the other leaders report its replicas.
+async function mustWait() {
+  let pods
+  try {
+    pods = await lookup(process.env.NODES_DOMAIN, { all: true })
+  } catch (error) {
+    // After an uninstall the name is unknown. Other errors pass: a drain can also evict the DNS server.
+    return error.code !== "ENOTFOUND"
+  }
+  // The other leaders report the replicas of a stopped pod. A slow pod may be the only one that knows of a lag.
   const answers = await Promise.allSettled(pods.map(hasLaggingReplica))
-  if (!answers.some(({ value }) => value)) break
-  await sleep(pauseMs)
+  return answers.some(({ value, reason }) => value || reason?.name === "TimeoutError")
 }
+
+while (await mustWait()) await sleep(pauseMs)
