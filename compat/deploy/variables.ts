@@ -43,7 +43,8 @@ export const runKafkaVariables = (): Promise<string> =>
     for (const host of hosts) host.addVolume("/tmp")
     const openHttp = { KAFKA_OTTLA_HTTP_LISTENERS: "http://0.0.0.0:8082" }
     await assert.rejects(bare.run(imageCommand, openHttp), /--insecure/)
-    await assert.rejects(bare.run(imageCommand, { KAFKA_SSL_KEY_CREDENTIALS: "none" }), /ottla: KAFKA_SSL_KEY_CRED/)
+    const noSecret = { KAFKA_ADVERTISED_LISTENERS: "SSL://bare:9092", KAFKA_SSL_KEY_CREDENTIALS: "none" }
+    await assert.rejects(bare.run(imageCommand, noSecret), /ottla: KAFKA_SSL_KEY_CRED/)
     const nodes = hosts.map((host) => host.start(imageCommand))
     try {
       for (const node of nodes) await node.printed(readyLine)

@@ -22,7 +22,7 @@ export interface SettingsInput {
   readonly overrides: Record<string, string>
 }
 
-export function readSettings({ config, configText, set = [] }: SettingsSource): SettingsInput {
+export function parseOverrides(set: readonly string[] = []): Map<string, string> {
   const overrides = new Map<string, string>()
   for (const setting of set) {
     const equals = setting.indexOf("=")
@@ -30,6 +30,11 @@ export function readSettings({ config, configText, set = [] }: SettingsSource): 
       throw new UsageError(`--set ${setting}: write it as name=value, such as --set log.dirs=/var/lib/ottla`)
     overrides.set(setting.slice(0, equals).trim(), setting.slice(equals + 1).trim())
   }
+  return overrides
+}
+
+export function readSettings({ config, configText, set }: SettingsSource): SettingsInput {
+  const overrides = parseOverrides(set)
   let properties = configText ?? ""
   try {
     if (config !== undefined) properties = propertiesText(readFileSync(config))

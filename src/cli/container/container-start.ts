@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from "node:fs"
 import { formatProperties, propertiesText } from "../../config/properties.js"
 import { createNodeEnv } from "../../env/node/index.js"
 import { UsageError } from "../errors.js"
+import { parseOverrides } from "../server-settings.js"
 import { type StartOptions, startServer } from "../server-start.js"
 import { imageSettings } from "./image-settings.js"
 
@@ -19,7 +20,13 @@ function read(path: string, source: string): string {
 /** Errors: UsageError. */
 export function startContainer({ config, ...options }: StartOptions): Promise<void> {
   const mounted = config !== undefined || existsSync(mountedFile) ? read(config ?? mountedFile, "the settings") : ""
-  const { settings, logLevel, warnings } = imageSettings({ variables: process.env, mounted, read })
+  const { settings, logLevel, warnings } = imageSettings({
+    variables: process.env,
+    mounted,
+    overrides: Object.fromEntries(parseOverrides(options.set)),
+    exists: existsSync,
+    read,
+  })
   for (const warning of warnings) createNodeEnv({ json: options.log === "json" }).log.log("warn", warning)
   return startServer({ ...options, ...(logLevel && { logLevel }), configText: formatProperties(settings) })
 }

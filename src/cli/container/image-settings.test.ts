@@ -8,8 +8,14 @@ import { type ImageSettings, imageSettings } from "./image-settings.js"
 
 type Texts = Record<string, string>
 
-const image = (variables: Texts, mounted = "", files: Texts = {}): ImageSettings =>
-  imageSettings({ variables, mounted, read: (path) => files[path] ?? assert.fail(path) })
+const image = (variables: Texts, mounted = "", files: Texts = {}, overrides: Texts = {}): ImageSettings =>
+  imageSettings({
+    variables,
+    mounted,
+    overrides,
+    exists: (path) => path in files,
+    read: (path) => files[path] ?? assert.fail(path),
+  })
 
 function configOf(variables: Texts): ServerConfig {
   const { config, errors } = loadServerConfig({ properties: formatProperties(image(variables).settings) })
@@ -82,4 +88,39 @@ test("a listener takes its logins from its setting, its section of the JAAS file
     [...parseJaas(settings[`listener.name.${prefix}.sasl.jaas.config`]!).options].join()
   const found = ["a.plain", "a.scram-sha-512", "b.plain", "c.plain"].map(logins)
   assert.deepEqual(found, ["user_a,};//", "", "user_b,two", "user_c,own"])
+})
+
+test("a setting of --set changes the defaults as its variable does", () => {
+  const variables = { KAFKA_SUPER_USERS: "User:a", KAFKA_LISTENERS: "PLAINTEXT://:1", KAFKA_LOG_DIRS: "/a" }
+  const overrides = { "super.users": "User:a", listeners: "PLAINTEXT://:1", "log.dirs": "/a" }
+  assert.deepEqual(image({}, "", {}, overrides), image(variables))
+})
+
+test("a secret that Kafka's image ignores replaces no setting, and a password file may be missing", () => {
+  assert.deepEqual(image({ KAFKA_SSL_KEY_CREDENTIALS: "b" }), image({}))
+  const trusted = (more: Texts): string | undefined =>
+    image({ KAFKA_SSL_TRUSTSTORE_FILENAME: "a", ...more }, "ssl.truststore.location=/own", {
+      "/etc/kafka/secrets/a": "",
+    }).settings["ssl.truststore.location"]
+  const [tls, mutual] = [{ KAFKA_ADVERTISED_LISTENERS: "SSL://a:1" }, { KAFKA_SSL_CLIENT_AUTH: "required" }]
+  assert.deepEqual([tls, mutual, { ...tls, ...mutual }].map(trusted), ["/own", "/own", "/etc/kafka/secrets/a"])
+})
+
+function passwordsOf(options: string, flags = ""): string[] {
+  const variables = { KAFKA_OPTS: `${flags} -Djava.security.auth.login.config=/jaas`, KAFKA_LISTENERS: "A://:1" }
+  const { settings } = image(variables, "", { "/jaas": `KafkaServer { x.PlainLoginModule required ${options}; };` })
+  return [...parseJaas(settings["listener.name.a.plain.sasl.jaas.config"]!).options.values()]
+}
+
+test("the name of a Java property in a JAAS file never becomes a password", () => {
+  assert.deepEqual(passwordsOf(`user_a="\${pw}" user_b="\${/}\${{x}}"`, '-Dpw=old -Dpw=a"\\='), ['a"\\=', `/\${{x}}`])
+  for (const flags of ["", "-Dpw="]) assert.throws(() => passwordsOf(`user_a="\${pw}"`, flags), /-Dpw=/)
+})
+
+test("a comment directly after a word of a JAAS file adds no login", () => {
+  assert.deepEqual(passwordsOf('user_a=one// user_old="1"\n user_b=two/* user_old="1" */'), ["one", "two"])
+})
+
+test("the last of two JAAS files applies", () => {
+  assert.deepEqual(passwordsOf("user_a=one", "-Djava.security.auth.login.config=/old"), ["one"])
 })

@@ -12,6 +12,9 @@ export interface Container {
   readonly variables: Readonly<Record<string, string | undefined>>
   /** The text of the mounted server.properties, or an empty one. */
   readonly mounted: string
+  /** The settings of `--set`. */
+  readonly overrides: Readonly<Record<string, string>>
+  exists(path: string): boolean
   /** Errors: UsageError that names `variable`. */
   read(path: string, variable: string): string
 }
@@ -85,25 +88,35 @@ function fromVariables({ variables }: Container): Pair[] {
   })
 }
 
-function fromSecrets({ variables, read }: Container): Pair[] {
+/** Kafka's image uses these variables only with some listeners. With others, they only add missing settings. */
+function fromSecrets({ variables, exists, read }: Container, given: ReadonlyMap<string, string>): Pair[] {
+  const hasTls = (variables.KAFKA_ADVERTISED_LISTENERS ?? "").includes("SSL://")
+  const checksClients = /required|requested/.test(variables.KAFKA_SSL_CLIENT_AUTH ?? "")
   return Object.entries(secretVariables).flatMap(([variable, setting]): Pair[] => {
     if (!variables[variable]) return []
     const path = `${secretsFolder}/${variables[variable]}`
-    return pairsOf(`${setting}=${setting.endsWith(".location") ? path : read(path, variable)}`).slice(0, 1)
+    const isUsedByKafka = hasTls && (checksClients || !setting.startsWith("ssl.truststore."))
+    const isLocation = setting.endsWith(".location")
+    // The location of a missing trust store is kept, so that the system's CAs do not take its place.
+    if (!isUsedByKafka && (given.has(setting) || !(isLocation || exists(path)))) return []
+    return pairsOf(`${setting}=${isLocation ? path : read(path, variable)}`).slice(0, 1)
   })
 }
 
 function fromJaasFile({ variables, read }: Container, given: ReadonlyMap<string, string>): Pair[] {
-  const path = /-Djava\.security\.auth\.login\.config==?(?:file:)?(\S+)/.exec(variables.KAFKA_OPTS ?? "")?.[1]
+  const flags = (variables.KAFKA_OPTS ?? "").matchAll(/-D([^\s=]+)=(\S*)/g)
+  const properties = new Map([...flags].map(([, name, value]) => [name!, value!]))
+  const path = properties.get("java.security.auth.login.config")?.replace(/^=?(file:)?/, "")
   if (path === undefined) return []
   const listeners = ["listeners", "controller.listener.names"].flatMap((name) => given.get(name)?.split(",") ?? [])
   const names = listeners.map((listener) => listener.split(":")[0]!.trim().toLowerCase())
-  return jaasSettings(read(path, "KAFKA_OPTS"), names)
+  return jaasSettings(read(path, "KAFKA_OPTS"), names, properties)
 }
 
-/** Errors: those of `read`. */
+/** Errors: UsageError. */
 export function imageSettings(container: Container): ImageSettings {
-  const given = new Map([...pairsOf(container.mounted), ...fromVariables(container), ...fromSecrets(container)])
+  const direct = new Map([...pairsOf(container.mounted), ...fromVariables(container)])
+  const given = new Map([...direct, ...fromSecrets(container, direct), ...Object.entries(container.overrides)])
   const settings: Record<string, string> = {
     ...kafkaDefaults,
     ...(!given.has("process.roles") && !given.has("listeners") && singleNode),

@@ -1,5 +1,6 @@
 /** Converts the sections `KafkaServer` and `LISTENER.KafkaServer` of a JAAS file to `sasl.jaas.config` settings. */
 import { ownValue } from "../../base/own-value.js"
+import { UsageError } from "../errors.js"
 
 const mechanisms: Readonly<Record<string, readonly string[]>> = {
   PlainLoginModule: ["plain"],
@@ -7,7 +8,7 @@ const mechanisms: Readonly<Record<string, readonly string[]>> = {
   OAuthBearerLoginModule: ["oauthbearer"],
 }
 
-const tokenPattern = /\/\/.*|\/\*[\s\S]*?\*\/|([{};=]|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s{};="']+)/g
+const tokenPattern = /\/\/.*|\/\*[\s\S]*?\*\/|([{};=]|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|(?:(?!\/[/*])[^\s{};="'])+)/g
 
 /** Returns the entries of each section. An entry is a list of tokens, and the first is its class. */
 function sectionsOf(text: string): Map<string, string[][]> {
@@ -31,13 +32,28 @@ function sectionsOf(text: string): Map<string, string[][]> {
   return sections
 }
 
-/** `listeners` are names in lower case. */
-export function jaasSettings(text: string, listeners: readonly string[]): [string, string][] {
+/** Replaces `${NAME}` in quoted values, as Java does. It keeps `${{NAME}}`. */
+const expanded = (token: string, properties: ReadonlyMap<string, string>): string =>
+  token.replace(/\$\{(?!\{)([^}]*)\}/g, (_, name: string) => {
+    const value = name === "/" ? "/" : properties.get(name)
+    if (!value) throw new UsageError(`KAFKA_OPTS: the JAAS file uses a property without a value: add -D${name}=VALUE`)
+    return value.replace(/["'\\]/g, "\\$&")
+  })
+
+/** `listeners` are names in lower case. `properties` are Java's system properties. Errors: UsageError. */
+export function jaasSettings(
+  text: string,
+  listeners: readonly string[],
+  properties: ReadonlyMap<string, string>,
+): [string, string][] {
   const sections = sectionsOf(text)
   const settings: [string, string][] = []
   for (const listener of listeners)
     for (const entry of sections.get(`${listener}.KafkaServer`) ?? sections.get("KafkaServer") ?? [])
       for (const mechanism of ownValue(mechanisms, entry[0]!.split(".").at(-1)!) ?? [])
-        settings.push([`listener.name.${listener}.${mechanism}.sasl.jaas.config`, entry.join(" ")])
+        settings.push([
+          `listener.name.${listener}.${mechanism}.sasl.jaas.config`,
+          entry.map((token) => expanded(token, properties)).join(" "),
+        ])
   return settings
 }
