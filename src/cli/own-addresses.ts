@@ -24,8 +24,13 @@ const loopbackOfWildcard: ReadonlyMap<string, string> = new Map([
   ["::", "::1"],
 ])
 
-export const ownAddressesOf = ({ listeners }: ServerConfig): OwnAddress[] =>
+const isSame = (a: Address, b: Address): boolean => a.host === b.host && a.port === b.port
+
+export const ownAddressesOf = ({ listeners, quorum }: ServerConfig): OwnAddress[] =>
   listeners.advertised.flatMap((advertised) => {
+    // localhost:9093 can be a mapped port outside a container, and the controller inside it.
+    const isController = [...quorum.voters, ...quorum.bootstrapServers].some((each) => isSame(each, advertised))
+    if (isController && advertised.name !== listeners.interBrokerListenerName) return []
     const bound = listeners.listeners.find(({ name }) => name === advertised.name)
     return bound === undefined || bound.port === 0 ? [] : { advertised, bound }
   })
@@ -50,7 +55,7 @@ export const reachingOwn = (env: Env, addresses: readonly OwnAddress[]): Env => 
   network: {
     listen: (address, accept) => env.network.listen(address, accept),
     async connect(address) {
-      const own = addresses.find(({ advertised: { host, port } }) => host === address.host && port === address.port)
+      const own = addresses.find(({ advertised }) => isSame(advertised, address))
       return env.network.connect(own === undefined ? address : await reachable(own))
     },
   },
