@@ -17,8 +17,9 @@ import {
   type ReadableSpan,
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-base"
-import { Client, type ConsumerRecord } from "../client/index.js"
+import { Client, type ConsumerRecord, json, string, topic } from "../client/index.js"
 import { Kafka } from "../kafkajs/index.js"
+import { topology } from "../streams/index.js"
 import { copy, wordCount } from "../streams/runtime/fixtures/topologies.js"
 import { createBroker } from "./index.js"
 
@@ -176,6 +177,42 @@ test("a record keeps its own context, and a failed send and a job that takes too
     sdk.all().map(({ attributes }) => attributes["error.type"]),
     [undefined, "INVALID_CONFIG", "TIMED_OUT"],
   )
+})
+
+test("a record that cannot be decoded has a failed span in its trace, which does not quote it", async () => {
+  await using sdk = startSdk()
+  await using broker = await createBroker({ topics: { t: 1, dead: 1 } })
+  const client = broker.client({ logger: {} })
+  const typed = topic("t", { key: string, value: json() })
+  await client.producer().send({ topic: "t", value: "secret" })
+  const options = { deadLetterTopic: "dead" }
+  await client.consumer({ ...toEnd, groupId: "g" }).run((record) => typed.decode(record), options)
+  void client.queue({ group: "q", topics: [typed], from: "earliest" }).run(() => {}, options)
+  const app = topology()
+  app.stream(typed).to(topic("dead", { key: string, value: json() }))
+  await broker.streams(app, { applicationId: "app", onError: "deadLetter", logger: {}, ...options })
+  await broker.until.is("each has written a letter", async () => (await broker.records("dead")).length === 3)
+  assert.deepEqual(
+    sdk.named("process t").map((span) => [sdk.pathTo(span)[0], span.status.code, span.status.message]),
+    Array(3).fill(["send t", SpanStatusCode.ERROR, undefined]),
+  )
+})
+
+test("a record that the producer refuses at once has a failed span", async () => {
+  await using broker = await createBroker({ topics: { t: 1 } })
+  const producer = broker.client().producer()
+  await using sdk = startSdk()
+  const large = { topic: "t", value: Buffer.alloc(2 ** 21) }
+  await assert.rejects(producer.sendAll([{ topic: "t" }, large]))
+  await assert.rejects(producer.send(large))
+  await assert.rejects(producer.send({ topic: "t" }, { signal: AbortSignal.abort() }))
+  await producer.close()
+  await producer.sendAllSettled([{ topic: "t" }])
+  assert.deepEqual(
+    sdk.named("send t").map(({ attributes }) => attributes["error.type"]),
+    [...Array(3).fill("RECORD_TOO_LARGE"), "AbortError", "CLOSED"],
+  )
+  assert.equal((await sdk.totals())["messaging.client.sent.messages"], 5)
 })
 
 test("the kafkajs entry, the registry's log and clients with tracing: false have no spans and add no headers", async () => {

@@ -172,6 +172,7 @@ export class Producer implements AsyncDisposable {
   async sendAll(records: readonly ProducerRecord[], { signal }: Abortable = {}): Promise<RecordMetadata[]> {
     let error: unknown = signal?.aborted === true ? signal.reason : this.#whyNoMore()
     for (let index = 0; error === undefined && index < records.length; index++) error = this.#problemOf(records[index]!)
+    if (error !== undefined && this.options.tracing?.look()) this.options.tracing.refused(records, error)
     if (error !== undefined)
       throw errorOfCall(
         error,
@@ -225,6 +226,8 @@ export class Producer implements AsyncDisposable {
     refused: ClientError | undefined,
   ): void {
     const problem = refused ?? this.#problemOf(record)
+    const error: unknown = signal?.aborted === true ? signal.reason : problem
+    if (error !== undefined && this.options.tracing?.isOn) this.options.tracing.refused([record], error)
     if (signal?.aborted === true) delivery.failed(signal.reason as Error, "no")
     else if (problem !== undefined) delivery.failed(notStored(problem))
     else this.#take(record, delivery, signal)

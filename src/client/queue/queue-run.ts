@@ -229,8 +229,7 @@ export class QueueRun implements Taker {
     if (this.#timeoutMs !== undefined) job.timer = timers.after(this.#timeoutMs, () => this.#timedOut(job))
     let result: unknown
     try {
-      const { tracing, config } = this.parts
-      if (tracing?.look()) job.operation = tracing.begin([job.first.record], config.group)
+      this.#trace(job)
       const context = new JobContext(job)
       result = job.operation?.call(this.handler, record, context) ?? this.handler(record, context)
     } catch (thrown) {
@@ -245,6 +244,11 @@ export class QueueRun implements Taker {
       )
   }
 
+  #trace(job: Job): void {
+    const { tracing, config } = this.parts
+    if (tracing?.look()) job.operation ??= tracing.begin([job.first.record], config.group)
+  }
+
   #succeeded(job: Job): void {
     if (job.hasResult) return
     this.#jobs.finish(job, Ack.accept)
@@ -254,8 +258,6 @@ export class QueueRun implements Taker {
   #timedOut(job: Job): void {
     const error = new TimeoutError(`the handler has not ended within timeoutMs = ${this.#timeoutMs}`)
     const watched = job.watched ?? job.delivery
-    job.operation?.fail(error)
-    job.operation?.end()
     watched.abort(error)
     this.#failed(job, error)
   }
@@ -264,6 +266,10 @@ export class QueueRun implements Taker {
     if (job.hasResult) return
     job.hasResult = true
     job.timer?.cancel()
+    // A job can fail before its handler is called.
+    this.#trace(job)
+    job.operation?.fail(error)
+    job.operation?.end()
     const { watched, delivery } = job
     if (watched !== undefined && watched !== delivery && !delivery.lock.isSettled) {
       // The signal of an earlier lock has ended the handler, so the new delivery has not been tried.

@@ -99,10 +99,11 @@ export class Operation {
     if (offset >= 0) this.#span?.setAttribute("messaging.kafka.offset", offset)
   }
 
-  fail(error: unknown): void {
+  /** The message of a codec may quote a key or a value, so it is omitted. */
+  fail(error: unknown, mayQuote = error instanceof ClientError && error.name === "CodecError"): void {
     if (this.#isEnded) return
     this.#set("error.type", error instanceof ClientError ? error.code : error instanceof Error ? error.name : "_OTHER")
-    this.#span?.setStatus({ code: errorStatus, message: thrownText(error) })
+    this.#span?.setStatus({ code: errorStatus, ...(!mayQuote && { message: thrownText(error) }) })
   }
 
   #set(name: string, value: string): void {

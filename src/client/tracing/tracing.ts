@@ -64,6 +64,26 @@ export class Tracing {
   }
 
   /**
+   * Reports records that the producer has not accepted. They may be of any type.
+   * @internal
+   */
+  refused(records: readonly ProducerRecord[], error: unknown): void {
+    for (const record of records) {
+      const operation = new Operation(this.clock, {
+        name: "send",
+        kind: "producer",
+        topic: typeof record?.topic === "string" ? record.topic : undefined,
+        parent: activeContext(),
+        linked: [],
+        counted: 1,
+        details: this.#detailsOf([]),
+      })
+      operation.fail(error)
+      operation.end()
+    }
+  }
+
+  /**
    * Begins the work on records. The work on one record continues its trace. The active context is not used: it belongs
    * to whatever has started the consumer or has ended last.
    * @internal

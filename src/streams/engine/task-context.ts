@@ -139,7 +139,7 @@ export class TaskContext {
     policy: ErrorPolicy = this.options.onError,
     deadLetterTopic = this.options.deadLetterTopic,
   ): void {
-    this.tracing?.fail(failure.record, failure.error)
+    this.tracing?.fail(failure)
     if (decide(policy, failure) === "skip") return void counts.drop("skipped after an error", failure)
     this.host.send(deadLetter(deadLetterTopic, failure, this.host.wallMs()))
     counts.drop("dead letter", failure)

@@ -4,6 +4,7 @@ import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Operation } from "../../client/tracing/operation.js"
 import { contextOf, inContext } from "../../client/tracing/registered.js"
 import type { Tracing } from "../../client/tracing/tracing.js"
+import type { Failure } from "../errors.js"
 
 interface Work {
   readonly operation: Operation
@@ -62,9 +63,11 @@ export class TaskTracing {
   }
 
   /** Also ends the span, because the error may stop the application. */
-  fail(record: ConsumerRecord | undefined, error: unknown): void {
-    const operation = this.#workOf(record)?.operation
-    operation?.fail(error)
+  fail({ kind, record, error }: Failure): void {
+    const isBeforeWork = record !== undefined && (kind === "decode" || kind === "timestamp")
+    const operation = isBeforeWork ? this.tracing.begin([record], this.applicationId) : this.#workOf(record)?.operation
+    if (kind === "process") operation?.fail(error)
+    else operation?.fail(error, true)
     operation?.end()
   }
 
