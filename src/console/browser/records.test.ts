@@ -65,8 +65,7 @@ test(
     await field(c, "Time (Europe/Prague)").fill("2026-01-31 13:39:30")
     await c.page.keyboard.press("Enter")
     await c.page.getByRole("row").nth(1).getByText('"minute":100,').click()
-    await c.page
-      .getByRole("dialog")
+    await region(c, "Record")
       .getByText(`2026-01-31 13:40:00.000 Europe/Prague (${noon + 6_000_000})`)
       .waitFor()
     await c.checkAccessibility()
@@ -138,6 +137,8 @@ for (const [schemaType, schema] of Object.entries(schemas))
     }
     await c.open(`topics/${topic}?action=produce`)
     await field(c, "Value subject").waitFor()
+    await c.page.locator(".command", { hasText: '"text"' }).waitFor()
+    assert.equal(await field(c, "Value").inputValue(), '{\n  "item": "text"\n}')
     assert.equal(await field(c, "Key subject").count(), 0)
     await c.page.getByLabel("Value format").selectOption("Text or JSON")
     await sees(c, `The subject ${topic}-value has a schema`)
@@ -221,6 +222,7 @@ test("producing is not offered without the right Write", async (c) => {
   const topic = await topicWith(c, [{ value: "a" }])
   await c.page.route("**/records.describe", (route) => route.fulfill({ json: { partitions: 1, mayWrite: false } }))
   await c.open(`topics/${topic}?record=0-0&action=copy`)
+  await button(c, "More options").click()
   await c.page.getByPlaceholder("All 1").waitFor()
   await button(c, "Copy link").waitFor()
   assert.equal(await c.page.getByRole("button", { name: /Produce/, includeHidden: true }).count(), 0)
@@ -264,4 +266,39 @@ test(
     await c.checkAccessibility()
   },
   { browser: { viewport: { width: 375, height: 667 } } },
+)
+
+test(
+  "records begin in the upper third, and details beside them fold, add columns and follow the keys",
+  async (c) => {
+    const order = (id: number) => ({ key: `k${id}`, value: `{"id":${id},"lines":[{"sku":"tea-${id}"}],"paid":true}` })
+    await c.open(
+      `topics/${await topicWith(
+        c,
+        Array.from({ length: 80 }, (_, id) => order(id)),
+      )}`,
+    )
+    const first = c.page.getByRole("row").nth(1)
+    const { y } = (await first.boundingBox())!
+    assert.ok(y < 820 / 3, `${y}`)
+    await first.click()
+    await button(c, "Column lines.0.sku").click()
+    await c.page.getByRole("cell", { name: "tea-78", exact: true }).waitFor()
+    const [list, panel] = [(await first.boundingBox())!, (await region(c, "Record").boundingBox())!]
+    assert.ok(panel.x > list.x + 500 && panel.y < list.y)
+    await button(c, "Fold lines").click()
+    assert.match(await region(c, "Value").locator("pre").innerText(), /"lines": \[ … \],\n {2}"paid"/)
+    await c.checkAccessibility()
+    for (const [key, offset] of [
+      ["j", 78],
+      ["ArrowDown", 77],
+      ["k", 78],
+    ] as const) {
+      await c.page.keyboard.press(key)
+      await region(c, "Key").getByText(`k${offset}`).waitFor()
+    }
+    await c.page.keyboard.press("Escape")
+    await region(c, "Record").waitFor({ state: "hidden" })
+  },
+  { browser: { viewport: { width: 1360, height: 820 } } },
 )

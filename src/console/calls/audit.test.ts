@@ -57,6 +57,7 @@ const inputs: { readonly [N in keyof Calls]?: readonly Calls[N]["input"][] } = {
   "groups.planOffsets": [{ group: "g", to: { kind: "earliest" } }],
   "load.charts": [{ of: "cluster", name: "", range: "live" }],
   "records.describe": [{ topic: "open" }],
+  "records.example": [],
   "records.get": [{ ...decoding, partition: 0, offset: 0 }],
   "records.read": [{ ...query, start: { from: "newest" }, limit: 10 }],
   "records.subjects": [{ topic: "open" }],

@@ -8,9 +8,9 @@ import type { Handlers, UserClients } from "../handler.js"
 import { headersMax } from "../records/bounds.js"
 import { recordDetail } from "../records/detail.js"
 import { readPage, readTail } from "../records/pages.js"
-import { produce } from "../records/produce.js"
+import { example, produce } from "../records/produce.js"
 import { subjectsOf } from "../records/schemas.js"
-import { filterLengthMax, pageRecordsMax, type RecordCalls, recordFormats } from "../shared/records.js"
+import { columnsMax, filterLengthMax, pageRecordsMax, type RecordCalls, recordFormats } from "../shared/records.js"
 
 const int32Max = 0x7fffffff
 const nameLengthMax = 32_767
@@ -29,6 +29,9 @@ const query = {
   isCommitted: v.boolean(),
   contains: textUpTo(filterLengthMax),
   where: textUpTo(filterLengthMax),
+  columns: v.optional(
+    v.pipe(v.array(textUpTo(filterLengthMax)), v.maxLength(columnsMax, `columns: at most ${columnsMax}`)),
+  ),
 }
 
 const start = v.variant("from", [
@@ -44,17 +47,17 @@ const cursor = v.pipe(
 
 const isBase64 = (text: string): boolean => text.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(text)
 
+const schemaChoice = {
+  subject: textUpTo(nameLengthMax),
+  version: v.optional(whole(1, int32Max)),
+  messageName: v.optional(textUpTo(nameLengthMax)),
+}
+
 const payload = v.nullable(
   v.variant("form", [
     v.strictObject({ form: v.literal("text"), text: v.string() }),
     v.strictObject({ form: v.literal("base64"), text: v.pipe(v.string(), v.check(isBase64, "it is not base64")) }),
-    v.strictObject({
-      form: v.literal("schema"),
-      text: v.string(),
-      subject: textUpTo(nameLengthMax),
-      version: v.optional(whole(1, int32Max)),
-      messageName: v.optional(textUpTo(nameLengthMax)),
-    }),
+    v.strictObject({ form: v.literal("schema"), text: v.string(), ...schemaChoice }),
   ]),
 )
 
@@ -76,6 +79,7 @@ export const recordHandlers: Handlers<RecordCalls> = {
       return { key: subjects.includes(`${name}-key`), value: subjects.includes(`${name}-value`) }
     },
   },
+  "records.example": { kind: "read", input: v.strictObject(schemaChoice), run: example },
   "records.read": {
     kind: "read",
     input: v.strictObject({

@@ -145,3 +145,82 @@ test("the ACLs decide who may read and write", () =>
       },
     },
   ))
+
+test("integers and UUIDs are shown exactly and can be searched, and an export guesses nothing", () =>
+  inRecordsWorld(1, async (w) => {
+    const id = "123e4567e89b42d3a456426614174000"
+    await w.store(["000000000000002a", "7fffffffffffffff", "fffffffe", id].map((text) => ({ value: hex(text) })))
+    assert.deepEqual(await w.values(oldest), ["42", "7fffffffffffffff", "fffffffe", id])
+    assert.deepEqual(await w.values({ ...oldest, valueFormat: "integer" }), ["42", "9223372036854775807", "-2", id])
+    assert.deepEqual(await w.values({ ...oldest, valueFormat: "integer", where: "value < 0" }), ["-2"])
+    assert.deepEqual(await w.values({ ...oldest, valueFormat: "uuid", contains: "67-e8" }), [
+      '"123e4567-e89b-42d3-a456-426614174000"',
+    ])
+    assert.equal((await w.values({ ...oldest, isComplete: true }))[0], "000000000000002a")
+  }))
+
+test("the records of internal topics are shown as JSON", () =>
+  inRecordsWorld(1, async (w) => {
+    await w.client.producer({ transactionalId: "tx" }).transaction((tx) => tx.send({ topic: "t", value: "a" }))
+    await w.client.consumer({ groupId: "g", topics: ["t"], from: "earliest", until: "latest" }).run(() => {})
+    for (const [topic, where] of [
+      ["__consumer_offsets", 'key.type == "OffsetCommit" && key.group == "g" && value.offset > 0'],
+      ["__transaction_state", 'key.transactionalId == "tx" && value.producerEpoch >= 0'],
+    ] as const) {
+      assert.notDeepEqual(await w.all({ ...oldest, topic, where }), [], topic)
+      for (const { key, value } of await w.all({ ...oldest, topic }))
+        assert.equal(key?.error ?? value?.error, undefined)
+    }
+  }))
+
+test("a column has the exact field, also behind the part of the value that a list shows", () =>
+  inRecordsWorld(1, async (w) => {
+    await w.store([
+      { value: `{"long": "${"x".repeat(9000)}", "a": {}, "a.b": [1, {"c": 12345678901234567890.10 }]}` },
+      { value: "text" },
+    ])
+    const found = await w.all({ ...oldest, columns: ["a.b.1.c", "a", "long.0", "missing"] })
+    assert.deepEqual(
+      found.map(({ value }) => value!.fields),
+      [["12345678901234567890.10", "{}", null, null], undefined],
+    )
+  }))
+
+const avroTypes = [
+  { type: "enum", name: "E", symbols: ["NEW"] },
+  { type: "fixed", name: "F", size: 3 },
+  { type: "bytes", logicalType: "decimal", precision: 2, scale: 2 },
+  { type: "long", logicalType: "local-timestamp-micros" },
+  { type: "int", logicalType: "time-millis" },
+  { type: "array", items: "R" },
+  ["null", "R"],
+  ["long", "string"],
+]
+const exampleSchemas = {
+  AVRO: JSON.stringify({
+    type: "record",
+    name: "R",
+    fields: avroTypes.map((type, index) => ({ name: `f${index}`, type })),
+  }),
+  PROTOBUF: `syntax = "proto3"; import "google/protobuf/timestamp.proto"; import "google/protobuf/duration.proto";
+    message R { string f0 = 1; oneof one { int64 a = 2; bytes b = 3; } enum E { NEW = 0; } E e = 4; R next = 5;
+    google.protobuf.Timestamp at = 6; google.protobuf.Duration wait = 7; map<int32, R> all = 8; }`,
+  JSON: JSON.stringify({
+    properties: {
+      f0: { enum: ["new"] },
+      at: { type: "string", format: "date-time" },
+      n: { type: "integer", minimum: 5 },
+    },
+  }),
+}
+
+test("the example of a schema can be produced", () =>
+  inRecordsWorld(1, async (w) => {
+    for (const [subject, schema] of Object.entries(exampleSchemas)) {
+      assert.equal((await w.c.g.post(`/subjects/${subject}/versions`, { schema, schemaType: subject })).status, 200)
+      const { text } = await w.c.call("records.example", { subject })
+      assert.match(text, /"f0":/)
+      const result = await w.c.call("records.produce", { ...empty, value: { form: "schema", subject, text } })
+      assert.equal(result.stored, "yes", JSON.stringify([text, result]))
+    }
+  }))

@@ -1,12 +1,14 @@
-/** Converts keys, values and headers to text for the reader: with a schema, or as JSON, text or hex. */
+/** Converts keys, values and headers to text for the reader: with a schema, a binary format, or as JSON, text or hex. */
 import { isUtf8 } from "node:buffer"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { compactJson, endOfString } from "../../http/json-text.js"
 import type { UserClients } from "../handler.js"
-import type { Content, Decoding, RecordFormat, ShownRecord } from "../shared/records.js"
+import type { Content, Decoding, RecordFormat, RecordQuery, ShownRecord } from "../shared/records.js"
 import { decodedBytesMax, tooLargeReason } from "./bounds.js"
 import { bytesOf } from "./chunk.js"
 import { Failure, type Part, SchemaDecoder, schemaIn } from "./schemas.js"
+import { binaryDecoders, binaryFormatOf } from "./binary-formats.js"
+import { fieldText } from "./field-text.js"
 
 /** In lists: characters of a key or a value, and the number and the characters of headers. */
 const listed = { lengthMax: 400, headersMax: 10, headerLengthMax: 100 } as const
@@ -51,7 +53,7 @@ function compactStart(json: string, lengthMax: number): string {
 function plainContent(bytes: Buffer, format: RecordFormat, lengthMax: number, isExact: boolean): Content {
   const hex = (): Content => ({ form: "hex", text: bytes.toString("hex", 0, Math.min(bytes.length, lengthMax)) })
   const isAuto = format === "auto" || format === "schema"
-  if (format === "hex") return hex()
+  if (format === "hex" || format === "integer" || format === "uuid") return hex()
   if (!isUtf8(bytes)) return isAuto ? hex() : { ...hex(), error: "it is not UTF-8" }
   const isLarge = bytes.length > decodedBytesMax
   const text = bytes.toString("utf8", 0, Math.min(bytes.length, isLarge ? lengthMax * characterBytesMax : Infinity))
@@ -70,17 +72,22 @@ const cut = (content: Content, lengthMax: number): Content =>
 
 export class Decoder {
   readonly #schemas: Readonly<Record<Part, SchemaDecoder>>
+  readonly #columns: readonly string[]
   readonly formats: Readonly<Record<Part, RecordFormat>>
 
-  constructor(clients: UserClients, { keyFormat, valueFormat }: Decoding) {
+  constructor(clients: UserClients, { keyFormat, valueFormat, columns = [] }: Decoding & Pick<RecordQuery, "columns">) {
+    this.#columns = columns
     this.#schemas = { key: new SchemaDecoder(clients, "key"), value: new SchemaDecoder(clients, "value") }
     this.formats = { key: keyFormat, value: valueFormat }
   }
 
-  /** As `SchemaDecoder.decode`. Undefined: the part is null, or no schema is used for it. */
+  /** As `SchemaDecoder.decode`. Undefined: the part is null, or has no schema and no binary format. */
   withSchema(record: ConsumerRecord, part: Part): ReturnType<SchemaDecoder["decode"]> | undefined {
     const format = this.formats[part]
-    if (record[part] === null || (format !== "auto" && format !== "schema")) return undefined
+    if (record[part] === null) return undefined
+    const binaryFormat = binaryFormatOf(record, part, format)
+    if (binaryFormat !== undefined) return binaryDecoders[binaryFormat](record[part], record, part)
+    if (format !== "auto" && format !== "schema") return undefined
     const schema = schemaIn(record, part)
     if (schema !== undefined) return this.#schemas[part].decode(record, schema)
     return format === "schema" ? new Failure("it does not begin with the id of a schema") : undefined
@@ -108,10 +115,23 @@ export class Decoder {
   async #content(record: ConsumerRecord, part: Part, lengthMax: number, purpose: Purpose): Promise<Content | null> {
     const bytes = record[part]
     if (bytes === null) return null
-    const json = await this.withSchema(record, part)
-    if (typeof json === "string")
-      return cut({ form: "json", text: compactStart(json, lengthMax), schema: schemaIn(record, part)! }, lengthMax)
-    const content = plainContent(bytes, this.formats[part], lengthMax, purpose === "export")
-    return cut({ ...content, ...(json && { error: json.reason }) }, lengthMax)
+    const format = this.formats[part]
+    const binaryFormat = binaryFormatOf(record, part, format)
+    // An export does not guess.
+    const keepsBytes = purpose === "export" && format === "auto" && binaryFormat !== undefined
+    const json = keepsBytes ? undefined : await this.withSchema(record, part)
+    const source = binaryFormat === undefined ? { schema: schemaIn(record, part)! } : { binary: binaryFormat }
+    const content: Content =
+      typeof json === "string"
+        ? { form: "json", text: compactStart(json, lengthMax), ...source }
+        : { ...plainContent(bytes, format, lengthMax, purpose === "export"), ...(json && { error: json.reason }) }
+    if (part === "key" || purpose !== "list" || content.form !== "json" || this.#columns.length === 0)
+      return cut(content, lengthMax)
+    const whole = typeof json === "string" ? json : bytes.toString()
+    const fields = this.#columns.map((path) => {
+      const text = fieldText(whole, path)
+      return text === undefined ? null : compactStart(text, lengthMax).slice(0, lengthMax)
+    })
+    return cut({ ...content, fields }, lengthMax)
   }
 }

@@ -1,10 +1,12 @@
 /** Stores one record, and says whether it is stored if that fails. */
 import { ClientError } from "../../client/errors.js"
 import { SchemaMismatchError } from "../../client/schema/errors.js"
-import { Problem } from "../../http/problem.js"
+import { badField, Problem } from "../../http/problem.js"
 import { InvalidSchemaError } from "../../schema/format.js"
+import { exampleOf } from "../../schema/typed/example.js"
+import { printJson } from "../../schema/typed/json.js"
 import type { UserClients } from "../handler.js"
-import type { NewRecord, Payload, Produced } from "../shared/records.js"
+import type { NewRecord, Payload, Produced, SchemaChoice } from "../shared/records.js"
 import { schemasOf } from "./schemas.js"
 
 class EncodingError extends Error {}
@@ -20,6 +22,22 @@ async function encoded(clients: UserClients, payload: Payload | null, what: stri
   } catch (error) {
     if (!(error instanceof SchemaMismatchError || error instanceof InvalidSchemaError)) throw error
     throw new EncodingError(`${what}: ${error.message}`)
+  }
+}
+
+/** If the schema refuses the example, it still shows the fields. Errors: Problem 400, SchemaRegistryError. */
+export async function example(clients: UserClients, choice: SchemaChoice): Promise<{ readonly text: string }> {
+  const { serde } = schemasOf(clients)
+  let value: unknown
+  try {
+    const writer = await serde.writer({ ...choice, logicalTypes: true })
+    value = exampleOf(writer.type)
+    return {
+      text: await serde.reader({ logicalTypes: true, subject: choice.subject }).decodeJson(writer.encode(value)),
+    }
+  } catch (error) {
+    if (error instanceof SchemaMismatchError) return { text: printJson(value) }
+    throw error instanceof InvalidSchemaError ? badField("subject", error.message, "choose another schema") : error
   }
 }
 

@@ -1,12 +1,14 @@
 /** Defines the calls for records: reading, searching and producing. */
 import type { Call } from "./calls.js"
 
-export const recordFormats = ["auto", "schema", "json", "text", "hex"] as const
+export const recordFormats = ["auto", "schema", "json", "text", "hex", "integer", "uuid"] as const
 export type RecordFormat = (typeof recordFormats)[number]
+export type BinaryFormat = "integer" | "uuid" | "internal"
 
 /** Records in the response to one call. */
 export const pageRecordsMax = 1000
 export const filterLengthMax = 2000
+export const columnsMax = 20
 
 export interface Decoding {
   readonly keyFormat: RecordFormat
@@ -22,6 +24,8 @@ export interface RecordQuery extends Decoding {
   /** Text in the key, the value or a header. A record must match both filters; an empty one matches all. */
   readonly contains: string
   readonly where: string
+  /** Paths of fields of the value, such as `lines.0.sku`. */
+  readonly columns?: readonly string[] | undefined
 }
 
 export type Start =
@@ -44,6 +48,10 @@ export interface Content {
   readonly isCut?: true
   /** The id or guid of the schema with which it was decoded. */
   readonly schema?: number | string
+  /** The format from which it was decoded without a schema. */
+  readonly binary?: BinaryFormat
+  /** In a list: the start of the JSON of each of the `columns`. Null: the field is missing. */
+  readonly fields?: readonly (string | null)[]
   /** Why it is not decoded. */
   readonly error?: string
 }
@@ -116,16 +124,16 @@ export interface RecordDetail extends ShownRecord {
   readonly schemas: { readonly key: SchemaPlace | null; readonly value: SchemaPlace | null }
 }
 
+export interface SchemaChoice {
+  readonly subject: string
+  /** Default: the latest. */
+  readonly version?: number | undefined
+  readonly messageName?: string | undefined
+}
+
 export type Payload =
   | { readonly form: "text" | "base64"; readonly text: string }
-  | {
-      readonly form: "schema"
-      readonly text: string
-      readonly subject: string
-      /** Default: the latest. */
-      readonly version?: number | undefined
-      readonly messageName?: string | undefined
-    }
+  | ({ readonly form: "schema"; readonly text: string } & SchemaChoice)
 
 export interface NewRecord {
   readonly topic: string
@@ -144,6 +152,8 @@ export interface RecordCalls {
   "records.describe": Call<{ readonly topic: string }, { readonly partitions: number; readonly mayWrite: boolean }>
   /** Whether the registry has the subjects TOPIC-key and TOPIC-value. */
   "records.subjects": Call<{ readonly topic: string }, { readonly key: boolean; readonly value: boolean }>
+  /** JSON for the schema. */
+  "records.example": Call<SchemaChoice, { readonly text: string }>
   "records.read": Call<ReadInput, RecordPage>
   /** Without a cursor it returns the newest present records. */
   "records.tail": Call<RecordQuery & { readonly cursor: TailCursor | null }, TailPage>

@@ -82,7 +82,9 @@ export function valueTypeOf(type: AvroType, records = new Map<RecordType, ValueT
   switch (type.kind) {
     case "union": {
       const branches = type.branches.filter(({ kind }) => kind !== "null")
-      return branches.length === 1 ? valueTypeOf(branches[0]!, records) : anyType
+      if (branches.length === 0) return anyType
+      const firstBranch = valueTypeOf(branches[0]!, records)
+      return branches.length === 1 ? firstBranch : { kind: "any", firstBranch }
     }
     case "record":
       if (!records.has(type))
@@ -97,9 +99,9 @@ export function valueTypeOf(type: AvroType, records = new Map<RecordType, ValueT
     case "null":
       return anyType
     case "enum":
-      return { kind: "string" }
+      return { kind: "string", example: type.symbols.values().next().value }
     case "fixed":
-      return { kind: "bytes" }
+      return { kind: "bytes", size: type.size }
     default:
       return { kind: type.kind }
   }

@@ -3,12 +3,27 @@ import { InvalidSchemaError, type SchemaSource, schemaDepthMax } from "../format
 import { anyType, recordType, type ValueType } from "../typed/types.js"
 import { type Bundle, type Bundled, type BundledObject, bundle, definitionIndex } from "./bundle.js"
 
+const formatExamples = new Map<unknown, string>([
+  ["date-time", "2026-01-31T10:00:00Z"],
+  ["date", "2026-01-31"],
+  ["time", "10:00:00Z"],
+  ["email", "name@example.com"],
+  ["uri", "https://example.com/"],
+  ["uuid", "123e4567-e89b-42d3-a456-426614174000"],
+])
+
+function withExample(type: ValueType, schema: BundledObject): ValueType {
+  const example = schema.const ?? schema.enum?.[0] ?? schema.minimum ?? formatExamples.get(schema.format)
+  // A copy of a record would describe its fields now.
+  return example === undefined || type.kind === "record" ? type : { ...type, example }
+}
+
 function describe({ definitions }: Bundle): ValueType {
   const known = new Map<BundledObject, ValueType>()
 
   function typeOf(schema: Bundled | undefined, depth: number): ValueType {
     if (typeof schema !== "object" || depth > schemaDepthMax) return anyType
-    if (!known.has(schema)) known.set(schema, ownType(schema, depth + 1))
+    if (!known.has(schema)) known.set(schema, withExample(ownType(schema, depth + 1), schema))
     return known.get(schema)!
   }
 

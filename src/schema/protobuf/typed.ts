@@ -60,7 +60,7 @@ export function typedFormsOf(slotsOf: SlotsOf, json: JsonMapping): (type: Messag
     if (isWrapper(name) && typeof wrapped === "string")
       return { type: scalarType(wrapped), toTyped: ({ value }) => value, toMessage: (value) => ({ value }) }
     return {
-      type: stringForms.has(name) ? { kind: "string" } : anyType,
+      type: stringForms.has(name) ? { kind: "string", example: name === "Duration" ? "1s" : "text" } : anyType,
       toTyped: (message, depth) => toValue(json.write(type, message, depth), name === "Any" ? exactNumber : Number),
       toMessage(value, depth) {
         const parsed = parseJsonValue(printJson(value))
@@ -71,7 +71,11 @@ export function typedFormsOf(slotsOf: SlotsOf, json: JsonMapping): (type: Messag
   })
 
   const itemType = (type: SlotType): ValueType =>
-    typeof type === "string" ? scalarType(type) : isMessageType(type) ? formOf(type).type : { kind: "string" }
+    typeof type === "string"
+      ? scalarType(type)
+      : isMessageType(type)
+        ? formOf(type).type
+        : { kind: "string", example: type.enum.values[0]?.name }
 
   const slotType = ({ shape, type }: Slot): ValueType =>
     shape === "list" || shape === "map"
@@ -99,7 +103,14 @@ export function typedFormsOf(slotsOf: SlotsOf, json: JsonMapping): (type: Messag
         return result
       }
     return {
-      type: recordType(() => slots.map((slot) => ({ name: slot.name, jsonName: slot.jsonName, type: slotType(slot) }))),
+      type: recordType(() =>
+        slots.map((slot) => ({
+          name: slot.name,
+          jsonName: slot.jsonName,
+          type: slotType(slot),
+          ...(slot.oneof !== undefined && { oneof: slot.oneof }),
+        })),
+      ),
       toTyped: converter("toTyped"),
       toMessage: converter("toMessage"),
     }

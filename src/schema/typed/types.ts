@@ -5,7 +5,18 @@
  */
 import type { TimeDigits } from "./times.js"
 
-export type ValueType =
+export type ValueType = ValueKind & ExampleHints
+
+/** What an example needs where not each value of the kind is valid. */
+interface ExampleHints {
+  readonly example?: unknown
+  /** Of a union. */
+  readonly firstBranch?: ValueType
+  /** Of fixed bytes. */
+  readonly size?: number
+}
+
+type ValueKind =
   /** An enum and a UUID are strings, and bytes are a Buffer. "any": a union, or a value without a declared type. */
   | { readonly kind: "any" | "boolean" | "string" | "uuid" | "bytes" }
   /** A number, and a bigint beyond 2^53. "int" has 32 bits and a sign. "long" is every larger integer. */
@@ -31,6 +42,8 @@ export interface ValueField {
   readonly name: string
   /** Protobuf: the name in JSON. */
   readonly jsonName?: string
+  /** Protobuf: only one field with this name can have a value. */
+  readonly oneof?: string
   readonly type: ValueType
 }
 

@@ -21,6 +21,8 @@ const formatNames: readonly (readonly [RecordFormat, string])[] = [
   ["json", "JSON"],
   ["text", "Text"],
   ["hex", "Hex"],
+  ["integer", "Integer"],
+  ["uuid", "UUID"],
 ]
 
 const isolationNames = [
@@ -59,12 +61,18 @@ export function Controls({ view: { from, query }, partitions, onRepeat }: Contro
   const time = useTyped("time", (text) => (/^\d{1,16}$/.test(text) ? timeText(parseTime(text)) : text))
   const contains = useTyped("contains")
   const where = useTyped("where")
+  const columns = useTyped("columns")
   const appliedTime = useLocation().query.get("time") ?? ""
   const apply = (changes: Params) => {
     const { from: next = from } = changes
     // A link has the time as a number, because its reader may be in another zone.
     const ms = time.value === timeText(Number(appliedTime)) ? appliedTime : (parseTime(time.value) ?? time.value)
-    const texts = { partition: partition.value.trim(), contains: contains.value, where: where.value }
+    const texts = {
+      partition: partition.value.trim(),
+      contains: contains.value,
+      where: where.value,
+      columns: columns.value,
+    }
     const start = { offset: next === "offset" ? offset.value : undefined, time: next === "time" ? ms : undefined }
     setParams({ ...texts, ...start, ...changes }, true)
   }
@@ -98,38 +106,37 @@ export function Controls({ view: { from, query }, partitions, onRepeat }: Contro
         value={query.isCommitted ? "read_committed" : ""}
         onChange={(isolation) => apply({ isolation })}
       />
+      <TextField label="Columns" placeholder="status, lines.0.sku" {...columns} />
     </>
   )
   const expression = <TextField label="Expression" placeholder={examples[0][0]} {...where} />
   const isAutomatic = query.keyFormat === "auto" && query.valueFormat === "auto"
-  const hasOptions = query.partition !== null || query.where !== "" || query.isCommitted || !isAutomatic
+  const hasOptions = query.partition !== null || (isNarrow && query.where !== "") || query.isCommitted || !isAutomatic
+  const [isOpen = hasOptions, setOpen] = useState<boolean>()
   return (
-    <form class="card stack tight record-controls" onSubmit={onSubmit}>
-      <div class="row fields">
+    <form class="stack tight record-controls" onSubmit={onSubmit}>
+      <div class="row">
         <Select label="Show" options={viewNames} value={from} onChange={(next) => apply({ from: next })} />
         {from === "offset" && <TextField label="Offset" pattern="\s*\d{1,15}\s*" {...offset} />}
         {from === "time" && <TextField label={`Time (${timeZone})`} placeholder="2026-01-31 10:00" {...time} />}
-        {!isNarrow && choices}
-      </div>
-      {understood !== undefined && <p class="muted">{`Understood as ${timeText(understood)} ${timeZone}`}</p>}
-      <div class="row fields filters">
-        <TextField label="Contains" placeholder="Text in the key, value or headers" {...contains} />
-        {!isNarrow && expression}
+        <div class="row filters">
+          <TextField label="Contains" placeholder="Text in the key, value or headers" {...contains} />
+          {!isNarrow && expression}
+        </div>
         <button type="submit" class="primary">
           {contains.value || where.value ? "Search" : "Load"}
         </button>
+        <button type="button" class="quiet" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+          More options{hasOptions && " (in use)"}
+        </button>
       </div>
-      {isNarrow ? (
-        <details open={hasOptions}>
-          <summary>More options</summary>
-          <div class="stack tight">
-            <div class="row fields">{choices}</div>
-            {expression}
-            <Examples />
-          </div>
-        </details>
-      ) : (
-        <Examples />
+      {understood !== undefined && <p class="muted">{`Understood as ${timeText(understood)} ${timeZone}`}</p>}
+      {isOpen && (
+        <div class="card stack tight">
+          <div class="row fields">{choices}</div>
+          {isNarrow && expression}
+          <Examples />
+        </div>
       )}
     </form>
   )

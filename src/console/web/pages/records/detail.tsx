@@ -1,7 +1,7 @@
-/** The dialog with all parts of one record, and the commands that read and produce it. */
+/** All parts of one record, and the commands that read and produce it. */
 import { useMemo, useState } from "preact/hooks"
-import type { Content, RecordDetail, RecordQuery } from "../../../shared/records.js"
-import { Action, Dialog, openAction, useMayChange } from "../../kit/action.js"
+import type { Content, RecordDetail, RecordQuery, ShownRecord } from "../../../shared/records.js"
+import { Action, openAction, useMayChange } from "../../kit/action.js"
 import { useCall } from "../../kit/api.js"
 import { Command, CopyButton } from "../../kit/command.js"
 import { Checkbox } from "../../kit/fields.js"
@@ -15,16 +15,20 @@ import { ContentLine } from "./list.js"
 import { ProduceForm } from "./produce.js"
 import { hexDump, indented, utf8Of, visibleLine, visibleLines } from "./text.js"
 import { recordId, wholeOf } from "./view.js"
+import { JsonView } from "./json-view.js"
+import { Panel } from "./panel.js"
 
-export interface RecordDialogProps {
+export interface OpenRecordProps {
   /** From the address. */
   readonly id: string
   readonly query: RecordQuery
+  /** Those of the list. */
+  readonly records: readonly ShownRecord[]
   readonly mayWrite: boolean
   onProduced(): void
 }
 
-export function RecordDialog({ id, query, mayWrite, onProduced }: RecordDialogProps) {
+export function OpenRecord({ id, query, records, mayWrite, onProduced }: OpenRecordProps) {
   const { topic, keyFormat, valueFormat } = query
   const [partition, offset] = id.split("-").map(wholeOf)
   const isValid = partition !== undefined && offset !== undefined
@@ -45,9 +49,9 @@ export function RecordDialog({ id, query, mayWrite, onProduced }: RecordDialogPr
       </Action>
     )
   return (
-    <Dialog title={`Partition ${partition}, offset ${offset}`} isWide onClose={() => setParams({ record: undefined })}>
+    <Panel title={`Partition ${partition}, offset ${offset}`} id={id} records={records}>
       <Loaded result={result}>{(record) => <Detail query={query} record={record} mayCopy={mayCopy} />}</Loaded>
-    </Dialog>
+    </Panel>
   )
 }
 
@@ -57,7 +61,7 @@ interface DetailProps {
   readonly mayCopy: boolean
 }
 
-function Detail({ query: { topic, keyFormat, valueFormat }, record, mayCopy }: DetailProps) {
+function Detail({ query: { topic, keyFormat, valueFormat, columns }, record, mayCopy }: DetailProps) {
   const { partition, offset, headers } = record
   const [key, value] = [keyFormat, valueFormat].map((format) => (format === "auto" ? undefined : format))
   const place = href(["topics", topic], { from: "offset", partition, offset, key, value, record: recordId(record) })
@@ -80,7 +84,7 @@ function Detail({ query: { topic, keyFormat, valueFormat }, record, mayCopy }: D
         )}
       </div>
       <Part name="key" record={record} />
-      <Part name="value" record={record} />
+      <Part name="value" record={record} columns={columns} />
       {headers.length > 0 && (
         <section class="stack tight">
           <h3>Headers</h3>
@@ -117,18 +121,33 @@ function CommandPair({ title, commands: { ottla, curl } }: { readonly title: str
   )
 }
 
-const formNames = { json: "JSON", text: "text", hex: "binary" }
+const formNames = {
+  json: "JSON",
+  text: "text",
+  hex: "binary",
+  integer: "integer",
+  uuid: "UUID",
+  internal: "Kafka's format",
+}
 
-const shownText = ({ form, text }: Content): string => visibleLines(form === "json" ? indented(text) : text)
+const shownText = ({ form, text }: Content): string => (form === "json" ? indented(text) : visibleLines(text))
 
-function Part({ name, record }: { readonly name: "key" | "value"; readonly record: RecordDetail }) {
+const setColumns = (columns: readonly string[]): void => setParams({ columns: columns.join() }, true)
+
+interface PartProps extends Pick<RecordQuery, "columns"> {
+  readonly name: "key" | "value"
+  readonly record: RecordDetail
+}
+
+function Part({ name, record, columns }: PartProps) {
   const [content, stored, place] = [record[name], record.stored[name], record.schemas[name]]
   const [wantsDump, setDump] = useState(false)
   const isDump = wantsDump || content?.form === "hex"
   const binary = useMemo(() => atob(stored ?? ""), [stored])
   const shown = useMemo(() => content && (isDump ? hexDump(binary) : shownText(content)), [content, isDump, binary])
   const copied = useMemo(
-    () => (content?.form === "json" && content.schema === undefined ? utf8Of(binary) : content?.text),
+    () =>
+      content?.form === "json" && (content.schema ?? content.binary) === undefined ? utf8Of(binary) : content?.text,
     [content, binary],
   )
   const title = name === "key" ? "Key" : "Value"
@@ -139,7 +158,7 @@ function Part({ name, record }: { readonly name: "key" | "value"; readonly recor
         <h3>{title}</h3>
         {!shown && <Badge>{content === null ? "null" : "empty"}</Badge>}
         {shown && (
-          <span class="muted">{`${schema ? "" : `${formNames[content!.form]}, `}${plural(binary.length, "byte")}`}</span>
+          <span class="muted">{`${schema ? "" : `${formNames[content!.binary ?? content!.form]}, `}${plural(binary.length, "byte")}`}</span>
         )}
         {place ? (
           <a href={href(["schemas", place.subject], { version: place.version })}>
@@ -159,7 +178,11 @@ function Part({ name, record }: { readonly name: "key" | "value"; readonly recor
       {shown && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: the arrow keys scroll an element only if it has the focus
         <pre class={`record-content ${isDump ? "dump" : ""}`} tabIndex={0}>
-          {shown}
+          {isDump || content!.form !== "json" ? (
+            shown
+          ) : (
+            <JsonView text={shown} columns={columns} onColumns={setColumns} />
+          )}
         </pre>
       )}
     </section>

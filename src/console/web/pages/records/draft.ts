@@ -48,7 +48,8 @@ export const emptyDraft = (topic: string): Draft => ({
 
 function partOf(stored: string | null, content: Content | null, place: SchemaPlace | null): PartDraft {
   if (stored === null || content === null) return { ...emptyPart, form: "null" }
-  const text = content.form === "hex" || content.schema !== undefined ? undefined : utf8Of(atob(stored))
+  const text =
+    content.form === "hex" || (content.schema ?? content.binary) !== undefined ? undefined : utf8Of(atob(stored))
   const fields: Fields = place
     ? {
         ...emptyPart,

@@ -1,8 +1,9 @@
 /** The table of records, and the notes about records that were left out. */
+import type { ComponentChildren } from "preact"
 import type { Content, ShownRecord } from "../../../shared/records.js"
 import { bytesText, plural } from "../../kit/format.js"
 import { Badge, Failed, Note, Time } from "../../kit/layout.js"
-import { hrefWith } from "../../kit/router.js"
+import { hrefWith, useLocation } from "../../kit/router.js"
 import { type Column, Rows } from "../../kit/table.js"
 import type { Found } from "./reading.js"
 import { spacedHex, visibleLine } from "./text.js"
@@ -11,11 +12,12 @@ import { recordId } from "./view.js"
 /** Null and empty look different from all data. */
 export function ContentLine({ content }: { readonly content: Content | null }) {
   if (content === null) return <Badge>null</Badge>
-  const { form, text, isCut, error } = content
+  const { form, text, isCut, error, binary } = content
   return (
     <>
       {error !== undefined && <Badge tone="warn">not decoded</Badge>}
-      {text === "" ? <Badge>empty</Badge> : form === "hex" && <Badge>hex</Badge>}{" "}
+      {text === "" ? <Badge>empty</Badge> : form === "hex" && <Badge>hex</Badge>}
+      {binary === "integer" && <Badge>integer</Badge>}{" "}
       <bdi class="mono content">{(form === "hex" ? spacedHex(text) : visibleLine(text)) + (isCut ? " …" : "")}</bdi>
     </>
   )
@@ -26,7 +28,16 @@ const headersLine = ({ headers }: ShownRecord): string =>
     .map(({ name, value }) => (value === null ? name : `${name}=${value.form === "hex" ? "0x" : ""}${value.text}`))
     .join(", ")
 
-const columns: readonly Column<ShownRecord>[] = [
+/** A text is shown without its quotes, unless it has escapes. */
+const fieldColumn = (path: string, index: number): Column<ShownRecord> => ({
+  title: `.${visibleLine(path)}`,
+  value({ value }) {
+    const json = value?.fields?.[index]
+    return json ? visibleLine(json.replace(/^"([^"\\]+)"$/, "$1")) : null
+  },
+})
+
+const columnsOf = (paths: readonly string[], openId: string | null): readonly Column<ShownRecord>[] => [
   {
     title: "Offset",
     isNumber: true,
@@ -34,6 +45,7 @@ const columns: readonly Column<ShownRecord>[] = [
     show: (record) => (
       <a
         href={hrefWith({ record: recordId(record) })}
+        aria-current={recordId(record) === openId || undefined}
         aria-label={`Offset ${record.offset} of partition ${record.partition}`}
       >
         {record.offset}
@@ -43,12 +55,14 @@ const columns: readonly Column<ShownRecord>[] = [
   { title: "Partition", isNumber: true, width: 6.25, isMinor: true, value: ({ partition }) => partition },
   { title: "Time", width: 13, isMinor: true, show: ({ timestamp }) => <Time ms={timestamp} /> },
   { title: "Key", width: 11, isMinor: true, show: ({ key }) => <ContentLine content={key} /> },
+  ...paths.map(fieldColumn),
   { title: "Value", show: ({ value }) => <ContentLine content={value} /> },
   { title: "Headers", width: 10, isMinor: true, value: (record) => visibleLine(headersLine(record)) },
   { title: "Size", isNumber: true, width: 5.5, isMinor: true, show: ({ bytes }) => bytesText(bytes) },
 ]
 
-const withoutHeaders = columns.filter(({ title }) => title !== "Headers")
+/** The panel of a record has them, and leaves little room. */
+const inPanel = ["Partition", "Time", "Headers", "Size"]
 
 /** A click anywhere in a row follows its link, unless it selects text. */
 function openRow({ target }: Event): void {
@@ -56,9 +70,18 @@ function openRow({ target }: Event): void {
   if (cell?.tagName === "TD" && getSelection()?.isCollapsed) cell.parentElement!.querySelector("a")?.click()
 }
 
-export function RecordList({ found }: { readonly found: Found }) {
+interface ListProps {
+  readonly found: Found
+  readonly paths: readonly string[] | undefined
+  readonly panel: ComponentChildren
+}
+
+export function RecordList({ found, paths = [], panel }: ListProps) {
   const { records, error, problems, failedRecords, firstFailure } = found
   const hasHeaders = records.some(({ headers }) => headers.length > 0)
+  const openId = useLocation().query.get("record")
+  const hidden = openId !== null ? inPanel : hasHeaders ? [] : ["Headers"]
+  const columns = columnsOf(paths, openId).filter(({ title }) => !hidden.includes(title))
   return (
     <>
       {error && <Failed error={error} />}
@@ -74,12 +97,15 @@ export function RecordList({ found }: { readonly found: Found }) {
           The search has no result for {plural(failedRecords, "record")}. The first is in {visibleLine(firstFailure)}.
         </Note>
       )}
-      {records.length > 0 && (
-        // biome-ignore lint/a11y: the keyboard uses the link in each row
-        <div class="record-list" onClick={openRow}>
-          <Rows label="records" rows={records} columns={hasHeaders ? columns : withoutHeaders} keyOf={recordId} />
-        </div>
-      )}
+      <div class="record-split">
+        {records.length > 0 && (
+          // biome-ignore lint/a11y: the keyboard uses the link in each row
+          <div class="record-list" onClick={openRow}>
+            <Rows label="records" rows={records} columns={columns} keyOf={recordId} />
+          </div>
+        )}
+        {panel}
+      </div>
     </>
   )
 }

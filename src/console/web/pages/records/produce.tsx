@@ -1,5 +1,5 @@
 /** The form that produces a new record, or a changed copy of a stored one. */
-import { useLayoutEffect, useMemo, useState } from "preact/hooks"
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks"
 import type { NewRecord, Produced, RecordDetail } from "../../../shared/records.js"
 import { ActionForm } from "../../kit/action.js"
 import { type CallError, call, failureOf, useCall } from "../../kit/api.js"
@@ -9,6 +9,8 @@ import { Note } from "../../kit/layout.js"
 import { useRecordCommands } from "./commands.js"
 import { type Draft, draftOf, emptyDraft, emptyPart, isUnchanged, type PartDraft, recordOf } from "./draft.js"
 import { GatewayHint } from "./gateway-hint.js"
+import { indented } from "./text.js"
+import { wholeOf } from "./view.js"
 
 const plainForms = [
   ["text", "Text"],
@@ -142,6 +144,26 @@ function PartFields({ name, topic, rows, hasSubject, part, onChange }: PartProps
     onChange: (value: PartDraft[K]) => onChange({ ...part, [key]: value }),
   })
   const usualSubject = `${topic}-${name.toLowerCase()}`
+  const choice = {
+    subject: part.subject || usualSubject,
+    version: wholeOf(part.version),
+    messageName: part.messageName || undefined,
+  }
+  const [exampleError, setExampleError] = useState<string>()
+  const latest = useRef({ part, onChange })
+  latest.current = { part, onChange }
+  const insertExample = () =>
+    call("records.example", choice).then(
+      ({ text }) => {
+        setExampleError(undefined)
+        // The user may have typed meanwhile.
+        if (latest.current.part === part) latest.current.onChange({ ...part, text: indented(text) })
+      },
+      (error: CallError) => setExampleError(error.message),
+    )
+  useLayoutEffect(() => {
+    if (hasSubject && part.form === "schema" && part.text === "") void insertExample()
+  }, [part.form, hasSubject])
   const hint = isUnchanged(part) ? "Unchanged: the copy gets the same bytes." : undefined
   return (
     <div class="stack tight">
@@ -166,8 +188,10 @@ function PartFields({ name, topic, rows, hasSubject, part, onChange }: PartProps
           <TextField label={`${name} subject`} placeholder={usualSubject} {...field("subject")} />
           <TextField label={`${name} version`} placeholder="Latest" pattern="[1-9]\d{0,8}" {...field("version")} />
           <TextField label={`${name} message (Protobuf)`} placeholder="First" {...field("messageName")} />
+          <button type="button" onClick={insertExample}>{`Example ${name.toLowerCase()}`}</button>
         </div>
       )}
+      {part.form === "schema" && exampleError && <Note tone="warn">{exampleError}</Note>}
     </div>
   )
 }

@@ -1,7 +1,7 @@
-/** The records of a topic: lists, searches and the live view, and the dialogs for one record. */
+/** The records of a topic: lists, searches and the live view, and the panel for one record. */
 import type { ComponentChildren } from "preact"
 import { useMemo, useState } from "preact/hooks"
-import type { RecordQuery, Start } from "../../../shared/records.js"
+import type { RecordQuery, ShownRecord, Start } from "../../../shared/records.js"
 import { Action } from "../../kit/action.js"
 import { useCall } from "../../kit/api.js"
 import { Command, useOttla } from "../../kit/command.js"
@@ -9,7 +9,7 @@ import { bytesText, countText, parseTime, plural } from "../../kit/format.js"
 import { Badge, Empty } from "../../kit/layout.js"
 import { useLocation } from "../../kit/router.js"
 import { Controls } from "./controls.js"
-import { RecordDialog } from "./detail.js"
+import { OpenRecord } from "./detail.js"
 import { ExportButton } from "./export.js"
 import { RecordList } from "./list.js"
 import { ProduceForm } from "./produce.js"
@@ -36,14 +36,20 @@ export function TopicRecords({ topic }: { readonly topic: string }) {
     </Action>
   )
   const record = params.get("record")
+  const panel: RecordsProps["panel"] = (records) =>
+    record !== null && (
+      <OpenRecord id={record} query={query} records={records} mayWrite={mayWrite} onProduced={onProduced} />
+    )
   return (
     <>
       <Controls view={view} partitions={partitions} onRepeat={repeat} />
       {start === undefined && from === "offset" && <NoOffset typed={params.get("offset")?.trim() ?? ""} />}
       {start === undefined && from === "time" && <NoTime typed={timeTyped} />}
-      {from === "live" && <LiveRecords key={key} query={query} actions={produce} />}
-      {from !== "live" && start && <StoredRecords key={key} query={query} start={start} actions={produce} />}
-      {record !== null && <RecordDialog id={record} query={query} mayWrite={mayWrite} onProduced={onProduced} />}
+      {from === "live" && <LiveRecords key={key} query={query} actions={produce} panel={panel} />}
+      {from !== "live" && start && (
+        <StoredRecords key={key} query={query} start={start} actions={produce} panel={panel} />
+      )}
+      {start === undefined && panel([])}
     </>
   )
 }
@@ -70,6 +76,7 @@ function NoTime({ typed }: { readonly typed: string }) {
 interface RecordsProps {
   readonly query: RecordQuery
   readonly actions: ComponentChildren
+  panel(records: readonly ShownRecord[]): ComponentChildren
 }
 
 function summaryOf(query: RecordQuery, { count, records, scannedRecords, scannedBytes }: Found): string {
@@ -79,7 +86,7 @@ function summaryOf(query: RecordQuery, { count, records, scannedRecords, scanned
   return `${matches} in ${plural(scannedRecords, "record")} (${bytesText(scannedBytes)})`
 }
 
-function StoredRecords({ query, start, actions }: RecordsProps & { readonly start: Start }) {
+function StoredRecords({ query, start, actions, panel }: RecordsProps & { readonly start: Start }) {
   const { found, isRunning, stop, more } = useList(query, start)
   const isDone = found.cursor?.length === 0
   const searches = isSearch(query)
@@ -105,7 +112,7 @@ function StoredRecords({ query, start, actions }: RecordsProps & { readonly star
           {actions}
         </div>
       </div>
-      <RecordList found={found} />
+      <RecordList found={found} paths={query.columns} panel={panel(found.records)} />
       {isDone && found.count === 0 && <NoRecords query={query} start={start} />}
     </div>
   )
@@ -116,7 +123,7 @@ function liveState({ error, isRefused, hasBegun, isPartial }: ReturnType<typeof 
   return !hasBegun ? "connecting" : isPartial ? "incomplete" : "live"
 }
 
-function LiveRecords({ query, actions }: RecordsProps) {
+function LiveRecords({ query, actions, panel }: RecordsProps) {
   const [isPaused, setPaused] = useState(false)
   const found = useTail(query, isPaused)
   const start = { from: "newest" } as const
@@ -137,7 +144,7 @@ function LiveRecords({ query, actions }: RecordsProps) {
           {actions}
         </div>
       </div>
-      <RecordList found={found} />
+      <RecordList found={found} paths={query.columns} panel={panel(found.records)} />
       {found.hasBegun && found.count === 0 && <NoRecords query={query} start={start} />}
     </div>
   )

@@ -31,6 +31,14 @@ export function viewOf(topic: string, params: URLSearchParams, time: number | un
     isCommitted: params.get("isolation") === "read_committed",
     contains: params.get("contains") ?? "",
     where: params.get("where") ?? "",
+    columns: [
+      ...new Set(
+        params
+          .get("columns")
+          ?.split(",")
+          .map((path) => path.trim()),
+      ),
+    ].filter(Boolean),
     keyFormat: oneOf(recordFormats, params.get("key")),
     valueFormat: oneOf(recordFormats, params.get("value")),
   }
