@@ -8,7 +8,7 @@
 export const layers: readonly (readonly string[])[] = [
   ["cli", "testing"],
   ["gateway", "node"],
-  ["mirror"],
+  ["mirror", "query"],
   ["backup", "console", "registry", "streams"],
   ["http", "broker", "kafkajs"],
   ["coordinator", "client", "controller"],
@@ -27,5 +27,5 @@ export const layers: readonly (readonly string[])[] = [
 /** The folders of a broker and those of its clients do not import each other, whatever their rows. */
 export const sides: Readonly<Record<"broker" | "client", readonly string[]>> = {
   broker: ["backup", "broker", "coordinator", "controller", "replication", "metadata", "rsm", "raft", "storage"],
-  client: ["client", "kafkajs", "streams"],
+  client: ["client", "kafkajs", "query", "streams"],
 }

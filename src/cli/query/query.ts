@@ -23,10 +23,10 @@ import { parsePosition } from "../position.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
 import type { RegistryFlags } from "../schema/registry.js"
 import { runSession, type Session, type SessionFlags } from "../session.js"
-import { type Entry, save, savedDefinitions } from "./catalog.js"
-import { type Batch, mergedRecords } from "./merged-reader.js"
-import type { QueryRegistry } from "./query-registry.js"
-import { type KnownTopic, prepareTopic } from "./result-topic.js"
+import { type Entry, save, savedDefinitions } from "../../query/catalog.js"
+import { type Batch, mergedRecords } from "../../query/merged-reader.js"
+import type { QueryRegistry } from "../../query/query-registry.js"
+import { type KnownTopic, prepareTopic } from "../../query/result-topic.js"
 import { RowPrinter } from "./row-printer.js"
 
 export interface QueryFlags extends SessionFlags, RegistryFlags {
@@ -50,7 +50,8 @@ async function statementsOf({ file }: QueryFlags, sql: string | undefined): Prom
 async function registryOf(session: Session, flags: QueryFlags): Promise<QueryRegistry | undefined> {
   if (!flags.schema && flags.registry !== undefined) throw new UsageError("--registry needs --schema")
   if (!flags.schema) return undefined
-  return (await import("./query-registry.js")).queryRegistry(session, flags)
+  const { QueryRegistry } = await import("../../query/query-registry.js")
+  return new QueryRegistry(session, await (await import("../schema/records.js")).serdeFor(session, flags))
 }
 
 /** The existing topics that the queries may read. Their schemas are needed before the text can be compiled. */

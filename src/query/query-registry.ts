@@ -1,25 +1,23 @@
 /** Finds the schemas of the sources of `ottla query`, registers those of its results, and converts their records. */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { SchemaMismatchError, SchemaRegistryError } from "../../client/schema/errors.js"
-import { LoadingCache } from "../../client/schema/loading-cache.js"
-import type { SchemaReader } from "../../client/schema/reader.js"
-import { sourceOf } from "../../client/schema/references.js"
-import { cachedSchemasMax, type SchemaText } from "../../client/schema/registry-client.js"
-import type { Serde } from "../../client/schema/serde.js"
-import { lastHeader, type RecordHeaders, schemaHeaderNames, unframe } from "../../client/schema/wire-format.js"
-import type { SchemaWriter } from "../../client/schema/writer.js"
-import { complete } from "../../schema/avro/completion.js"
-import type { AvroType } from "../../schema/avro/model.js"
-import { parseAvro } from "../../schema/avro/parser.js"
-import { InvalidSchemaError } from "../../schema/format.js"
-import type { Part, TopicSchemas } from "../../streams/sql/definitions.js"
-import type { ResultSchema } from "../../streams/sql/result-schemas.js"
-import { type Registry, typeOfSchema } from "../../streams/sql/schema-sources.js"
-import { columnsIn } from "../../streams/sql/types.js"
-import type { Value } from "../../streams/sql/values.js"
-import { serdeFor } from "../schema/records.js"
-import type { RegistryFlags } from "../schema/registry.js"
-import type { Session } from "../session.js"
+import type { ConsumerRecord } from "../client/consumer/record.js"
+import { SchemaMismatchError, SchemaRegistryError } from "../client/schema/errors.js"
+import { LoadingCache } from "../client/schema/loading-cache.js"
+import type { SchemaReader } from "../client/schema/reader.js"
+import { sourceOf } from "../client/schema/references.js"
+import { cachedSchemasMax, type SchemaText } from "../client/schema/registry-client.js"
+import type { Serde } from "../client/schema/serde.js"
+import { lastHeader, type RecordHeaders, schemaHeaderNames, unframe } from "../client/schema/wire-format.js"
+import type { SchemaWriter } from "../client/schema/writer.js"
+import { complete } from "../schema/avro/completion.js"
+import type { AvroType } from "../schema/avro/model.js"
+import { parseAvro } from "../schema/avro/parser.js"
+import { InvalidSchemaError } from "../schema/format.js"
+import type { Part, TopicSchemas } from "../streams/sql/definitions.js"
+import type { ResultSchema } from "../streams/sql/result-schemas.js"
+import { type Registry, typeOfSchema } from "../streams/sql/schema-sources.js"
+import { columnsIn } from "../streams/sql/types.js"
+import type { Value } from "../streams/sql/values.js"
+import type { QuerySession } from "./contract.js"
 import { mergedRecords } from "./merged-reader.js"
 
 type Found = TopicSchemas[Part]
@@ -44,7 +42,7 @@ export class QueryRegistry implements Registry {
   readonly #avro = new LoadingCache<number | string, { readonly root?: AvroType }>(cachedSchemasMax)
 
   constructor(
-    private readonly session: Session,
+    private readonly session: Pick<QuerySession, "client" | "admin">,
     private readonly serde: Serde,
   ) {
     const reader = (part: Part): SchemaReader => serde.reader({ part, logicalTypes: true })
@@ -133,6 +131,3 @@ export class QueryRegistry implements Registry {
     return { format: formats[schemaType], type: typeOfSchema(type), id: schemaType === "AVRO" ? id : undefined }
   }
 }
-
-export const queryRegistry = async (session: Session, flags: RegistryFlags): Promise<QueryRegistry> =>
-  new QueryRegistry(session, await serdeFor(session, flags))

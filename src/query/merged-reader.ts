@@ -1,8 +1,7 @@
 /** Reads all partitions of several topics without a group, and merges their earlier records by time. */
-import { type LocatedPartition, locate, type Position } from "../../client/admin/positions.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
-import type { Session } from "../session.js"
-import { partitionsOf } from "../topic/change.js"
+import { type LocatedPartition, locate, type Position } from "../client/admin/positions.js"
+import type { ConsumerRecord } from "../client/consumer/record.js"
+import type { QuerySession } from "./contract.js"
 
 export interface Batch {
   readonly records: readonly ConsumerRecord[]
@@ -41,16 +40,19 @@ function takeOldest(queues: readonly Queue[], hasMore: (queue: Queue) => boolean
 
 /** Reads committed records. For equal times, the earlier topic is first. With `follows` it ends only by the signal. */
 export async function* mergedRecords(
-  { client, admin }: Session,
+  { client, admin }: Pick<QuerySession, "client" | "admin">,
   topics: ReadonlyMap<string, Position>,
   follows: boolean,
   signal: AbortSignal,
   timeOf: (record: ConsumerRecord) => number | Promise<number> = ({ timestamp }) => timestamp,
 ): AsyncGenerator<Batch> {
   const located = await Promise.all(
-    [...topics].map(async ([topic, from]) =>
-      locate(admin, await partitionsOf({ admin }, topic, undefined), from, true),
-    ),
+    [...topics].map(async ([topic, from]) => {
+      const [described] = await admin.describeTopics([topic])
+      if (described!.error !== undefined) throw described!.error
+      const all = described!.partitions.map(({ partition }) => ({ topic, partition }))
+      return locate(admin, all, from, true)
+    }),
   )
   const byTopic = new Map(
     located.map((all) => [all[0]!.topic, all.map((each): Queue => ({ ...each, records: [], times: [] }))]),

@@ -1,10 +1,10 @@
 /** Saves the definitions of streams and tables in a compacted topic, so that later commands know them. */
 import * as v from "valibot"
-import type { ListedTopic, NewTopic } from "../../client/admin/topics.js"
-import { ClientError } from "../../client/errors.js"
-import { decimalDigitsMax } from "../../schema/typed/decimal.js"
-import type { Definition } from "../../streams/sql/definitions.js"
-import type { Session } from "../session.js"
+import type { ListedTopic, NewTopic } from "../client/admin/topics.js"
+import { ClientError } from "../client/errors.js"
+import { decimalDigitsMax } from "../schema/typed/decimal.js"
+import type { Definition } from "../streams/sql/definitions.js"
+import type { QuerySession } from "./contract.js"
 import { mergedRecords } from "./merged-reader.js"
 
 export const catalogTopic = "_ottla_sql"
@@ -40,7 +40,7 @@ function entryOf(value: Buffer): Entry | undefined {
 }
 
 export async function savedDefinitions(
-  session: Session,
+  session: QuerySession,
   topics: readonly ListedTopic[],
   signal: AbortSignal,
 ): Promise<Definition[]> {
@@ -67,7 +67,7 @@ export async function savedDefinitions(
 }
 
 /** Returns the id of the topic. Another command may create it at the same time. */
-export async function createTopic({ admin }: Session, topic: NewTopic): Promise<string> {
+export async function createTopic({ admin }: QuerySession, topic: NewTopic): Promise<string> {
   const [created] = await admin.createTopics([topic])
   if (created!.error === undefined) return created!.topicId
   if (created!.error.code !== "TOPIC_ALREADY_EXISTS") throw created!.error
@@ -78,7 +78,7 @@ export async function createTopic({ admin }: Session, topic: NewTopic): Promise<
 
 /** An entry of null removes the name. */
 export async function save(
-  session: Session,
+  session: QuerySession,
   topics: readonly ListedTopic[],
   entries: ReadonlyMap<string, Entry | null>,
 ): Promise<void> {

@@ -1,7 +1,7 @@
 /** Gives the topic of a CREATE the partitions, the replicas and the retention that the statement asks for. */
-import { SqlError } from "../../streams/sql/errors.js"
-import type { Created } from "../../streams/sql/program.js"
-import type { Session } from "../session.js"
+import { SqlError } from "../streams/sql/errors.js"
+import type { Created } from "../streams/sql/program.js"
+import type { QuerySession } from "./contract.js"
 import { createTopic } from "./catalog.js"
 
 export interface KnownTopic {
@@ -11,7 +11,7 @@ export interface KnownTopic {
 }
 
 /** RETENTION is a minimum, as in ksqlDB, so a longer retention stays. */
-async function raiseRetention({ admin, say }: Session, name: string, ms: number): Promise<void> {
+async function raiseRetention({ admin, say }: QuerySession, name: string, ms: number): Promise<void> {
   const [described] = await admin.describeConfigs([{ type: "topic", name, keys: ["retention.ms"] }])
   let { error } = described!
   if (described!.error === undefined) {
@@ -26,14 +26,14 @@ async function raiseRetention({ admin, say }: Session, name: string, ms: number)
 }
 
 /** As in ksqlDB, a result is kept at least as long as its source. Otherwise old windows would be deleted at once. */
-async function newRetention({ admin }: Session, source: string, ms: number): Promise<string> {
+async function newRetention({ admin }: QuerySession, source: string, ms: number): Promise<string> {
   const [described] = await admin.describeConfigs([{ type: "topic", name: source, keys: ["retention.ms"] }])
   return String(Math.max(ms, described!.error === undefined ? Number(described!.configs[0]?.value ?? 0) : 0))
 }
 
 /** Adds a new topic to `known`. Errors: SqlError; those of the admin client. */
 export async function prepareTopic(
-  session: Session,
+  session: QuerySession,
   created: Created,
   known: Map<string, KnownTopic>,
 ): Promise<KnownTopic> {
