@@ -108,6 +108,7 @@ function build() {
     entryPoints: {
       main: join(root, "src/cli/main.ts"),
       "http-worker": join(root, "src/cli/http-thread/http-worker.ts"),
+      "query-process": join(root, "src/cli/query-service/query-process.ts"),
       "record-worker": join(root, "src/cli/record-threads/record-worker.ts"),
       client: join(root, "src/client/index.ts"),
       kafkajs: join(root, "src/kafkajs/index.ts"),

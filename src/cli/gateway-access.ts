@@ -11,13 +11,13 @@ import { propertiesFile, withProvided } from "./kafka/client-properties.js"
 export async function gatewayAccess(
   env: Env,
   { bootstrapServer, commandConfig, sharedLogin, insecure }: GatewayStartOptions,
-  isRegistry: boolean,
+  needsOwnLogin: boolean,
 ): Promise<{ bootstrap: string[]; access: GatewayAccess | undefined }> {
   if (sharedLogin && commandConfig === undefined) throw new UsageError("--shared-login needs --command-config")
   const properties = commandConfig === undefined ? new Map<string, string>() : propertiesFile(commandConfig)
   const protocol = protocolOf(withProvided(properties, (name) => name === "security.protocol"))
   const hasSasl = protocol.startsWith("SASL_")
-  const hasOwnLogin = !hasSasl || sharedLogin || isRegistry
+  const hasOwnLogin = !hasSasl || sharedLogin || needsOwnLogin
   if (!hasOwnLogin) {
     properties.set("security.protocol", protocol.slice("SASL_".length))
     for (const name of properties.keys()) if (name.startsWith("sasl.")) properties.delete(name)

@@ -1,7 +1,9 @@
-/** Declares `ottla gateway`, `registry` and `console`. `--help` loads this file, so it must stay small. */
+/** Declares `ottla gateway`, `registry`, `query-service` and `console`. `--help` loads this file: keep it small. */
 import { buildCommand } from "@stricli/core"
 import { connection, text, texts, toggle } from "./flags.js"
 import type { ConsoleFlags, GatewayStartOptions } from "./gateway-start.js"
+import type { QueryServiceFlags } from "./query-service/service-options.js"
+import { parseSize, wholeNumber } from "./units.js"
 
 const serverFlags = (what: string, address: string, commandConfig: string) =>
   ({
@@ -57,6 +59,44 @@ export const registryCommand = buildCommand({
     const { startGateway } = await import("./gateway-start.js")
     return (flags: GatewayStartOptions & { readonly topic: string }) =>
       startGateway(flags, { kind: "registry", topic: flags.topic })
+  },
+})
+
+const memory = (brief: string) =>
+  ({ kind: "parsed", parse: parseSize, brief, default: "512MiB", placeholder: "size" }) as const
+
+export const queryServiceCommand = buildCommand({
+  docs: {
+    brief: "Keep SQL queries running, for any Kafka cluster",
+    fullDescription:
+      "Serves the HTTP API, keeps each CREATE ... AS SELECT running, and answers pull queries from memory. Several instances share the work. With security, they need the same OTTLA_QUERY_SECRET. A broker of Ottla also has this service.\nExample: ottla query-service --bootstrap-server kafka:9092 --state-dir queries",
+  },
+  parameters: {
+    flags: {
+      ...serverFlags("the HTTP API", "127.0.0.1:8088", "its login runs the queries, and callers have their own"),
+      stateDir: text("folder", "Folder of this instance for the state of queries; default: a temporary one"),
+      state: {
+        kind: "enum",
+        values: ["memory", "disk"],
+        brief: "Where state is kept; disk needs the package lmdb",
+        default: "memory",
+      },
+      maxQueries: {
+        kind: "parsed",
+        parse: wholeNumber("--max-queries", 1, 1000),
+        brief: "Largest number of queries",
+        default: "20",
+        placeholder: "n",
+      },
+      queryMemory: memory("Limit for the state of one query, and again for its heap"),
+      tableMemory: memory("Memory for the tables that pull queries read"),
+      deadLetterTopic: text("topic", "Gets the records that a query cannot process; default: they are skipped"),
+    },
+    aliases: { b: "bootstrapServer" },
+  },
+  loader: async () => {
+    const { startGateway } = await import("./gateway-start.js")
+    return (flags: QueryServiceFlags) => startGateway(flags, { kind: "queries", flags })
   },
 })
 

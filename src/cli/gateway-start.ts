@@ -1,6 +1,6 @@
 /**
- * `ottla gateway`, `registry` and `console`: run the HTTP API, the schema registry or the web console for any Kafka
- * cluster.
+ * `ottla gateway`, `registry`, `query-service` and `console`: run the HTTP API, the schema registry, the query service
+ * or the web console for any Kafka cluster.
  *
  * Exit codes: 0 stopped, 1 failed, 2 an invalid argument.
  */
@@ -19,6 +19,7 @@ import { exitCodes, UsageError } from "./errors.js"
 import { gatewayAccess } from "./gateway-access.js"
 import { HttpGateway, HttpStartError } from "./http-gateway.js"
 import { ProcessMetrics } from "./process-metrics.js"
+import { optionsOfFlags, type QueryServiceFlags } from "./query-service/service-options.js"
 import { runUntilStopped } from "./run-until-stopped.js"
 import { chosenRegistry, transportFor } from "./schema/registry.js"
 import { exitCodeOf, reasonOf, say } from "./session.js"
@@ -47,12 +48,18 @@ export interface ConsoleFlags {
 export type Service =
   | { readonly kind: "gateway" }
   | { readonly kind: "registry"; readonly topic: string }
+  | { readonly kind: "queries"; readonly flags: QueryServiceFlags }
   | ({ readonly kind: "console" } & ConsoleFlags)
 
 /** A page waits for these requests. */
 const registryLimits = { timeoutMs: 5000, retries: 1 }
 
-const serviceNames = { gateway: "HTTP API", registry: "schema registry", console: "console" } as const
+const serviceNames = {
+  gateway: "HTTP API",
+  registry: "schema registry",
+  queries: "query service",
+  console: "console",
+} as const
 
 /** Errors name the settings of a node. Here they become flags. */
 const flagNames = [
@@ -79,7 +86,7 @@ export async function startGateway(options: GatewayStartOptions, service: Servic
     const listeners = listenersOf(options)
     const isOnLoopback = listeners.every(({ host }) => isLoopbackHost(host))
     const allowed = allowedOf(options)
-    const { bootstrap, access } = await gatewayAccess(env, options, isRegistry)
+    const { bootstrap, access } = await gatewayAccess(env, options, isRegistry || service.kind === "queries")
     parseBootstrap(bootstrap)
     const console = service.kind === "console" ? await consoleSettings(env, options, service) : undefined
     const hasLogin = Boolean(access?.methods.length) || console?.password !== undefined
@@ -96,6 +103,8 @@ export async function startGateway(options: GatewayStartOptions, service: Servic
       tls: tlsSettings(options),
       danger: hasLogin ? undefined : "there is no authentication; name a cluster with SASL in --command-config",
     })
+    const queries =
+      service.kind === "queries" ? optionsOfFlags(service.flags, http.urls[0]!, access !== undefined) : undefined
     const ownProcess = new ProcessMetrics()
     http.serve(async () =>
       (await import("../gateway/load-gateway.js")).loadGateway(env, {
@@ -107,6 +116,8 @@ export async function startGateway(options: GatewayStartOptions, service: Servic
         isRegistry,
         console: console && { ...console, recordsFromStart: true },
         access,
+        queries,
+        resumesQueries: true,
         probes: { samples: () => [...ownProcess.samples(), ...http.samples()] },
       }),
     )

@@ -6,7 +6,7 @@ import { clusterRoutes } from "./cluster/commands.js"
 import { endWithReader } from "./broken-pipe.js"
 import { completionScript, type Shell, shells } from "./completion.js"
 import { configRoutes } from "./config/commands.js"
-import { consoleCommand, gatewayCommand, registryCommand } from "./gateway-commands.js"
+import { consoleCommand, gatewayCommand, queryServiceCommand, registryCommand } from "./gateway-commands.js"
 import { groupRoutes } from "./group/commands.js"
 import { mirrorRoutes } from "./mirror/commands.js"
 import { profileRoutes } from "./profile/commands.js"
@@ -76,6 +76,7 @@ const routes = buildRouteMap({
     profile: profileRoutes,
     console: consoleCommand,
     gateway: gatewayCommand,
+    "query-service": queryServiceCommand,
     registry: registryCommand,
     cluster: clusterRoutes,
     security: securityRoutes,

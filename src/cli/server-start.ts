@@ -179,14 +179,15 @@ function serveHttp(
   env: Env,
   config: ServerConfig,
   http: HttpGateway,
-  { changedSettings }: Running,
+  { changedSettings, brokers }: Running,
   facts: ServerFacts,
   state: ServerState,
 ): void {
   http.serve(async () => {
     const { ServerHttp } = await import("./http-thread/server-http.js")
     const probes = { samples: () => state.samplesWithoutApi(), readiness: () => state.readiness() }
-    const service = await ServerHttp.open(env, { config, facts, changedSettings, probes })
+    const directories = brokers.flatMap((broker) => broker.directories)
+    const service = await ServerHttp.open(env, { config, facts, changedSettings, probes, directories })
     state.api = service
     return service
   })

@@ -19,6 +19,8 @@ import type { Route } from "../http/route.js"
 import type { SimpleRequest } from "../http/simple-requests.js"
 import type { Series } from "../observe/exposition.js"
 import { type Check, withoutDetails } from "../observe/health.js"
+import { ServiceMount } from "../query/service/mount.js"
+import type { ServiceOptions } from "../query/service/options.js"
 import { LazyStore } from "../registry/mount.js"
 import { type GatewayAccess, ownAccess } from "./callers/access.js"
 import { Caller, type CallerOptions } from "./callers/caller.js"
@@ -53,6 +55,10 @@ export interface GatewayOptions {
   readonly isRegistry?: boolean | undefined
   /** Undefined: there is no console. */
   readonly console?: ConsoleSettings | undefined
+  /** Undefined: there is no query service. */
+  readonly queries?: ServiceOptions | undefined
+  /** The query service starts before its first use. */
+  readonly resumesQueries?: boolean
   /** For tests: replaces the consumers that are members of groups. */
   readonly openGroupConsumer?: OpenGroupConsumer
 }
@@ -99,6 +105,7 @@ export class Gateway {
       },
       bodyBytesMax,
       hasOnlyProbes: isConsole || options.isRegistry === true,
+      queryService: options.queries && new ServiceMount(env, own, options.queries),
       schemas: {
         store: own && new LazyStore(env, { ...own, topic }),
         topic,
@@ -126,6 +133,11 @@ export class Gateway {
       openMount: this.#console,
       gate: this.#callers,
     })
+    if (options.resumesQueries) this.resumeQueries()
+  }
+
+  resumeQueries(): void {
+    this.#shared.queryService?.start()
   }
 
   get routes(): readonly Route[] {
@@ -181,7 +193,9 @@ export class Gateway {
     await Promise.all(callers.flatMap(({ services }) => [services.groups.close(), services.queues.close()]))
     await this.#shared.occupancy.empty(this.env.timers, stopWaitMsMax)
     await Promise.all(
-      [...callers, this.#shared.schemas.store, this.#console, this.#callers?.audit].map((each) => each?.close()),
+      [...callers, this.#shared.queryService, this.#shared.schemas.store, this.#console, this.#callers?.audit].map(
+        (each) => each?.close(),
+      ),
     )
   }
 }

@@ -11,10 +11,16 @@ import type { GatewayUsage } from "./usage.js"
 export interface LoadedGateway {
   readonly listener: HttpListenerFunction
   usage(): GatewayUsage
+  resumeQueries(): void
   close(): Promise<void>
 }
 
 export function loadGateway(env: Env, options: GatewayOptions): LoadedGateway {
   const gateway = new Gateway(env, options)
-  return { listener: httpListener(gateway), usage: () => gateway.usage(), close: () => gateway.close() }
+  return {
+    listener: httpListener(gateway),
+    usage: () => gateway.usage(),
+    resumeQueries: () => gateway.resumeQueries(),
+    close: () => gateway.close(),
+  }
 }

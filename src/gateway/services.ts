@@ -7,6 +7,8 @@ import type { KeyTable } from "../coordinator/keys/key-table.js"
 import type { Env } from "../env/env.js"
 import type { Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
+import type { RunningQueries } from "../query/contract.js"
+import type { ServiceMount } from "../query/service/mount.js"
 import type { LazyStore, RegistryMount } from "../registry/mount.js"
 import type { AtomicRecords } from "./atomic-records.js"
 import type { GroupSessions } from "./group-sessions.js"
@@ -51,6 +53,7 @@ export interface SharedServices {
   /** The routes for topics, records and groups are not served. */
   readonly hasOnlyProbes: boolean
   readonly schemas: SharedSchemas
+  readonly queryService: ServiceMount | undefined
 }
 
 export interface SharedSchemas {
@@ -79,6 +82,8 @@ export interface Services extends SharedServices {
   /** The schema registry, with the rights of the caller. */
   readonly registry: RegistryMount
   readonly schemaRecords: SchemaRecords
+  /** Starts the query service, and returns it with the rights of the caller. Undefined: there is none. */
+  runningQueries(): RunningQueries | undefined
   /** Keeps the clients open until the returned function is called. */
   hold(): () => void
   /**

@@ -71,6 +71,8 @@ export interface RunningQueries {
     table: Definition,
     keys: readonly Buffer[] | undefined,
     signal: AbortSignal,
+    /** `QuerySession.say`. It gets a note if the rows may be old. */
+    say: (line: string) => void,
   ): Promise<AsyncIterable<readonly ConsumerRecord[]> | undefined>
 }
 

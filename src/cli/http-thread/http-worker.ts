@@ -8,6 +8,7 @@ import { loadGateway } from "../../gateway/load-gateway.js"
 import { RelayReceiver } from "../../http/sockets/relay/receiver.js"
 import { addressesOf } from "../broker-addresses.js"
 import { nodeAccess } from "../http-access.js"
+import { optionsOfNode } from "../query-service/service-options.js"
 import { version } from "../version.js"
 import { withStartFiles } from "./start-files.js"
 import type { FromHttpWorker, HttpTask, ToHttpWorker } from "./thread.js"
@@ -52,6 +53,7 @@ async function run(task: HttpTask): Promise<void> {
       history,
       bootstrap: addressesOf(endpoints),
     },
+    queries: optionsOfNode(config, () => ({ ...task, changed })),
     probes: { readiness: () => [{ name: "path", isOk: false, detail: "only /readyz has the state of the broker" }] },
   })
   const requests = new RelayReceiver(gateway.listener, (messages) => send({ kind: "relay", messages }))
@@ -64,6 +66,7 @@ async function run(task: HttpTask): Promise<void> {
     if (message.kind === "relay") requests.receive(message.messages)
     else if (message.kind === "settings") changed = message.changed
     else if (message.kind === "usage") send({ kind: "usage", usage: gateway.usage() })
+    else if (message.kind === "queries") gateway.resumeQueries()
     else void stop()
   })
 }

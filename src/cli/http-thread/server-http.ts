@@ -8,6 +8,7 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import type { ServerConfig } from "../../config/server-config.js"
 import { ChartRecording } from "../../console/recording.js"
 import type { Env } from "../../env/env.js"
+import { pause } from "../../env/waiting.js"
 import { ownAccess } from "../../gateway/callers/access.js"
 import { gatewaySettings } from "../../gateway/gateway-settings.js"
 import type { ProbeSource } from "../../gateway/gateway.js"
@@ -15,6 +16,7 @@ import type { LoadedGateway } from "../../gateway/load-gateway.js"
 import { probeTarget } from "../../http/sockets/connections.js"
 import { busy, type Refusal, starting, stopping } from "../../http/sockets/refusals.js"
 import { type HttpListenerFunction, refuseForNow, whenLoaded } from "../../http/sockets/server.js"
+import { queriesTopic } from "../../query/service/topic-name.js"
 import { addressesOf } from "../broker-addresses.js"
 import { nodeAccess, type OpenAccess } from "../http-access.js"
 import type { HttpService } from "../http-gateway.js"
@@ -28,9 +30,13 @@ export interface ServerHttpOptions {
   readonly config: ServerConfig
   readonly facts: ServerFacts
   readonly probes: ProbeSource
+  /** The log directories of the brokers in this process. */
+  readonly directories: readonly string[]
   /** The settings of the node that were changed while it runs. */
   changedSettings(): ChangedSettings
 }
+
+const queriesIntervalMs = 5_000
 
 export class ServerHttp implements HttpService {
   readonly #recording: ChartRecording | undefined
@@ -50,6 +56,20 @@ export class ServerHttp implements HttpService {
     )
     if (options.config.bool("ottla.console.enable"))
       this.#recording = new ChartRecording(env, { own, recordsFromStart: true })
+    if (options.config.int("ottla.query.count.max") > 0) void this.#resumeQueries()
+  }
+
+  /** Each node with a replica of the stored queries runs them. Looking for its folder needs no client. */
+  async #resumeQueries(): Promise<void> {
+    const { disk, timers } = this.env
+    for (; !this.#isClosed; await pause(timers, queriesIntervalMs)) {
+      const found = await Promise.allSettled(
+        this.options.directories.map((path) => disk.stat(`${path}/${queriesTopic}-0`)),
+      )
+      if (this.#isClosed || !found.some((each) => each.status === "fulfilled" && each.value !== undefined)) continue
+      this.#thread ??= this.#startThread()
+      this.#thread?.resumeQueries()
+    }
   }
 
   /** Errors: SecuritySettingError. */

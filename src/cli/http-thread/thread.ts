@@ -34,7 +34,7 @@ export interface HttpTask extends ServerFacts {
 export type ToHttpWorker =
   | { readonly kind: "relay"; readonly messages: readonly ToReceiver[] }
   | { readonly kind: "settings"; readonly changed: ChangedSettings }
-  | { readonly kind: "usage" | "stop" }
+  | { readonly kind: "usage" | "queries" | "stop" }
 
 export type FromHttpWorker =
   | { readonly kind: "relay"; readonly messages: readonly ToSender[] }
@@ -108,6 +108,10 @@ export class HttpThread {
     })
     await this.#usageWait
     return this.#usage
+  }
+
+  resumeQueries(): void {
+    this.#send({ kind: "queries" })
   }
 
   /** See `Gateway.close`. */

@@ -31,6 +31,24 @@ export const httpSettings = [
   restart("ottla.monitoring.listeners", "list", "", {
     text: "Addresses such as `http://0.0.0.0:9404` that serve only `/healthz`, `/readyz` and `/metrics`, without a login. Metrics contain the names of topics, groups and users.",
   }),
+  restart("ottla.query.count.max", "int", "20", {
+    text: "Largest number of SQL queries that keep running. Each has a process. 0: this node runs none.",
+    valid: "[0,...]",
+  }),
+  restart("ottla.query.memory.bytes", "long", "536870912", {
+    text: "Limit for the state of one SQL query, and again for its heap.",
+    valid: "[1048576,...]",
+  }),
+  restart("ottla.query.secret", "password", null, {
+    text: "Signs the stored SQL queries; at least 16 characters, the same on all nodes. A node with security runs no queries without it.",
+  }),
+  restart("ottla.query.state.dir", "string", null, {
+    text: "Folder for the state of SQL queries, outside the log directories. Default: a temporary folder.",
+  }),
+  restart("ottla.query.tables.bytes", "long", "536870912", {
+    text: "Memory for the tables that pull queries read. A table that does not fit is read from its topic.",
+    valid: "[0,...]",
+  }),
   restart("ottla.registry.topic", "string", "_schemas", {
     text: "Topic in which the schema registry stores its schemas.",
   }),

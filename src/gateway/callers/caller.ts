@@ -98,6 +98,7 @@ export class Caller {
       keyedBatches: new BatchSender(lookup, shared.idleProducerIds, client.tracing),
       hasSecurity: security !== undefined,
       audit,
+      runningQueries: () => shared.queryService?.of(lookup.cluster, credentials?.user),
       hold: () => this.hold(),
       lookup,
       missingTopics: new MissingTopics(lookup, admin),

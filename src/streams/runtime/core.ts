@@ -4,6 +4,7 @@ import { ClosedError, ConfigError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env, StartThread, Timer } from "../../env/env.js"
 import { deferred } from "../../env/waiting.js"
+import type { ConnectionSecurity } from "../../security/connection-security.js"
 import type { Topology } from "../dsl/topology.js"
 import type { OperatorCounts } from "../engine/counts.js"
 import type { Served, ServerParts } from "../http/server.js"
@@ -25,6 +26,8 @@ import { StreamThread, type ThreadEvents } from "./thread.js"
 export interface Platform {
   readonly startThread?: StartThread
   readonly serve?: (parts: ServerParts) => Promise<Served>
+  /** Replaces the options `tls` and `sasl` in the first thread. */
+  readonly security?: ConnectionSecurity | undefined
 }
 
 /** The first assignment of a new member is often empty, and the next one follows soon. */
@@ -73,7 +76,8 @@ export class StreamsCore implements AsyncDisposable {
       identified: (process) => this.#isEnding || this.#workers.start(process, settings.endpoint),
       failed: (error) => this.#failed(error),
     }
-    this.#thread = new StreamThread(env, this.plan, settings, { index: 0, loadLmdb }, events)
+    const { security } = platform
+    this.#thread = new StreamThread(env, this.plan, settings, { index: 0, loadLmdb, security }, events)
     this.#workers = new Workers(this.#thread.env, this.plan, options, events)
     this.#meter = new Meter(this.#thread, 0, this.plan)
     this.router = new Router({

@@ -9,6 +9,7 @@ import { Fetcher } from "../../client/consumer/fetcher.js"
 import { ClientCore } from "../../client/core.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env, Timer } from "../../env/env.js"
+import type { ConnectionSecurity } from "../../security/connection-security.js"
 import { pause, within } from "../../env/waiting.js"
 import type { OperatorCounts } from "../engine/counts.js"
 import { StreamsError } from "../errors.js"
@@ -39,6 +40,7 @@ export interface ThreadOptions {
   readonly loadLmdb: (() => unknown) | undefined
   /** Default: the id in the state folder, or a new one. */
   readonly process?: ProcessId
+  readonly security?: ConnectionSecurity | undefined
 }
 
 export interface ThreadEvents {
@@ -100,7 +102,12 @@ export class StreamThread {
   ) {
     const client = { clientId: settings.applicationId, retryBackoffMs, ...settings.client }
     // A source or internal topic must never be created with the defaults of the broker.
-    this.#client = new ClientCore(env, { ...client, allowAutoTopicCreation: false, tracing: false })
+    this.#client = new ClientCore(
+      env,
+      { ...client, allowAutoTopicCreation: false, tracing: false },
+      undefined,
+      options.security,
+    )
     this.env = this.#client.cluster.env
     this.#admin = this.#client.admin({ timeoutMs: Math.min(settings.taskTimeoutMs, 60_000) })
     this.#globalRetries = new Retries(this.env, settings.taskTimeoutMs, "a global table could not be updated")

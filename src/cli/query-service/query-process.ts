@@ -1,0 +1,75 @@
+/** Runs one query of the query service in its own process. `processes.ts` starts it. */
+import { join } from "node:path"
+import { thrownText } from "../../client/thrown-text.js"
+import { loadServerConfig } from "../../config/server-config.js"
+import type { Env } from "../../env/env.js"
+import { createNodeEnv } from "../../env/node/index.js"
+import { loadLmdb } from "../../env/node/lmdb.js"
+import { ownAccess } from "../../gateway/callers/access.js"
+import type { ServiceLogin } from "../../query/service/options.js"
+import { runQuery } from "../../query/service/run-query.js"
+import { StreamsError } from "../../streams/errors.js"
+import { outliveReaders } from "../broken-pipe.js"
+import { addressesOf } from "../broker-addresses.js"
+import { gatewayAccess } from "../gateway-access.js"
+import { nodeAccess, type OpenAccess } from "../http-access.js"
+import { withStartFiles } from "../http-thread/start-files.js"
+import { reachingOwn } from "../own-addresses.js"
+import type { FromQuery, QueryTask } from "./processes.js"
+import { usableDirectory } from "./state-directory.js"
+
+const stopping = new AbortController()
+const send = (message: FromQuery, sent: () => void = () => {}): void => void process.send!(message, undefined, {}, sent)
+
+async function loginOf(env: Env, source: QueryTask["access"]): Promise<ServiceLogin> {
+  if ("flags" in source) {
+    const { access, bootstrap } = await gatewayAccess(env, source.flags, true)
+    return ownAccess(access, bootstrap)!
+  }
+  const { settings, endpoints, insecure, changed, files } = source.node
+  const config = loadServerConfig(settings).config!
+  const open = (env: Env): Promise<OpenAccess | undefined> =>
+    nodeAccess(
+      env,
+      config,
+      (name) => addressesOf(endpoints, name),
+      insecure,
+      (name) => changed.get(name),
+    )
+  const access = await open(env).catch(() => withStartFiles(env, files, open))
+  return ownAccess(access, addressesOf(endpoints, config.listeners.interBrokerListenerName))!
+}
+
+async function run(task: QueryTask): Promise<void> {
+  const { stored, access, state = "memory", deadLetterTopic, schemasTopic } = task
+  const env = reachingOwn(createNodeEnv(task.log), "node" in access ? access.node.ownAddresses : [])
+  const directory = usableDirectory(task.directory, true)
+  const streams = {
+    state,
+    stateMemoryBytes: task.memoryBytes,
+    ...(directory !== undefined && { stateDir: join(directory, stored.query.applicationId) }),
+    ...(deadLetterTopic !== undefined && { deadLetterTopic }),
+  }
+  const login = await loginOf(env, access)
+  await runQuery(env, stored, { login, schemasTopic, streams, loadLmdb, signal: stopping.signal, onReport: send })
+}
+
+function reasonOf(error: unknown, { memoryBytes, access }: QueryTask): string {
+  if (!(error instanceof StreamsError) || error.code !== "STATE_TOO_LARGE") return thrownText(error)
+  const remedy = "node" in access ? "ottla.query.memory.bytes" : "--query-memory, or use --state disk"
+  return `its state needs more than ${memoryBytes} bytes. Raise ${remedy}`
+}
+
+outliveReaders()
+// A terminal sends its signal to all processes. The service decides when this one stops.
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => {})
+// Without the service, nothing checks the rights of the author.
+process.on("disconnect", () => process.kill(process.pid, "SIGKILL"))
+if (!process.connected) process.exit(1)
+process.on("message", (message: QueryTask | "stop") => {
+  if (message === "stop") return stopping.abort()
+  run(message).then(
+    () => process.exit(0),
+    (error: unknown) => send({ error: reasonOf(error, message) }, () => process.exit(1)),
+  )
+})

@@ -1,0 +1,147 @@
+/**
+ * Runs the stored queries in one instance of the query service.
+ *
+ * Each instance starts every query, and the query's group divides its tasks. Instances never call each other.
+ */
+import { ClientCore } from "../../client/core.js"
+import { Lookup } from "../../client/lookup.js"
+import { unobserved } from "../../client/observer.js"
+import { parseBootstrap } from "../../client/options.js"
+import { thrownText } from "../../client/thrown-text.js"
+import type { Env } from "../../env/env.js"
+import { pause } from "../../env/waiting.js"
+import { Errors } from "../../protocol/errors.js"
+import type { QuerySession } from "../contract.js"
+import { clientId, requestTimeoutMs, type ServiceLogin, type ServiceOptions, type StoredQuery } from "./options.js"
+import { Progress } from "./progress.js"
+import { AuthorRights, needsOf, type SeenTopic, seenTopics } from "./rights.js"
+import { StoredQueries } from "./stored-queries.js"
+import { SupervisedQuery } from "./supervised-query.js"
+import { Tables } from "./tables.js"
+
+const roundMs = 1_000
+const warningIntervalMs = 60_000
+
+export class QueryService {
+  readonly own: QuerySession
+  readonly hasSecurity: boolean
+  readonly stored: StoredQueries
+  readonly tables: Tables
+  /** By id. */
+  readonly running = new Map<string, SupervisedQuery>()
+  readonly #lookup: Lookup
+  /** Pull queries do not wait behind its requests. */
+  readonly #progressLookup: Lookup
+  readonly #closing = new AbortController()
+  #turn: Promise<unknown> = Promise.resolve()
+  #hasUnusedFiles = true
+  #warnedMs = Number.NEGATIVE_INFINITY
+
+  constructor(
+    private readonly env: Env,
+    { bootstrap, security }: ServiceLogin,
+    readonly options: ServiceOptions,
+  ) {
+    const clientOptions = { bootstrap, clientId, requestTimeoutMs, allowAutoTopicCreation: false }
+    const client = new ClientCore(env, clientOptions, unobserved, security)
+    const newLookup = (): Lookup => new Lookup(env, parseBootstrap(bootstrap), requestTimeoutMs, security, clientId)
+    this.own = { env, client, admin: client.admin({ timeoutMs: requestTimeoutMs }), say: () => {} }
+    this.hasSecurity = security !== undefined
+    this.#lookup = newLookup()
+    this.#progressLookup = newLookup()
+    this.stored = new StoredQueries(this.own, this.#lookup, options.secret ?? "")
+    this.tables = new Tables(this.#lookup, options.tableBytesMax)
+    void this.#run()
+  }
+
+  authorRights(): AuthorRights | undefined {
+    return this.hasSecurity ? new AuthorRights(this.own.client.cluster, this.own.admin) : undefined
+  }
+
+  /** Runs one change of the stored queries at a time, and applies it in this instance. */
+  change(work: () => Promise<void>): Promise<void> {
+    const done = this.#turn.then(work).then(() => this.#round().catch(this.#warn))
+    this.#turn = done.catch(() => {})
+    return done
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#closing
+    while (!signal.aborted) {
+      await this.change(async () => {})
+      await pause(this.env.timers, roundMs, signal)
+    }
+  }
+
+  readonly #warn = (error: unknown): void => {
+    const nowMs = this.env.clock.monotonicMs()
+    if (this.#closing.signal.aborted || nowMs - this.#warnedMs < warningIntervalMs) return
+    this.#warnedMs = nowMs
+    this.env.log.log("warn", "the query service cannot check its queries", { reason: thrownText(error) })
+  }
+
+  async #round(): Promise<void> {
+    const all = await this.stored.read()
+    await this.#removeOthers(all)
+    this.tables.follow(new Set(all.map(({ query }) => query.topicId)))
+    if (all.length === 0) return
+    const topics = await seenTopics(
+      this.own.client.cluster,
+      all.map(({ query }) => query.topic),
+    )
+    const rights = this.authorRights()
+    for (const [index, stored] of all.entries()) {
+      const { query } = stored
+      if (!this.running.has(query.id)) {
+        const progress = new Progress(this.#progressLookup, this.own.admin, query)
+        this.running.set(query.id, new SupervisedQuery(this.env, this.options.launcher, stored, progress))
+      }
+      const running = this.running.get(query.id)!
+      // The query that it replaces has not stopped yet.
+      if (running.stored !== stored) continue
+      const refusal = await this.#refusal(stored, index, topics.get(query.topic)!, rights)
+      if (this.#closing.signal.aborted) return
+      if (refusal === undefined) running.permit()
+      else running.forbid(refusal)
+      // After an error the result counts as old, and pull queries say so.
+      if (query.result.isTable && running.report) running.progress.check(running.report.inputs).catch(() => {})
+    }
+  }
+
+  async #removeOthers(all: readonly StoredQuery[]): Promise<void> {
+    for (const [id, running] of this.running) {
+      if (all.includes(running.stored)) continue
+      void running.stop()
+      if (!running.isStopped) continue
+      this.running.delete(id)
+      this.#hasUnusedFiles = true
+    }
+    if (!this.#hasUnusedFiles) return
+    this.#hasUnusedFiles = false
+    const kept = [...all, ...[...this.running.values()].map(({ stored }) => stored)]
+    await this.options.launcher.keepOnly(new Set(kept.map(({ query }) => query.applicationId)))
+  }
+
+  async #refusal(
+    { query, author }: StoredQuery,
+    index: number,
+    result: SeenTopic,
+    rights: AuthorRights | undefined,
+  ): Promise<string | undefined> {
+    // Two instances can accept the last query at the same time.
+    if (index >= this.options.queriesMax) return `the service runs at most ${this.options.queriesMax} queries`
+    const isReplaced = result.errorCode === Errors.NONE && result.topicId !== query.topicId
+    if (isReplaced || result.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION)
+      return `its topic ${query.topic} was deleted`
+    const lacking = await rights?.lacking(author, needsOf(query))
+    return lacking && `its author ${author} may not ${lacking[0]} the topic ${lacking[1]}`
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort()
+    await Promise.all([...this.running.values()].map((each) => each.stop()))
+    this.#lookup.close()
+    this.#progressLookup.close()
+    await this.own.client.close()
+  }
+}
