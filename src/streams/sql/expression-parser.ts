@@ -90,7 +90,20 @@ function fieldNames(tokens: Tokens): () => string {
   }
 }
 
+const unitsMs = { MILLISECOND: 1, SECOND: 1000, MINUTE: 60_000, HOUR: 3_600_000, DAY: 86_400_000 }
+
+/** Reads a word such as MINUTES. */
+export function unitMs(tokens: Tokens): number {
+  const names = Object.keys(unitsMs)
+  const unit = tokens.skip(...names) ?? tokens.expect(...names.map((name) => `${name}S`))
+  return unitsMs[unit.name.replace(/S$/, "") as keyof typeof unitsMs]
+}
+
+/** Of lambda functions inside each other. The body of each REDUCE is compiled twice. */
+const variablesMax = 12
+
 export class ExpressionParser {
+  readonly #variables: string[] = []
   #depth = 0
 
   constructor(private readonly tokens: Tokens) {}
@@ -178,7 +191,7 @@ export class ExpressionParser {
     if (tokens.skip("CASE")) return this.#case(at)
     if (tokens.is("SELECT")) throw unsupported(at, "a query inside a query", "Use CREATE ... AS SELECT before it")
     if (tokens.is("DISTINCT")) throw unsupported(at, "DISTINCT", "Use GROUP BY or COUNT_DISTINCT")
-    if (this.#isAtLambda()) throw unsupported(at, "a lambda function")
+    if (this.#isAtLambda()) return this.#lambda()
     if (tokens.skip("(")) {
       const inner = this.expression()
       tokens.expect(")")
@@ -188,13 +201,33 @@ export class ExpressionParser {
       return operator(tokens.take(), "ARRAY", this.#enclosed("[", "]", this.expression))
     tokens.name("an expression")
     if (at.kind === "word" && tokens.is("(")) return this.#call(at)
+    const slot = this.#variables.lastIndexOf(at.name)
+    if (slot >= 0 && !tokens.is(".")) return node(at, { kind: "variable", slot })
     if (!tokens.skip(".")) return node(at, { kind: "column", qualifier: undefined })
     return node(tokens.anyName("the name of a column"), { kind: "column", qualifier: at })
   }
 
   #isAtLambda(): boolean {
     const { tokens } = this
-    return tokens.is("=>", 1) || (tokens.is("(") && [3, 5, 7].some((ahead) => tokens.is("=>", ahead)))
+    if (!tokens.is("(")) return tokens.is("=>", 1)
+    let ahead = 2
+    while (tokens.is(",", ahead)) ahead += 2
+    return tokens.is(")", ahead) && tokens.is("=>", ahead + 1)
+  }
+
+  #lambda(): Expression {
+    const { tokens } = this
+    const name = (): string => tokens.name("the name of a variable").name
+    const names = tokens.is("(") ? this.#enclosed("(", ")", name) : [name()]
+    const at = tokens.expect("=>")
+    const firstSlot = this.#variables.length
+    if (new Set(names).size < names.length) throw new SqlError(at, "two variables have the same name")
+    if (firstSlot + names.length > variablesMax)
+      throw new SqlError(at, `lambda functions inside each other can have ${variablesMax} variables`)
+    this.#variables.push(...names)
+    const body = this.expression()
+    this.#variables.length = firstSlot
+    return node(at, { kind: "lambda", firstSlot, count: names.length }, [body])
   }
 
   #call(at: Token): Expression {
@@ -214,6 +247,11 @@ export class ExpressionParser {
       const type = this.type()
       tokens.expect(")")
       return node(at, { kind: "cast", type }, [value])
+    }
+    if (/^(DATE|TIME|TIMESTAMP)(ADD|SUB)$/.test(at.name)) {
+      tokens.take()
+      const unit = literal(tokens.peek(), unitMs(tokens), types.int)
+      return node(at, { kind: "call", name: at.name }, [unit, ...this.#enclosed(",", ")", this.expression)])
     }
     if (at.name !== "COUNT" && tokens.is("*", 1))
       throw new SqlError(at, `only COUNT has the argument *${advice(at.name, ["COUNT"], 0)}`)
@@ -243,6 +281,7 @@ export class ExpressionParser {
     const inner = (): Type => this.#nested(() => this.type())
     if ((at.name === "TIME" || at.name === "TIMESTAMP") && tokens.skip("("))
       return { kind: at.name, digits: timeDigits(tokens) }
+    if (at.name === "VARCHAR" && tokens.is("(")) this.#enclosed("(", ")", () => tokens.expect("STRING"))
     const simple = typesByName.get(at.name)
     if (simple !== undefined) return simple
     if (at.name === "STRUCT") {

@@ -7,17 +7,17 @@ import { aggregateFunctions } from "./aggregates.js"
 import { canonical, compare } from "./comparisons.js"
 import { converted, textOf } from "./conversions.js"
 import { advice, type Place, SqlError, unsupported } from "./errors.js"
-import { argumentOf, type ScalarFunction, scalarFunctions, textCharactersMax } from "./functions.js"
+import { argumentOf, scalarFunctions } from "./functions.js"
+import { type ScalarFunction, textCharactersMax } from "./functions/scalar.js"
+import { lambdaCall, lambdaFunctions } from "./lambdas.js"
 import { calculate, doubleOf, isNumber, numberOf, type Operator, Overflow, resultType } from "./numbers.js"
 import { isLike } from "./patterns.js"
+import type { Compiled, Resolver, Row } from "./resolver.js"
 import { inType } from "./rounding.js"
-import type { Sighting } from "./sightings.js"
 import type { Expression } from "./syntax.js"
 import { timestampOf, unitsOf } from "./times.js"
-import type { Token } from "./tokens.js"
 import {
   arrayOf,
-  type Column,
   columnsIn,
   commonType,
   findColumn,
@@ -30,26 +30,9 @@ import {
   types,
   typeText,
 } from "./types.js"
-import { fieldOf, isList, type Value } from "./values.js"
+import { fieldOf, isList, isTime, type Value } from "./values.js"
 
-/** A part for each source, which is null if a join has found no partner. */
-export type Row = readonly (readonly Value[] | null)[]
-
-export interface Compiled {
-  readonly type: Type
-  readonly run: (row: Row) => Value
-}
-
-/** Compiles the expressions whose meaning depends on their place: columns, aggregates and the keys of groups. */
-export interface Resolver {
-  resolve(expression: Expression): Compiled | undefined
-  /** Tells the user why a result is NULL. */
-  warn(at: Place, reason: string): void
-  /** The same object for each use of the field `id`. */
-  sighting(id: string, at: Token, inSchema: readonly Column[]): Sighting
-  /** Wraps an operation that can overflow. */
-  guarded?(at: Place, operation: Compiled): Compiled
-}
+export type { Compiled, Resolver, Row }
 
 type Present = NonNullable<Value>
 type Operation = (args: readonly Compiled[], expression: Expression) => Compiled
@@ -68,7 +51,7 @@ const truth = (value: Value): boolean | null => (typeof value === "boolean" ? va
 
 const bounded = (value: Value | undefined): Value =>
   (typeof value === "number" && !Number.isFinite(value)) ||
-  (typeof value === "string" && value.length > textCharactersMax)
+  ((typeof value === "string" || Buffer.isBuffer(value)) && value.length > textCharactersMax)
     ? null
     : (value ?? null)
 
@@ -292,6 +275,10 @@ function alike(args: readonly Compiled[]): { type: Type; values: (row: Row) => V
 const parameterTypes: Readonly<Record<string, readonly [string, (type: Type) => boolean]>> = {
   n: ["a number", isNumeric],
   x: ["a number", isNumeric],
+  l: ["a number", isNumeric],
+  y: ["BYTES", ({ kind }) => kind === "BYTES"],
+  d: ["a DATE", ({ kind }) => ["DATE", "TIMESTAMP", "STRING", "INT", "BIGINT"].includes(kind)],
+  o: ["a TIME", ({ kind }) => ["TIME", "TIMESTAMP", "STRING", "INT", "BIGINT"].includes(kind)],
   s: ["a text", ({ kind }) => kind !== "BYTES"],
   a: ["an ARRAY", ({ kind }) => kind === "ARRAY"],
   m: ["a MAP", ({ kind }) => kind === "MAP"],
@@ -300,6 +287,8 @@ const parameterTypes: Readonly<Record<string, readonly [string, (type: Type) => 
 const argumentsMax = 1000
 
 function called(scalar: ScalarFunction, args: readonly Compiled[], expression: Expression): Compiled {
+  if (scalar.forBytes && args.some(({ type }) => type.kind === "BYTES"))
+    return called(scalar.forBytes, args, expression)
   const { parameters, patternsFrom = args.length } = scalar
   const all = parameters.replace(/[?*]/g, "")
   const min = parameters.includes("?") ? parameters.indexOf("?") : all.length
@@ -326,11 +315,12 @@ function called(scalar: ScalarFunction, args: readonly Compiled[], expression: E
     try {
       const example = (each: Expression, index: number): Value =>
         (each.kind === "literal" ? argumentOf(kinds[index]!, each.value, each.type) : null) ??
-        (kinds[index] !== "s" ? 0 : index === 2 ? "UTC" : "")
+        argumentOf(kinds[index]!, !"sy".includes(kinds[index]!) ? 0 : index === 2 ? "UTC" : "", types.any)
       run(...expression.args.map(example))
     } catch (error) {
       throw new SqlError(pattern.at, (error as Error).message, "UNSUPPORTED_SQL")
     }
+  const computesTime = /[idos]/.test(parameters)
   const type = scalar.type(args.map((each) => each.type))
   return {
     type,
@@ -338,7 +328,8 @@ function called(scalar: ScalarFunction, args: readonly Compiled[], expression: E
       const values = args.map((each, index) => argumentOf(kinds[index]!, each.run(row), each.type))
       if (values.some((value, index) => value === null && letters[index] === kinds[index])) return null
       try {
-        const result = bounded(run(...values))
+        const result = scalar.keepsNaN ? (run(...values) ?? null) : bounded(run(...values))
+        if (isTime(result) && computesTime) return converted(result, type) ?? null
         return kinds[0] === "x" ? inType(result, type) : result
       } catch (error) {
         if (error instanceof Overflow) throw error
@@ -392,15 +383,20 @@ export function compile(expression: Expression, resolver: Resolver): Compiled {
   const resolved = resolver.resolve(expression)
   if (resolved !== undefined) return resolved
   const { at } = expression
+  const guarded = (operation: Compiled): Compiled => resolver.guarded?.(at, operation) ?? operation
+  if (expression.kind === "lambda") throw new SqlError(at, "a lambda function is only for TRANSFORM, FILTER and REDUCE")
+  if (expression.kind === "variable")
+    throw new SqlError(at, "an aggregate or EXPLODE cannot use the variable of a lambda function")
+  if (expression.kind === "call" && lambdaFunctions.has(expression.name))
+    return guarded(lambdaCall(expression, resolver, compile))
   if (expression.kind === "call" && !scalarFunctions.has(expression.name)) {
     if (aggregateFunctions.has(expression.name))
       throw new SqlError(at, "an aggregate is allowed only in SELECT and HAVING, and not inside another one")
-    const hint = advice(at.name, [...scalarFunctions.keys(), ...aggregateFunctions.keys()])
+    const hint = advice(at.name, [...scalarFunctions.keys(), ...aggregateFunctions.keys(), ...lambdaFunctions.keys()])
     throw unsupported(at, `the function ${at.name}`, hint.slice(2) || undefined)
   }
   const args = expression.args.map((each) => compile(each, resolver))
   const [first] = args as [Compiled]
-  const guarded = (operation: Compiled): Compiled => resolver.guarded?.(at, operation) ?? operation
   switch (expression.kind) {
     case "literal":
       return { type: expression.type, run: () => expression.value }

@@ -4,45 +4,24 @@ import type { Rounding } from "../../schema/typed/decimal.js"
 import type { ExactNumber } from "../../schema/typed/json.js"
 import { compare, distinct, identityOf } from "./comparisons.js"
 import { converted, textOf } from "./conversions.js"
-import { jsonText, parseJson } from "./json.js"
+import { alsoForBytes, bytesFunctions } from "./functions/bytes.js"
+import { collectionFunctions } from "./functions/collections.js"
+import { jsonFunctions } from "./functions/json.js"
+import { mathFunctions } from "./functions/math.js"
+import { first, type List, present, scalar, type ScalarFunction, textCharactersMax } from "./functions/scalar.js"
+import { textFunctions } from "./functions/texts.js"
+import { timeFunctions } from "./functions/times.js"
+import { urlFunctions } from "./functions/urls.js"
 import { numberOf } from "./numbers.js"
 import { regularExpression } from "./patterns.js"
 import { absolute, rounded, roundedType } from "./rounding.js"
-import { timeText } from "./times.js"
 import { arrayOf, commonType, itemOf, type Type, types } from "./types.js"
-import { fieldOf, type Fields, isFields, isList, mapScalars, type Value } from "./values.js"
+import { type Fields, isFields, isList, mapScalars, type Value } from "./values.js"
 
-export interface ScalarFunction {
-  /**
-   * A letter for each parameter: s text, n double, x exact number, t time, a array, m map, v any value, j any value
-   * with its times as texts, b bytes or text. NULL for a lower-case letter makes the result NULL. "?" starts the
-   * optional parameters, and "*" repeats the last one.
-   */
-  readonly parameters: string
-  readonly type: (args: readonly Type[]) => Type
-  /** Gets values of the types of its parameters. If it throws, the result is NULL. */
-  readonly run: (...args: never[]) => Value | undefined
-  /** The parameters from this index on are patterns. If they are literals, they are checked before the query runs. */
-  readonly patternsFrom?: number | undefined
-}
-
-/** A longer result is NULL. */
-export const textCharactersMax = 1 << 24
-
-type List = readonly Value[]
-const first = ([type]: readonly Type[]): Type => type!
 const item = ([type]: readonly Type[]): Type => itemOf(type!)
 const { string, int, bigint, double, boolean, timestamp } = types
 const strings = arrayOf(string)
 
-const scalar = (
-  parameters: string,
-  type: Type | ScalarFunction["type"],
-  run: ScalarFunction["run"],
-  patternsFrom?: number,
-): ScalarFunction => ({ parameters, type: typeof type === "function" ? type : () => type, run, patternsFrom })
-
-const present = (values: List): NonNullable<Value>[] => values.filter((value) => value !== null)
 const extreme = (values: List, sign: number): Value =>
   present(values).reduce<Value>(
     (best, value) => (best === null || sign * compare(value, best) > 0 ? value : best),
@@ -84,14 +63,6 @@ const toWhole = (rounding: Rounding): ScalarFunction =>
     (value: ExactNumber) => rounded(value, 0, rounding),
   )
 
-/** Paths such as `$.a.b[0]`. */
-function jsonField(text: string, path: string): Value {
-  let value = parseJson(text)
-  for (const step of path.split(/[.[\]]+/).slice(1))
-    if (step !== "") value = (isList(value) ? value[Number(step)] : fieldOf(value, step, true)) ?? null
-  return value === null ? null : textOf(value)
-}
-
 function matches(pattern: string, text: string, group: number, countMax: number): Value[] {
   const matcher = regularExpression(pattern).matcher(text)
   const found: Value[] = []
@@ -103,7 +74,6 @@ const coalesce = scalar("V*", commonType, (...values: List) => values.find((valu
 const upper = scalar("s", string, (text: string) => text.toUpperCase())
 const lower = scalar("s", string, (text: string) => text.toLowerCase())
 const length = scalar("b", int, (value: string | Buffer) => value.length)
-const formatTime = scalar("ts?s", string, timeText, 1)
 
 const table: Record<string, ScalarFunction> = {
   ABS: scalar("x", first, absolute),
@@ -134,16 +104,18 @@ const table: Record<string, ScalarFunction> = {
   LENGTH: length,
   TRIM: scalar("s", string, (text: string) => text.trim()),
   INITCAP: scalar("s", string, (text: string) => text.toLowerCase().replace(/(?<!\S)\S/gu, (c) => c.toUpperCase())),
-  CONCAT: scalar("S*", string, (...texts: List) => texts.join("")),
-  CONCAT_WS: scalar("sS*", string, (separator: string, ...texts: List) => present(texts).join(separator)),
-  SUBSTRING: scalar("sn?n", string, substring),
+  CONCAT: alsoForBytes(scalar("S*", string, (...texts: List) => texts.join(""))),
+  CONCAT_WS: alsoForBytes(scalar("sS*", string, (separator: string, ...texts: List) => present(texts).join(separator))),
+  SUBSTRING: alsoForBytes(scalar("sn?n", string, substring)),
   REPLACE: scalar("sss", string, (text: string, old: string, by: string) => text.replaceAll(old, () => by)),
   INSTR: scalar("Ss?nn", int, (text: string | null, part: string, position?: number, occurrence?: number) =>
     instr(text ?? "", part, position, occurrence),
   ),
-  LPAD: padding("padStart"),
-  RPAD: padding("padEnd"),
-  SPLIT: scalar("ss", strings, (text: string, separator: string) => (text === "" ? [""] : text.split(separator))),
+  LPAD: alsoForBytes(padding("padStart")),
+  RPAD: alsoForBytes(padding("padEnd")),
+  SPLIT: alsoForBytes(
+    scalar("ss", strings, (text: string, separator: string) => (text === "" ? [""] : text.split(separator))),
+  ),
   MD5: scalar("s", string, (text: string) => createHash("md5").update(text).digest("hex")),
   REGEXP_EXTRACT: scalar(
     "ss?n",
@@ -163,8 +135,6 @@ const table: Record<string, ScalarFunction> = {
     (text: string, pattern: string, by: string) => regularExpression(pattern).matcher(text).replaceAll(by, true),
     1,
   ),
-  EXTRACTJSONFIELD: scalar("ss", string, jsonField),
-  TO_JSON_STRING: scalar("J", string, jsonText),
 
   ARRAY_LENGTH: scalar("a", int, (list: List) => list.length),
   ARRAY_CONTAINS: scalar("AV", boolean, (list: List | null, value: Value) =>
@@ -183,13 +153,27 @@ const table: Record<string, ScalarFunction> = {
     (map: Fields) => Object.values(map),
   ),
 
-  FROM_UNIXTIME: scalar("t", timestamp, (ms: Value) => ms),
-  UNIX_TIMESTAMP: scalar("t", bigint, (ms: number) => ms),
-  FORMAT_TIMESTAMP: formatTime,
-  TIMESTAMPTOSTRING: formatTime,
+  ...bytesFunctions,
+  ...collectionFunctions,
+  ...jsonFunctions,
+  ...mathFunctions,
+  ...textFunctions,
+  ...timeFunctions,
+  ...urlFunctions,
 }
 
 export const scalarFunctions: ReadonlyMap<string, ScalarFunction> = new Map(Object.entries(table))
+
+const argumentTypes: Readonly<Record<string, Type>> = {
+  s: string,
+  y: types.bytes,
+  n: double,
+  l: bigint,
+  t: timestamp,
+  i: types.exactTimestamp,
+  d: types.date,
+  o: { kind: "TIME", digits: 9 },
+}
 
 /** Returns a value of the type of a parameter, or null. */
 export function argumentOf(letter: string, value: Value, type: Type): Value {
@@ -200,5 +184,5 @@ export function argumentOf(letter: string, value: Value, type: Type): Value {
   if (letter === "j")
     return mapScalars(value, type, (each, of) => (of.kind.startsWith("TIME") ? textOf(each, of) : each))
   if (letter === "b") return Buffer.isBuffer(value) ? value : argumentOf("s", value, type)
-  return converted(value, letter === "s" ? string : letter === "t" ? timestamp : double, type) ?? null
+  return converted(value, argumentTypes[letter]!, type) ?? null
 }

@@ -7,7 +7,7 @@ import { digitsOf, type Type, types } from "./types.js"
 import { isTime, mapScalars, type Scalar, type Value } from "./values.js"
 
 /** Comparing, storing and printing a value are recursive. */
-const depthMax = 100
+export const depthMax = 100
 
 const isTooDeep = (value: unknown, depth: number): boolean =>
   typeof value === "object" &&

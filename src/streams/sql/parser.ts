@@ -1,6 +1,6 @@
 /** Parses the statements of a SQL text. */
 import { advice, SqlError, unsupported } from "./errors.js"
-import { ExpressionParser } from "./expression-parser.js"
+import { ExpressionParser, unitMs } from "./expression-parser.js"
 import type { Create, Expression, From, Join, Select, SelectItem, Statement, Window } from "./syntax.js"
 import { type Token, Tokens } from "./tokens.js"
 
@@ -8,7 +8,6 @@ const joinsMax = 16
 /** Of a SELECT, a GROUP BY or a declaration. */
 const columnsMax = 1000
 
-const unitsMs = { MILLISECOND: 1, SECOND: 1000, MINUTE: 60_000, HOUR: 3_600_000, DAY: 86_400_000 }
 const clauses = ["FROM", "WHERE", "GROUP", "WINDOW", "HAVING", "PARTITION", "EMIT", "LIMIT", "JOIN", "WITHIN"]
 // biome-ignore format: one list
 const propertyNames = [
@@ -21,9 +20,7 @@ const otherStatements = ["INSERT", "SET", "UNSET", "SHOW", "LIST", "DESCRIBE", "
 export function duration(tokens: Tokens): number {
   if (!/^\d+$/.test(tokens.peek().text) || tokens.peek().kind !== "number") tokens.fail("a time such as 5 MINUTES")
   const count = tokens.take()
-  const names = Object.keys(unitsMs)
-  const unit = tokens.skip(...names) ?? tokens.expect(...names.map((name) => `${name}S`))
-  const ms = Number(count.text) * unitsMs[unit.name.replace(/S$/, "") as keyof typeof unitsMs]
+  const ms = Number(count.text) * unitMs(tokens)
   if (ms > 2 ** 48) throw new SqlError(count, "this time is too long")
   return ms
 }

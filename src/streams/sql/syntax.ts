@@ -15,6 +15,9 @@ export type ExpressionKind =
   /** `at` is the name of the column, or of the field after `->`. */
   | { readonly kind: "column"; readonly qualifier: Token | undefined }
   | { readonly kind: "field" }
+  /** Its argument is its body. The variables of the lambda functions around it have the slots before its own. */
+  | { readonly kind: "lambda"; readonly firstSlot: number; readonly count: number }
+  | { readonly kind: "variable"; readonly slot: number }
   | { readonly kind: "call" | "operator"; readonly name: string }
   | { readonly kind: "cast"; readonly type: Type }
   | { readonly kind: "struct"; readonly names: readonly string[] }

@@ -3,7 +3,6 @@ import { dateTimeMs } from "../../base/times.js"
 import { Decimal } from "../../schema/typed/decimal.js"
 import { CalendarDate, dayNanos, type TimeDigits, TimeOfDay, Timestamp } from "../../schema/typed/times.js"
 import { integerOf, isFiniteNumber, numberOf } from "./numbers.js"
-import { memoized } from "./patterns.js"
 import type { Time, Value } from "./values.js"
 
 const iso =
@@ -33,6 +32,7 @@ function nanosOfMs(value: Value): bigint | undefined {
 /** A number is milliseconds. */
 export function timestampOf(value: Value): Timestamp | undefined {
   if (value instanceof Timestamp) return value
+  if (Number.isSafeInteger(value)) return Timestamp.fromMs(value as number)
   if (value instanceof CalendarDate) return new Timestamp(BigInt(value.days) * dayNanos)
   const parsed =
     typeof value === "string" ? (Timestamp.parse(value) ?? CalendarDate.parse(value) ?? parseTime(value)) : undefined
@@ -57,38 +57,4 @@ export function timeOfDayOf(value: Value): TimeOfDay | undefined {
   if (typeof value === "string") return TimeOfDay.parse(value)
   const nanos = nanosOfMs(value)
   return nanos === undefined || nanos < 0n || nanos > dayNanos ? undefined : new TimeOfDay(nanos)
-}
-
-const zoneFormat = memoized((timeZone) => new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" }))
-
-function offsetMs(ms: number, zone: string): number {
-  const [, sign, hours = 0, minutes = 0] = /GMT([+-])(\d\d):(\d\d)/.exec(zoneFormat(zone).format(ms)) ?? []
-  return (sign === "-" ? -60_000 : 60_000) * (Number(hours) * 60 + Number(minutes))
-}
-
-/** Where `toISOString` has each part. */
-const parts = new Map<string, readonly [number, number]>([
-  ["yyyy", [0, 4]],
-  ["yy", [2, 4]],
-  ["MM", [5, 7]],
-  ["dd", [8, 10]],
-  ["HH", [11, 13]],
-  ["mm", [14, 16]],
-  ["ss", [17, 19]],
-  ["SSS", [20, 23]],
-])
-
-const year10000 = 253_402_300_800_000
-
-/** Null: the time is not in the years 1 to 9999. Throws for an unknown zone or part of the pattern. */
-export function timeText(ms: number, pattern: string, zone?: string): string | null {
-  if (!(ms > -62_135_510_400_000 && ms < year10000 - 86_400_000)) return null
-  const text = new Date(ms + (zone === undefined ? 0 : offsetMs(ms, zone))).toISOString()
-  return pattern.replace(/'([^']*)'|([a-zA-Z])\2*/g, (word, quoted: string | undefined) => {
-    if (quoted !== undefined) return quoted || "'"
-    const part = parts.get(word)
-    if (part === undefined)
-      throw new Error(`${word} is not supported in a pattern. Use ${[...parts.keys()].join(", ")}`)
-    return text.slice(...part)
-  })
 }

@@ -53,6 +53,7 @@ export const types = {
 } as const satisfies Record<string, Type>
 
 export const arrayOf = (item: Type): Type => ({ kind: "ARRAY", item })
+export const mapOf = (item: Type): Type => ({ kind: "MAP", item })
 export const structOf = (fields: readonly Column[]): Type => ({ kind: "STRUCT", fields })
 export const itemOf = (type: Type): Type => ("item" in type ? type.item : type.kind === "ANY" ? type : types.any)
 export const columnsIn = (type: Type | undefined): readonly Column[] => (type?.kind === "STRUCT" ? type.fields : [])

@@ -1,0 +1,81 @@
+/** Lists the functions of SQL that build arrays and maps. */
+import { compare, distinct, identityOf } from "../comparisons.js"
+import { textOf } from "../conversions.js"
+import { integerOf } from "../numbers.js"
+import { arrayOf, commonType, itemOf, mapOf, structOf, type Type, types } from "../types.js"
+import type { Fields, Value } from "../values.js"
+import { checkItems, first, type Functions, type List, present, scalar } from "./scalar.js"
+
+const commonItem = (args: readonly Type[]): Type => commonType(args.filter(({ kind }) => kind !== "NULL").map(itemOf))
+const commonArray = (args: readonly Type[]): Type => arrayOf(commonItem(args))
+
+/** NULL is last in both directions. */
+function sorted(list: List, direction = "ASC"): List | null {
+  if (!/^(A|DE)SC(ENDING)?$/i.test(direction)) return null
+  const sign = /^A/i.test(direction) ? 1 : -1
+  return [...present(list).sort((a, b) => sign * compare(a, b) || 0), ...list.filter((value) => value === null)]
+}
+
+function selected(list: List, others: List, isAmong: boolean): List {
+  const identities = new Set(others.map(identityOf))
+  return list.filter((value) => identities.has(identityOf(value)) === isAmong)
+}
+
+function concatenated(one: List | null, other: List | null): List | null {
+  if (one === null || other === null) return one ?? other
+  checkItems(one.length + other.length)
+  return [...one, ...other]
+}
+
+type Integer = number | bigint
+
+function series(start: Integer, end: Integer, step: Integer = end < start ? -1 : 1): List | null {
+  const [from, by] = [BigInt(start), BigInt(step)]
+  const span = BigInt(end) - from
+  if (by === 0n || span * by < 0n) return null
+  const length = Number(span / by) + 1
+  checkItems(length)
+  return Array.from({ length }, (_, index) => integerOf(from + BigInt(index) * by))
+}
+
+function slice(list: List, from: number | null, to: number | null): List | null {
+  const [start, end] = [(from ?? 1) - 1, to ?? list.length]
+  return start < 0 || start > end || end > list.length ? null : list.slice(start, end)
+}
+
+const entriesType = ([map]: readonly Type[]): Type =>
+  arrayOf(
+    structOf([
+      { name: "K", type: types.string },
+      { name: "V", type: itemOf(map!) },
+    ]),
+  )
+
+const zipped = (keys: List, values: List): Fields =>
+  Object.fromEntries(
+    keys.slice(0, values.length).flatMap((key, index) => (key === null ? [] : [[textOf(key), values[index]!]])),
+  )
+
+export const collectionFunctions: Functions = {
+  ARRAY_SORT: scalar("a?s", first, sorted),
+  ARRAY_REMOVE: scalar("aV", first, (list: List, value: Value) => selected(list, [value], false)),
+  ARRAY_EXCEPT: scalar("aa", first, (list: List, others: List) => distinct(selected(list, others, false))),
+  ARRAY_INTERSECT: scalar("aa", first, (list: List, others: List) => distinct(selected(list, others, true))),
+  ARRAY_UNION: scalar("aa", commonArray, (one: List, other: List) => distinct(concatenated(one, other)!)),
+  ARRAY_CONCAT: scalar("AA", commonArray, concatenated),
+  SLICE: scalar("aNN", first, slice),
+  GENERATE_SERIES: scalar(
+    "ll?l",
+    (args) => arrayOf(args.every(({ kind }) => kind === "INT") ? types.int : types.bigint),
+    series,
+  ),
+  ENTRIES: scalar("mv", entriesType, (map: Fields, isSorted: Value) =>
+    (isSorted === true ? Object.keys(map).sort() : Object.keys(map)).map((key) => ({ K: key, V: map[key]! })),
+  ),
+  AS_MAP: scalar("aa", ([, values]) => mapOf(itemOf(values!)), zipped),
+  MAP_UNION: scalar(
+    "MM",
+    (args) => mapOf(commonItem(args)),
+    (one: Fields | null, other: Fields | null) => (one ?? other) && { ...one, ...other },
+  ),
+}

@@ -1,0 +1,46 @@
+/** Declares what a scalar function is, and the limits of its result. */
+import { Overflow } from "../numbers.js"
+import type { Type } from "../types.js"
+import type { Value } from "../values.js"
+
+export interface ScalarFunction {
+  /**
+   * A letter for each parameter: s text, y bytes, b bytes or text, n double, x exact number, l 64-bit integer, t time
+   * in milliseconds, i Timestamp, d CalendarDate, o TimeOfDay, a array, m map, v any value, j any value with its times
+   * as texts. NULL for a lower-case letter makes the result NULL. "?" starts the optional parameters, and "*" repeats
+   * the last one.
+   */
+  readonly parameters: string
+  readonly type: (args: readonly Type[]) => Type
+  /** Gets values of the types of its parameters. If it throws another error than Overflow, the result is NULL. */
+  readonly run: (...args: never[]) => Value | undefined
+  /** The parameters from this index on are patterns. If they are literals, they are checked before the query runs. */
+  readonly patternsFrom?: number | undefined
+  /** NaN and the infinities are results, and do not become NULL. */
+  readonly keepsNaN?: boolean
+  /** The function that is called instead if an argument is BYTES. */
+  readonly forBytes?: ScalarFunction
+}
+
+export type Functions = Readonly<Record<string, ScalarFunction>>
+export type List = readonly Value[]
+
+/** A longer result is NULL. */
+export const textCharactersMax = 1 << 24
+/** Of an array that is longer than the arguments of its function. */
+const itemsMax = 100_000
+
+/** Errors: Overflow. */
+export function checkItems(count: number): void {
+  if (count > itemsMax) throw new Overflow(`an array would have more than ${itemsMax} items`)
+}
+
+export const first = ([type]: readonly Type[]): Type => type!
+export const present = (values: List): NonNullable<Value>[] => values.filter((value) => value !== null)
+
+export const scalar = (
+  parameters: string,
+  type: Type | ScalarFunction["type"],
+  run: ScalarFunction["run"],
+  patternsFrom?: number,
+): ScalarFunction => ({ parameters, type: typeof type === "function" ? type : () => type, run, patternsFrom })
