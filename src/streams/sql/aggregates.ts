@@ -1,31 +1,12 @@
 /** Lists the aggregate functions of SQL. Each of their states has a bounded size. */
 import { createHash } from "node:crypto"
 import type { ExactNumber } from "../../schema/typed/json.js"
+import { type Aggregate, type AggregateFunction, collectedMax } from "./aggregate.js"
 import { compare, distinct, identityOf } from "./comparisons.js"
 import { calculate, doubleOf, numberOf } from "./numbers.js"
-import { arrayOf, isInteger, isKnown, type Type, types } from "./types.js"
-import type { Value } from "./values.js"
-
-export interface Aggregate<State = unknown> {
-  readonly type: Type
-  readonly initial: State
-  /** `order` increases with the records of a key. It decides between two sessions that are merged. */
-  add(state: State, value: Value, order: number): State
-  merge(one: State, other: State): State
-  /** Needed for a table, whose rows change. */
-  subtract?(state: State, value: Value): State
-  result(state: State): Value
-}
-
-export interface AggregateFunction {
-  /** The literals that may follow the first argument: n a count, b a boolean. */
-  readonly signatures: readonly string[]
-  readonly needsNumbers?: boolean
-  create(type: Type, count: number | undefined, ignoresNulls: boolean): Aggregate
-}
-
-/** The largest number of values that a function collects, as in ksqlDB. */
-export const collectedMax = 1000
+import { statistics } from "./statistics.js"
+import { arrayOf, isInteger, isKnown, itemOf, type Type, types } from "./types.js"
+import { type Fields, isList, type Value } from "./values.js"
 
 type List = readonly Value[]
 const aggregate = <State>(definition: Aggregate<State>): Aggregate => definition
@@ -51,6 +32,9 @@ function summing(type: Type, amount: (value: Value) => ExactNumber): Aggregate {
     result: isInteger(type) ? (sum) => calculate("+", sum, 0, type) : same,
   })
 }
+
+const sumOfItems = (list: Value): ExactNumber =>
+  (isList(list) ? list : []).reduce<ExactNumber>((sum, each) => calculate("+", sum, numberOf(each) ?? 0, types.any), 0)
 
 function average(type: Type): Aggregate {
   type State = readonly [sum: ExactNumber, count: number]
@@ -79,11 +63,16 @@ function collecting(type: Type, merge: (one: List, other: List) => List): Aggreg
   return { type: arrayOf(type), initial: [], add: (list, value) => merge(list, [value]), merge, result: same }
 }
 
-const top = (type: Type, count: number, chosen: (list: List) => List): Aggregate =>
+const top = (
+  type: Type,
+  count: number,
+  chosen: (list: List) => List,
+  rank: (value: Value) => Value = same,
+): Aggregate =>
   collecting(type, (one, other) =>
     chosen([...one, ...other])
-      .filter((value) => value !== null)
-      .sort((a, b) => compare(b, a) || 0)
+      .filter((value) => rank(value) !== null)
+      .sort((a, b) => compare(rank(b)!, rank(a)!) || 0)
       .slice(0, count),
   )
 
@@ -158,6 +147,8 @@ const table: Record<string, AggregateFunction> = {
     ...plain((type) => summing(sumType(type), (value) => numberOf(value) ?? 0)),
     needsNumbers: true,
   },
+  SUM_LIST: { ...plain((type) => summing(sumType(itemOf(type)), sumOfItems)), needsNumbers: true, takesItems: true },
+  ...statistics,
   AVG: { ...plain(average), needsNumbers: true },
   MIN: plain((type) => extreme(type, -1)),
   MAX: plain((type) => extreme(type, 1)),
@@ -173,7 +164,12 @@ const table: Record<string, AggregateFunction> = {
     }),
   ),
   COLLECT_SET: plain((type) => collecting(type, (one, other) => distinct([...one, ...other]).slice(0, collectedMax))),
-  TOPK: { signatures: ["n"], create: (type, count) => top(type, count!, (list) => list) },
+  TOPK: {
+    signatures: ["n"],
+    columns: "any",
+    create: (type, count, _, columnCount = 1) =>
+      top(type, count!, (list) => list, columnCount > 1 ? (row) => (row as Fields).sort_col! : same),
+  },
   TOPKDISTINCT: { signatures: ["n"], create: (type, count) => top(type, count!, distinct) },
 }
 

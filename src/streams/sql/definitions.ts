@@ -1,14 +1,16 @@
 /** Turns declarations into definitions of streams and tables, which say how the records of a topic become rows. */
 import { isValidTopicName } from "../../base/ids.js"
 import { advice, type Place, SqlError } from "./errors.js"
+import { withOptions } from "./format-options.js"
 import { fitsDelimited, fitsKafka, type Format, type Layout, type SchemaFormat } from "./formats.js"
 import { duration } from "./parser.js"
+import { type TimeColumn, timeColumn } from "./record-times.js"
 import type { Create } from "./syntax.js"
 import { type Token, Tokens } from "./tokens.js"
-import { type Column, isContainer, type Type, types } from "./types.js"
+import { type Column, type Type, types } from "./types.js"
 
 /** It is JSON, so that it can be saved. */
-export interface Definition {
+export interface Definition extends TimeColumn {
   readonly name: string
   readonly isTable: boolean
   readonly topic: string
@@ -17,8 +19,6 @@ export interface Definition {
   readonly value: Layout
   /** The size of the windows in the keys. */
   readonly window?: number | "session" | undefined
-  /** The column with the time of the record. */
-  readonly timestamp?: string | undefined
   /** The values have the format of the schema registry. */
   readonly hasSchema?: boolean | undefined
   /** The query that writes the topic. */
@@ -111,18 +111,6 @@ function windowOf({ properties }: Create): Definition["window"] {
   }
 }
 
-function timeColumn({ properties, columns }: Create, isOpen: boolean): string | undefined {
-  const at = properties.get("TIMESTAMP")
-  if (at === undefined) return undefined
-  const name = /^([`"])(.*)\1$/.exec(at.text)?.[2] ?? at.text.toUpperCase()
-  const names = columns.map((each) => each.name)
-  const type = columns.find((each) => each.name === name)?.type
-  if (type && (isContainer(type) || ["BOOLEAN", "BYTES", "TIME"].includes(type.kind)))
-    throw new SqlError(at, `a column of the type ${type.kind} has no time`)
-  if (isOpen || names.includes(name)) return name
-  throw new SqlError(at, `there is no column ${name}${advice(name, names)}`)
-}
-
 /** Errors: SqlError. */
 export function declared(create: Create, topic: string): Definition {
   const { what, name, columns } = create
@@ -135,15 +123,23 @@ export function declared(create: Create, topic: string): Definition {
   const of = (isKey: boolean): Column[] =>
     columns.filter((each) => each.isKey === isKey).map(({ name, type }) => ({ name, type }))
   const [keyAt, valueAt] = [formatProperty(create, "KEY"), formatProperty(create, "VALUE")]
-  const key: Layout = { format: "KAFKA", ...formatOf(keyAt), columns: of(true).length > 0 ? of(true) : [rowKey] }
-  const value: Layout = { format: formatOf(valueAt)?.format ?? "JSON", columns: of(false) }
-  const hasSchema = formatOf(valueAt)?.schema !== undefined
+  const key = withOptions(create, "KEY", {
+    format: "KAFKA",
+    ...formatOf(keyAt),
+    columns: of(true).length > 0 ? of(true) : [rowKey],
+  })
+  const { schema, ...value } = withOptions(create, "VALUE", {
+    format: "JSON",
+    ...formatOf(valueAt),
+    columns: of(false),
+  })
+  const hasSchema = schema !== undefined
   const named = { key: keyAt?.text.toUpperCase(), value: valueAt?.text.toUpperCase() }
   if (key.format === "NONE" && (of(true).length > 0 || what.name === "TABLE"))
     throw new SqlError(keyAt!, "the format NONE cannot hold the columns of this key")
   checkLayout(keyAt ?? name, key, "key")
   checkLayout(valueAt ?? name, value, "value")
-  const timestamp = timeColumn(create, value.columns.length === 0)
+  const time = timeColumn(create, columns, value.columns.length === 0)
   const isTable = what.name === "TABLE"
   return {
     name: name.name,
@@ -152,7 +148,7 @@ export function declared(create: Create, topic: string): Definition {
     key,
     value,
     window: windowOf(create),
-    timestamp,
+    ...time,
     hasSchema,
     isReadOnly: create.isReadOnly,
     formats: named,

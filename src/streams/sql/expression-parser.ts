@@ -171,12 +171,12 @@ export class ExpressionParser {
     if (sign && tokens.peek().kind === "number") return numberLiteral(tokens.take(), sign.name)
     if (sign) return operator(sign, sign.name, [literal(sign, 0, types.int), this.#nested(() => this.#signed())])
     let value = this.#primary()
-    for (let at = tokens.skip("->", "["); at !== undefined; at = tokens.skip("->", "[")) {
+    while (tokens.is("[") || (tokens.is("->") && !tokens.is("*", 1))) {
+      const at = tokens.take()
       if (at.name === "[") {
         value = operator(at, "[]", [value, this.expression()])
         tokens.expect("]")
-      } else if (tokens.is("*")) throw unsupported(tokens.peek(), "->*", "Name the fields")
-      else value = node(tokens.anyName("the name of a field"), { kind: "field" }, [value])
+      } else value = node(tokens.anyName("the name of a field"), { kind: "field" }, [value])
     }
     return value
   }
@@ -257,7 +257,9 @@ export class ExpressionParser {
       throw new SqlError(at, `only COUNT has the argument *${advice(at.name, ["COUNT"], 0)}`)
     const argument = (): Expression =>
       at.name === "COUNT" && tokens.is("*") ? literal(tokens.take(), 1, types.int) : this.expression()
-    return node(at, { kind: "call", name: at.name }, this.#enclosed("(", ")", argument))
+    const args = this.#enclosed("(", ")", argument)
+    if (args.length === 0 && ["UNIX_TIMESTAMP", "UNIX_DATE"].includes(at.name)) args.push(node(at, { kind: "now" }))
+    return node(at, { kind: "call", name: at.name }, args)
   }
 
   /** The arguments are the subject if there is one, pairs of condition and result, and the result of ELSE. */

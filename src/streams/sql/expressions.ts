@@ -14,7 +14,7 @@ import { calculate, doubleOf, isNumber, numberOf, type Operator, Overflow, resul
 import { isLike } from "./patterns.js"
 import type { Compiled, Resolver, Row } from "./resolver.js"
 import { inType } from "./rounding.js"
-import type { Expression } from "./syntax.js"
+import { type Expression, isTableCall } from "./syntax.js"
 import { timestampOf, unitsOf } from "./times.js"
 import {
   arrayOf,
@@ -384,6 +384,12 @@ export function compile(expression: Expression, resolver: Resolver): Compiled {
   if (resolved !== undefined) return resolved
   const { at } = expression
   const guarded = (operation: Compiled): Compiled => resolver.guarded?.(at, operation) ?? operation
+  if (expression.kind === "now") throw unsupported(at, `${at.name}() in this place`)
+  if (isTableCall(expression))
+    throw new SqlError(
+      at,
+      `${at.name} is allowed only in the SELECT of a stream without GROUP BY, and not inside another one`,
+    )
   if (expression.kind === "lambda") throw new SqlError(at, "a lambda function is only for TRANSFORM, FILTER and REDUCE")
   if (expression.kind === "variable")
     throw new SqlError(at, "an aggregate or EXPLODE cannot use the variable of a lambda function")

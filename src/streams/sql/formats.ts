@@ -17,6 +17,10 @@ export interface Layout {
   readonly columns: readonly Column[]
   /** The format of the registry that the topic has. `format` is then JSON, which is the form of keys in a query. */
   readonly schema?: SchemaFormat | undefined
+  /** The single column of a value is not inside an object. */
+  readonly isUnwrapped?: true | undefined
+  /** Default: a comma. */
+  readonly delimiter?: string | undefined
 }
 
 const kafkaKinds = ["ANY", "NULL", "INT", "BIGINT", "DOUBLE", "STRING", "TIMESTAMP", "BYTES"]
@@ -29,13 +33,17 @@ export const fitsDelimited = (columns: readonly Column[]): boolean => !columns.s
 
 /** Whether equal values have equal bytes. Names matter only in JSON objects. */
 export function hasSameBytes(one: Layout, other: Layout): boolean {
-  const shape = ({ format, columns }: Layout): string =>
-    JSON.stringify([format, format === "JSON" && columns.length > 1 ? columns : columns.map(({ type }) => type)])
+  const shape = ({ format, columns, delimiter }: Layout): string =>
+    JSON.stringify([
+      format,
+      delimiter,
+      format === "JSON" && columns.length > 1 ? columns : columns.map(({ type }) => type),
+    ])
   return shape(one).replaceAll('"ANY"', '"STRING"') === shape(other).replaceAll('"ANY"', '"STRING"')
 }
 
 /** One line of CSV. An empty field is null. */
-function delimitedFields(text: string): (string | null)[] {
+function delimitedFields(text: string, delimiter: string): (string | null)[] {
   const fields: (string | null)[] = []
   for (let at = 0; at <= text.length; at++) {
     let end = at
@@ -44,19 +52,23 @@ function delimitedFields(text: string): (string | null)[] {
       while (end >= 0 && text[end + 1] === '"') end = text.indexOf('"', end + 2)
       if (end < 0) throw new Error("a quote is not closed")
     }
-    const comma = text.indexOf(",", end)
-    const next = comma < 0 ? text.length : comma
+    const found = text.indexOf(delimiter, end)
+    const next = found < 0 ? text.length : found
     fields.push((end > at ? text.slice(at + 1, end).replaceAll('""', '"') : text.slice(at, next)) || null)
     at = next
   }
   return fields
 }
 
-const delimitedField = (text: string): string =>
-  /^$|^[\s!#]|[",\r\n]|\s$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
+const delimitedField = (text: string, delimiter: string): string =>
+  /^$|^[\s!#]|["\r\n]|\s$/.test(text) || text.includes(delimiter) ? `"${text.replaceAll('"', '""')}"` : text
 
 /** A single column of a key is not inside a JSON object. Null: the JSON is null. Throws for other bytes. */
-export function decode({ format, columns }: Layout, bytes: Buffer, part: "key" | "value"): Value[] | null {
+export function decode(
+  { format, columns, isUnwrapped, delimiter = "," }: Layout,
+  bytes: Buffer,
+  part: "key" | "value",
+): Value[] | null {
   if (format === "NONE" || columns.length === 0) return columns.map(() => null)
   const [first] = columns as [Column]
   if (format === "KAFKA") {
@@ -68,13 +80,15 @@ export function decode({ format, columns }: Layout, bytes: Buffer, part: "key" |
     return [typed(bytes.readBigInt64BE(), first, "read")]
   }
   if (format === "DELIMITED") {
-    const fields = delimitedFields(bytes.toString())
+    const fields = delimitedFields(bytes.toString(), delimiter)
     if (fields.length !== columns.length) throw new Error(`it has ${fields.length} fields instead of ${columns.length}`)
     return columns.map((column, index) => typed(fields[index]!, column, "read"))
   }
   const json = parseJson(bytes.toString())
   if (json === null) return null
-  return part === "key" && columns.length === 1 ? [typed(json, first, "read")] : columnValues(json, columns, types.any)
+  return isUnwrapped || (part === "key" && columns.length === 1)
+    ? [typed(json, first, "read")]
+    : columnValues(json, columns, types.any)
 }
 
 export function columnValues(record: Value, columns: readonly Column[], from: Type): Value[] {
@@ -89,9 +103,13 @@ export const decodeKey = (layout: Layout, key: Binary | null): Value[] =>
   (key === null ? null : decode(layout, bytesOf(key), "key")) ?? layout.columns.map(() => null)
 
 /** The values must have the types of the columns. */
-export function encode({ format, columns }: Layout, values: readonly Value[], part: "key" | "value"): Binary | null {
+export function encode(
+  { format, columns, isUnwrapped, delimiter = "," }: Layout,
+  values: readonly Value[],
+  part: "key" | "value",
+): Binary | null {
   const [first = null] = values
-  const isSingle = format === "KAFKA" || (part === "key" && columns.length <= 1)
+  const isSingle = isUnwrapped || format === "KAFKA" || (part === "key" && columns.length <= 1)
   if (format === "NONE" || (isSingle && first === null)) return null
   if (format === "JSON")
     return binaryOf(
@@ -99,8 +117,11 @@ export function encode({ format, columns }: Layout, values: readonly Value[], pa
     )
   if (format === "DELIMITED") {
     const text = (value: NonNullable<Value>, { type }: Column): string =>
-      delimitedField(textOf(isTime(value) ? jsonScalar(value, type) : value, type.kind === "DOUBLE" ? type : undefined))
-    return binaryOf(values.map((value, index) => (value === null ? "" : text(value, columns[index]!))).join(","))
+      delimitedField(
+        textOf(isTime(value) ? jsonScalar(value, type) : value, type.kind === "DOUBLE" ? type : undefined),
+        delimiter,
+      )
+    return binaryOf(values.map((value, index) => (value === null ? "" : text(value, columns[index]!))).join(delimiter))
   }
   const { kind } = columns[0]!.type
   if (kind === "INT") return int32(first as number)

@@ -2,17 +2,18 @@
 import type { Table } from "../dsl/table.js"
 import { hopping, session, tumbling, type Windows } from "../dsl/windows.js"
 import { TopologyError } from "../errors.js"
-import { type Aggregate, aggregateFunctions, collectedMax } from "./aggregates.js"
+import { type Aggregate, collectedMax } from "./aggregate.js"
+import { aggregateFunctions } from "./aggregates.js"
 import { type Place, SqlError } from "./errors.js"
 import { compile, type Compiled, condition, needNumber, type Resolver, type Row } from "./expressions.js"
-import { keyOfValues } from "./formats.js"
+import { keyOfValues, recordOf } from "./formats.js"
 import { defaultGraceMs } from "./joins.js"
 import { doubleOf, isNumber } from "./numbers.js"
 import { keyLayout, namer, type Relation } from "./relation.js"
 import type { Scope, Term } from "./scope.js"
 import { binaryCodec, boundsOf, type Key, type Rows, type Sources } from "./sources.js"
 import type { Expression, Select } from "./syntax.js"
-import { types } from "./types.js"
+import { isKnown, itemOf, structOf, types } from "./types.js"
 import type { Value } from "./values.js"
 
 /** The values of GROUP BY, the arguments of the aggregates, and the offset of the record. */
@@ -39,6 +40,14 @@ function windowsOf({ window, emit }: Select): Windows | undefined {
   } catch (error) {
     throw error instanceof TopologyError ? new SqlError(at, error.message) : error
   }
+}
+
+/** The names are those in the result of ksqlDB's TOPK. */
+function asOneArgument(inputs: readonly Compiled[]): Compiled {
+  if (inputs.length <= 1) return inputs[0] ?? { type: types.int, run: () => 1 }
+  const fields = inputs.map(({ type }, index) => ({ name: index === 0 ? "sort_col" : `col${index - 1}`, type }))
+  const valuesOf = (row: Row): Value[] => inputs.map(({ run }) => run(row))
+  return { type: structOf(fields), run: (row) => recordOf(fields, valuesOf(row)) }
 }
 
 /** A row of a group has three parts: the values of GROUP BY, the results of the aggregates, and the window. */
@@ -79,6 +88,8 @@ export class Grouping implements Resolver {
     }
     const index = this.#keyIndex(expression)
     if (index >= 0) return part(0, index, this.#keys[index]!)
+    if (expression.kind === "now")
+      throw new SqlError(expression.at, `with GROUP BY, use it in an aggregate such as MAX(${expression.at.name}())`)
     if (expression.kind !== "column") return this.scope.resolve(expression)
     const { text } = expression.at
     if (this.select.items.some((item) => "alias" in item && item.alias?.text.toUpperCase() === text.toUpperCase()))
@@ -102,20 +113,30 @@ export class Grouping implements Resolver {
     return this.#keys[this.#keyIndex(expression)]?.id
   }
 
-  #call({ at, args: [first, ...rest] }: Expression): Compiled & { readonly aggregate: Aggregate } {
-    const { signatures, needsNumbers, create } = aggregateFunctions.get(at.name)!
+  #call({ at, args }: Expression): Compiled & { readonly aggregate: Aggregate } {
+    const { signatures, needsNumbers, takesItems, columns, create } = aggregateFunctions.get(at.name)!
+    const columnCount = columns === "two" ? 2 : columns === "any" ? Math.max(1, args.length - 1) : 1
+    const rest = args.slice(columnCount)
     const literals = rest.map((each) => (each.kind === "literal" ? each.value : null))
     const signature = literals.map((value) => (isNumber(value) ? "n" : (typeof value)[0])).join("")
-    if ((first === undefined && at.name !== "COUNT") || !signatures.includes(signature)) {
-      const forms = signatures.map((each) => `${at.name}(x${each.replace("b", ", TRUE").replace("n", ", 3")})`)
+    if ((args.length < columnCount && at.name !== "COUNT") || !signatures.includes(signature)) {
+      const forms = signatures.map(
+        (each) => `${at.name}(${columns === "two" ? "x, y" : "x"}${each.replace("b", ", TRUE").replace("n", ", 3")})`,
+      )
       throw new SqlError(at, `expected ${forms.join(" or ")}`)
     }
     const count = literals.filter(isNumber).map(doubleOf)[0]
     if (count !== undefined && !(Number.isInteger(count) && count >= 1 && count <= collectedMax))
       throw new SqlError(rest[0]!.at, `expected a whole number from 1 to ${collectedMax}`)
-    const argument = first === undefined ? { type: types.int, run: () => 1 } : compile(first, this.scope)
-    if (needsNumbers) needNumber(first!, argument)
-    const aggregate = create(argument.type, count, !literals.includes(false))
+    const inputs = args.slice(0, columnCount).map((each) => {
+      const input = compile(each, this.scope)
+      if (takesItems && isKnown(input.type) && input.type.kind !== "ARRAY")
+        throw new SqlError(at, `expected ${at.name}(array)`)
+      if (needsNumbers) needNumber(each, takesItems ? { ...input, type: itemOf(input.type) } : input)
+      return input
+    })
+    const argument = asOneArgument(inputs)
+    const aggregate = create(argument.type, count, !literals.includes(false), columnCount)
     if (this.input.isTable && aggregate.subtract === undefined)
       throw new SqlError(
         at,

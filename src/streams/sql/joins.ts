@@ -23,6 +23,9 @@ interface Side {
 
 type Joiner = (left: Row | null, right: Row | null) => Row
 
+const keepsLeft = (kind: Join["kind"]): boolean => kind === "leftJoin" || kind === "outerJoin"
+const keepsRight = (kind: Join["kind"]): boolean => kind === "rightJoin" || kind === "outerJoin"
+
 function sidesOf(scope: Scope, { on }: Join, left: Relation, right: Relation, source: Source): [Side, Side] {
   if (on.kind !== "operator" || on.name !== "=")
     throw unsupported(on.at, "a condition of a join other than a = b", "Put other conditions into WHERE")
@@ -57,8 +60,11 @@ function check({ at, kind, within, name, on }: Join, left: Side, right: Side): v
     if (columns.length > 1) throw unsupported(name, "a join of a table whose key has several columns")
     throw new SqlError(right.expression.at, `a table is joined by its key, which is ${columns[0]!.name}`)
   }
-  if (isRightTable && kind === "outerJoin" && !(isLeftTable && left.isKey))
-    throw new SqlError(at, "a FULL OUTER JOIN needs two streams, or two tables that are joined by their keys")
+  if (isRightTable && keepsRight(kind) && !(isLeftTable && left.isKey))
+    throw new SqlError(
+      at,
+      `a ${kind === "rightJoin" ? "RIGHT" : "FULL OUTER"} JOIN needs two streams, or two tables that are joined by their keys`,
+    )
   const [one, other] = [left.term.type, right.term.type]
   if (isRightTable && right.relation.key.schema && other.kind === "STRUCT" && one.kind !== "STRUCT") {
     const fields = other.fields.map(({ name }) => `${name} := ...`)
@@ -92,8 +98,8 @@ function joinEagerly(join: Join, name: string, streams: RowStream[], joiner: Joi
   // A record reaches the join before the nodes that are added later.
   const alone = (stream: RowStream): RowStream => stream.filter((row) => !matched.includes(row))
   let result: RowStream = new Stream(pairs.flow)
-  if (join.kind !== "join") result = result.merge(alone(left).mapValues((row) => joiner(row, null)))
-  if (join.kind === "outerJoin") result = result.merge(alone(right).mapValues((row) => joiner(null, row)))
+  if (keepsLeft(join.kind)) result = result.merge(alone(left).mapValues((row) => joiner(row, null)))
+  if (keepsRight(join.kind)) result = result.merge(alone(right).mapValues((row) => joiner(null, row)))
   return new Stream({ ...result.flow, key: binaryCodec as never, path: name })
 }
 
@@ -125,6 +131,7 @@ export function joined(
     ...(a ?? none).slice(1),
     b?.[source.index] ?? null,
   ]
+  const exchanged: Joiner = (b, a) => joiner(a, b)
   const build = (sources: Sources): Rows => {
     const [a, b] = [one.build(sources), other.build(sources)]
     const options = { ...sources.storage, name, key: binaryCodec as never }
@@ -133,6 +140,10 @@ export function joined(
       const streams = [keyed(a, left, key), keyed(b, right, key)]
       const { before, after, grace } = within!
       if (grace === undefined) return { stream: joinEagerly(join, name, streams, joiner, options) }
+      if (kind === "rightJoin")
+        return {
+          stream: streams[1]!.leftJoin(streams[0]!, exchanged, { ...options, before: after, after: before, grace }),
+        }
       return { stream: streams[0]![method](streams[1]!, joiner, { ...options, before, after, grace }) }
     }
     if (a.table === undefined) return { stream: keyed(a, left, key)[method](b.table, joiner, options) }
@@ -146,6 +157,7 @@ export function joined(
           .toStream()
           .selectKey<Key | null>((_, each) => joinedKey(innerKey(each), other.key, one.key))
           .toTable({ ...options, name: `${name}-right` })
+    if (kind === "rightJoin") return { table: table.leftJoin(a.table, exchanged, options) }
     return { table: a.table[method](table, joiner, options) }
   }
   return { isTable: one.isTable, key, keyIds: isByForeignKey ? one.keyIds : [ids], window: undefined, build }

@@ -8,11 +8,17 @@ const joinsMax = 16
 /** Of a SELECT, a GROUP BY or a declaration. */
 const columnsMax = 1000
 
+const joinKinds: Readonly<Record<string, Join["kind"]>> = {
+  INNER: "join",
+  LEFT: "leftJoin",
+  RIGHT: "rightJoin",
+  FULL: "outerJoin",
+}
 const clauses = ["FROM", "WHERE", "GROUP", "WINDOW", "HAVING", "PARTITION", "EMIT", "LIMIT", "JOIN", "WITHIN"]
 // biome-ignore format: one list
 const propertyNames = [
   "KAFKA_TOPIC", "VALUE_FORMAT", "KEY_FORMAT", "FORMAT", "TIMESTAMP", "PARTITIONS", "REPLICAS", "WINDOW_TYPE",
-  "WINDOW_SIZE",
+  "WINDOW_SIZE", "TIMESTAMP_FORMAT", "WRAP_SINGLE_VALUE", "KEY_DELIMITER", "VALUE_DELIMITER",
 ]
 const otherStatements = ["INSERT", "SET", "UNSET", "SHOW", "LIST", "DESCRIBE", "EXPLAIN", "PRINT", "TERMINATE", "ALTER"]
 
@@ -134,7 +140,9 @@ class Parser {
         throw new SqlError(at, `this property is not supported${advice(name, propertyNames)}`, "UNSUPPORTED_SQL")
       if (properties.has(name)) throw new SqlError(at, "this property is given twice")
       tokens.expect("=")
-      if (!["string", "number"].includes(tokens.peek().kind)) tokens.fail("a number, or a text in single quotes")
+      const isFlag = name === "WRAP_SINGLE_VALUE" && tokens.peek().kind === "word"
+      if (!isFlag && !["string", "number"].includes(tokens.peek().kind))
+        tokens.fail("a number, or a text in single quotes")
       properties.set(name, tokens.take())
     })
     tokens.expect(")")
@@ -195,7 +203,9 @@ class Parser {
     if (tokens.is("*")) return { star: tokens.take(), qualifier: undefined }
     if (tokens.is(".", 1) && tokens.is("*", 2))
       return { qualifier: tokens.take(), star: tokens.take() && tokens.take() }
-    return { expression: this.#expressions.expression(), alias: this.#alias(["FROM"], [",", "FROM"]) }
+    const expression = this.#expressions.expression()
+    if (tokens.skip("->")) return { expression, fields: tokens.expect("*") }
+    return { expression, alias: this.#alias(["FROM"], [",", "FROM"]) }
   }
 
   /** A word without AS that is similar to a keyword is an alias only if a keyword or a symbol of `next` follows it. */
@@ -215,12 +225,11 @@ class Parser {
 
   #join(): Join | undefined {
     const { tokens } = this
-    if (tokens.is("RIGHT")) throw unsupported(tokens.peek(), "RIGHT JOIN", "Exchange the sides, and use LEFT JOIN")
-    const side = tokens.skip("INNER", "LEFT", "FULL")
+    const side = tokens.skip("INNER", "LEFT", "RIGHT", "FULL")
     if (side && side.name !== "INNER") tokens.accept("OUTER")
     const at = side ? tokens.expect("JOIN") : tokens.accept("JOIN")
     if (at === undefined) return undefined
-    const kind = side?.name === "LEFT" ? "leftJoin" : side?.name === "FULL" ? "outerJoin" : "join"
+    const kind = joinKinds[side?.name ?? "INNER"]!
     const from = this.#from()
     const within = this.#within()
     tokens.expect("ON")
@@ -240,6 +249,8 @@ class Parser {
 
   #window(): Window {
     const { tokens } = this
+    // A window may have a name, which nothing refers to.
+    if (tokens.isAtName && tokens.peek(1).kind === "word" && tokens.is("(", 2)) tokens.take()
     const at = tokens.expect("TUMBLING", "HOPPING", "SESSION")
     tokens.expect("(")
     tokens.skip("SIZE")

@@ -14,9 +14,11 @@ import {
 } from "./definitions.js"
 import { SqlError, unsupported } from "./errors.js"
 import type { Row } from "./expressions.js"
+import { withOptions } from "./format-options.js"
 import { decodeKey, encode, hasSameBytes, type Layout, recordOf } from "./formats.js"
 import { jsonText } from "./json.js"
 import { Overflow } from "./numbers.js"
+import { recordTime, type TimeColumn, timeColumn } from "./record-times.js"
 import { keyLayout, literalAsDouble, transcoded } from "./relation.js"
 import { resultSchema, type ResultSchema } from "./result-schemas.js"
 import { queryText } from "./saved-query.js"
@@ -25,7 +27,7 @@ import { compileSelect, type ResultColumn, type SelectContext, type Selection } 
 import { binaryCodec, boundsOf, emptySlot, innerKey, type Key, keyCodec, type Sources } from "./sources.js"
 import type { Create, Select } from "./syntax.js"
 import { type Column, isKnown, structOf, types } from "./types.js"
-import type { Fields, Value } from "./values.js"
+import { declaredField, type Fields, type Value } from "./values.js"
 
 export interface SqlRow {
   /** Of a deleted row, only the columns that show its key are not null. */
@@ -106,7 +108,7 @@ function checkStatement(create: Create, select: Select, isTable: boolean): void 
       what,
       `the result of this query is a ${isTable ? "table" : "stream"}. Use CREATE ${isTable ? "TABLE" : "STREAM"}`,
     )
-  for (const name of ["TIMESTAMP", "WINDOW_TYPE", "WINDOW_SIZE"])
+  for (const name of ["WINDOW_TYPE", "WINDOW_SIZE"])
     if (properties.has(name)) throw unsupported(properties.get(name)!, `${name} for the result of a query`)
   countProperty(create, "PARTITIONS")
 }
@@ -125,6 +127,25 @@ function with32Bits(column: ResultColumn, { scope }: Selection, create: Create):
     throw new Overflow(`${value} in the column ${column.name} is too large for INT. Use CAST to BIGINT`)
   }
   return { ...column, run: scope.nullOnOverflow(create.name, run) }
+}
+
+const hasValue = (row: Row | null, isTable: boolean): row is Row =>
+  row !== null && (isTable || row[1]?.[emptySlot] !== true)
+
+/** A record without a value keeps its time. */
+function timedChanges(selection: Selection, sources: Sources, time: TimeColumn): Stream<Key | null, Row | null> {
+  const changes = changesOf(selection, sources)
+  const { timestamp: name } = time
+  if (name === undefined) return changes
+  const column = columnsOf(selection).find((each) => each.name === name)
+  return changes.processValues<Row | null>(() => ({
+    process: ({ value: row }) => {
+      if (!hasValue(row, selection.relation.isTable)) return { value: row }
+      const timestamp = recordTime(time, column ? column.run(row) : declaredField(fieldsOf(selection.items, row), name))
+      if (timestamp < 0) throw new Error(`the column ${name} has a time before 1970`)
+      return { value: row, timestamp }
+    },
+  }))
 }
 
 const savedColumn = ({ name, type, isFromSchema }: Column): Column => ({ name, type, isFromSchema })
@@ -168,15 +189,17 @@ export function writtenQuery(
       ? relation.key
       : { format: keyLayout(first.key.format, keyColumns).format, schema: first.key.schema })
   const keySchema = keyColumns.length > 0 ? keyFormat.schema : undefined
-  const key: Layout = {
+  const plainKey: Layout = {
     format: keyFormat.format,
     columns: keyColumns.map((each) =>
       keySchema && relation.key.format === "KAFKA" && !isKnown(each.type) ? { ...each, type: types.string } : each,
     ),
     schema: keySchema,
   }
+  const key = withOptions(create, "KEY", plainKey, first.key)
+  const time = timeColumn(create, all, isOpen)
   const named = columns.map(savedColumn).map((each) => (format === "KAFKA" ? literalAsDouble(each) : each))
-  const value: Layout = { format, columns: isOpen ? [] : named, schema }
+  const value = withOptions(create, "VALUE", { format, columns: isOpen ? [] : named, schema }, first.value)
   if (isOpen && isClosed)
     throw new SqlError(
       valueAt ?? create.name,
@@ -188,7 +211,7 @@ export function writtenQuery(
       "the result needs a schema like its source, and none is known. Use VALUE_FORMAT = 'JSON'",
     )
   const ofKey = keySchema && resultSchema(keyAt ?? create.name, "key", keySchema, key.columns)
-  const ofValue = schema && resultSchema(valueAt ?? create.name, "value", schema, named)
+  const ofValue = schema && resultSchema(valueAt ?? create.name, "value", schema, named, value.isUnwrapped)
   if (key.format === "NONE" && (relation.isTable || all.some(({ keyIndex }) => keyIndex !== undefined)))
     throw new SqlError(keyAt ?? create.name, "the format NONE cannot hold the columns of this key")
   checkLayout(keyAt ?? create.name, key, "key")
@@ -207,14 +230,15 @@ export function writtenQuery(
   // Later queries do not know the types of a result without named columns, so its times are texts.
   const type = structOf(value.columns)
   const encoded = (row: Row | null, registry: Registry | undefined): string | null => {
-    if (row === null || (!isTable && row[1]?.[emptySlot] === true)) return null
+    if (!hasValue(row, isTable) || (value.isUnwrapped && columns[0]!.run(row) === null)) return null
     if (ofValue) return binaryOf(registry!.encode(topic, "value", ofValue.prepare(fieldsOf(items, row))))
+    if (value.isUnwrapped) return encode(value, [columns[0]!.run(row)], "value")
     if (format === "JSON") return binaryOf(jsonText(fieldsOf(items, row), type))
     const values = columns.map(({ run }, index) => typed(run(row), named[index]!, "exact"))
     return encode(value, values, "value")
   }
   const readKey: Layout = keyColumns.length > 0 ? key : { format: "NONE", columns: [rowKey] }
-  const query = queryText({ text: create.query, key, value, sources })
+  const query = queryText({ text: create.query, key, value, sources, time })
   return {
     select,
     sources,
@@ -231,7 +255,7 @@ export function writtenQuery(
     schemas: [ofKey, ofValue].filter((each) => each !== undefined),
     build: (given) => {
       const { registry } = given.access
-      const values = changesOf(selection, given).mapValues((row) => encoded(row, registry))
+      const values = timedChanges(selection, given, time).mapValues((row) => encoded(row, registry))
       const inner = ofKey && schemaKeyCodec(key, (fields) => registry!.encode(topic, "key", ofKey.prepare(fields)))
       const codecs = { key: keyCodec(window, inner), value: binaryCodec }
       ;(keepsKey ? values : values.selectKey(keyOf)).to({ name: topic, codecs })

@@ -161,14 +161,23 @@ const jsonSchemaScalar = (value: Scalar, type: Type): Value =>
   jsonScalar(type.kind === "TIMESTAMP" ? (timestampOf(value) ?? value) : value, types.any)
 
 /** As in ksqlDB, the single column of a key is not inside a record, unless Protobuf needs one. Errors: SqlError. */
-export function resultSchema(at: Place, part: Part, format: SchemaFormat, given: readonly Column[]): ResultSchema {
+export function resultSchema(
+  at: Place,
+  part: Part,
+  format: SchemaFormat,
+  given: readonly Column[],
+  isUnwrapped = false,
+): ResultSchema {
   const root = `ottla.${part}`
   const refuse: Refuse = (path, reason) => {
     const name = path === root ? given[0]!.name : path.replace(`${root}.`, "")
     throw new SqlError(at, `for ${format}, the column ${name} ${reason}, or use ${part.toUpperCase()}_FORMAT = 'JSON'`)
   }
   const columns = columnsIn(writtenType(structOf(given), format))
-  const isBare = part === "key" && columns.length === 1 && (format !== "PROTOBUF" || columns[0]!.type.kind === "STRUCT")
+  const isBare =
+    (part === "key" || isUnwrapped) &&
+    columns.length === 1 &&
+    (format !== "PROTOBUF" || columns[0]!.type.kind === "STRUCT")
   const type = isBare ? columns[0]!.type : structOf(columns)
   const whole = (fields: Fields): Value => (isBare ? fields[columns[0]!.name]! : fields)
   if (format === "JSON_SR") {

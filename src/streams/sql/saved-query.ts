@@ -2,6 +2,7 @@
 import type { Definition } from "./definitions.js"
 import { SqlError } from "./errors.js"
 import type { Layout } from "./formats.js"
+import type { TimeColumn } from "./record-times.js"
 import type { Create } from "./syntax.js"
 
 export interface SavedQuery {
@@ -9,6 +10,8 @@ export interface SavedQuery {
   readonly key: Layout
   readonly value: Layout
   readonly sources: readonly Definition[]
+  /** Of the records of the result. */
+  readonly time?: TimeColumn
 }
 
 /** Leaves out what does not change how the records are read. */
@@ -22,8 +25,8 @@ const asSource = (definition: Definition): Definition => ({
 })
 
 /** The id of the application is a hash of this text, so it must stay the same for a saved query. */
-export const queryText = ({ text, key, value, sources }: SavedQuery): string =>
-  JSON.stringify([text, key, value, sources.map(asSource)])
+export const queryText = ({ text, key, value, sources, time }: SavedQuery): string =>
+  JSON.stringify([text, key, value, sources.map(asSource), ...(time?.timestamp === undefined ? [] : [time])])
 
 export function savedQuery(query: string): SavedQuery {
   const [text, key, value, sources] = JSON.parse(query) as [string, Layout, Layout, Definition[]]

@@ -6,7 +6,7 @@ import { advice, type Place, SqlError } from "./errors.js"
 import { compile, type Compiled, type Resolver, type Row } from "./expressions.js"
 import { doubleOf, Overflow } from "./numbers.js"
 import { quoteAdvice, Sighting } from "./sightings.js"
-import { firstKeySlot } from "./sources.js"
+import { clockSlot, firstKeySlot } from "./sources.js"
 import type { Expression } from "./syntax.js"
 import type { Token } from "./tokens.js"
 import { type Column, columnsIn, findColumn, isLiteralDecimal, type Type, types } from "./types.js"
@@ -79,6 +79,8 @@ export class Scope implements Resolver {
   readonly sources: Source[] = []
   /** The type of the key that a join has made, if it is no column of a source. */
   joinKey: Type | undefined
+  /** Its sources must add the time of the clock to their rows. */
+  usesClock = false
   readonly #named = new Map<Source, Map<string, ColumnTerm>>()
   readonly #sightings = new Map<string, Sighting>()
   readonly #warned = new Set<Place>()
@@ -195,7 +197,16 @@ export class Scope implements Resolver {
     }
   }
 
+  /** When the newest record of the row was read. A table computes the same result again when it removes the row. */
+  #now(): Compiled {
+    this.usesClock = true
+    const timesOf = (row: Row): number[] =>
+      this.sources.map(({ index, definition }) => (row[index]?.[clockSlot(definition)] ?? 0) as number)
+    return { type: types.timestamp, run: (row) => Math.max(...timesOf(row)) }
+  }
+
   resolve(expression: Expression): Compiled | undefined {
+    if (expression.kind === "now" && this.sources.length > 0) return this.#now()
     if (expression.kind === "column") return this.column(expression.at, expression.qualifier)
     if (!this.options.hasDoubleLiterals || expression.kind !== "literal" || !isLiteralDecimal(expression.type))
       return undefined

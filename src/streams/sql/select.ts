@@ -1,7 +1,7 @@
 /** Compiles a SELECT to its rows and the columns of its result. */
 import { type Definition, isRowKey, rowKey } from "./definitions.js"
 import { type Place, SqlError } from "./errors.js"
-import { compile, type Compiled, condition, type Row } from "./expressions.js"
+import { compile, type Compiled, condition, type Resolver, type Row } from "./expressions.js"
 import { keyOfValues } from "./formats.js"
 import { Grouping, hasAggregate, isWindowBound } from "./grouping.js"
 import { joined } from "./joins.js"
@@ -20,9 +20,10 @@ import {
 } from "./scope.js"
 import { emptySlot, type Key, type Sources } from "./sources.js"
 import type { Expression, From, Select } from "./syntax.js"
+import { hasTableCall, TableCalls } from "./table-functions.js"
 import type { Token } from "./tokens.js"
 import type { Column } from "./types.js"
-import { isFields, type Value } from "./values.js"
+import { fieldOf, isFields, type Value } from "./values.js"
 
 export interface ResultColumn extends Compiled, Column {
   /** The column of the key that it shows. */
@@ -137,16 +138,28 @@ function starItems(
   return joinKey === undefined ? items : [item(joinKey, ""), ...items]
 }
 
-function itemsOf(scope: Scope, select: Select, grouping: Grouping | undefined, context: SelectContext) {
+function fieldItems(at: Token, { type, run }: Compiled): Item[] {
+  if (type.kind !== "STRUCT") throw new SqlError(at, "->* needs a STRUCT whose fields are declared")
+  return type.fields.map((field) => ({
+    ...field,
+    at,
+    id: undefined,
+    run: (row) => fieldOf(run(row), field.name, true) ?? null,
+  }))
+}
+
+function itemsOf(scope: Scope, select: Select, resolver: Resolver, context: SelectContext) {
+  const grouping = resolver instanceof Grouping ? resolver : undefined
   const nameOf = namer(scope)
   return select.items.flatMap((item): (Item | ResultFields)[] => {
     if ("star" in item) {
       if (grouping) throw new SqlError(item.star, "with GROUP BY, name the columns instead of *")
       return starItems(scope, select, item.star, item.qualifier && scope.source(item.qualifier), context)
     }
+    if ("fields" in item) return fieldItems(item.fields, compile(item.expression, resolver))
     const { expression, alias } = item
     const { at } = expression
-    const compiled = compile(expression, grouping ?? scope)
+    const compiled = compile(expression, resolver)
     const isBound = isWindowBound(expression) && (grouping === undefined || select.window !== undefined)
     const name = alias?.name ?? (isBound ? at.name : nameOf(expression))
     const qualifier = expression.kind === "column" && alias === undefined ? expression.qualifier : undefined
@@ -194,12 +207,14 @@ export function compileSelect(select: Select, context: SelectContext): Selection
   if (emit?.name === "FINAL" && window === undefined) throw new SqlError(emit, "EMIT FINAL needs a WINDOW")
 
   const scope = new Scope(context)
-  const keepsEmpty = isWritten && !isGrouped && joins.length === 0 && where === undefined
+  const explodes = select.items.some((item) => "expression" in item && hasTableCall(item.expression))
+  const keepsEmpty = isWritten && !isGrouped && !explodes && joins.length === 0 && where === undefined
   const read = (from: From): [Relation, Source] => {
     const definition = definitionOf(from.name)
     const source = scope.add(definition, from.alias)
     const { isTable, key, window } = definition
-    const build = (sources: Sources) => sources.rows(definition, source.index, `${name}-${source.index}`, keepsEmpty)
+    const build = (sources: Sources) =>
+      sources.rows(definition, source.index, `${name}-${source.index}`, keepsEmpty, scope.usesClock)
     return [{ isTable, key, window, keyIds: keyColumns(source).map(({ id }) => [id]), build }, source]
   }
   let [relation] = read(select.from)
@@ -208,7 +223,8 @@ export function compileSelect(select: Select, context: SelectContext): Selection
   if (where !== undefined) relation = filtered(relation, condition(where, scope))
   if (partitionBy.length > 0) relation = partitioned(scope, select, relation)
   const grouping = isGrouped ? new Grouping(scope, select, relation) : undefined
-  const items = itemsOf(scope, select, grouping, context)
-  relation = grouping?.relation(`${name}-group`) ?? relation
+  const tableCalls = explodes && !relation.isTable ? new TableCalls(scope) : undefined
+  const items = itemsOf(scope, select, grouping ?? tableCalls ?? scope, context)
+  relation = grouping?.relation(`${name}-group`) ?? tableCalls?.relation(relation) ?? relation
   return { relation, items: resultItems(items, relation), scope }
 }

@@ -10,11 +10,12 @@ import type { SourceOptions, SourceTopic, Topology } from "../dsl/topology.js"
 import { RecordDecoder } from "../engine/record-decoder.js"
 import type { TimestampExtractor, TopicUse } from "../plan/graph.js"
 import { unchanged } from "../stores/store-codec.js"
-import { converted } from "./conversions.js"
+import { typed } from "./conversions.js"
 import { type Definition, isRowKey } from "./definitions.js"
 import type { Row } from "./expressions.js"
 import { columnValues, decode, decodeKey } from "./formats.js"
 import { parseJson } from "./json.js"
+import { recordTime } from "./record-times.js"
 import { keyOfSchema, type Registry, valueOfSchema } from "./schema-sources.js"
 import { types } from "./types.js"
 import { declaredField, type Value } from "./values.js"
@@ -38,6 +39,9 @@ export const boundsOf = (key: Key | null): Value[] =>
  */
 export const emptySlot = 5
 export const firstKeySlot = 6
+/** Only in a query that uses the clock. */
+export const clockSlot = ({ key, value }: Definition): number =>
+  firstKeySlot + key.columns.length + Math.max(1, value.columns.length)
 
 /** Returns the JSON of a value in the format of the schema registry. */
 export type SchemaDecoder = (bytes: Buffer) => Promise<string>
@@ -56,6 +60,7 @@ function valuesOf({ value }: Definition, payload: Payload | null): Value[] | nul
   if (Buffer.isBuffer(payload) && value.columns.length > 0) return decode(value, payload, "value")
   const record = Buffer.isBuffer(payload) ? parseJson(payload.toString()) : payload.decoded
   if (record === null) return null
+  if (value.isUnwrapped) return [typed(record, value.columns[0]!, "read", types.anyOfSchema)]
   const values = columnValues(record, value.columns, types.anyOfSchema)
   return values.length > 0 ? values : [record]
 }
@@ -104,9 +109,7 @@ function timeOf(definition: Definition, key: Key | null, payload: Payload | null
     index < 0
       ? declaredField(values[0]!, name!, definition.schemas !== undefined)
       : [...keysOf(definition, key), ...values][index]!
-  const time = converted(given, types.timestamp)
-  if (typeof time !== "number") throw new Error(`the column ${name} has no time`)
-  return time
+  return recordTime(definition, given)
 }
 
 /** Builds the nodes of the queries of one topology. */
@@ -139,7 +142,7 @@ export class Sources {
   }
 
   /** The source is the part `index` of the rows. A stream drops records without a value unless it `keepsEmpty`. */
-  rows(definition: Definition, index: number, name: string, keepsEmpty: boolean): Rows {
+  rows(definition: Definition, index: number, name: string, keepsEmpty: boolean, usesClock: boolean): Rows {
     const [topic, options] = this.#topicOf(definition)
     const before: Row = Array.from({ length: index }, () => null)
     const stream = this.topology.stream(topic, { ...options, name }).processValues<Row | null>((context) => ({
@@ -149,7 +152,9 @@ export class Sources {
         if (values === null && !keepsEmpty) return undefined
         const { partition, offset } = context.source!
         const pseudo = [timestamp, partition, Number(offset), ...boundsOf(key), values === null]
-        return { value: [...before, [...pseudo, ...keysOf(definition, key), ...(values ?? [])]] }
+        const part = [...pseudo, ...keysOf(definition, key), ...(values ?? [])]
+        if (usesClock && values !== null) part.push(Math.floor(context.wallMs()))
+        return { value: [...before, part] }
       },
     }))
     if (definition.key.schema === undefined)

@@ -15,6 +15,8 @@ export type ExpressionKind =
   /** `at` is the name of the column, or of the field after `->`. */
   | { readonly kind: "column"; readonly qualifier: Token | undefined }
   | { readonly kind: "field" }
+  /** The TIMESTAMP of the clock. */
+  | { readonly kind: "now" }
   /** Its argument is its body. The variables of the lambda functions around it have the slots before its own. */
   | { readonly kind: "lambda"; readonly firstSlot: number; readonly count: number }
   | { readonly kind: "variable"; readonly slot: number }
@@ -22,8 +24,13 @@ export type ExpressionKind =
   | { readonly kind: "cast"; readonly type: Type }
   | { readonly kind: "struct"; readonly names: readonly string[] }
 
+export const isTableCall = ({ kind, at }: Expression): boolean =>
+  kind === "call" && (at.name === "EXPLODE" || at.name === "CUBE_EXPLODE")
+
 export type SelectItem =
   | { readonly expression: Expression; readonly alias: Token | undefined }
+  /** `expression->*`. */
+  | { readonly expression: Expression; readonly fields: Token }
   | { readonly star: Token; readonly qualifier: Token | undefined }
 
 export interface From {
@@ -33,7 +40,7 @@ export interface From {
 
 export interface Join extends From {
   readonly at: Token
-  readonly kind: "join" | "leftJoin" | "outerJoin"
+  readonly kind: "join" | "leftJoin" | "rightJoin" | "outerJoin"
   readonly within:
     | { readonly at: Token; readonly before: number; readonly after: number; readonly grace: number | undefined }
     | undefined
