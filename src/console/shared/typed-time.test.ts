@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { durationText } from "../../base/format.js"
-import { typedValue } from "./setting-values.js"
+import { durationWords, typedValue } from "./setting-values.js"
 import { typedTime } from "./typed-time.js"
 
 process.env.TZ = "Europe/Prague"
@@ -32,4 +32,17 @@ test("long durations have two whole units, and a setting accepts them as they ar
   assert.deepEqual(all.map(durationText), ["1.5 s", "1 min 8 s", "1 h", "1 h 30 min", "7 d", "-1 min 30 s"])
   for (const [text, ms] of Object.entries({ "1 h 30 min": "5400000", "7 days": "604800000", "5 minutes": "300000" }))
     assert.equal(typedValue("retention.ms", text), ms)
+})
+
+test("a duration needs a unit, unless it means the same in every unit", () => {
+  for (const text of ["30", " 30 ", "+30", "1e3", "1.5", "", "1M", "0.5ms", "1h30"])
+    for (const name of ["retention.ms", "log.roll.hours"]) assert.equal(typedValue(name, text), undefined, text)
+  for (const text of ["0", "-1", "-2", "9223372036854775807"]) assert.equal(typedValue("segment.ms", text), text)
+  const hours = ["2w", "1y", "90min"].map((text) => typedValue("log.retention.hours", text))
+  assert.deepEqual(hours, ["336", "8760", undefined])
+})
+
+test("a duration in words is exact", () => {
+  assert.deepEqual([30, 129_600_000].map(durationWords), ["30 milliseconds", "1 day 12 hours"])
+  for (const ms of [0, 90_061_001, 315_360_000_000]) assert.equal(typedValue("flush.ms", durationWords(ms)), `${ms}`)
 })

@@ -7,7 +7,7 @@ import { call } from "../../kit/api.js"
 import { useOttla } from "../../kit/command.js"
 import { TextField } from "../../kit/fields.js"
 import { Note } from "../../kit/layout.js"
-import { readable, unitHint, valueText } from "./readable.js"
+import { inWords, meaningOf, unitHint, valueText } from "./readable.js"
 
 interface Props {
   readonly owner: SettingsOwner
@@ -24,15 +24,15 @@ function Loss({ setting, after }: { readonly setting: Setting; readonly after: s
 export function ChangeSetting({ owner, setting }: Props) {
   const { name, isSecret, isBoolean, description } = setting
   const ottla = useOttla()
-  const [text, setText] = useState(setting.value ?? "")
+  const [text, setText] = useState(inWords(name, setting.value) ?? setting.value ?? "")
   const value = typedValue(name, text)
-  const meaning = value === undefined ? "The unit is not known." : readable(name, value)
+  const meaning = value === undefined ? "The unit is missing or not known." : meaningOf(name, value)
   return (
     <ActionForm
       submit="Change"
       command={ottla(
         ["config", "set"],
-        [`${owner.type}/${owner.name}`, `${name}=${isSecret ? "SECRET" : (value ?? text)}`],
+        [`${owner.type}/${owner.name}`, `${name}=${isSecret ? "SECRET" : (value ?? "VALUE")}`],
       )}
       isDisabled={value === undefined}
       run={async () => {

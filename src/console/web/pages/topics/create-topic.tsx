@@ -10,7 +10,7 @@ import { plural } from "../../kit/format.js"
 import { Note } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { cleanupPolicies } from "../settings/change-setting.js"
-import { readable } from "../settings/readable.js"
+import { meaningOf, readable, unitHint } from "../settings/readable.js"
 import { leaveTo } from "./leave.js"
 import "./topics.css"
 
@@ -24,7 +24,7 @@ function parseSettings(lines: readonly string[]) {
     const [, name, text] = /^\s*([^=\s]+)\s*=(.*)$/.exec(line) ?? []
     const value = name && typedValue(name, text!.trim())
     if (name === undefined) problems.push(`Write "${line}" as name=value.`)
-    else if (value === undefined) problems.push(`The unit of ${name} is not known. Examples: 12h, 7d, 500MB, 1GiB.`)
+    else if (value === undefined) problems.push(`The unit of ${name} is missing or not known. ${unitHint(name)}`)
     else if (settings.has(name)) problems.push(`${name} is given twice.`)
     else settings.set(name, value)
   }
@@ -53,6 +53,10 @@ export function CreateTopic({ initialName = "" }: { readonly initialName?: strin
   if (name !== "" && !isValidTopicName(name)) problems.unshift(nameRule)
   if (![partitions, replicas].every((text) => /^(?:[1-9]\d*)?$/.test(text)))
     problems.push("Partitions and replication factor are whole numbers from 1.")
+  const meanings = settings.flatMap(([setting, value]) => {
+    const meaning = meaningOf(setting, value)
+    return meaning === undefined ? [] : `${setting === "retention.ms" ? "Retention" : setting}: ${meaning}.`
+  })
   const flags = [
     partitions !== "" && ["--partitions", partitions],
     replicas !== "" && ["--replicas", replicas],
@@ -94,7 +98,7 @@ export function CreateTopic({ initialName = "" }: { readonly initialName?: strin
           label="Retention"
           value={retention}
           onChange={setRetention}
-          hint={`${defaultText(readable("retention.ms", retentionMs) ?? retentionMs)}. Such as 12h, or -1 for no limit.`}
+          hint={`${defaultText(readable("retention.ms", retentionMs) ?? retentionMs)}. With a unit, such as 12h or 30d, or -1 for no limit.`}
         />
       </div>
       <TextArea
@@ -104,7 +108,10 @@ export function CreateTopic({ initialName = "" }: { readonly initialName?: strin
         onChange={setOthers}
         hint="One in each line, such as max.message.bytes=5MB."
       />
-      <div aria-live="polite">{problems.length > 0 && <Note tone="bad">{problems.join(" ")}</Note>}</div>
+      <div class="stack tight" aria-live="polite">
+        {meanings.length > 0 && <Note>{meanings.join(" ")}</Note>}
+        {problems.length > 0 && <Note tone="bad">{problems.join(" ")}</Note>}
+      </div>
     </ActionForm>
   )
 }
