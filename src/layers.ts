@@ -8,8 +8,9 @@
 export const layers: readonly (readonly string[])[] = [
   ["cli", "testing"],
   ["gateway", "node"],
+  ["console"],
   ["mirror", "query"],
-  ["backup", "console", "registry", "streams"],
+  ["backup", "registry", "streams"],
   ["http", "broker", "kafkajs"],
   ["coordinator", "client", "controller"],
   ["replication"],

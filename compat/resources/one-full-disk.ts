@@ -3,7 +3,7 @@
  *
  * Producers with default settings must go on, the node must lose its roles, and `cluster health` must name the disk.
  */
-import { readHealth } from "../../src/cli/cluster/cluster-state.js"
+import { readHealth } from "../../src/client/admin/placement/read-state.js"
 import { Client } from "../../src/client/index.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"

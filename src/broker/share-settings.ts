@@ -5,15 +5,10 @@
  */
 import { isoDurationMs } from "../base/units.js"
 import { configOverrides, type MetadataImage, resourceTypes } from "../metadata/image.js"
-import {
-  attemptsSetting,
-  isYoungerThanQueue,
-  lettersSetting,
-  type NamedPartition,
-  topicsSetting,
-} from "../metadata/queues.js"
+import { attemptsSetting, isYoungerThanQueue, type NamedPartition, topicsSetting } from "../metadata/queues.js"
 import type { ConfigView } from "./config-view.js"
 import { groupNumber } from "./group-settings.js"
+import { lettersSetting } from "../config/letter-topics.js"
 
 export type ShareOffsetReset =
   | { readonly type: "earliest" | "latest" }

@@ -5,6 +5,7 @@
  */
 import { type Admin, Client, type ClientOptions } from "../client/index.js"
 import { isNotFound } from "../client/admin/routing.js"
+import { HiddenStateError } from "../client/admin/placement/permissions.js"
 import { ClientError, ConfigError, TimeoutError, withSecurityAdvice } from "../client/errors.js"
 import { SchemaRegistryError } from "../client/schema/errors.js"
 import type { Env, NetworkError } from "../env/env.js"
@@ -101,5 +102,5 @@ export function exitCodeOf(error: unknown): number | undefined {
   if (error instanceof SchemaRegistryError && error.isNotFound) return exitCodes.notFound
   if (error instanceof SchemaRegistryError && (error.cause as NetworkError | undefined)?.code === "ETIMEDOUT")
     return exitCodes.timedOut
-  return error instanceof ClientError ? exitCodes.failed : undefined
+  return error instanceof ClientError || error instanceof HiddenStateError ? exitCodes.failed : undefined
 }

@@ -23,6 +23,9 @@ const strengths: Readonly<Record<string, (value: string) => number>> = {
   [sizeSetting]: Number,
 }
 
+/** The setting of a group with the topic that its newest worker has named. */
+export const lettersSetting = "ottla.queue.dead.letter.topic"
+
 const suffix = ".dead-letters"
 const topicLengthMax = 249
 

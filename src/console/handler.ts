@@ -1,6 +1,7 @@
 /** Defines how a call of the console is declared, and what its handler can use. */
 import type * as v from "valibot"
 import type { Admin } from "../client/admin/admin.js"
+import type { ClientCore } from "../client/core.js"
 import type { Lookup } from "../client/lookup.js"
 import type { Producer } from "../client/producer/producer.js"
 import type { RegistryClient } from "../client/schema/registry-client.js"
@@ -17,6 +18,7 @@ export interface UserClients {
   readonly audit: CallerAudit | undefined
   readonly lookup: Lookup
   readonly admin: Admin
+  readonly client: ClientCore
   readonly producer: Producer
   /** It is replaced from time to time, which empties its cache. */
   readonly registry: RegistryClient

@@ -44,6 +44,7 @@ function userClients({ services }: Caller, { registry: transport }: ConsoleSetti
   )
   return {
     ...{ env, hasSecurity, lookup, admin, producer, isRegistryOwn: transport === undefined },
+    client: services.client,
     audit: services.audit,
     get registry() {
       return registry()

@@ -1,6 +1,7 @@
 /** The objects that the routes share. `gateway.ts` and `callers/caller.ts` create them. */
 import type { Admin } from "../client/admin/admin.js"
 import type { Consumer } from "../client/consumer/consumer.js"
+import type { ClientCore } from "../client/core.js"
 import type { Producer } from "../client/producer/producer.js"
 import type { ProducerIdentity } from "../client/producer/partition-queue.js"
 import type { KeyTable } from "../coordinator/keys/key-table.js"
@@ -77,6 +78,8 @@ export interface Services extends SharedServices {
   readonly producer: Producer
   readonly atomicRecords: AtomicRecords
   readonly admin: Admin
+  /** The client of `admin`. */
+  readonly client: ClientCore
   readonly groups: GroupSessions
   readonly queues: QueueReceipts
   /** The schema registry, with the rights of the caller. */

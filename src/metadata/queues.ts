@@ -11,7 +11,6 @@ import { type ConfigOverrides, configKey, configOverrides, type MetadataImage, r
 export const queueSettingPrefix = "ottla.queue."
 export const topicsSetting = "ottla.queue.topics"
 export const attemptsSetting = "ottla.queue.attempts"
-export const lettersSetting = "ottla.queue.dead.letter.topic"
 export const sourceSetting = (topic: string): string => `ottla.queue.source.${topic}`
 
 /** Stored as JSON. */

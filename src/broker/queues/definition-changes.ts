@@ -3,12 +3,11 @@
  *
  * A worker only adds topics and raises the attempts, so different workers of a group do not undo each other.
  */
-import { defaultDeadLetterTopic } from "../../config/letter-topics.js"
+import { defaultDeadLetterTopic, lettersSetting } from "../../config/letter-topics.js"
 import type { ConfigOverrides, MetadataImage } from "../../metadata/image.js"
 import {
   attemptsSetting,
   groupOverrides,
-  lettersSetting,
   type QueueSource,
   queueSettingPrefix,
   queueSource,

@@ -1,6 +1,6 @@
 /** Decides where the broker stores the dead letters of a queue's topic, and with whose permissions. */
-import { defaultDeadLetterTopic } from "../../config/letter-topics.js"
-import { groupOverrides, lettersSetting, type QueueSource, queueSource, queueTopics } from "../../metadata/queues.js"
+import { defaultDeadLetterTopic, lettersSetting } from "../../config/letter-topics.js"
+import { groupOverrides, type QueueSource, queueSource, queueTopics } from "../../metadata/queues.js"
 import { storeLetters } from "../../protocol/messages/queue-definitions.js"
 import { anonymous } from "../../security/identity.js"
 import { accessOf } from "../access/access.js"

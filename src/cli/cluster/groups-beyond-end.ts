@@ -3,7 +3,7 @@
  */
 import type { TopicPartition } from "../../client/admin/routing.js"
 import { ClientError } from "../../client/errors.js"
-import { nameOf } from "./cluster-state.js"
+import { nameOf } from "../../client/admin/placement/read-state.js"
 import type { Session } from "./session.js"
 
 type Position = TopicPartition & { readonly offset: bigint }

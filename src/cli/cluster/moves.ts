@@ -4,14 +4,14 @@
  * The cluster completes reassignments itself, so the command can be stopped at any time and run again.
  */
 import type { Env } from "../../env/env.js"
-import { type Admin, BrokerError, type Reassignment } from "../../client/index.js"
+import type { Admin } from "../../client/index.js"
 import { pause } from "../../env/waiting.js"
-import { Errors } from "../../protocol/errors.js"
+import { reassignAll } from "../../client/admin/placement/reassign.js"
 import { CommandError } from "../errors.js"
 import { progressText } from "../progress.js"
-import { nameOf } from "./cluster-state.js"
+import { nameOf } from "../../client/admin/placement/read-state.js"
 import { some } from "../../client/admin/diagnosis/health.js"
-import type { Move } from "./plan.js"
+import type { Move } from "../../client/admin/placement/plan.js"
 
 export interface Progress {
   readonly env: Env
@@ -71,15 +71,4 @@ export async function move(
       )
   }
   if (moves.length > 0) say(`${some(moves.length, "partition")} moved`)
-}
-
-/**
- * Resolves when the controller has accepted all of them. Rejects with the first refusal; the others may have started.
- */
-export async function reassignAll(admin: Admin, wanted: readonly Reassignment[]): Promise<void> {
-  for (const { error } of await admin.alterPartitionReassignments(wanted)) {
-    // The move was completed in the meantime.
-    const isOver = error instanceof BrokerError && error.errorCode === Errors.NO_REASSIGNMENT_IN_PROGRESS
-    if (error !== undefined && !isOver) throw error
-  }
 }

@@ -16,7 +16,7 @@ import {
   removeBroker,
   removeController,
 } from "./change.js"
-import { readState } from "./cluster-state.js"
+import { readState } from "../../client/admin/placement/read-state.js"
 import { CommandError } from "../errors.js"
 import { brokers, health, quorum } from "./queries.js"
 import { commandFor, restartNodes } from "./restart-command.js"

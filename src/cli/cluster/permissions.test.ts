@@ -7,7 +7,7 @@ import { BrokerError } from "../../client/errors.js"
 import { Errors } from "../../protocol/errors.js"
 import { findAllHanging } from "../transaction/hanging.js"
 import { balance, drain, removeBroker } from "./change.js"
-import { readState } from "./cluster-state.js"
+import { readState } from "../../client/admin/placement/read-state.js"
 import { brokers, health } from "./queries.js"
 
 const settings = {

@@ -4,7 +4,7 @@
  */
 import { spawn } from "node:child_process"
 import { CommandError, UsageError } from "../errors.js"
-import { readState } from "./cluster-state.js"
+import { readState } from "../../client/admin/placement/read-state.js"
 import { healthOf, lossOf, some } from "../../client/admin/diagnosis/health.js"
 import { rollingRestart, type Step, stepsOf } from "./rolling-restart.js"
 import type { Session, CommandResult } from "./session.js"

@@ -14,7 +14,7 @@ import { configTables } from "../../config/config-tables.js"
 import { overruledSettings, overruledText } from "../../config/overruled.js"
 import { durationText } from "../text.js"
 import type { ClusterState } from "../../client/admin/cluster-state.js"
-import { brokerTimeoutMs } from "./cluster-state.js"
+import { brokerTimeoutMs } from "../../client/admin/placement/read-state.js"
 
 /** Topics that are listed for each warning. */
 const topicsNamedMax = 10

@@ -5,8 +5,8 @@
  */
 import type { Admin, OngoingReassignment, TopicPartition } from "../../client/index.js"
 import { pause } from "../../env/waiting.js"
-import { readState } from "../cluster/cluster-state.js"
-import { placeTopic } from "../cluster/plan.js"
+import { readState } from "../../client/admin/placement/read-state.js"
+import { placeTopic } from "../../client/admin/placement/plan.js"
 import { CommandError, exitCodes } from "../errors.js"
 import { jsonText } from "../output.js"
 import type { Session } from "../session.js"

@@ -11,6 +11,7 @@ import { mirrorsWith } from "./modes.js"
 import { mirrorCommand } from "./next-command.js"
 import * as report from "./report.js"
 import { printResult, type ShowFlags } from "./show.js"
+import { countStates, counted, lossOf, rowsOf, selectedTopics, statesText } from "../../mirror/loss.js"
 
 export type ChangeFlags = ShowFlags & Pick<SelectionFlags, "topic" | "timeout">
 
@@ -24,7 +25,7 @@ export interface EndFlags extends ChangeFlags {
 export type Change = "start" | "pause" | "resume" | "recover" | "promote" | "stop"
 
 export function requireTopics(mirror: MirrorDescription, patterns: readonly string[] | undefined): void {
-  const unmatched = patterns?.find((pattern) => report.selectedTopics(mirror, [pattern]).length === 0)
+  const unmatched = patterns?.find((pattern) => selectedTopics(mirror, [pattern]).length === 0)
   if (unmatched !== undefined) throw new NotFoundError(`no topic of the mirror ${mirror.name} matches ${unmatched}`)
 }
 
@@ -46,7 +47,7 @@ function startNotes(mirror: MirrorDescription, patterns: readonly string[] | und
   for (const pattern of patterns ?? [".*"]) {
     if (/[\w-]\*$/.test(pattern) && !/\\\w\*$/.test(pattern))
       notes.push(`${pattern} is a regular expression. For a prefix, write ${pattern.slice(0, -1)}.*`)
-    if (report.selectedTopics(mirror, [pattern]).length === 0 && !report.isHindered(mirror))
+    if (selectedTopics(mirror, [pattern]).length === 0 && !report.isHindered(mirror))
       notes.push(
         `no topic ${patterns ? `matches ${pattern}` : "is copied"} yet. Topics that match later will be copied`,
       )
@@ -70,10 +71,10 @@ async function apply(
   }
   const gate = known === undefined ? { onComparison } : { accept: ["all" as const] }
   const mirror = await mirrors[what](name, { ...selectionOf(flags), ...gate, onWaiting: say })
-  const selected = report.selectedTopics(mirror, topics)
-  const rows = report.rowsOf(selected)
-  const states = report.statesText(report.countStates(rows))
-  const lines = [`mirror ${name}: ${report.counted(selected.length, "topic")}; partitions: ${states}`]
+  const selected = selectedTopics(mirror, topics)
+  const rows = rowsOf(selected)
+  const states = statesText(countStates(rows))
+  const lines = [`mirror ${name}: ${counted(selected.length, "topic")}; partitions: ${states}`]
   lines.push(...report.problemLines(rows), ...report.skippedLines(mirror))
   const names = selected.map((topic) => topic.name)
   printResult(flags.output, { ...mirror, comparison }, names, lines)
@@ -120,7 +121,7 @@ export const end = (what: "promote" | "stop", flags: EndFlags & AnyFlags, name: 
     const mirrors = await mirrorsWith(session, name)
     const mirror = await mirrors.describe(name)
     requireTopics(mirror, topicPatterns(flags))
-    const loss = report.lossOf(mirror, topicPatterns(flags))
+    const loss = lossOf(mirror, topicPatterns(flags))
     const topics = [...new Set(loss.partitions.map(({ topic }) => topic))]
     if (what === "promote") requireAnyTopic(mirror, flags)
     const selection = (flags.topic ?? []).flatMap((list) => ["--topic", list])
@@ -150,7 +151,7 @@ export const end = (what: "promote" | "stop", flags: EndFlags & AnyFlags, name: 
         "open transactions are aborted here. A transaction can be complete in one partition and not in another",
       )
       const lost = `These stay only in the source: ${report.lossText(loss)}.`
-      await confirm(`${lost} Stop copying ${report.counted(topics.length, "topic")}?`, flags.yes === true)
+      await confirm(`${lost} Stop copying ${counted(topics.length, "topic")}?`, flags.yes === true)
     }
     const code = await apply(session, mirrors, what, flags, name)
     if (what === "promote") session.say(`move the clients now. Later records of the source are not copied. ${fence}`)

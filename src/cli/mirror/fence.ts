@@ -10,7 +10,7 @@ import { requireAnyTopic, requireTopics } from "./change.js"
 import { topicPatterns } from "./compare.js"
 import { withSource } from "./define.js"
 import { mirrorsWith } from "./modes.js"
-import { counted, selectedTopics } from "./report.js"
+import { counted, selectedTopics } from "../../mirror/loss.js"
 import type { ShowFlags } from "./show.js"
 import { type SourceFlags, sourceProperties } from "./source.js"
 

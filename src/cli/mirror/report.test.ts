@@ -1,7 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { MirrorDescription, MirroredPartition } from "../../client/admin/mirror-types.js"
-import { describeLines, lossOf, lossText } from "./report.js"
+import { lossOf } from "../../mirror/loss.js"
+import { describeLines, lossText } from "./report.js"
 
 const running = {
   state: "MIRRORING",

@@ -2,9 +2,11 @@
 import type { OutputForm } from "../forms.js"
 import { jsonText, printLines, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
-import { allMirrors, mirrorsWith } from "./modes.js"
+import { allMirrors } from "../../mirror/modes.js"
+import { mirrorsWith } from "./modes.js"
 import { mirrorCommand } from "./next-command.js"
-import { describeLines, lossOf, statesText } from "./report.js"
+import { lossOf, statesText } from "../../mirror/loss.js"
+import { describeLines } from "./report.js"
 
 export interface ShowFlags extends SessionFlags {
   readonly output: OutputForm

@@ -1,8 +1,7 @@
 /** `ottla queue peek`, `redrive` and `drop`. */
 import { isUtf8 } from "node:buffer"
-import { isNotFound } from "../../client/admin/routing.js"
 import type { DeadLetter, DeadLetters } from "../../client/index.js"
-import { lettersSetting } from "../../metadata/queues.js"
+import { findLetters } from "../../client/queue/find-letters.js"
 import { UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
 import { printChanges, printListing } from "../output.js"
@@ -53,20 +52,12 @@ function rowOf({ id, origin, record, deliveryCount, message, stack, cause }: Dea
 const shortened = (text: string): string =>
   text.length > shownLengthMax ? `${text.slice(0, shownLengthMax - 3)}...` : text
 
-/** Without `deadLetterTopic`: GROUP.dead-letters if it exists, otherwise the topic that a worker has named last. */
-async function lettersOf(
-  { client, admin, say }: Session,
-  group: string,
-  deadLetterTopic: string | undefined,
-): Promise<DeadLetters> {
-  const letters = client.deadLetters({ group, deadLetterTopic })
-  if (deadLetterTopic !== undefined) return letters
-  const own = (await admin.describeConfigs([{ type: "group", name: group, keys: [lettersSetting] }]))[0]!
-  const named = own.error === undefined ? own.configs[0]?.value : undefined
-  if (!named || named === letters.topic) return letters
-  const { error } = (await admin.describeTopics([letters.topic]))[0]!
-  if (isNotFound(error)) return client.deadLetters({ group, deadLetterTopic: named })
-  say(`this command uses ${letters.topic}. For the letters of the newest worker, add --dead-letter-topic ${named}`)
+async function lettersOf(session: Session, group: string, deadLetterTopic: string | undefined): Promise<DeadLetters> {
+  const { letters, otherTopic } = await findLetters(session, group, deadLetterTopic)
+  if (otherTopic !== undefined)
+    session.say(
+      `this command uses ${letters.topic}. For the letters of the newest worker, add --dead-letter-topic ${otherTopic}`,
+    )
   return letters
 }
 

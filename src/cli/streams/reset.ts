@@ -7,7 +7,7 @@ import { type Change, printChanges } from "../output.js"
 import { parsePosition } from "../position.js"
 import { runSession } from "../session.js"
 import { partitionsOf } from "../topic/change.js"
-import { describeGroups, topicsOf } from "./applications.js"
+import { describeGroups, topicsOf } from "../../streams/inspect/applications.js"
 import { noApplication, type ShowFlags } from "./show.js"
 
 export interface ResetFlags extends ShowFlags {

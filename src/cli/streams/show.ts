@@ -4,7 +4,7 @@ import type { OutputForm } from "../forms.js"
 import { jsonText, printLines, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { table, visible } from "../text.js"
-import { describeGroups, topicsOf } from "./applications.js"
+import { describeGroups, taskList, topicsOf } from "../../streams/inspect/applications.js"
 
 export interface ShowFlags extends SessionFlags {
   readonly output: OutputForm
@@ -42,9 +42,6 @@ export const list = (flags: ShowFlags): Promise<void> =>
 
 const section = (head: readonly string[], rows: readonly (readonly string[])[]): string[] =>
   rows.length === 0 ? [] : ["", ...table(head, rows)]
-
-const taskList = (tasks: readonly string[]): string =>
-  tasks.toSorted((a, b) => a.localeCompare(b, "en", { numeric: true })).join(",") || "-"
 
 export const describe = (flags: ShowFlags, applicationId: string): Promise<void> =>
   runSession(flags, async ({ admin }) => {

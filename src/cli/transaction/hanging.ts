@@ -5,8 +5,8 @@ import {
   seesAllTransactionalIds,
 } from "../../client/admin/diagnosis/hanging-transactions.js"
 import type { Admin, TopicPartition } from "../../client/index.js"
-import { brokerTimeoutMs } from "../cluster/cluster-state.js"
-import { expectNoHiddenTopic } from "../cluster/permissions.js"
+import { brokerTimeoutMs } from "../../client/admin/placement/read-state.js"
+import { expectNoHiddenTopic } from "../../client/admin/placement/permissions.js"
 import { CommandError } from "../errors.js"
 
 /** All partitions of these topics, or of all topics. */

@@ -109,6 +109,7 @@ export class Caller {
         deliveryTimeoutMs,
       ),
       admin,
+      client: adminClient,
       registry,
       schemaRecords: new SchemaRecords(env.clock, registry),
       groups: new GroupSessions(

@@ -4,7 +4,7 @@
  * LIV5: with a good majority, writes continue. LIV6: if writes fail for long, `cluster health` does not say "healthy".
  * The fault is repaired only after these checks, so that the usual checks of the end can follow.
  */
-import { readHealth } from "../../../src/cli/cluster/cluster-state.js"
+import { readHealth } from "../../../src/client/admin/placement/read-state.js"
 import { ClientError } from "../../../src/client/errors.js"
 import { ViolationError } from "../../history.js"
 import type { ClusterMember } from "./cluster-member.js"

@@ -1,14 +1,14 @@
 /**
  * Plans moves of replicas: to drain a broker, to distribute replicas evenly, and to place a topic on given brokers.
  *
- * Pure functions of a state; `moves.ts` carries out the plan. No replica moves to a machine that has another replica of
+ * Pure functions of a state; the caller starts the moves. No replica moves to a machine that has another replica of
  * the partition, because the controller refuses this. Where possible, the replicas of a partition stay in as many racks
  * as before.
  */
-import type { BrokerId } from "../../base/ids.js"
-import type { Reassignment } from "../../client/index.js"
-import type { BrokerState, ClusterState, PartitionState } from "../../client/admin/cluster-state.js"
-import { nameOf } from "./cluster-state.js"
+import type { BrokerId } from "../../../base/ids.js"
+import type { Reassignment } from "../replicas.js"
+import type { BrokerState, ClusterState, PartitionState } from "../cluster-state.js"
+import { nameOf } from "./read-state.js"
 
 export type Plan = { readonly moves: readonly Move[] } | { readonly impossible: string }
 

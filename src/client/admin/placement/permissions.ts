@@ -4,21 +4,26 @@
  * A broker omits hidden topics without an error. A command would then report that a broker has no partitions, or that
  * it can stop, although this is not true.
  */
-import { type Admin, ClientError } from "../../client/index.js"
-import { unusedName } from "../../security/acl.js"
-import { CommandError } from "../errors.js"
+import { ClientError } from "../../errors.js"
+import { unusedName } from "../../../security/acl.js"
+import type { Admin } from "../admin.js"
+
+/** It is no ClientError, because those who wait for a healthy cluster try again after one. */
+export class HiddenStateError extends Error {
+  override name = "HiddenStateError"
+}
 
 const remedy = "ottla acl allow USER --operation describe,describe-configs --cluster --topic '*'"
 
-/** Errors: CommandError if `error` says that a permission is missing. */
+/** Errors: HiddenStateError if `error` says that a permission is missing. */
 export function expectPermitted(error: unknown, permission: string): void {
   if (error instanceof ClientError && error.code.endsWith("_AUTHORIZATION_FAILED"))
-    throw new CommandError(
+    throw new HiddenStateError(
       `the user lacks ${permission}, so the state of the cluster is unknown. To allow it: ${remedy}`,
     )
 }
 
-/** Errors: CommandError, ClientError. */
+/** Errors: HiddenStateError, ClientError. */
 export async function expectNoHiddenTopic(
   admin: Admin,
   visible: ReadonlySet<string>,

@@ -1,10 +1,10 @@
 /** Finds the stream applications among the groups of a cluster, and the topics that belong to one. */
 import type { DetailedGroup } from "../../client/admin/group-details.js"
 import { inputsOf, type StreamsGroupDescription } from "../../client/admin/streams-groups.js"
-import type { Admin } from "../../client/index.js"
-import { addressOf } from "../../streams/queries/router.js"
-import { classicProtocolType } from "../../streams/runtime/classic-protocol.js"
-import { taskName } from "../../streams/runtime/group-protocol.js"
+import type { Admin } from "../../client/admin/admin.js"
+import { addressOf } from "../queries/router.js"
+import { classicProtocolType } from "../runtime/classic-protocol.js"
+import { taskName } from "../runtime/group-protocol.js"
 import { javaMember, type MemberTasks, ottlaMember } from "./classic-members.js"
 
 export interface Member extends MemberTasks {
@@ -31,6 +31,12 @@ const javaAssignor = "stream"
 /** The version 1 or 2 and a time, in Base64. Both libraries commit it with each offset. */
 const commitMetadata = /^A[Qg-v][\w+/]{10}/
 
+export const hasTasks = ({ type, assignor, details }: DetailedGroup): boolean =>
+  type === "streams" || details.protocolType === classicProtocolType || assignor === javaAssignor
+
+export const taskList = (tasks: readonly string[]): string =>
+  tasks.toSorted((a, b) => a.localeCompare(b, "en", { numeric: true })).join(",") || "-"
+
 function orThrow<T extends { readonly error?: Error | undefined }>(result: T): T & { readonly error?: undefined } {
   if (result.error !== undefined) throw result.error
   return result as T & { readonly error?: undefined }
@@ -47,7 +53,7 @@ export async function describeGroups(admin: Admin, groupIds: readonly string[]):
     admin.describeStreamsGroups(idsOf(groups.filter(({ type }) => type === "streams"))),
   ])
   const streamsGroups = new Map(described.filter(exists).map((each) => [each.groupId, orThrow(each)]))
-  return groups.map(({ groupId, type, state, assignor, members, details }, index) => {
+  return groups.map(({ groupId, type, state, members, details }, index) => {
     const streams = streamsGroups.get(groupId)
     const committed = orThrow(offsets[index]!).offsets
     const isOttla = details.protocolType === classicProtocolType
@@ -74,11 +80,7 @@ export async function describeGroups(admin: Admin, groupIds: readonly string[]):
         clientHost,
         ...tasksOf(memberId),
       })),
-      isApplication:
-        type === "streams" ||
-        isOttla ||
-        assignor === javaAssignor ||
-        committed.some(({ metadata }) => commitMetadata.test(metadata)),
+      isApplication: hasTasks(groups[index]!) || committed.some(({ metadata }) => commitMetadata.test(metadata)),
       inputs: [...new Set(inputs)].sort(),
     }
   })

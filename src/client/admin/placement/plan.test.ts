@@ -1,9 +1,9 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import fc from "fast-check"
-import type { ClusterState } from "../../client/admin/cluster-state.js"
+import type { ClusterState } from "../cluster-state.js"
 import { balancePlan, drainPlan, loadsOf, type Move, type Plan, placeTopic, target } from "./plan.js"
-import { broker, cluster, partition } from "./fixtures/states.js"
+import { broker, cluster, partition } from "../../../cli/cluster/fixtures/states.js"
 
 const movesOf = (plan: Plan): readonly Move[] => ("moves" in plan ? plan.moves : assert.fail(plan.impossible))
 

@@ -3,16 +3,18 @@
  *
  * The parts come from several responses, which can be a moment apart. `health.ts` and `plan.ts` evaluate the state.
  */
-import type { BrokerId } from "../../base/ids.js"
+import type { BrokerId } from "../../../base/ids.js"
 import {
   type BrokerState,
   type ClusterState,
   type PartitionState,
   type QuorumState,
   quorumStateOf,
-} from "../../client/admin/cluster-state.js"
-import { type ClusterHealth, diagnoseCluster } from "../../client/admin/diagnosis/cluster-health.js"
-import { type Admin, ClientError, type QuorumDescription } from "../../client/index.js"
+} from "../cluster-state.js"
+import { type ClusterHealth, diagnoseCluster } from "../diagnosis/cluster-health.js"
+import { ClientError } from "../../errors.js"
+import type { Admin } from "../admin.js"
+import type { QuorumDescription } from "../cluster.js"
 import { expectNoHiddenTopic, expectPermitted } from "./permissions.js"
 
 const machineSetting = "ottla.machine.id"
@@ -25,7 +27,7 @@ export const brokerTimeoutMs = 5_000
 export const readHealth = (admin: Admin): Promise<ClusterHealth<ClusterState>> =>
   diagnoseCluster(admin, readState, brokerTimeoutMs)
 
-/** Errors: CommandError if ACLs hide a part of the state, unless `acceptHidden` is set. */
+/** Errors: HiddenStateError if ACLs hide a part of the state, unless `acceptHidden` is set. */
 export async function readState(admin: Admin, { acceptHidden = false } = {}): Promise<ClusterState> {
   const check = acceptHidden ? () => {} : expectPermitted
   const topics = await admin.describeTopics()

@@ -2,9 +2,9 @@
 import { MalformedError, Reader } from "../../base/reader.js"
 import { decoded as consumerData, type MemberBytes } from "../../client/admin/group-details.js"
 import { consumerProtocolAssignment, consumerProtocolSubscription } from "../../protocol/messages/consumer-protocol.js"
-import { type Assigned, decoded, type Subscription } from "../../streams/runtime/classic-protocol.js"
-import { taskName } from "../../streams/runtime/group-protocol.js"
-import { addressOf } from "../../streams/queries/router.js"
+import { type Assigned, decoded, type Subscription } from "../runtime/classic-protocol.js"
+import { taskName } from "../runtime/group-protocol.js"
+import { addressOf } from "../queries/router.js"
 
 export interface MemberTasks {
   /** `host:port` for queries. */
