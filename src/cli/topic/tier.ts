@@ -1,5 +1,5 @@
 /** `ottla topic tier`: shows which records of a topic are on the leaders' disks, and which in the object store. */
-import type { RemoteLog } from "../../client/index.js"
+import { offsetRange, type RemoteLog, usesStore } from "../../client/admin/remote-logs.js"
 import { CommandError, exitCodes } from "../errors.js"
 import { type Column, exitCodeOfAll, listingLines, printLines } from "../output.js"
 import { runSession } from "../session.js"
@@ -8,16 +8,18 @@ import type { DescribeFlags } from "./topics.js"
 
 type Row = RemoteLog & { readonly topic: string; readonly partition: number }
 
-const range = (start: bigint, end: bigint): string => (end > start ? `${start}-${end - 1n}` : "none")
 const size = (bytes: number | null | undefined): string => (typeof bytes === "number" ? sizeText(bytes) : "?")
 
 const columns: readonly Column<Row>[] = [
   { head: "PARTITION", of: ({ partition }) => String(partition) },
   { head: "LEADER", of: ({ leader }) => String(leader) },
-  { head: "REMOTE OFFSETS", of: ({ startOffset, remote }) => (remote ? range(startOffset, remote.endOffset) : "?") },
+  {
+    head: "REMOTE OFFSETS",
+    of: ({ startOffset, remote }) => (remote ? offsetRange(startOffset, remote.endOffset) : "?"),
+  },
   { head: "SEGMENTS", of: ({ remote }) => String(remote?.segments ?? "?") },
   { head: "REMOTE SIZE", of: ({ remote }) => size(remote?.bytes) },
-  { head: "LOCAL OFFSETS", of: ({ localStartOffset, endOffset }) => range(localStartOffset, endOffset) },
+  { head: "LOCAL OFFSETS", of: ({ localStartOffset, endOffset }) => offsetRange(localStartOffset, endOffset) },
   { head: "LOCAL SIZE", of: ({ localBytes }) => size(localBytes) },
   { head: "TO COPY", of: ({ remote }) => size(remote?.copyLagBytes) },
 ]
@@ -48,7 +50,7 @@ export const tier = (flags: DescribeFlags, topic: string): Promise<void> =>
 function summary(topic: string, rows: readonly Row[]): string {
   const stores = [...new Set(rows.flatMap(({ store }) => store ?? []))].join(" and ")
   if (stores === "") return `topic ${topic}: the brokers have no tiered storage (remote.log.storage.system.enable)`
-  if (!rows.some(({ isTiered, remote }) => isTiered || remote?.segments))
+  if (!rows.some(usesStore))
     return `topic ${topic} is not tiered; ottla topic alter ${topic} -c remote.storage.enable=true copies it to ${stores}`
   const sum = (bytesOf: (row: Row) => number | null | undefined): string => {
     const all = rows.map(bytesOf)

@@ -42,6 +42,11 @@ export interface RemotePart {
   readonly copyLagBytes: number
 }
 
+/** Segments can stay in the store after tiering is switched off. */
+export const usesStore = ({ isTiered, remote }: RemoteLog): boolean => isTiered || (remote?.segments ?? 0) > 0
+
+export const offsetRange = (start: bigint, end: bigint): string => (end > start ? `${start}-${end - 1n}` : "none")
+
 type Answer = ResponseOf<typeof describeRemoteLogsApi>["topics"][number]["partitions"][number]
 
 export async function describeRemoteLogs(

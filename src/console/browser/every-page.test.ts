@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
-import { type ConsoleWorld, consoleTests, isKafka } from "./fixtures/console-test.js"
+import { type ConsoleWorld, consoleTests, isKafka, unique } from "./fixtures/console-test.js"
+import { failJobs, startMirror, storeTiered, tieredSettings } from "./fixtures/features.js"
 import { hostile, injected, short, storeHostileData } from "./fixtures/hostile-cluster.js"
 import { startBroker } from "./fixtures/servers.js"
 
@@ -8,7 +9,7 @@ const settings = [
   "super.users=User:ANONYMOUS",
   `broker.rack=${short("rack")}`,
 ]
-const test = consoleTests(isKafka ? undefined : () => startBroker(settings))
+const test = consoleTests(isKafka ? undefined : () => startBroker([...settings, ...tieredSettings()]))
 
 /** Addresses of the same kind show the same components. */
 function kindOf(place: string): string {
@@ -43,15 +44,22 @@ async function crawl(c: ConsoleWorld, starts: readonly string[], visit: () => Pr
 
 test("every page and dialog shows HTML as text, passes axe in both colours, and fits a phone", async (c) => {
   await using data = await storeHostileData(c.server)
+  await using _ = isKafka ? undefined : await startMirror(c.client, "east")
+  if (!isKafka) await storeTiered(c.client, "tiered")
+  const queue = unique("queue")
+  await failJobs(c.client, queue, [short("letter")])
+  const { clusterId } = await c.client.admin().describeCluster()
   const named = (section: string, name: string) => `${section}/${encodeURIComponent(name)}`
   const starts = [
     ...["", named("topics", data.topic), named("groups", short("group")), named("schemas", short("subject"))],
     named("transactions", short("transaction")),
+    `queues/${queue}?tab=dead+letters`,
   ]
   let [text, count] = ["", 0]
   const visited = await crawl(c, starts, async () => {
     text += await c.page.textContent("body")
     assert.deepEqual(await c.page.locator(injected).allTextContents(), [], c.page.url())
+    await c.page.locator(".cluster", { hasText: clusterId! }).waitFor()
     await c.page.emulateMedia({ colorScheme: count++ % 2 === 0 ? "dark" : "light" })
     await c.checkAccessibility()
     await c.page.setViewportSize({ width: 375, height: 700 })
@@ -60,7 +68,17 @@ test("every page and dialog shows HTML as text, passes axe in both colours, and 
     await c.page.setViewportSize({ width: 1280, height: 720 })
   })
   assert.ok(visited.length >= 35, visited.join("\n"))
-  const missing = [...data.fields, ...(isKafka ? [] : ["rack"])].filter(
+  for (const kind of [
+    "queues Drop",
+    "brokers Move replicas",
+    "brokers tiered storage",
+    isKafka ? "mirrors" : "mirrors Pause",
+  ])
+    assert.ok(
+      visited.some((each) => each.startsWith(kind)),
+      kind,
+    )
+  const missing = [...data.fields, "letter", ...(isKafka ? [] : ["rack"])].filter(
     (field) => !text.includes(`${field}:<img src=x`),
   )
   assert.deepEqual(missing, [])
@@ -75,7 +93,17 @@ test("each name opens its own page, and HTML in an address is text too", async (
   }
   const names = "q sort tab action from offset partition time filter record version id range key value".split(" ")
   const query = new URLSearchParams(names.map((name): [string, string] => [name, short(name)]))
-  for (const section of ["topics", "groups", "brokers", "schemas", "transactions", "security", "%"])
+  for (const section of [
+    "topics",
+    "groups",
+    "queues",
+    "mirrors",
+    "brokers",
+    "schemas",
+    "transactions",
+    "security",
+    "%",
+  ])
     for (const name of ["", `/${encodeURIComponent(short("name"))}`, `/${data.topic}`]) {
       await c.open(`${section}${name}?${query}`)
       assert.deepEqual(await c.page.locator(injected).allTextContents(), [], c.page.url())

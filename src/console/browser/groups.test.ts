@@ -1,5 +1,8 @@
 import assert from "node:assert/strict"
 import { type ConsoleWorld, consoleTests, isKafka, unique } from "./fixtures/console-test.js"
+import { Streams } from "../../streams/index.js"
+import { wordCount } from "../../streams/runtime/fixtures/topologies.js"
+import { temporaryDirectory } from "../../../verify/harness/processes.js"
 
 const test = consoleTests()
 
@@ -104,4 +107,23 @@ test("a group is deleted after its name is typed", async (c) => {
   await submit.click()
   await c.page.getByRole("heading", { name: "Groups", exact: true }).waitFor()
   assert.deepEqual(await offsets(), [])
+})
+
+test("a stream application shows the tasks of its members, with both protocols", async (c) => {
+  await c.client.admin().createTopics([{ name: "lines", partitions: 2 }, { name: "counts" }])
+  const common = { bootstrap: c.server.bootstrap, stateDir: temporaryDirectory("state"), logger: {} }
+  const all = (["classic", "streams"] as const).map((groupProtocol) => {
+    const applicationId = unique(groupProtocol)
+    return { applicationId, streams: new Streams(wordCount("words"), { ...common, applicationId, groupProtocol }) }
+  })
+  try {
+    await Promise.all(all.map(({ streams }) => streams.start()))
+    for (const { applicationId } of all) {
+      await c.open(`groups/${applicationId}?tab=tasks`)
+      await c.row("0_0,0_1,1_0,1_1").waitFor()
+    }
+    await c.checkAccessibility()
+  } finally {
+    await Promise.all(all.map(({ streams }) => streams.close()))
+  }
 })

@@ -50,12 +50,15 @@ function asBob(rights: readonly string[], story: (bob: ConsoleCaller, t: BrokerW
 
 const decoding = { topic: "open", keyFormat: "auto", valueFormat: "auto" } as const
 const query = { ...decoding, partition: null, isCommitted: false, contains: "", where: "", cursor: null }
-/** Other read calls have no input. An empty list: the call is omitted, as it names a subject or a schema. */
+/** Other read calls have no input. An empty list: the call is omitted, as these users cannot reach it. */
 const inputs: { readonly [N in keyof Calls]?: readonly Calls[N]["input"][] } = {
   "cluster.replicas": [{ broker: 1 }],
   "groups.describe": [{ group: "g" }],
   "groups.planOffsets": [{ group: "g", to: { kind: "earliest" } }],
+  "letters.list": [{ group: "g" }],
   "load.charts": [{ of: "cluster", name: "", range: "live" }],
+  "mirrors.describe": [{ name: "m" }],
+  "moves.plan": [],
   "records.describe": [{ topic: "open" }],
   "records.example": [],
   "records.get": [{ ...decoding, partition: 0, offset: 0 }],
@@ -69,6 +72,7 @@ const inputs: { readonly [N in keyof Calls]?: readonly Calls[N]["input"][] } = {
   "schemas.summaries": [],
   "schemas.version": [],
   "settings.list": [{ type: "broker", name: "1" }],
+  "tiers.partitions": [{ topic: "open" }],
   "topics.describe": [{ name: "open" }],
   "topics.partitions": [{ name: "open" }],
   "topics.usage": [{ name: null }, { name: "open" }],
@@ -89,7 +93,8 @@ for (const [who, rights, skipped] of [
       for (const [name, { kind }] of Object.entries(handlers))
         for (const input of kind === "read" && !skipped.test(name) ? (inputs[name as keyof Calls] ?? [{}]) : []) {
           const { status, text } = await bob.send(name, input)
-          const mayFail = /^(settings\.list|transactions\.(describe|findHanging)|schemas\.list)$/.test(name)
+          const mayFail =
+            /^(mirrors\.describe|settings\.list|transactions\.(describe|findHanging)|schemas\.list)$/.test(name)
           if (status === 400 || (status !== 200 && !mayFail)) failures.push(`${name} ${text}`)
         }
       const refusals = await auditLines(t, "refusals").catch(() => [])
@@ -121,3 +126,18 @@ for (const [rights, titles] of [
       const [broker] = await bob.call("load.brokers", {})
       assert.equal(broker!.recordsInPerS !== null, titles.length > 1)
     }))
+
+test("dead letters and moves are changed with the user's own rights, and a refusal is in the audit log", () =>
+  asBob(["allow read topic open", "allow read group g", "allow describe cluster"], async (bob, t) => {
+    assert.equal((await bob.call("moves.list", {}))?.mayChange, false)
+    const letter = { group: "g", topic: "hidden", id: "0:0" }
+    assert.equal((await bob.call("letters.list", { group: "g", topic: "hidden" })).rows, null)
+    const moves = [{ topic: "open", partition: 0, before: [1], replicas: [1] }]
+    for (const [name, input] of Object.entries({
+      "letters.redrive": letter,
+      "letters.drop": letter,
+      "moves.start": { moves },
+    }))
+      assert.equal((await bob.send(name, input)).status, 403, name)
+    assert.match(JSON.stringify(await auditLines(t, "refusals")), /bob.*hidden.*moves\.start/)
+  }))

@@ -18,6 +18,12 @@ async function directoriesOf(user: UserClients, id: number) {
 }
 
 export const clusterHandlers: Handlers<ClusterCalls> = {
+  "cluster.id": {
+    kind: "read",
+    input: v.strictObject({}),
+    run: async (user) => (await metadataOf(user, [])).clusterId,
+  },
+
   "cluster.describe": { kind: "read", input: v.strictObject({}), run: summaryOf },
 
   "cluster.disks": {

@@ -17,8 +17,13 @@ import { accepted, nameSchema, offsetSchema, partitionSchema } from "./requests.
 const markerLagMax = 2
 const partitionsMax = 100_000
 
-async function listGroups(clients: UserClients, topic: string | undefined): Promise<WithGaps<ListedGroup>> {
-  const { rows: listed, gaps, silent } = await groupListing(clients)
+export async function listGroups(
+  clients: UserClients,
+  topic: string | undefined,
+  onlyType?: string,
+): Promise<WithGaps<ListedGroup>> {
+  const { rows: all, gaps, silent } = await groupListing(clients)
+  const listed = all.filter(({ type }) => type === (onlyType ?? type))
   const details = await quickAdmin(clients).describeGroupDetails(listed.map(({ groupId }) => groupId))
   const groups = listed.map((group, index) => {
     const found = details[index]!

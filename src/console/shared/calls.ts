@@ -7,10 +7,14 @@
 import type { ClusterCalls } from "./cluster.js"
 import type { GroupCalls } from "./groups.js"
 import type { LoadCalls } from "./load.js"
+import type { MirrorCalls } from "./mirrors.js"
+import type { MoveCalls } from "./moves.js"
+import type { QueueCalls } from "./queues.js"
 import type { RecordCalls } from "./records.js"
 import type { SchemaCalls } from "./schemas.js"
 import type { SecurityCalls } from "./security.js"
 import type { SessionCalls } from "./session.js"
+import type { TierCalls } from "./tiers.js"
 import type { TopicCalls } from "./topics.js"
 import type { TransactionCalls } from "./transactions.js"
 
@@ -25,9 +29,13 @@ export type Nothing = Record<string, never>
 export type UserCalls = ClusterCalls &
   GroupCalls &
   LoadCalls &
+  MirrorCalls &
+  MoveCalls &
+  QueueCalls &
   RecordCalls &
   SchemaCalls &
   SecurityCalls &
+  TierCalls &
   TopicCalls &
   TransactionCalls
 

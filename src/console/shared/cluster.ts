@@ -76,6 +76,7 @@ export interface Replica {
 }
 
 export interface ClusterCalls {
+  "cluster.id": Call<Nothing, string | null>
   "cluster.describe": Call<Nothing, ClusterSummary>
   /** Of the running brokers. Null: the user may not describe the cluster. */
   "cluster.disks": Call<{ readonly broker?: number }, readonly BrokerDisks[] | null>

@@ -19,6 +19,14 @@ export interface ListedGroup {
   readonly reason: Pick<Finding, "title" | "tone">
 }
 
+/** The tasks are lists such as `0_1,0_2`. */
+export interface MemberTasks {
+  readonly memberId: string
+  readonly endpoint: string | null
+  readonly active: string
+  readonly standby: string
+}
+
 export interface Group extends Omit<ListedGroup, "members" | "reason"> {
   readonly coordinator: number
   readonly assignor: string
@@ -32,6 +40,8 @@ export interface Group extends Omit<ListedGroup, "members" | "reason"> {
   /** Null: it is not a share group, or the brokers do not report them. */
   readonly deliveries: readonly TopicDeliveries[] | null
   readonly jobs: readonly TopicJobs[] | null
+  /** Null: it is not a stream application, or the brokers do not describe it. */
+  readonly tasks: readonly MemberTasks[] | null
   readonly mayMoveOffsets: boolean
   readonly mayDelete: boolean
 }

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact"
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks"
 import type { Access } from "../shared/session.js"
-import { AccessContext } from "./kit/access.js"
+import { AccessContext, ClusterName } from "./kit/access.js"
 import { call, useCall, whenLoggedOut } from "./kit/api.js"
 import { Failed, Loaded, Page } from "./kit/layout.js"
 import { Notices } from "./kit/notices.js"
@@ -26,6 +26,8 @@ export function App() {
 function Console({ access }: { readonly access: Access }) {
   const [first = "", name] = useLocation().path
   const section = sections.find(({ path }) => path === first)
+  // Behind a forwarded port, all clusters have the same address.
+  const id = useCall("cluster.id", {}).data
   const main = useRef<HTMLElement>(null)
   const place = `${first}/${name}`
   const shown = useRef(place)
@@ -64,7 +66,9 @@ function Console({ access }: { readonly access: Access }) {
         </div>
       </header>
       <main ref={main} tabIndex={-1}>
-        <Guarded key={place}>{content ?? <Page title="No such page">Choose a page in the navigation.</Page>}</Guarded>
+        <ClusterName.Provider value={id ? `${access.bootstrap} (${id})` : access.bootstrap}>
+          <Guarded key={place}>{content ?? <Page title="No such page">Choose a page in the navigation.</Page>}</Guarded>
+        </ClusterName.Provider>
       </main>
       <Notices />
     </AccessContext.Provider>

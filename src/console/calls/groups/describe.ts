@@ -2,8 +2,9 @@
 import { diagnose } from "../../../client/admin/diagnosis/diagnose.js"
 import { allows, answerMsMax, quickAdmin, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
 import type { OperationName } from "../../../security/acl.js"
+import { describeGroups, hasTasks, taskList } from "../../../streams/inspect/applications.js"
 import type { UserClients } from "../../handler.js"
-import type { Group } from "../../shared/groups.js"
+import type { Group, MemberTasks } from "../../shared/groups.js"
 import { groupListing, hasNone } from "../listings.js"
 import { askOttla, hasCode, refused } from "../requests.js"
 import { totalLag } from "../../../client/admin/diagnosis/facts.js"
@@ -25,6 +26,16 @@ export async function findGroup(clients: UserClients, groupId: string): Promise<
   return { ...listed, described: undefined }
 }
 
+async function tasksOf(clients: UserClients, groupId: string): Promise<MemberTasks[] | undefined> {
+  const [application] = await describeGroups(quickAdmin(clients), [groupId])
+  return application?.members.map(({ memberId, endpoint, activeTasks, standbyTasks }) => ({
+    memberId,
+    endpoint,
+    active: taskList(activeTasks),
+    standby: taskList(standbyTasks),
+  }))
+}
+
 export async function describeGroup(clients: UserClients, groupId: string): Promise<Group> {
   const known = await findGroup(clients, groupId)
   const { coordinator, described } = known
@@ -34,11 +45,12 @@ export async function describeGroup(clients: UserClients, groupId: string): Prom
     known.type === "share"
       ? clients.admin.describeJobs(groupId, { deadMax, timeoutMs: answerMsMax }).catch(withoutResult)
       : undefined
-  const [{ facts, findings }, deliveries] = await Promise.all([
+  const [{ facts, findings }, deliveries, tasks] = await Promise.all([
     diagnose(clients, known, explaining, counting),
     known.type === "share"
       ? askOttla(clients, () => quickAdmin(clients).describeDeliveries(groupId)).catch(withoutResult)
       : undefined,
+    described && hasTasks(described) ? tasksOf(clients, groupId).catch(withoutResult) : undefined,
   ])
   const may = (operation: OperationName) => !described || allows(described.details.authorizedOperations, operation)
   return {
@@ -57,6 +69,7 @@ export async function describeGroup(clients: UserClients, groupId: string): Prom
     events: facts.events ?? null,
     deliveries: deliveries ?? null,
     jobs: (await counting) ?? null,
+    tasks: tasks ?? null,
     mayMoveOffsets: may("read") && ["classic", "consumer", "streams"].includes(facts.type),
     mayDelete: may("delete"),
   }

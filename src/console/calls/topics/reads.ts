@@ -34,7 +34,11 @@ const listed = (topic: TopicMetadata): ListedTopic => ({
 })
 
 /** One topic, or none if it does not exist. Null: all. Errors: ClientError. */
-async function topicsOf(clients: UserClients, name: string | null, withOperations = false): Promise<TopicMetadata[]> {
+export async function topicsOf(
+  clients: UserClients,
+  name: string | null,
+  withOperations = false,
+): Promise<TopicMetadata[]> {
   if (name !== null && !isValidTopicName(name)) return []
   const { topics } = await metadataOf(clients, name === null ? null : [name], withOperations)
   const existing = topics.filter(({ errorCode }) => errorCode !== Errors.UNKNOWN_TOPIC_OR_PARTITION)
@@ -61,7 +65,7 @@ async function mayCreate(clients: UserClients): Promise<boolean> {
 }
 
 const numberOf = (text: string | null): number | null => (text === null ? null : Number(text))
-const sumOf = (values: readonly (number | null)[]): number | null =>
+export const sumOf = (values: readonly (number | null)[]): number | null =>
   values.reduce((sum, each) => (sum === null || each === null ? null : sum + each), 0)
 
 function problemsOf({ leaderId, replicaNodes, isrNodes, offlineReplicas }: Partition, inSyncMin: number): string[] {

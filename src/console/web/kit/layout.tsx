@@ -1,7 +1,8 @@
 /** The parts that all pages consist of: title, tabs, sections, facts, and the states loading, failed and empty. */
 import type { ComponentChildren } from "preact"
-import { useEffect } from "preact/hooks"
+import { useContext, useEffect } from "preact/hooks"
 import type { Failure } from "../../shared/calls.js"
+import { ClusterName } from "./access.js"
 import type { Result } from "./api.js"
 import { timeText, timeZone } from "./format.js"
 import { href, useLocation } from "./router.js"
@@ -18,9 +19,10 @@ export interface PageProps extends Parent {
 }
 
 export function Page({ title, kind, actions, children }: PageProps) {
+  const cluster = useContext(ClusterName)
   useEffect(() => {
-    document.title = `${title} – Ottla`
-  }, [title])
+    document.title = [title, cluster, "Ottla"].filter(Boolean).join(" – ")
+  }, [title, cluster])
   return (
     <div class="stack">
       <div class="row spread">
@@ -28,6 +30,11 @@ export function Page({ title, kind, actions, children }: PageProps) {
           {kind && <small>{kind} </small>}
           <bdi>{title}</bdi>
         </h1>
+        {cluster && (
+          <span class="cluster" title={cluster}>
+            Cluster {cluster}
+          </span>
+        )}
         <div class="row">{actions}</div>
       </div>
       {children}

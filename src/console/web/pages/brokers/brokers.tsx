@@ -3,11 +3,13 @@ import type { Broker } from "../../../shared/cluster.js"
 import type { BrokerLoad } from "../../../shared/load.js"
 import { refreshMs, useCall } from "../../kit/api.js"
 import { bytesText, countText } from "../../kit/format.js"
-import { Badge, Loaded, Page } from "../../kit/layout.js"
+import { Badge, Loaded, Page, Tabs } from "../../kit/layout.js"
 import { type Column, Table } from "../../kit/table.js"
 import { rateColumns } from "../charts/rate-columns.js"
+import { Moves } from "./moves.js"
 import { BrokerLink, BrokerState, controllerOf, disksRefreshMs, diskUse, percentText } from "./parts.js"
 import { QuorumSection } from "./quorum.js"
+import { TieredTopics } from "./tiers.js"
 
 type Row = Broker & Partial<BrokerLoad> & ReturnType<typeof diskUse> & { readonly isController: boolean }
 
@@ -45,31 +47,43 @@ const columns: readonly Column<Row>[] = [
 ]
 
 export function BrokersPage() {
+  return (
+    <Page title="Brokers">
+      <Tabs
+        tabs={{
+          Nodes: () => <Nodes />,
+          "Moves of replicas": () => <Moves />,
+          "Tiered storage": () => <TieredTopics />,
+        }}
+      />
+    </Page>
+  )
+}
+
+function Nodes() {
   const cluster = useCall("cluster.describe", {}, refreshMs)
   const disks = useCall("cluster.disks", {}, disksRefreshMs).data
   const loads = useCall("load.brokers", {}, refreshMs).data
   return (
-    <Page title="Brokers">
-      <Loaded result={cluster}>
-        {(summary) => (
-          <>
-            <Table
-              label="Brokers"
-              rows={summary.brokers.map((broker) => ({
-                ...loads?.find(({ id }) => id === broker.id),
-                ...diskUse(disks?.filter(({ id }) => id === broker.id)),
-                ...broker,
-                isController: broker.id === controllerOf(summary),
-              }))}
-              columns={columns}
-              keyOf={({ id }) => id}
-              empty={<p>The cluster lists no broker.</p>}
-            />
-            {disks === null && <p class="muted">Sizes and rates need Describe on the cluster.</p>}
-            <QuorumSection quorum={summary.quorum} />
-          </>
-        )}
-      </Loaded>
-    </Page>
+    <Loaded result={cluster}>
+      {(summary) => (
+        <>
+          <Table
+            label="Brokers"
+            rows={summary.brokers.map((broker) => ({
+              ...loads?.find(({ id }) => id === broker.id),
+              ...diskUse(disks?.filter(({ id }) => id === broker.id)),
+              ...broker,
+              isController: broker.id === controllerOf(summary),
+            }))}
+            columns={columns}
+            keyOf={({ id }) => id}
+            empty={<p>The cluster lists no broker.</p>}
+          />
+          {disks === null && <p class="muted">Sizes and rates need Describe on the cluster.</p>}
+          <QuorumSection quorum={summary.quorum} />
+        </>
+      )}
+    </Loaded>
   )
 }

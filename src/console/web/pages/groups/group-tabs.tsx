@@ -1,7 +1,7 @@
 /** The tabs of a group: the lag of its partitions, its members, and its rebalances. */
 import { useMemo } from "preact/hooks"
 import { partitionsText } from "../../../../base/partitions-text.js"
-import type { Group, GroupEvent, GroupPartition, Member, Place } from "../../../shared/groups.js"
+import type { Group, GroupEvent, GroupPartition, Member, MemberTasks, Place } from "../../../shared/groups.js"
 import { Command, useOttla } from "../../kit/command.js"
 import { countText, durationText } from "../../kit/format.js"
 import { Empty, Time } from "../../kit/layout.js"
@@ -39,6 +39,9 @@ const partitionColumns: readonly Column<GroupPartition>[] = [
   { title: "Member", value: ({ memberId }) => memberId },
 ]
 
+/** A partition of a share group can have several members. */
+const sharedPartitionColumns = partitionColumns.filter(({ title }) => title !== "Member")
+
 function StartConsumer({ group: { id, topics } }: Props) {
   return <Command line={useOttla()(["consume"], [topics[0] ?? "TOPIC"], [`--group=${id}`])} />
 }
@@ -49,7 +52,15 @@ export function Partitions({ group }: Props) {
       <p>They appear when a consumer of the group has an assignment or a committed offset.</p>
     </Empty>
   )
-  return <Table label="Partitions" rows={group.partitions} columns={partitionColumns} keyOf={placeKey} empty={empty} />
+  return (
+    <Table
+      label="Partitions"
+      rows={group.partitions}
+      columns={group.type === "share" ? sharedPartitionColumns : partitionColumns}
+      keyOf={placeKey}
+      empty={empty}
+    />
+  )
 }
 
 const memberColumns: readonly Column<Member & { readonly lag: number }>[] = [
@@ -67,25 +78,48 @@ const memberColumns: readonly Column<Member & { readonly lag: number }>[] = [
   },
 ]
 
+const workerColumns = memberColumns.filter(({ title }) => title !== "Lag")
+
 export function Members({ group }: Props) {
   const rows = useMemo(() => {
     const lags = new Map<string | null, number>()
     for (const { memberId, lag } of group.partitions) lags.set(memberId, (lags.get(memberId) ?? 0) + (lag ?? 0))
     return group.members?.map((member) => ({ ...member, lag: lags.get(member.id) ?? 0 }))
   }, [group])
-  if (rows === undefined)
-    return (
-      <Empty title={`The console does not show the members of a ${group.type} group`}>
-        <p>Use the tool kafka-{group.type}-groups.sh of Apache Kafka.</p>
-      </Empty>
-    )
+  if (rows === undefined) return <Empty title={`The brokers do not describe the members of this ${group.type} group`} />
   const empty = (
     <Empty title="The group has no members">
-      <p>Start your application. This command also joins the group, and commits the records that it prints:</p>
-      <StartConsumer group={group} />
+      {group.type === "share" || group.tasks !== null ? (
+        <p>Start your application.</p>
+      ) : (
+        <>
+          <p>Start your application. This command also joins the group, and commits the records that it prints:</p>
+          <StartConsumer group={group} />
+        </>
+      )}
     </Empty>
   )
-  return <Table label="Members" rows={rows} columns={memberColumns} keyOf={({ id }) => id} empty={empty} />
+  return (
+    <Table
+      label="Members"
+      rows={rows}
+      columns={group.type === "share" ? workerColumns : memberColumns}
+      keyOf={({ id }) => id}
+      empty={empty}
+    />
+  )
+}
+
+const taskColumns: readonly Column<MemberTasks>[] = [
+  { title: "Member", value: ({ memberId }) => memberId },
+  { title: "Active", value: ({ active }) => active },
+  { title: "Standby", value: ({ standby }) => standby },
+  { title: "Endpoint", value: ({ endpoint }) => endpoint, isMinor: true },
+]
+
+export function Tasks({ group: { tasks } }: Props) {
+  const empty = <Empty title="The application does not run" />
+  return <Table label="Tasks" rows={tasks ?? []} columns={taskColumns} keyOf={(row) => row.memberId} empty={empty} />
 }
 
 const isProblem = ({ type }: GroupEvent): boolean => type === "member-missed-deadline" || type === "member-fenced"

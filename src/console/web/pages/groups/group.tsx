@@ -5,14 +5,19 @@ import { countText, durationText } from "../../kit/format.js"
 import { Facts, Loaded, Note, Page, Tabs } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
 import { GroupCharts } from "../charts/group-charts.js"
+import { DeadLetters } from "../queues/letters.js"
 import { Deliveries } from "./deliveries.js"
 import { GroupActions } from "./group-actions.js"
-import { Members, Partitions, Rebalances, recordHref } from "./group-tabs.js"
+import { Members, Partitions, Rebalances, recordHref, Tasks } from "./group-tabs.js"
 
 export function GroupPage({ name }: { readonly name: string }) {
   const result = useCall("groups.describe", { group: name }, refreshMs)
   return (
-    <Page kind="Group" title={name} actions={result.data && <GroupActions group={result.data} />}>
+    <Page
+      kind={result.data?.type === "share" ? "Queue" : "Group"}
+      title={name}
+      actions={result.data && <GroupActions group={result.data} />}
+    >
       <Loaded result={result}>
         {(group) => (
           <>
@@ -22,11 +27,13 @@ export function GroupPage({ name }: { readonly name: string }) {
               ))}
             </section>
             <Summary group={group} />
-            {group.type === "share" && <Deliveries group={group} />}
             <Tabs
               tabs={{
+                ...(group.type === "share" && { Jobs: () => <Deliveries group={group} /> }),
                 Partitions: () => <Partitions group={group} />,
                 Members: () => <Members group={group} />,
+                ...(group.tasks !== null && { Tasks: () => <Tasks group={group} /> }),
+                ...(group.tasks === null && { "Dead letters": () => <DeadLetters group={group} /> }),
                 Rebalances: () => <Rebalances group={group} />,
                 Charts: () => <GroupCharts group={name} />,
               }}

@@ -7,6 +7,7 @@ import { Command, useOttla } from "../../kit/command.js"
 import { bytesText, countText } from "../../kit/format.js"
 import { Empty, Facts, Loaded, Page, Tabs } from "../../kit/layout.js"
 import { href } from "../../kit/router.js"
+import { TieredPartitions } from "../brokers/tiers.js"
 import { TopicCharts } from "../charts/topic-charts.js"
 import { TopicGroups } from "../groups/topic-groups.js"
 import { TopicRecords } from "../records/records.js"
@@ -62,6 +63,7 @@ function Topic({ topic }: { readonly topic: DescribedTopic }) {
           Groups: () => <TopicGroups topic={name} />,
           Charts: () => <TopicCharts topic={name} />,
           ...(may.describeConfigs && { Settings: () => <Settings type="topic" name={name} /> }),
+          "Tiered storage": () => <TieredPartitions topic={name} />,
           Schema: () => <TopicSchemas topic={name} />,
           ACLs: () => <ResourceAcls type="topic" name={name} />,
         }}

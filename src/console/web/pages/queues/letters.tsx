@@ -1,0 +1,131 @@
+/** Shows the open dead letters of a group. */
+import { useState } from "preact/hooks"
+import type { Group } from "../../../shared/groups.js"
+import type { Letter, Letters } from "../../../shared/queues.js"
+import { Action, useMayChange } from "../../kit/action.js"
+import { refreshMs, useCall } from "../../kit/api.js"
+import { Command, useOttla } from "../../kit/command.js"
+import { TextField } from "../../kit/fields.js"
+import { Empty, Loaded, Note, Time } from "../../kit/layout.js"
+import { href, hrefWith, useParam } from "../../kit/router.js"
+import { type Column, Table } from "../../kit/table.js"
+import { recordId } from "../records/view.js"
+import { RowAction, RowButton } from "../security/row-action.js"
+import { Drop, Redrive } from "./letter-forms.js"
+
+const detailsHref = (place: Letter["place"]): string =>
+  href(["topics", place.topic], {
+    from: "offset",
+    partition: place.partition,
+    offset: place.offset,
+    record: recordId(place),
+  })
+const originText = ({ origin }: Letter): string => `${origin.topic}-${origin.partition}@${origin.offset}`
+const keyOf = ({ id }: Letter): string => id
+
+const columns: readonly Column<Letter>[] = [
+  { title: "Letter", width: 6, value: keyOf, show: ({ id, place }) => <a href={detailsHref(place)}>{id}</a> },
+  {
+    title: "Time",
+    width: 13.5,
+    isMinor: true,
+    value: (row) => row.timestamp,
+    show: (row) => <Time ms={row.timestamp} />,
+  },
+  { title: "Reason", value: ({ message }) => message },
+  { title: "Value", isMinor: true, value: ({ value, isUnreadable }) => (isUnreadable ? "(no content)" : value) },
+  {
+    title: "Origin",
+    width: 11,
+    isMinor: true,
+    value: originText,
+    show: (row) => <a href={detailsHref(row.origin)}>{originText(row)}</a>,
+  },
+  { title: "Deliveries", width: 6.5, isMinor: true, isNumber: true, value: (row) => row.deliveryCount },
+]
+const withButtons: readonly Column<Letter>[] = [
+  ...columns,
+  {
+    title: "Actions",
+    width: 11.5,
+    show: ({ id, isUnreadable }) => (
+      <>
+        {!isUnreadable && <RowButton action="redrive-one" rowKey={id} text="Send back" label={id} />}
+        <RowButton action="drop" rowKey={id} text="Drop" label={id} />
+      </>
+    ),
+  },
+]
+
+function LetterTable({ group, letters }: { readonly group: Group; readonly letters: Letters }) {
+  const { topic, otherTopic, hasMore } = letters
+  const rows = letters.rows ?? []
+  const isAllowed = useMayChange(letters.mayChange) && rows.length > 0
+  const ottla = useOttla()
+  const empty = (
+    <Empty title={letters.rows === null ? "No dead letters were found" : "There are no open dead letters"}>
+      {letters.rows === null && <p>The topic {topic} does not exist, or you may not read it.</p>}
+    </Empty>
+  )
+  const tools = (
+    <Action id="redrive" title="Send all back" isAllowed={isAllowed}>
+      <Redrive group={group} topic={topic} />
+    </Action>
+  )
+  return (
+    <>
+      {otherTopic && (
+        <Note>
+          <p>
+            The newest worker stores its letters in <a href={hrefWith({ letters: otherTopic })}>{otherTopic}</a>.
+          </p>
+        </Note>
+      )}
+      <Table
+        label="Dead letters"
+        rows={rows}
+        columns={isAllowed ? withButtons : columns}
+        keyOf={keyOf}
+        empty={empty}
+        tools={tools}
+      />
+      {hasMore && (
+        <Note>
+          <p>These are the first {rows.length} letters. To see more:</p>
+          <Command line={ottla(["queue", "peek"], [group.id], ["--dead-letter-topic", topic, "--max", 1000])} />
+        </Note>
+      )}
+      <RowAction id="redrive-one" title="Send a letter back" isAllowed={isAllowed} rows={rows} keyOf={keyOf}>
+        {({ id }) => <Redrive group={group} topic={topic} id={id} />}
+      </RowAction>
+      <RowAction id="drop" title="Drop a letter" isAllowed={isAllowed} rows={rows} keyOf={keyOf}>
+        {({ id }) => <Drop group={group} topic={topic} id={id} />}
+      </RowAction>
+    </>
+  )
+}
+
+export function DeadLetters({ group }: { readonly group: Group }) {
+  const [topic, setTopic] = useParam("letters")
+  const [typed, setTyped] = useState(topic)
+  const result = useCall("letters.list", { group: group.id, topic: topic || undefined }, refreshMs)
+  const onSubmit = (event: Event): void => {
+    event.preventDefault()
+    setTopic(typed)
+  }
+  return (
+    <>
+      <Loaded result={result}>{(letters) => <LetterTable group={group} letters={letters} />}</Loaded>
+      <form class="row fields" onSubmit={onSubmit}>
+        <TextField
+          isName
+          label="Dead-letter topic"
+          value={typed}
+          onChange={setTyped}
+          placeholder={result.data?.topic ?? ""}
+        />
+        <button type="submit">Show</button>
+      </form>
+    </>
+  )
+}
