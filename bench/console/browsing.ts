@@ -50,6 +50,22 @@ export async function searchMs(page: Page, url: string, place: string): Promise<
   return firstMs + performance.now() - beganMs
 }
 
+/** Opens the first record of the list beside it. */
+export async function openRecord(page: Page): Promise<void> {
+  await page.locator(".record-list tbody a").first().click()
+  await page.locator(".record-panel .record-content").first().waitFor()
+}
+
+/** From the key for the next record until the open panel has its data. */
+export const nextRecordMs = (page: Page): Promise<number> =>
+  page.evaluate<number>(`(async () => {
+    const title = () => document.querySelector(".record-panel h2").textContent
+    const [before, beganMs] = [title(), performance.now()]
+    document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "j", bubbles: true }))
+    while (title() === before || document.querySelector("[aria-busy=true]")) await new Promise(requestAnimationFrame)
+    return performance.now() - beganMs
+  })()`)
+
 /** Scrolls the first table by 100 pixels in each frame for 3 s. The screen has 60 frames per second. */
 export const framesPerSecond = (page: Page): Promise<number> =>
   page.evaluate<number>(`new Promise((resolve) => {

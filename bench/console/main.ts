@@ -13,7 +13,7 @@ import { writeSection } from "../../verify/harness/page.js"
 import { Processes } from "../processes.js"
 import { addedStartMs, startBroker, starts } from "../registry/server.js"
 import { median } from "../../verify/harness/statistics.js"
-import { firstPage, framesPerSecond, openPage, otherPageMs, searchMs } from "./browsing.js"
+import { firstPage, framesPerSecond, nextRecordMs, openPage, openRecord, otherPageMs, searchMs } from "./browsing.js"
 import { runShop } from "./shop.js"
 
 const runs = 5
@@ -25,6 +25,7 @@ const lastCommitWithoutConsole = "22c145c3ee491619ea4fd784517fa1c161831697"
 const places = [
   ...["topics", "topics/orders", "topics/orders?tab=partitions", "topics/orders?tab=charts", "groups"],
   ...["groups/shipping", "brokers", "schemas", "schemas/orders-value", "transactions", "security"],
+  ...["topics/orders?columns=value.item,value.cents", "queues", "mirrors", "brokers?tab=moves+of+replicas"],
 ]
 
 const root = process.cwd()
@@ -83,6 +84,14 @@ async function measurePages(): Promise<void> {
       100,
     )
     row(`the slowest of them, \`#/${slowest}\``, slowestMs, "ms", 100)
+    await otherPageMs(page, url, "topics/orders")
+    await openRecord(page)
+    row(
+      "the next record, from the key until its details are shown",
+      await medianOf(() => nextRecordMs(page)),
+      "ms",
+      100,
+    )
     await page.goto("about:blank")
     await pageCosts("21 partitions", cpuMs.small, ["", "topics/orders", "groups/shipping"])
 
@@ -109,7 +118,7 @@ async function measurePages(): Promise<void> {
     await producer.sendAll(
       Array.from({ length: partitions }, (_, partition) => ({ topic: "wide", partition, value: "v" })),
     )
-    for (const place of ["topics", "topics/wide", "topics/wide?tab=partitions"])
+    for (const place of ["topics", "topics/wide", "brokers?tab=tiered+storage", "topics/wide?tab=partitions"])
       row(`10,000 partitions: \`#/${place}\``, await medianOf(() => otherPageMs(page, url, place)), "ms")
     row("scrolling its 10,000 rows", await medianOf(() => framesPerSecond(page)), "frames/s", 50, true)
     await page.close()

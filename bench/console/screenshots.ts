@@ -3,6 +3,7 @@ import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 import { launchChromium, settled } from "../../src/console/browser/fixtures/chromium.js"
 import { startBroker } from "../../src/console/browser/fixtures/servers.js"
+import { openRecord } from "./browsing.js"
 import { runShop } from "./shop.js"
 
 const pictures = [
@@ -22,6 +23,7 @@ try {
     const page = await browser.newPage({ viewport: { width: 1200, height: 760 }, colorScheme, timezoneId: "UTC" })
     await page.goto(`${broker.url}/#/${place}`)
     await settled(page)
+    if (name === "records") await openRecord(page)
     await pause(completeMs)
     await page.screenshot({ path: join("docs", "images", `console-${name}.png`) })
     await page.close()

@@ -8,11 +8,11 @@ import { Select } from "../../kit/fields.js"
 import { plural } from "../../kit/format.js"
 import { Empty, Loaded, Note } from "../../kit/layout.js"
 import { type Column, Table } from "../../kit/table.js"
-import { placeColumns, placeKey } from "../groups/group-tabs.js"
+import { placeKey } from "../groups/group-tabs.js"
 import { StartMoves } from "./start-moves.js"
 
 const columns: readonly Column<RunningMove>[] = [
-  ...placeColumns,
+  { title: "Partition", value: placeKey },
   { title: "Coming", value: ({ adding }) => adding.join(", ") },
   { title: "Going", value: ({ removing }) => removing.join(", ") },
   { title: "Replicas", value: ({ replicas }) => replicas.join(", "), isMinor: true },

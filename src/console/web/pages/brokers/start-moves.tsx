@@ -8,7 +8,7 @@ import { Select, TextField } from "../../kit/fields.js"
 import { plural } from "../../kit/format.js"
 import { Loaded, Note } from "../../kit/layout.js"
 import { type Column, Rows } from "../../kit/table.js"
-import { placeColumns, placeKey } from "../groups/group-tabs.js"
+import { placeKey } from "../groups/group-tabs.js"
 
 type Kind = MoveGoal["kind"]
 
@@ -19,9 +19,9 @@ const kinds: readonly (readonly [Kind, string])[] = [
 ]
 
 const columns: readonly Column<PlannedMove>[] = [
-  ...placeColumns,
-  { title: "Now", value: ({ before }) => before.join(", ") },
-  { title: "Then", value: ({ replicas }) => replicas.join(", ") },
+  { title: "Partition", value: placeKey },
+  { title: "Now", isNumber: true, value: ({ before }) => before.join(", ") },
+  { title: "Then", isNumber: true, value: ({ replicas }) => replicas.join(", ") },
 ]
 
 function goalOf(kind: Kind, topic: string, ids: readonly number[]): MoveGoal | undefined {

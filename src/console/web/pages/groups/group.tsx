@@ -35,7 +35,7 @@ export function GroupPage({ name }: { readonly name: string }) {
                 ...(group.tasks !== null && { Tasks: () => <Tasks group={group} /> }),
                 ...(group.tasks === null && { "Dead letters": () => <DeadLetters group={group} /> }),
                 Rebalances: () => <Rebalances group={group} />,
-                Charts: () => <GroupCharts group={name} />,
+                ...(group.type !== "share" && { Charts: () => <GroupCharts group={name} /> }),
               }}
             />
           </>
