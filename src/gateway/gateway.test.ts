@@ -71,7 +71,14 @@ test("requests are checked as documented: unknown fields are refused, and requir
   }))
 
 function sampleOf(schema: Schema): Record<string, unknown> {
-  const samples: Record<string, unknown> = { topic: "x", partition: 0, topics: ["x"], messages: [{}], offset: 0 }
+  const samples: Record<string, unknown> = {
+    topic: "x",
+    partition: 0,
+    topics: ["x"],
+    messages: [{}],
+    offset: 0,
+    sql: "",
+  }
   return Object.fromEntries((schema.required ?? []).map((name) => [name, samples[name]]))
 }
 

@@ -97,6 +97,7 @@ export class Gateway {
       localKeys: new KeyTable(env.clock),
       idleProducerIds: [],
       groupConsumers: { count: 0 },
+      sqlRuns: { count: 0 },
       queueRoom: new QueueRoom(options.queueLimits),
       decisions: new Decisions(),
       probes: {
@@ -190,6 +191,7 @@ export class Gateway {
     this.#api.stop()
     this.#callers?.stop()
     const callers = [this.#common, ...(this.#callers?.all ?? [])]
+    for (const { sql } of callers) sql.stop()
     await Promise.all(callers.flatMap(({ services }) => [services.groups.close(), services.queues.close()]))
     await this.#shared.occupancy.empty(this.env.timers, stopWaitMsMax)
     await Promise.all(

@@ -47,6 +47,7 @@ export interface SharedServices {
   readonly localKeys: KeyTable
   readonly idleProducerIds: ProducerIdentity[]
   readonly groupConsumers: { count: number }
+  readonly sqlRuns: { count: number }
   readonly queueRoom: QueueRoom
   readonly decisions: Decisions
   readonly probes: Probes

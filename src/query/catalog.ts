@@ -1,5 +1,6 @@
 /** Saves the definitions of streams and tables in a compacted topic, so that later commands know them. */
 import * as v from "valibot"
+import type { Admin } from "../client/admin/admin.js"
 import type { ListedTopic, NewTopic } from "../client/admin/topics.js"
 import { ClientError } from "../client/errors.js"
 import { decimalDigitsMax } from "../schema/typed/decimal.js"
@@ -39,30 +40,55 @@ function entryOf(value: Buffer): Entry | undefined {
   }
 }
 
+/** By name. Undefined: the entry is invalid. */
+type Entries = ReadonlyMap<string, Entry | null | undefined>
+
+/** Of each caller, so that a pull query does not read the topic. The right to read is checked again after a time. */
+const lastRead = new WeakMap<Admin, { readonly version: string; readonly atMs: number; readonly entries: Entries }>()
+const lastReadMsMax = 30_000
+
+async function entriesOf(session: QuerySession, topic: ListedTopic, signal: AbortSignal): Promise<Entries> {
+  const { admin, env } = session
+  const ends = await admin.listOffsets(
+    Array.from({ length: topic.partitions }, (_, partition) => ({
+      topic: catalogTopic,
+      partition,
+      at: "latest" as const,
+    })),
+  )
+  const offsets = ends.map((end) => {
+    if (end.error !== undefined) throw end.error
+    return end.offset
+  })
+  const [version, atMs, last] = [`${topic.topicId} ${offsets.join()}`, env.clock.monotonicMs(), lastRead.get(admin)]
+  if (last?.version === version && atMs - last.atMs < lastReadMsMax) return last.entries
+  const entries = new Map<string, Entry | null | undefined>()
+  for await (const { records } of mergedRecords(
+    session,
+    new Map([[catalogTopic, { kind: "earliest" }]]),
+    false,
+    signal,
+  ))
+    for (const { key, value } of records) entries.set(String(key), value && entryOf(value))
+  if (!signal.aborted) lastRead.set(admin, { version, atMs, entries })
+  return entries
+}
+
 export async function savedDefinitions(
   session: QuerySession,
   topics: readonly ListedTopic[],
   signal: AbortSignal,
 ): Promise<Definition[]> {
-  const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]))
-  if (!ids.has(catalogTopic)) return []
-  const values = new Map<string, Buffer | null>()
-  try {
-    for await (const { records } of mergedRecords(
-      session,
-      new Map([[catalogTopic, { kind: "earliest" }]]),
-      false,
-      signal,
-    ))
-      for (const { key, value } of records) values.set(String(key), value)
-  } catch (error) {
+  const byName = new Map(topics.map((each) => [each.name, each]))
+  if (!byName.has(catalogTopic)) return []
+  const entries = await entriesOf(session, byName.get(catalogTopic)!, signal).catch((error: unknown) => {
     if (!(error instanceof ClientError) || error.code !== "TOPIC_AUTHORIZATION_FAILED") throw error
     session.say(`note: you may not read ${catalogTopic}, so the streams and tables of earlier commands are unknown`)
-  }
-  return [...values].flatMap(([name, value]) => {
-    const saved = value && entryOf(value)
+    return []
+  })
+  return [...entries].flatMap(([name, saved]) => {
     if (saved === undefined) session.say(`note: the definition of ${name} in ${catalogTopic} is invalid and is ignored`)
-    return saved && ids.get(saved.definition.topic) === saved.topicId ? [saved.definition] : []
+    return saved && byName.get(saved.definition.topic)?.topicId === saved.topicId ? [saved.definition] : []
   })
 }
 
@@ -79,11 +105,11 @@ export async function createTopic({ admin }: QuerySession, topic: NewTopic): Pro
 /** An entry of null removes the name. */
 export async function save(
   session: QuerySession,
-  topics: readonly ListedTopic[],
+  topics: ReadonlyMap<string, unknown>,
   entries: ReadonlyMap<string, Entry | null>,
 ): Promise<void> {
   if (entries.size === 0) return
-  if (!topics.some(({ name }) => name === catalogTopic))
+  if (!topics.has(catalogTopic))
     await createTopic(session, { name: catalogTopic, partitions: 1, configs: { "cleanup.policy": "compact" } })
   const producer = session.client.producer()
   for (const [key, saved] of entries)

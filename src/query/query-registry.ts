@@ -82,6 +82,10 @@ export class QueryRegistry implements Registry {
     return this.#writers.get(`${topic}-${part}`)!.encode(value)
   }
 
+  async encodeAsLatest(topic: string, part: Part, value: Value): Promise<Buffer> {
+    return (await this.serde.writer({ subject: `${topic}-${part}`, logicalTypes: true })).encode(value)
+  }
+
   async register(topic: string, { part, schemaType, schema }: ResultSchema): Promise<void> {
     const subject = `${topic}-${part}`
     const id = await this.serde.registry.register(subject, { schemaType, schema })

@@ -9,10 +9,12 @@ import { type ClientProperties, propertiesFile, readText } from "../kafka/client
 const extension = ".properties"
 const namePattern = /^\w[\w.-]{0,99}$/
 
-function folder(): string {
+export function configDirectory(): string {
   const { XDG_CONFIG_HOME, APPDATA } = process.env
-  return join(XDG_CONFIG_HOME || APPDATA || join(homedir(), ".config"), "ottla", "profiles")
+  return join(XDG_CONFIG_HOME || APPDATA || join(homedir(), ".config"), "ottla")
 }
+
+const folder = (): string => join(configDirectory(), "profiles")
 
 /** It contains the name of the default profile. */
 const defaultPath = (): string => join(folder(), "default")

@@ -7,7 +7,7 @@ export const queryCommand = buildCommand({
   docs: {
     brief: "Run SQL on topics, in the syntax of ksqlDB",
     fullDescription:
-      'A SELECT answers from the present records and ends. With EMIT CHANGES it continues with new records. CREATE STREAM | TABLE ... AS SELECT writes its result to a topic until it is stopped.\nExamples:\n  ottla query "SELECT * FROM visits WHERE page LIKE \'/shop%\' LIMIT 10"\n  ottla query "SELECT page, COUNT(*) FROM visits WINDOW TUMBLING (1 MINUTE) GROUP BY page EMIT CHANGES"\n  ottla query --file reports.sql',
+      'A SELECT answers from the present records and ends. With EMIT CHANGES it continues with new records. CREATE STREAM | TABLE ... AS SELECT writes its result to a topic until it is stopped, or with --server until TERMINATE. Without statements, it opens a prompt.\nExamples:\n  ottla query "SELECT * FROM visits WHERE page LIKE \'/shop%\' LIMIT 10"\n  ottla query "SELECT page, COUNT(*) FROM visits WINDOW TUMBLING (1 MINUTE) GROUP BY page EMIT CHANGES"\n  ottla query --file reports.sql',
   },
   parameters: {
     flags: {
@@ -17,6 +17,7 @@ export const queryCommand = buildCommand({
       output: { ...output, values: ["table", "json", "jsonl"] },
       schema: toggle("Read and write keys and values in the formats of the schema registry"),
       registry,
+      server: text("url", "HTTP address of a query service, which runs the statements and keeps queries running"),
     },
     aliases: { ...listingAliases, f: "file" },
     positional: {

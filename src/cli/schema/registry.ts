@@ -45,7 +45,7 @@ export function chosenRegistry(flags: RegistryFlags): Choice {
 }
 
 /** Confluent's properties for the registry have priority over those for the brokers. */
-async function securityOf(env: Env, properties: ClientProperties): Promise<Omit<RegistryOptions, "url">> {
+export async function securityOf(env: Env, properties: ClientProperties): Promise<Omit<RegistryOptions, "url">> {
   const own = new Map(
     [...properties].flatMap(([name, value]) =>
       name.startsWith(ownPrefix) ? [[name.slice(ownPrefix.length), value] as const] : [],

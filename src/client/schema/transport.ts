@@ -83,7 +83,7 @@ function check(options: RegistryOptions): void {
   if (tls !== undefined) checkTls(tls)
 }
 
-async function authorizationOf({ username, password, token }: RegistryOptions): Promise<string | undefined> {
+export async function authorizationOf({ username, password, token }: RegistryOptions): Promise<string | undefined> {
   if (token === undefined) return username === undefined ? undefined : basic(username, password!)
   try {
     const text = (typeof token === "function" ? await token() : token).trim()

@@ -24,6 +24,8 @@ import { readRoutes } from "../read-routes.js"
 import { RouteLookup } from "../route-lookup.js"
 import { SchemaRecords } from "../schema-records.js"
 import type { Services, SharedServices } from "../services.js"
+import { sqlRoutes } from "../sql-routes.js"
+import { SqlRuns } from "../sql-runs.js"
 import type { Credentials } from "./credentials.js"
 import type { CallerAudit } from "../../security/audit.js"
 
@@ -47,6 +49,7 @@ const readAheadBytes = 256 << 10
 
 export class Caller {
   readonly services: Services
+  readonly sql: SqlRuns
   readonly routes: readonly Route[]
   /** Monotonic time of the end of the last request. */
   usedMs = 0
@@ -139,9 +142,10 @@ export class Caller {
         return { consumer, close: () => own.close() }
       },
     }
+    this.sql = new SqlRuns(this.services, newClient)
     const kinds = shared.hasOnlyProbes
       ? [probeRoutes]
-      : [produceRoutes, readRoutes, groupRoutes, queueRoutes, adminRoutes, probeRoutes]
+      : [produceRoutes, readRoutes, groupRoutes, queueRoutes, () => sqlRoutes(this.sql), adminRoutes, probeRoutes]
     this.routes = kinds.flatMap((routesOf) => routesOf(this.services))
   }
 
@@ -160,6 +164,7 @@ export class Caller {
 
   /** Accepted records are stored first. */
   async close(): Promise<void> {
+    this.sql.stop()
     const closing = [...this.#clients, this.#ownStore].map((each) => each?.close())
     await Promise.all(closing).finally(() => this.services.lookup.close())
   }

@@ -31,23 +31,15 @@ export function duration(tokens: Tokens): number {
   return ms
 }
 
-class Parser {
+export class Parser {
   readonly #expressions: ExpressionParser
 
   constructor(private readonly tokens: Tokens) {
     this.#expressions = new ExpressionParser(tokens)
   }
 
-  statements(): Statement[] {
-    const { tokens } = this
-    const statements: Statement[] = []
-    do {
-      while (tokens.skip(";"));
-      if (tokens.peek().kind === "end" && statements.length > 0) break
-      statements.push(this.#statement())
-    } while (tokens.peek().kind !== "end" && tokens.expect(";"))
-    return statements
-  }
+  readonly statement = (): Statement => this.#statement()
+  readonly sourceName = (): Token => this.#sourceName()
 
   #statement(): Statement {
     const { tokens } = this
@@ -277,4 +269,7 @@ class Parser {
 }
 
 /** Errors: SqlError. */
-export const parse = (text: string): Statement[] => new Parser(new Tokens(text.replace(/^\ufeff/, ""))).statements()
+export function parse(text: string): Statement[] {
+  const tokens = new Tokens(text.replace(/^\ufeff/, ""))
+  return tokens.statements(new Parser(tokens).statement)
+}

@@ -124,6 +124,17 @@ export class Tokens {
     return items
   }
 
+  /** Reads one or more statements, up to the end of the text. */
+  statements<T>(statement: () => T): T[] {
+    const statements: T[] = []
+    do {
+      while (this.skip(";"));
+      if (this.peek().kind === "end" && statements.length > 0) break
+      statements.push(statement())
+    } while (this.peek().kind !== "end" && this.expect(";"))
+    return statements
+  }
+
   fail(what?: string): never {
     const token = this.peek()
     const names = [...new Set(this.#expected)]
