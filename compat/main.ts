@@ -88,6 +88,7 @@ import { securityDataDirectory } from "./security/data-directory.js"
 import { securityMatrixChecks } from "./security/matrix.js"
 import { ownClientChecks } from "./security/own-clients/check.js"
 import { shareChecks } from "./share/checks.js"
+import { queryServiceChecks } from "./query-service.js"
 import { streamsKillLoop } from "./streams-kill-loop.js"
 import { tieredKillLoopCommand, tieredStorageChecks } from "./tiered/checks.js"
 import { ciChecks, timedChecks } from "./tiers.js"
@@ -154,6 +155,7 @@ const checks: readonly Check[] = [
   ...streamsJavaChecks,
   streamsKafka,
   streamsHandover,
+  ...queryServiceChecks,
   ...streamsVersions,
   ...exactMirrorChecks,
   failBackAfterChanges,

@@ -21,7 +21,14 @@ async function lose(r: RegistryWorld, ids: readonly number[], count: number): Pr
 
 test("no change of settings lets retention delete the state of the registry, of SQL or of mirrors", () =>
   inRegistryWorld(async ({ g: { t } }) => {
-    for (const topic of ["_schemas", "_ottla_sql", "__ottla-mirrors", "__ottla-mirror-m-1", "other"]) {
+    for (const topic of [
+      "_schemas",
+      "_ottla_sql",
+      "_ottla_queries",
+      "__ottla-mirrors",
+      "__ottla-mirror-m-1",
+      "other",
+    ]) {
       await t.createTopic(topic, 1, { "cleanup.policy": "compact" })
       const expected = topic === "other" ? Errors.NONE : Errors.INVALID_CONFIG
       for (const policy of ["delete", "compact, delete", null])

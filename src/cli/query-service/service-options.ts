@@ -21,12 +21,12 @@ export interface QueryServiceFlags extends GatewayStartOptions {
 export const optionsOfNode = (config: ServerConfig, task: () => HttpTask): ServiceOptions => ({
   secret: config.string("ottla.query.secret") || undefined,
   queriesMax: config.int("ottla.query.count.max"),
-  tableBytesMax: config.int("ottla.query.tables.bytes"),
+  tableBytesMax: config.long("ottla.query.tables.bytes"),
   launcher: processLauncher(() => ({
     access: { node: { ...task(), history: undefined } },
     log: task().log,
     directory: stateDirectory(config.string("ottla.query.state.dir") ?? undefined, resolve(config.logDirs[0]!)),
-    memoryBytes: config.int("ottla.query.memory.bytes"),
+    memoryBytes: config.long("ottla.query.memory.bytes"),
     schemasTopic: config.string("ottla.registry.topic") ?? undefined,
   })),
 })

@@ -19,6 +19,7 @@ export interface StateTopicRules {
 function contentOf(topic: string, registryTopic: string | undefined): string | undefined {
   if (topic === registryTopic) return "the schemas of the registry (ottla.registry.topic)"
   if (topic === "_ottla_sql") return "the streams and tables of SQL"
+  if (topic === "_ottla_queries") return "the running queries of SQL"
   return /^__ottla-mirror(s$|-)/.test(topic) ? "the state of translated mirrors" : undefined
 }
 

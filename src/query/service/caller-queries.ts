@@ -11,6 +11,7 @@ import { denied, type Need, needsOf, principalOf, requireOfCaller, seenTopics } 
 import type { QueryService } from "./service.js"
 import { queriesTopic } from "./topic-name.js"
 
+const startWaitMs = { step: 50, max: 30_000 }
 const page = { recordsMax: 500, bytesMax: 1 << 20 }
 
 export class CallerQueries implements RunningQueries {
@@ -54,6 +55,15 @@ export class CallerQueries implements RunningQueries {
       await service.stored.write(query.id, { version: 1, query, author })
     })
     await this.#earlierStopped(query.id, before)
+    if (query.from === "latest") await this.#started(query.id)
+  }
+
+  /** A query that starts at the end of its sources would miss what the caller sends before it runs. */
+  async #started(id: string): Promise<void> {
+    const { clock, timers } = this.cluster.env
+    const endMs = clock.monotonicMs() + startWaitMs.max
+    while (this.service.running.get(id)?.status.state === "STARTING" && clock.monotonicMs() < endMs)
+      await pause(timers, startWaitMs.step)
   }
 
   /** The id of an application comes from definitions that users write. It must not open the state of another user. */
@@ -118,6 +128,8 @@ export class CallerQueries implements RunningQueries {
     if (!query?.result.isTable) return undefined
     const staleness = writer === undefined ? "is starting" : writer.staleness
     if (staleness !== undefined) say(`note: the rows of ${table.name} may be old: the query ${query.id} ${staleness}`)
+    else if (this.service.hasStaleWriter(query.sourceTopics))
+      say(`note: the rows of ${table.name} may be old: a query that writes its sources has failed or is behind`)
     if (query.result.window !== table.window) return undefined
     const reader = await tables.read(topic, table.window)
     if (reader === undefined)

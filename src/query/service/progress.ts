@@ -1,4 +1,5 @@
 /** Finds out from committed offsets how old the result of a query is, whichever instances have its tasks. */
+import { isDeepStrictEqual } from "node:util"
 import type { Admin } from "../../client/admin/admin.js"
 import { earliestTimestamp, latestTimestamp, type Lookup } from "../../client/lookup.js"
 import type { FrozenQuery } from "../contract.js"
@@ -13,6 +14,7 @@ export class Progress {
   /** Monotonic. The result includes the records that the sources had at this time. Undefined: not known. */
   completeAtMs: number | undefined
   #awaited: Ends | undefined
+  #reached: Ends | undefined
   /** The times of the last ends that were reached. */
   #reachedMs: number[] = []
   #isChecking = false
@@ -32,10 +34,14 @@ export class Progress {
       const rounds = 2 + inputs.filter((topic) => !this.query.sourceTopics.includes(topic)).length
       for (let round = 0; round < rounds; round++) {
         this.#awaited ??= await this.#ends([...inputs, this.query.topic])
-        if (!(await this.#hasReached(this.#awaited))) return
+        const isIdle = isDeepStrictEqual(this.#awaited.byTopic, this.#reached?.byTopic)
+        if (!isIdle && !(await this.#hasReached(this.#awaited))) return
+        if (isIdle) this.#reachedMs = Array(rounds).fill(this.#awaited.atMs)
+        this.#reached = this.#awaited
         this.#reachedMs = [this.#awaited.atMs, ...this.#reachedMs].slice(0, rounds)
         this.completeAtMs = this.#reachedMs[rounds - 1]
         this.#awaited = undefined
+        if (isIdle) return
       }
     } finally {
       this.#isChecking = false

@@ -32,6 +32,8 @@ export interface RunOptions {
 }
 
 const reportIntervalMs = 1_000
+/** The first assignment is often empty. After this time, other instances have all tasks. */
+const assignmentMsMax = 10_000
 const skipLogIntervalMs = 60_000
 
 /** Reports the author's rights to the schema registry, because a record can name the schema of any subject. */
@@ -96,7 +98,9 @@ export async function runQuery(env: Env, { query, author }: StoredQuery, options
     const plan = topology.plan(applicationId)
     checkTopics(plan, query)
     const inputs = plan.subtopologies.flatMap(inputTopicsOf)
-    const report = (): void => onReport({ isRunning: app.state === "running", inputs })
+    const startMs = env.clock.monotonicMs()
+    const isAssigned = (): boolean => app.tasks.length > 0 || env.clock.monotonicMs() - startMs > assignmentMsMax
+    const report = (): void => onReport({ isRunning: app.state === "running" && isAssigned(), inputs })
     const onError = errorPolicy(env, query.id, streams.deadLetterTopic === undefined ? "skip" : "deadLetter")
     const app: StreamsCore = new StreamsCore(
       env,
@@ -116,7 +120,7 @@ export async function runQuery(env: Env, { query, author }: StoredQuery, options
     const keepReporting = async (): Promise<void> => {
       for (; !ended.signal.aborted; await pause(env.timers, reportIntervalMs, ended.signal)) report()
     }
-    await Promise.all([app.run({ signal }), keepReporting()])
+    await Promise.race([app.run({ signal }), keepReporting()])
   } finally {
     ended.abort()
     caller?.close()

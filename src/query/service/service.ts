@@ -58,6 +58,18 @@ export class QueryService {
     return this.hasSecurity ? new AuthorRights(this.own.client.cluster, this.own.admin) : undefined
   }
 
+  /** Whether a query that writes these topics, or one before it, has failed or is behind. */
+  hasStaleWriter(topics: readonly string[]): boolean {
+    const reached = new Set(topics)
+    for (const topic of reached)
+      for (const running of this.running.values()) {
+        if (running.stored.query.topic !== topic) continue
+        if (running.staleness !== undefined) return true
+        for (const source of running.stored.query.sourceTopics) reached.add(source)
+      }
+    return false
+  }
+
   /** Runs one change of the stored queries at a time, and applies it in this instance. */
   change(work: () => Promise<void>): Promise<void> {
     const done = this.#turn.then(work).then(() => this.#round().catch(this.#warn))
@@ -104,7 +116,7 @@ export class QueryService {
       if (refusal === undefined) running.permit()
       else running.forbid(refusal)
       // After an error the result counts as old, and pull queries say so.
-      if (query.result.isTable && running.report) running.progress.check(running.report.inputs).catch(() => {})
+      if (running.report) running.progress.check(running.report.inputs).catch(() => {})
     }
   }
 
