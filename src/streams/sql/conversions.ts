@@ -4,9 +4,10 @@ import { Decimal } from "../../schema/typed/decimal.js"
 import { TimeOfDay, Timestamp } from "../../schema/typed/times.js"
 import { jsonText } from "./json.js"
 import { compareNumbers, doubleOf, integerOf, isFiniteNumber, isNumber, numberOf } from "./numbers.js"
+import { asMessage } from "./protobuf-times.js"
 import { timeText } from "./time-patterns.js"
 import { cutNanos, dateOf, timeOfDayOf, timestampOf, unitsOf } from "./times.js"
-import { type Column, type DecimalType, digitsOf, itemOf, type Type, types, typeText } from "./types.js"
+import { type Column, columnsIn, type DecimalType, digitsOf, itemOf, type Type, types, typeText } from "./types.js"
 import { declaredField, type Fields, fieldOf, isFields, isList, isTime, type Value } from "./values.js"
 
 /**
@@ -132,7 +133,11 @@ export function converted(
       return items.includes(undefined) ? undefined : (items as Value[])
     }
     default: {
-      if (!isFields(value)) return undefined
+      if (!isFields(value)) {
+        const message = asMessage(value)
+        const names = columnsIn(to).map(({ name }) => name)
+        return isFields(message) && Object.keys(message).join() === names.join() ? message : undefined
+      }
       const entry = (name: string, each: Value, type: Type) =>
         [name, converted(each, type, itemOf(from), strictness)] as const
       const entries =

@@ -1,4 +1,4 @@
-/** Reads the properties that vary a format: WRAP_SINGLE_VALUE, KEY_DELIMITER and VALUE_DELIMITER. */
+/** Reads the properties that vary a format: the wrapping of a single value, delimiters and names of schemas. */
 import { SqlError } from "./errors.js"
 import type { Layout } from "./formats.js"
 import type { Create } from "./syntax.js"
@@ -20,12 +20,32 @@ function delimiterOf(at: Token, { format }: Layout): string | undefined {
   return delimiter === "," ? undefined : delimiter
 }
 
+function schemaNameOf(at: Token, { schema }: Layout): string {
+  if (schema !== "AVRO" && schema !== "PROTOBUF") throw new SqlError(at, "this name is only for AVRO and PROTOBUF")
+  if (at.text.split(".").every((word) => /^[A-Za-z_]\w*$/.test(word))) return at.text
+  throw new SqlError(at, "expected a name such as 'shop.Order'")
+}
+
+/** The properties with which a query writes these layouts. */
+export function optionsOf(key: Layout, value: Layout): Record<string, string> {
+  const ofPart = (part: string, { format, delimiter = ",", schemaName }: Layout): Record<string, string> => ({
+    ...(format === "DELIMITED" && { [`${part}_DELIMITER`]: delimiter }),
+    ...(schemaName !== undefined && { [`${part}_SCHEMA_FULL_NAME`]: schemaName }),
+  })
+  return { ...ofPart("KEY", key), ...ofPart("VALUE", value), ...(value.isUnwrapped && { WRAP_SINGLE_VALUE: "FALSE" }) }
+}
+
 /** A default adds nothing to the layout, because its JSON is a part of the id of an application. Errors: SqlError. */
 export function withOptions({ properties }: Create, part: "KEY" | "VALUE", layout: Layout, source?: Layout): Layout {
   const wrapAt = part === "VALUE" ? properties.get("WRAP_SINGLE_VALUE") : undefined
   const delimiterAt = properties.get(`${part}_DELIMITER`)
   const inherited = layout.format === "DELIMITED" ? source?.delimiter : undefined
   const delimiter = delimiterAt ? delimiterOf(delimiterAt, layout) : inherited
-  if (wrapAt && isUnwrapped(wrapAt, layout)) return { ...layout, isUnwrapped: true }
-  return delimiter === undefined ? layout : { ...layout, delimiter }
+  const nameAt = properties.get(`${part}_SCHEMA_FULL_NAME`)
+  return {
+    ...layout,
+    ...(wrapAt && isUnwrapped(wrapAt, layout) && { isUnwrapped: true }),
+    ...(delimiter !== undefined && { delimiter }),
+    ...(nameAt && { schemaName: schemaNameOf(nameAt, layout) }),
+  }
 }

@@ -19,6 +19,8 @@ export interface Layout {
   readonly schema?: SchemaFormat | undefined
   /** The single column of a value is not inside an object. */
   readonly isUnwrapped?: true | undefined
+  /** The full name of the record or the message in a schema that is registered for it. */
+  readonly schemaName?: string | undefined
   /** Default: a comma. */
   readonly delimiter?: string | undefined
 }

@@ -19,6 +19,7 @@ const clauses = ["FROM", "WHERE", "GROUP", "WINDOW", "HAVING", "PARTITION", "EMI
 const propertyNames = [
   "KAFKA_TOPIC", "VALUE_FORMAT", "KEY_FORMAT", "FORMAT", "TIMESTAMP", "PARTITIONS", "REPLICAS", "WINDOW_TYPE",
   "WINDOW_SIZE", "TIMESTAMP_FORMAT", "WRAP_SINGLE_VALUE", "KEY_DELIMITER", "VALUE_DELIMITER",
+  "KEY_SCHEMA_FULL_NAME", "VALUE_SCHEMA_FULL_NAME",
 ]
 const otherStatements = ["INSERT", "SET", "UNSET", "SHOW", "LIST", "DESCRIBE", "EXPLAIN", "PRINT", "TERMINATE", "ALTER"]
 
@@ -127,7 +128,7 @@ export class Parser {
     const properties = new Map<string, Token>()
     tokens.list(() => {
       const at = tokens.peek().kind === "string" ? tokens.take() : tokens.anyName("the name of a property")
-      const name = at.name.toUpperCase()
+      const name = at.name.toUpperCase().replace("VALUE_AVRO_SCHEMA_", "VALUE_SCHEMA_")
       if (!propertyNames.includes(name))
         throw new SqlError(at, `this property is not supported${advice(name, propertyNames)}`, "UNSUPPORTED_SQL")
       if (properties.has(name)) throw new SqlError(at, "this property is given twice")

@@ -210,8 +210,8 @@ export function writtenQuery(
       create.name,
       "the result needs a schema like its source, and none is known. Use VALUE_FORMAT = 'JSON'",
     )
-  const ofKey = keySchema && resultSchema(keyAt ?? create.name, "key", keySchema, key.columns)
-  const ofValue = schema && resultSchema(valueAt ?? create.name, "value", schema, named, value.isUnwrapped)
+  const ofKey = keySchema && resultSchema(keyAt ?? create.name, "key", keySchema, key.columns, key)
+  const ofValue = schema && resultSchema(valueAt ?? create.name, "value", schema, named, value)
   if (key.format === "NONE" && (relation.isTable || all.some(({ keyIndex }) => keyIndex !== undefined)))
     throw new SqlError(keyAt ?? create.name, "the format NONE cannot hold the columns of this key")
   checkLayout(keyAt ?? create.name, key, "key")

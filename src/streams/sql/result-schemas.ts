@@ -2,8 +2,9 @@
 import { typed } from "./conversions.js"
 import type { Part } from "./definitions.js"
 import { type Place, SqlError } from "./errors.js"
-import { recordOf, type SchemaFormat } from "./formats.js"
+import { type Layout, recordOf, type SchemaFormat } from "./formats.js"
 import { jsonScalar } from "./json.js"
+import { asMessage } from "./protobuf-times.js"
 import { timestampOf } from "./times.js"
 import {
   type Column,
@@ -37,7 +38,7 @@ function checkedName(name: string, refuse: Refuse): string {
   return /^[A-Za-z_]\w*$/.test(name) ? name : refuse(name, "needs another name. Give it one with AS")
 }
 
-function avroOf(type: Type, path: string, refuse: Refuse): unknown {
+function avroOf(type: Type, path: string, refuse: Refuse, recordName = `${path}.Row`): unknown {
   const optional = (inner: Type, name: string): unknown => ["null", avroOf(inner, name, refuse)]
   switch (type.kind) {
     case "ANY":
@@ -69,7 +70,7 @@ function avroOf(type: Type, path: string, refuse: Refuse): unknown {
         type: optional(type, `${path}.${name}`),
         default: null,
       }))
-      return { type: "record", name: `${path}.Row`, fields }
+      return { type: "record", name: recordName, fields }
     }
     default:
       return type.kind.toLowerCase()
@@ -84,18 +85,22 @@ const protobufTypes: Partial<Record<Type["kind"], readonly [name: string, file?:
   STRING: ["string"],
   BYTES: ["bytes"],
   DECIMAL: [".confluent.type.Decimal", "confluent/type/decimal.proto"],
+  DATE: [".google.type.Date", "google/type/date.proto"],
+  TIME: [".google.type.TimeOfDay", "google/type/timeofday.proto"],
   TIMESTAMP: [".google.protobuf.Timestamp", "google/protobuf/timestamp.proto"],
 }
 
-function protobufOf(root: Type, rootPath: string, refuse: Refuse): string {
+function protobufOf(root: Type, rootPath: string, refuse: Refuse, fullName = "Row"): string {
+  const dot = fullName.lastIndexOf(".")
+  const rootName = fullName.slice(dot + 1)
   const files = new Set<string>()
   const messages: string[] = []
   const nameOf = (type: Type, path: string): string => {
     if (type.kind === "STRUCT") {
       const index = messages.push("") - 1
       const fields = type.fields.map((column, at) => fieldText(column, at + 1, `${path}.${column.name}`))
-      messages[index] = `message Row${index || ""} {\n${fields.join("")}}\n`
-      return `Row${index || ""}`
+      messages[index] = `message ${rootName}${index || ""} {\n${fields.join("")}}\n`
+      return `${rootName}${index || ""}`
     }
     if ("isUnsigned" in type) return "uint64"
     const [name, file] =
@@ -119,7 +124,12 @@ function protobufOf(root: Type, rootPath: string, refuse: Refuse): string {
     return `  ${declared} ${checkedName(name, refuse)} = ${number}${options};\n`
   }
   nameOf(root, rootPath)
-  return ['syntax = "proto3";\n', ...[...files].map((file) => `import "${file}";\n`), ...messages].join("")
+  return [
+    'syntax = "proto3";\n',
+    dot < 0 ? "" : `package ${fullName.slice(0, dot)};\n`,
+    ...[...files].map((file) => `import "${file}";\n`),
+    ...messages,
+  ].join("")
 }
 
 const jsonTypes: Partial<Record<Type["kind"], string>> = {
@@ -166,7 +176,7 @@ export function resultSchema(
   part: Part,
   format: SchemaFormat,
   given: readonly Column[],
-  isUnwrapped = false,
+  { isUnwrapped, schemaName }: Pick<Layout, "isUnwrapped" | "schemaName"> = {},
 ): ResultSchema {
   const root = `ottla.${part}`
   const refuse: Refuse = (path, reason) => {
@@ -187,13 +197,14 @@ export function resultSchema(
   return {
     part,
     schemaType: format,
-    schema: format === "AVRO" ? JSON.stringify(avroOf(type, root, refuse)) : protobufOf(type, root, refuse),
-    prepare: (fields) =>
-      whole(
-        recordOf(
-          columns,
-          columns.map((column) => typed(fields[column.name]!, column, "exact")),
-        ),
-      ),
+    schema:
+      format === "AVRO"
+        ? JSON.stringify(avroOf(type, root, refuse, schemaName))
+        : protobufOf(type, root, refuse, schemaName),
+    prepare: (fields) => {
+      const values = columns.map((column) => typed(fields[column.name]!, column, "exact"))
+      const value = whole(recordOf(columns, values))
+      return format === "PROTOBUF" ? mapScalars(value, types.any, asMessage) : value
+    },
   }
 }

@@ -122,7 +122,10 @@ export function withSchemas(at: Place, definition: Definition, found: TopicSchem
   const keyColumns = isRowKey(key.columns[0]!) ? [{ ...rowKey, type: keyType }] : refinedColumns(key.columns, keyType)
   return {
     ...definition,
-    key: keyFormat === undefined ? key : { format: "JSON", columns: keyColumns, schema: keyFormat },
+    key:
+      keyFormat === undefined
+        ? key
+        : { format: "JSON", columns: keyColumns, schema: keyFormat, schemaName: key.schemaName },
     value: { ...value, columns: refinedColumns(value.columns, found.value?.type), schema: formatIn("value") },
     schemas: { key: keyFormat && found.key, value: value.format === "JSON" ? found.value : undefined },
   }

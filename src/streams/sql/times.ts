@@ -3,7 +3,8 @@ import { dateTimeMs } from "../../base/times.js"
 import { Decimal } from "../../schema/typed/decimal.js"
 import { CalendarDate, dayNanos, type TimeDigits, TimeOfDay, Timestamp } from "../../schema/typed/times.js"
 import { integerOf, isFiniteNumber, numberOf } from "./numbers.js"
-import type { Time, Value } from "./values.js"
+import { dateOfMessage, timeOfMessage } from "./protobuf-times.js"
+import { isFields, type Time, type Value } from "./values.js"
 
 const iso =
   /^(\d{4})(?:-(\d\d)(?:-(\d\d)(?:[T ](?:(\d\d)(?::(\d\d)(?::(\d\d)(?:\.(\d{1,9}))?)?)?)?)?)?)?(Z|[+-]\d\d:?\d\d)?$/
@@ -44,6 +45,7 @@ export function timestampOf(value: Value): Timestamp | undefined {
 /** A number is days. */
 export function dateOf(value: Value): CalendarDate | undefined {
   if (value instanceof CalendarDate) return value
+  if (isFields(value)) return dateOfMessage(value)
   if (typeof value === "number") return (value | 0) === value ? new CalendarDate(value) : undefined
   if (typeof value === "string" && !iso.test(value)) return CalendarDate.parse(value)
   const time = typeof value === "string" || value instanceof Timestamp ? timestampOf(value) : undefined
@@ -53,6 +55,7 @@ export function dateOf(value: Value): CalendarDate | undefined {
 /** A number is milliseconds. */
 export function timeOfDayOf(value: Value): TimeOfDay | undefined {
   if (value instanceof TimeOfDay) return value
+  if (isFields(value)) return timeOfMessage(value)
   if (value instanceof Timestamp) return new TimeOfDay(((value.nanos % dayNanos) + dayNanos) % dayNanos)
   if (typeof value === "string") return TimeOfDay.parse(value)
   const nanos = nanosOfMs(value)
