@@ -68,7 +68,7 @@ async function withSchema(
   const fields = recordOf(columns, values)
   const type = target.schemas?.[part]?.type
   if (type === undefined) {
-    const schema = resultSchema(at, part, format!, columns, isUnwrapped)
+    const schema = resultSchema(at, part, format!, columns, target[part])
     await registry.register(target.topic, schema)
     return registry.encode(target.topic, part, schema.prepare(fields))
   }

@@ -1,6 +1,7 @@
 /** Finds the target of an INSERT, and compiles INSERT INTO ... SELECT as a query that writes the target's topic. */
 import { type Definition, isRowKey } from "../streams/sql/definitions.js"
 import { SqlError } from "../streams/sql/errors.js"
+import { optionsOf } from "../streams/sql/format-options.js"
 import type { Layout } from "../streams/sql/formats.js"
 import { parse } from "../streams/sql/parser.js"
 import { compileProgram, type Surroundings } from "../streams/sql/program.js"
@@ -51,9 +52,7 @@ export function insertion({ name, select, query: text }: InsertSelect, surroundi
     KAFKA_TOPIC: target.topic,
     KEY_FORMAT: formatName(target.key),
     VALUE_FORMAT: formatName(target.value),
-    ...(target.key.format === "DELIMITED" && { KEY_DELIMITER: target.key.delimiter ?? "," }),
-    ...(target.value.format === "DELIMITED" && { VALUE_DELIMITER: target.value.delimiter ?? "," }),
-    ...(target.value.isUnwrapped && { WRAP_SINGLE_VALUE: "false" }),
+    ...optionsOf(target.key, target.value),
   }
   const create: Create = {
     ...(parse("CREATE STREAM s")[0] as Create),

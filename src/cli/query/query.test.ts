@@ -281,6 +281,25 @@ test("a table with Avro keys is joined in all partitions, also if its subject ha
   assert.equal(await printed(both, ...withSchema), "N\n36\n")
 })
 
+test("keys, dates and single values are written and read in each format of the registry", async () => {
+  const text = `CREATE STREAM shifts (id BIGINT KEY, day DATE, at TIME(6))
+      WITH (FORMAT = 'PROTOBUF', VALUE_SCHEMA_FULL_NAME = 'work.Shift', PARTITIONS = 1);
+    INSERT INTO shifts VALUES (1, '2026-01-30', '00:00');
+    INSERT INTO shifts VALUES (9007199254740993, '2026-01-31', '10:00:00.000001');
+    CREATE STREAM w1 WITH (FORMAT = 'AVRO', WRAP_SINGLE_VALUE = FALSE, VALUE_SCHEMA_FULL_NAME = 'work.Start')
+      AS SELECT id, STRUCT(day := day, at := at) s FROM shifts;
+    CREATE STREAM w2 WITH (FORMAT = 'JSON_SR', WRAP_SINGLE_VALUE = FALSE) AS SELECT id, s->day || ' ' || s->at t FROM w1;
+    SELECT * FROM w2 EMIT CHANGES LIMIT 2`
+  assert.equal(
+    await printed(text, "-o", "jsonl", ...withSchema),
+    '{"ID":1,"T":"2026-01-30 00:00"}\n{"ID":9007199254740993,"T":"2026-01-31 10:00:00.000001"}\n',
+  )
+  const schemaOf = async (topic: string): Promise<string> =>
+    (await fetch(`${registry}/subjects/${topic}-value/versions/1/schema`)).text()
+  assert.match(await schemaOf("shifts"), /package work;.*message Shift .*google.type.Date DAY/s)
+  assert.match(await schemaOf("W1"), /Start".*"fields":\[\{"name":"DAY"/)
+})
+
 test("the integers of Protobuf are numbers, and a field has its own name and that of JSON", async () => {
   const protobuf =
     'syntax = "proto3"; message Other { bool units = 1; } message Money { string currency_code = 1; int64 units = 2; uint64 id = 3 [json_name = "hash"]; }'

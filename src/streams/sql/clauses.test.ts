@@ -88,7 +88,7 @@ test("UNIX_TIMESTAMP() is the time of the clock, and not that of the record", as
   const driver = testTopology(
     sql("SELECT UNIX_TIMESTAMP() t FROM t EMIT CHANGES", { onRow: ({ values }) => rows.push(values.T) }),
   )
-  await driver.advanced(5000)
+  await driver.advance(5000)
   await driver.send(topic("t", { key: string, value: string }), { value: "{}", timestamp: 1 })
   assert.deepEqual(rows, [5000])
 })
