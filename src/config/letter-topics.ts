@@ -26,6 +26,9 @@ const strengths: Readonly<Record<string, (value: string) => number>> = {
 /** The setting of a group with the topic that its newest worker has named. */
 export const lettersSetting = "ottla.queue.dead.letter.topic"
 
+/** Between the group and the topic in the name of a retry topic. */
+export const retryInfix = ".redriven."
+
 const suffix = ".dead-letters"
 const topicLengthMax = 249
 

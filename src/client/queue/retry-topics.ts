@@ -9,6 +9,7 @@ import { murmur2 } from "../../base/murmur2.js"
 import { metadata } from "../../protocol/messages/metadata.js"
 import type { Cluster } from "../cluster.js"
 import type { ConsumerRecord } from "../consumer/record.js"
+import { retryInfix } from "../../config/letter-topics.js"
 
 export type Place = Pick<ConsumerRecord, "topic" | "partition" | "offset">
 
@@ -27,7 +28,7 @@ export function topicNameFor(text: string): string {
   return valid.slice(0, topicLengthMax - hash.length) + hash
 }
 
-export const retryTopicOf = (group: string, topic: string): string => topicNameFor(`${group}.redriven.${topic}`)
+export const retryTopicOf = (group: string, topic: string): string => topicNameFor(`${group}${retryInfix}${topic}`)
 
 export const redrivenText = ({ topic, partition, offset }: Place, letter: string): string =>
   `1 ${topic} ${partition} ${offset} ${letter}`

@@ -14,7 +14,10 @@ test("a queue shows its workers and dead letters, which are dropped and sent bac
   await c.checkAccessibility()
   await follow(group)
   await follow("Members")
-  await c.row(`${group}-jobs`).filter({ hasText: "127.0.0.1" }).waitFor()
+  await c
+    .row(`${group}-jobs`)
+    .filter({ hasText: isKafka ? "127.0.0.1" : "stable" })
+    .waitFor()
   await c.checkAccessibility()
   await follow("Dead letters")
   await c.row("cannot read a.png").waitFor()

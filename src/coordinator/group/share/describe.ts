@@ -7,6 +7,7 @@ import type { ExplainedGroup, Now } from "../contract.js"
 import type { Membership } from "./membership.js"
 import type { ShareGroup, ShareMember } from "./share-group.js"
 import { shareAssignorName } from "./target-assignment.js"
+import { retryInfix } from "../../../config/letter-topics.js"
 
 export type DescribedShareGroup = Omit<
   ResponseInputOf<typeof shareGroupDescribe>["groups"][number],
@@ -33,7 +34,9 @@ export function explainShareGroup(membership: Membership, group: ShareGroup, now
   const stateOf = ({ memberEpoch, metadata }: ShareMember): string => {
     if (memberEpoch !== group.metadata.epoch) return "has not received the newest assignment"
     const topics = metadata.subscribedTopicNames.flatMap((name) => image.topics.get(name) ?? [])
-    if (topics.length < metadata.subscribedTopicNames.length) return "subscribes to a topic that does not exist"
+    // A worker subscribes to its retry topics before the first redrive creates them.
+    if (metadata.subscribedTopicNames.some((name) => !image.topics.has(name) && !name.includes(retryInfix)))
+      return "subscribes to a topic that does not exist"
     const { initialized } = group.partitions
     return topics.every(({ topicId, partitions }) => initialized.get(topicId)?.length === partitions.length)
       ? "stable"
