@@ -17,6 +17,9 @@ export interface Move extends Reassignment {
   readonly before: readonly BrokerId[]
 }
 
+/** By pair of brokers: where the search for a replica continues, so that it does not begin again for each move. */
+type Searches = Map<string, IterableIterator<[PartitionState, readonly BrokerId[]]>>
+
 interface Loads {
   readonly replicas: Map<BrokerId, number>
   readonly first: Map<BrokerId, number>
@@ -51,9 +54,13 @@ export function balancePlan(state: ClusterState): Plan {
   const loads = loadsOf(state)
   const current = new Map(state.partitions.map((partition) => [partition, target(partition)]))
   const load = (id: BrokerId) => loads.replicas.get(id) ?? 0
+  const searches: Searches = new Map()
   for (let round = 0; round < state.partitions.length * live.length; round++) {
     const order = [...live].sort((a, b) => load(a.id) - load(b.id) || a.id - b.id)
-    if (!moveOne(state, order, current, loads)) break
+    if (moveOne(state, order, current, loads, searches)) continue
+    // A partition that a search has passed may have become movable.
+    searches.clear()
+    if (!moveOne(state, order, current, loads, searches)) break
   }
   evenFirsts(live, current, loads)
   const moves = [...current].flatMap(([partition, replicas]) =>
@@ -68,12 +75,15 @@ function moveOne(
   order: readonly BrokerState[],
   current: Map<PartitionState, readonly BrokerId[]>,
   loads: Loads,
+  searches: Searches,
 ): boolean {
   const load = (id: BrokerId) => loads.replicas.get(id) ?? 0
   for (const from of [...order].reverse())
     for (const to of order) {
       if (load(from.id) - load(to.id) < 2) break
-      for (const [partition, replicas] of current) {
+      const pair = `${from.id} ${to.id}`
+      if (!searches.has(pair)) searches.set(pair, current.entries())
+      for (const [partition, replicas] of searches.get(pair)!) {
         if (!replicas.includes(from.id) || replicas.includes(to.id)) continue
         const others = replicas.filter((id) => id !== from.id)
         if (cost(state, to, others) > cost(state, from, others)) continue
