@@ -25,7 +25,7 @@ const lastCommitWithoutConsole = "22c145c3ee491619ea4fd784517fa1c161831697"
 const places = [
   ...["topics", "topics/orders", "topics/orders?tab=partitions", "topics/orders?tab=charts", "groups"],
   ...["groups/shipping", "brokers", "schemas", "schemas/orders-value", "transactions", "security"],
-  ...["topics/orders?columns=value.item,value.cents", "queues", "mirrors", "brokers?tab=moves+of+replicas"],
+  ...["topics/orders?columns=item,cents", "queues", "mirrors", "brokers?tab=moves+of+replicas"],
 ]
 
 const root = process.cwd()

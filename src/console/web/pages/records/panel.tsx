@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact"
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks"
 import type { ShownRecord } from "../../../shared/records.js"
 import { setParams } from "../../kit/router.js"
+import { useIsNarrow } from "../../kit/table.js"
 import { recordId } from "./view.js"
 
 const stepOfKey: Readonly<Record<string, number>> = { j: 1, ArrowDown: 1, k: -1, ArrowUp: -1 }
@@ -42,6 +43,11 @@ export function Panel({ title, id, records, children }: PanelProps) {
     return () => removeEventListener("keydown", onKey)
   })
   useEffect(() => own.current!.focus({ preventScroll: true }), [])
+  const isNarrow = useIsNarrow()
+  useEffect(() => {
+    // The controls above the panel fill most of a narrow screen.
+    if (isNarrow) own.current!.scrollIntoView()
+  }, [isNarrow])
   useEffect(() => openLink()?.scrollIntoView({ block: "nearest" }), [id])
   return (
     <section ref={own} class="card stack tight record-panel" aria-label="Record" tabIndex={-1}>
