@@ -13,7 +13,8 @@ const features = [
   /^security\/(tls\/|sasl\/oauth-server)/,
 ]
 
-const bundle = readdirSync("dist")
+/** Without the folder `types`, which has the name of one of Node's modules. */
+const bundle = readdirSync("dist").filter((name) => name.includes("."))
 const textOf = (file: string): string => readFileSync(`dist/${file}`, "utf8")
 const sourcesOf = (file: string): string[] => textOf(file).match(/(?<=^\/\/ src\/).*/gm) ?? []
 const cache = bundle.find((file) => file.endsWith(".cache"))!

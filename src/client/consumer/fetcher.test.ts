@@ -70,6 +70,7 @@ async function withBrokers(
       refresh() {},
       onRefreshed() {},
       leaderMoved: () => false,
+      observer: {},
       connect,
     } as unknown as Cluster
     const log = { ...env.log, log: (_level: string, message: string) => void logged.push(message) }

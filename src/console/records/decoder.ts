@@ -1,4 +1,4 @@
-/** Converts keys, values and headers to text for the reader: with a schema, a binary format, or as JSON, text or hex. */
+/** Converts keys, values and headers to text: with a schema, a binary format, or as JSON, text or hex. */
 import { isUtf8 } from "node:buffer"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { compactJson, endOfString } from "../../http/json-text.js"
