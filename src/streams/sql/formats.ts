@@ -1,5 +1,5 @@
 /** Converts between the bytes of keys and values and the values of columns. */
-import { type Binary, binaryOf, bytesOf, int32, int64 } from "../binary.js"
+import { type Binary, binaryOf, bytesOf, int32, int64, textOf as utf8Of } from "../binary.js"
 import { double, int } from "../codecs.js"
 import { canonical } from "./comparisons.js"
 import { columnIn, textOf, typed } from "./conversions.js"
@@ -101,8 +101,13 @@ export function columnValues(record: Value, columns: readonly Column[], from: Ty
 export const recordOf = (columns: readonly Column[], values: readonly Value[]): Fields =>
   Object.fromEntries(columns.map(({ name }, index) => [name, values[index] ?? null]))
 
-export const decodeKey = (layout: Layout, key: Binary | null): Value[] =>
-  (key === null ? null : decode(layout, bytesOf(key), "key")) ?? layout.columns.map(() => null)
+export function decodeKey(layout: Layout, key: Binary | null): Value[] {
+  const first = layout.columns[0]
+  // The usual key needs no Buffer.
+  if (key !== null && layout.format === "KAFKA" && (first?.type.kind === "STRING" || first?.type.kind === "ANY"))
+    return [typed(utf8Of(key), first, "read")]
+  return (key === null ? null : decode(layout, bytesOf(key), "key")) ?? layout.columns.map(() => null)
+}
 
 /** The values must have the types of the columns. */
 export function encode(

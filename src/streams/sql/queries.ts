@@ -66,8 +66,19 @@ function changesOf({ relation }: Selection, sources: Sources): Stream<Key | null
   return (rows.table === undefined ? rows.stream : rows.table.toStream()) as Stream<Key | null, Row | null>
 }
 
-const fieldsOf = (items: Selection["items"], row: Row): Fields =>
-  Object.fromEntries(items.flatMap((item) => ("name" in item ? [[item.name, item.run(row)]] : item.entries(row))))
+function setField(fields: Record<string, Value>, name: string, value: Value): void {
+  if (name === "__proto__") Object.defineProperty(fields, name, { value, enumerable: true, writable: true })
+  else fields[name] = value
+}
+
+/** It runs for each row, and `flatMap` with `Object.fromEntries` is several times slower. */
+function fieldsOf(items: Selection["items"], row: Row): Fields {
+  const fields: Record<string, Value> = {}
+  for (const item of items)
+    if ("name" in item) setField(fields, item.name, item.run(row))
+    else for (const [name, value] of item.entries(row)) setField(fields, name, value)
+  return fields
+}
 
 const columnsOf = ({ items }: Selection): ResultColumn[] => items.filter((item) => "name" in item)
 const sourcesOf = ({ scope }: Selection): Definition[] => scope.sources.map(({ definition }) => definition)

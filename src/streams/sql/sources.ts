@@ -151,10 +151,12 @@ export class Sources {
         if (values === null && definition.isTable) return { value: null }
         if (values === null && !keepsEmpty) return undefined
         const { partition, offset } = context.source!
-        const pseudo = [timestamp, partition, Number(offset), ...boundsOf(key), values === null]
-        const part = [...pseudo, ...keysOf(definition, key), ...(values ?? [])]
+        const bounds = boundsOf(key)
+        const part: Value[] = [timestamp, partition, Number(offset), bounds[0]!, bounds[1]!, values === null]
+        for (const each of keysOf(definition, key)) part.push(each)
+        for (const each of values ?? []) part.push(each)
         if (usesClock && values !== null) part.push(Math.floor(context.wallMs()))
-        return { value: [...before, part] }
+        return { value: index === 1 ? [null, part] : [...before, part] }
       },
     }))
     if (definition.key.schema === undefined)
