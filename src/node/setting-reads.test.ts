@@ -14,6 +14,11 @@ const readElsewhere: Readonly<Record<string, string>> = {
   "leader.replication.throttled.rate": "node",
   "mirror.replication.throttled.rate": "node",
   "mirror.support.unclean.leader.election": "replication",
+  "ottla.query.count.max": "cli",
+  "ottla.query.memory.bytes": "cli",
+  "ottla.query.secret": "cli",
+  "ottla.query.state.dir": "cli",
+  "ottla.query.tables.bytes": "cli",
   "ssl.allow.dn.changes": "security",
   "ssl.allow.san.changes": "security",
   // It has only one valid value, which the start checks.
