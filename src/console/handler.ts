@@ -8,6 +8,7 @@ import type { RegistryClient } from "../client/schema/registry-client.js"
 import type { Env } from "../env/env.js"
 import type { Histories } from "./load/histories.js"
 import type { Call } from "./shared/calls.js"
+import type { UserSql } from "./shared/sql.js"
 import type { CallerAudit } from "../security/audit.js"
 
 /** Clients with the login of one user, so the brokers decide all rights. The object lives as long as its clients. */
@@ -20,6 +21,7 @@ export interface UserClients {
   readonly admin: Admin
   readonly client: ClientCore
   readonly producer: Producer
+  readonly sql: UserSql
   /** It is replaced from time to time, which empties its cache. */
   readonly registry: RegistryClient
   /** The registry is that of this server, so the ACLs of subjects apply to the user. */

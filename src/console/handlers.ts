@@ -9,6 +9,7 @@ import { recordHandlers } from "./calls/records.js"
 import { schemaHandlers } from "./calls/schemas.js"
 import { securityHandlers } from "./calls/security.js"
 import { tierHandlers } from "./calls/tiers.js"
+import { sqlHandlers } from "./calls/sql.js"
 import { topicHandlers } from "./calls/topics.js"
 import { transactionHandlers } from "./calls/transactions.js"
 import type { Handler, Handlers } from "./handler.js"
@@ -25,6 +26,7 @@ export const handlers: Readonly<Record<string, Handler<unknown, unknown>>> = {
   ...schemaHandlers,
   ...securityHandlers,
   ...tierHandlers,
+  ...sqlHandlers,
   ...topicHandlers,
   ...transactionHandlers,
 } satisfies Handlers<UserCalls>

@@ -7,6 +7,7 @@ import { clientOf } from "../registry/in-process.js"
 import { ownAccess } from "./callers/access.js"
 import { Caller } from "./callers/caller.js"
 import type { Callers } from "./callers/callers.js"
+import { consoleSql } from "./console-sql.js"
 import type { GatewayOptions } from "./gateway.js"
 
 /** `callers` is one caller if the cluster has no security. */
@@ -37,7 +38,8 @@ export function consoleOptions(
   }
 }
 
-function userClients({ services }: Caller, { registry: transport }: ConsoleSettings): UserClients {
+function userClients(caller: Caller, { registry: transport, isReadOnly }: ConsoleSettings): UserClients {
+  const { services } = caller
   const { env, hasSecurity, lookup, admin, producer } = services
   const registry = renewed(env.clock, serdeMsMax, () =>
     transport === undefined ? clientOf(services.registry) : new RegistryClient(transport),
@@ -46,6 +48,7 @@ function userClients({ services }: Caller, { registry: transport }: ConsoleSetti
     ...{ env, hasSecurity, lookup, admin, producer, isRegistryOwn: transport === undefined },
     client: services.client,
     audit: services.audit,
+    sql: consoleSql(caller, isReadOnly, registry),
     get registry() {
       return registry()
     },

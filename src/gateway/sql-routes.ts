@@ -1,6 +1,6 @@
 /** Declares the route that runs SQL and streams its results. */
 import * as v from "valibot"
-import { Problem } from "../http/problem.js"
+import { Problem, problemOf } from "../http/problem.js"
 import { type Route, route } from "../http/route.js"
 import { streamHeaders, streamOf } from "../http/streams.js"
 import { properties } from "../query/settings.js"
@@ -36,7 +36,7 @@ const invalidSql = (code: string, detail: string): Problem =>
     title: "The statement cannot run",
     field: "sql",
     detail,
-    remedy: "correct the statement",
+    remedy: "remove the cause, and send the statement again",
   })
 
 export const sqlRoutes = (runs: SqlRuns): Route[] => [
@@ -62,7 +62,9 @@ export const sqlRoutes = (runs: SqlRuns): Route[] => [
       signal().addEventListener("abort", stop, { once: true })
       const events = await run.take(heartbeatIntervalMs)
       const [first] = events
-      if (first?.type === "error") throw first.line === undefined ? run.failure : invalidSql(first.code, first.message)
+      // The errors of SQL and of the service have no status of their own.
+      if (first?.type === "error")
+        throw problemOf(run.failure)?.status === 500 ? invalidSql(first.code, first.message) : run.failure
       const headers = { "content-type": ndjson, ...streamHeaders }
       return new Response(streamOf(run.lines(events, heartbeatIntervalMs), stop), { headers })
     },

@@ -36,7 +36,7 @@ function isAssignable(from: Type, to: Type): boolean {
   if (from.kind !== to.kind) return from.kind === "STRING" && ["TIMESTAMP", "DATE", "TIME"].includes(to.kind)
   if ("item" in from) return isAssignable(from.item, itemOf(to))
   return columnsIn(from).every(({ name, type }) => {
-    const field = findColumn(columnsIn(to), name, false)
+    const field = findColumn(columnsIn(to), name, true) ?? findColumn(columnsIn(to), name, false)
     return field !== undefined && isAssignable(type, field.type)
   })
 }

@@ -1,4 +1,5 @@
 /** Runs the statements of a SQL text, for the command, the prompt, the HTTP API and the console. */
+import { ClientError } from "../client/errors.js"
 import { SqlError } from "../streams/sql/errors.js"
 import { compileProgram } from "../streams/sql/program.js"
 import type { Command, Written } from "../streams/sql/script.js"
@@ -102,6 +103,8 @@ export async function execute(statements: readonly Written[], options: RunOption
   try {
     await run.load()
     for (const step of steps) {
+      if (options.signal.aborted)
+        throw new ClientError("ABORTED", "the statements were stopped before their end", false)
       if (signal.aborted) break
       if (Array.isArray(step)) await runProgram(step)
       else if (step.kind === "insertSelect") for (const each of await insertSelect(run, step)) start(each)

@@ -8,7 +8,7 @@ import { resultSchema } from "../streams/sql/result-schemas.js"
 import type { InsertValues } from "../streams/sql/script.js"
 import type { Token } from "../streams/sql/tokens.js"
 import { type Column, columnsIn, findColumn, types } from "../streams/sql/types.js"
-import type { Value } from "../streams/sql/values.js"
+import type { Fields, Value } from "../streams/sql/values.js"
 import { constantFor } from "./constants.js"
 import { targetOf } from "./insertion.js"
 import type { QueryRegistry } from "./query-registry.js"
@@ -31,7 +31,7 @@ function valuesByColumn(
   nowMs: number,
 ): Map<Column, Value> {
   const columnOf = (at: Token): Column => {
-    const found = findColumn([...all, rowTime], at.text, at.kind === "quoted")
+    const found = findColumn([...all, rowTime], at.text, at.kind === "quoted") ?? findColumn(all, at.text, true)
     if (found !== undefined) return found
     throw new SqlError(
       at,
@@ -78,7 +78,9 @@ async function withSchema(
     (part === "key" && columns.length === 1 && columns[0]!.type.kind === "STRUCT")
   const lost = !isBare && columns.find(({ name }) => fields[name] !== null && !findColumn(columnsIn(type), name, false))
   if (lost) throw new SqlError(at, `the schema of its ${part}s has no field ${lost.name}`)
-  const value = converted(isBare ? values[0]! : fields, type, types.any, "exact")
+  // JSON Schema has texts for times and bytes.
+  const plain = format === "JSON_SR" ? (resultSchema(at, "value", format, columns).prepare(fields) as Fields) : fields
+  const value = converted(isBare ? plain[columns[0]!.name]! : plain, type, types.any, "exact")
   if (value === undefined) throw new SqlError(at, `the values do not fit the schema of its ${part}s`)
   return registry.encodeAsLatest(target.topic, part, value)
 }

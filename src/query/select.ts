@@ -79,28 +79,33 @@ async function storeOf({ options, session }: Run, { select, sources }: ShownQuer
   return options.queries?.()?.read(table, pullKeys(table.key, select.where), options.signal, session.say)
 }
 
+function withoutGroups(error: unknown): [] {
+  if (error instanceof ClientError) return []
+  throw error
+}
+
 /** A caller who may not see the group of a command gets no note. */
 async function noteStopped({ options, session, topics }: Run, { sources }: ShownQuery): Promise<void> {
   const results = sources.filter(({ query }) => query !== undefined)
   if (results.length === 0) return
   const listed = await options.queries?.()?.list()
-  const groups = await session.admin.listGroups().catch((error: unknown) => {
-    if (error instanceof ClientError) return []
-    throw error
-  })
+  const groups = listed ? [] : await session.admin.listGroups().catch(withoutGroups)
   for (const result of results) {
     const id = applicationIdOf(result, topics.get(result.topic)!.topicId)
-    const status = listed?.find(({ query }) => query.applicationId === id)
-    const group = groups.find(({ groupId }) => groupId === id)
-    const isStopped = status ? status.state === "ERROR" : group ? /^empty$/i.test(group.state) : listed !== undefined
-    if (isStopped) session.say(`note: the query that writes ${result.name} does not run, so its rows can be old`)
+    const isStopped = listed
+      ? !listed.some(({ query, state }) => query.applicationId === id && state !== "ERROR")
+      : groups.some(({ groupId, state }) => groupId === id && /^empty$/i.test(state))
+    const where = listed ? " in the service" : ""
+    if (isStopped)
+      session.say(`note: the query that writes ${result.name} does not run${where}, so its rows can be old`)
   }
 }
 
 export async function select(run: Run, query: ShownQuery, access: SchemaAccess): Promise<void> {
   const { env, emit, signal, memoryBytesMax } = run.options
   const isPull = query.select.emit === undefined
-  const open = (): LocalQuery => new LocalQuery(env, query, { onError: run.onError, access, memoryBytesMax })
+  const spill = run.options.application ? undefined : (rows: SqlRow[]): Promise<void> => emit({ type: "rows", rows })
+  const open = (): LocalQuery => new LocalQuery(env, query, { onError: run.onError, access, memoryBytesMax, spill })
   const stored = await storeOf(run, query)
   const columns = query.columns.map(({ name, type }) => ({ name, type: typeText(type) }))
   let hasBegun = false

@@ -1,9 +1,11 @@
 /** Runs a SQL text for a remote caller, who takes its events at its own speed. */
 import { ClientError } from "../client/errors.js"
 import { deferred, within } from "../env/waiting.js"
+import { textOf } from "../streams/sql/conversions.js"
 import { SqlError } from "../streams/sql/errors.js"
 import { jsonText } from "../streams/sql/json.js"
 import { parseScript } from "../streams/sql/script.js"
+import { isTime, type Value } from "../streams/sql/values.js"
 import type { QueryEvent } from "./contract.js"
 import { execute } from "./executor.js"
 import type { RunOptions } from "./run.js"
@@ -20,6 +22,12 @@ function lineOf(event: QueryEvent): string {
   if (event.type !== "rows") return `${JSON.stringify(event)}\n`
   const rows = event.rows.map(({ values, isDeleted }) => `{"values":${jsonText(values)},"deleted":${isDeleted}}`)
   return `{"type":"rows","rows":[${rows.join()}]}\n`
+}
+
+export function cellText(value: Value, charactersMax: number): string | null {
+  if (value === null) return null
+  const text = isTime(value) ? String(value) : textOf(value)
+  return text.length > charactersMax ? `${text.slice(0, charactersMax - 1)}…` : text
 }
 
 export class ServedRun {

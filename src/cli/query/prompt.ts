@@ -71,10 +71,13 @@ export async function prompt(runner: Runner, printer: EventPrinter): Promise<num
   let text = ""
   let running: AbortController | undefined
   let isClosed = false
+  // Pasted lines are on the screen already, and need no prompt.
+  let waiting = 0
+  lines.on("line", () => waiting++)
   const ask = (): void => {
     showHistory()
     lines.setPrompt(text === "" ? "ottla> " : "    -> ")
-    if (!isClosed) lines.prompt(true)
+    if (!isClosed && waiting === 0) lines.prompt(true)
   }
   const interrupt = (): void => {
     if (running !== undefined) return running.abort()
@@ -104,6 +107,7 @@ export async function prompt(runner: Runner, printer: EventPrinter): Promise<num
   ask()
   try {
     for await (const line of lines) {
+      waiting--
       if (text === "" && /^\s*(exit|quit)[\s;]*$/i.test(line)) break
       if (text === "" && /^\s*help[\s;]*$/i.test(line)) say(help)
       else text += `${line}\n`

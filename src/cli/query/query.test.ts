@@ -136,7 +136,9 @@ test("CREATE TABLE AS SELECT continues after a restart and after OR REPLACE, kee
   await runUntil(/\/b +2/, create.replace("CREATE", "CREATE OR REPLACE").replace("GROUP", "WHERE page = '/b' GROUP"))
   assert.match(await retention(), /"7776000000"/)
   const pull = `SELECT * FROM counts WHERE page = '/a' AND WINDOWSTART > ${start}`
-  assert.deepEqual(JSON.parse(await printed(pull, "-o", "json")), [
+  const pulled = await broker.run(["query", pull, "-o", "json"])
+  assert.match(pulled.err, /COUNTS does not run, so its rows can be old/)
+  assert.deepEqual(JSON.parse(pulled.out), [
     { PAGE: "/a", WINDOWSTART: start + 60_000, WINDOWEND: start + 120_000, N: 4 },
   ])
   assert.equal((await client.admin().listGroups()).length, 1)

@@ -8,10 +8,11 @@ import { type BrokerWorld, batchOf } from "../../node/fixtures/broker-world.js"
 import { auditLines, inSecuredWorld, plain } from "../../node/fixtures/secured-world.js"
 import { createAcls } from "../../protocol/messages/create-acls.js"
 import { ConsoleCaller, consoleOn, loadAllCode } from "../fixtures/console-world.js"
+import { loadSqlCode } from "../../gateway/sql-runs.js"
 import { handlers } from "../handlers.js"
 import type { Calls } from "../shared/calls.js"
 
-await loadAllCode()
+await Promise.all([loadAllCode(), loadSqlCode()])
 
 /** The group "g" reads the topic "open" and has a member for "hidden". A transaction is open in both topics. */
 function asBob(rights: readonly string[], story: (bob: ConsoleCaller, t: BrokerWorld) => Promise<void>) {
@@ -72,6 +73,9 @@ const inputs: { readonly [N in keyof Calls]?: readonly Calls[N]["input"][] } = {
   "schemas.summaries": [],
   "schemas.version": [],
   "settings.list": [{ type: "broker", name: "1" }],
+  "sql.next": [],
+  "sql.start": [{ sql: "SHOW STREAMS", settings: {} }],
+  "sql.stop": [{ id: "none" }],
   "tiers.partitions": [{ topic: "open" }],
   "topics.describe": [{ name: "open" }],
   "topics.partitions": [{ name: "open" }],

@@ -15,6 +15,7 @@ import type { SchemaCalls } from "./schemas.js"
 import type { SecurityCalls } from "./security.js"
 import type { SessionCalls } from "./session.js"
 import type { TierCalls } from "./tiers.js"
+import type { SqlCalls } from "./sql.js"
 import type { TopicCalls } from "./topics.js"
 import type { TransactionCalls } from "./transactions.js"
 
@@ -36,6 +37,7 @@ export type UserCalls = ClusterCalls &
   SchemaCalls &
   SecurityCalls &
   TierCalls &
+  SqlCalls &
   TopicCalls &
   TransactionCalls
 

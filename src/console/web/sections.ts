@@ -11,6 +11,7 @@ import { QueuesPage } from "./pages/queues/queues.js"
 import { SchemasPage } from "./pages/schemas/schemas.js"
 import { SubjectPage } from "./pages/schemas/subject.js"
 import { SecurityPage } from "./pages/security/security.js"
+import { SqlPage } from "./pages/sql/sql.js"
 import { TopicPage } from "./pages/topics/topic.js"
 import { TopicsPage } from "./pages/topics/topics.js"
 import { TransactionPage } from "./pages/transactions/transaction.js"
@@ -30,6 +31,7 @@ export const sections: readonly Section[] = [
   { path: "topics", title: "Topics", List: TopicsPage, One: TopicPage },
   { path: "groups", title: "Groups", List: GroupsPage, One: GroupPage },
   { path: "queues", title: "Queues", List: QueuesPage, One: GroupPage },
+  { path: "sql", title: "SQL", List: SqlPage },
   { path: "brokers", title: "Brokers", List: BrokersPage, One: BrokerPage },
   { path: "mirrors", title: "Mirrors", List: MirrorsPage, One: MirrorPage },
   { path: "schemas", title: "Schemas", List: SchemasPage, One: SubjectPage },

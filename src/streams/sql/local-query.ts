@@ -6,6 +6,7 @@
  */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Env } from "../../env/env.js"
+import { pause } from "../../env/waiting.js"
 import { Topology } from "../dsl/topology.js"
 import type { OutputRecord, TaskHost, TaskOptions } from "../engine/contract.js"
 import { OperatorCounts } from "../engine/counts.js"
@@ -22,6 +23,8 @@ export interface LocalOptions {
   readonly access: SchemaAccess
   /** For the stores, and the result of a pull query. */
   readonly memoryBytesMax: number
+  /** For a query that shares its thread: it passes large results on early, counts their memory, and lets others work. */
+  readonly spill?: ((rows: SqlRow[]) => Promise<void>) | undefined
 }
 
 /** As for applications. A record that is further ahead of the clock would close all windows. */
@@ -29,6 +32,8 @@ const futureMsMax = 3_600_000
 const decodeTimeoutMs = 30_000
 /** An estimate of the memory of a row, in addition to twice the length of its JSON. */
 const rowOverheadBytes = 200
+const spillBytes = 1 << 20
+const turnMsMax = 20
 
 const bufferOf = (bytes: OutputRecord["key"]): Buffer | null => (bytes === null ? null : Buffer.from(bytes))
 
@@ -41,6 +46,7 @@ export class LocalQuery {
   readonly #table: Map<string, { readonly row: SqlRow; readonly bytes: number }> | undefined
   #tableBytes = 0
   #rows: SqlRow[] = []
+  #rowBytes = 0
   #left: number
   #repartitioned: ConsumerRecord[] = []
   /** The record of a source that is in work, also while its results pass through repartition topics. */
@@ -48,10 +54,11 @@ export class LocalQuery {
   #wake = (): void => {}
 
   constructor(
-    { clock, timers }: Pick<Env, "clock" | "timers">,
+    private readonly env: Pick<Env, "clock" | "timers">,
     query: ShownQuery,
     private readonly options: LocalOptions,
   ) {
+    const { clock, timers } = env
     const { emit, limit, window, joins } = query.select
     this.#left = Number(limit?.text ?? Number.POSITIVE_INFINITY)
     this.#table = emit === undefined && query.isTable ? new Map() : undefined
@@ -113,7 +120,10 @@ export class LocalQuery {
 
   #add(row: SqlRow): void {
     if (this.#table === undefined) {
-      if (this.#left-- > 0) this.#rows.push(row)
+      if (this.isComplete || this.#rowBytes > this.options.memoryBytesMax) return
+      if (this.options.spill) this.#rowBytes += 2 * jsonText(row.values).length + rowOverheadBytes
+      this.#left--
+      this.#rows.push(row)
       return
     }
     const bytes = row.isDeleted ? 0 : 2 * (jsonText(row.values).length + row.id!.length) + rowOverheadBytes
@@ -124,6 +134,9 @@ export class LocalQuery {
 
   /** Returns the new rows. Errors: StreamsError. */
   async process(records: readonly ConsumerRecord[]): Promise<SqlRow[]> {
+    const { clock, timers } = this.env
+    const { spill } = this.options
+    let turnMs = clock.monotonicMs()
     for (const source of records) {
       if (this.isComplete) break
       this.#record = source
@@ -136,14 +149,32 @@ export class LocalQuery {
             this.#wake = resolve
           })
       }
+      if (spill === undefined) continue
+      this.#checkMemory()
+      if (this.#rowBytes > spillBytes) await spill(this.#takeRows())
+      if (clock.monotonicMs() - turnMs < turnMsMax) continue
+      await pause(timers, 0)
+      turnMs = clock.monotonicMs()
     }
     for (const task of this.#tasks.values()) await task.flush()
-    const bytes = [...this.#stores.values()].reduce((sum, store) => sum + store.bytes, this.#tableBytes)
+    this.#checkMemory()
+    return this.#takeRows()
+  }
+
+  #checkMemory(): void {
+    const bytes = [...this.#stores.values()].reduce(
+      (sum, store) => sum + store.bytes,
+      this.#tableBytes + this.#rowBytes,
+    )
     if (bytes > this.options.memoryBytesMax)
       throw new StreamsError(
         "STATE_TOO_LARGE",
         `the query needs more than ${this.options.memoryBytesMax} bytes of memory. Narrow it with WHERE, or raise the limit with NODE_OPTIONS=--max-old-space-size`,
       )
+  }
+
+  #takeRows(): SqlRow[] {
+    this.#rowBytes = 0
     return this.#rows.splice(0)
   }
 

@@ -1,0 +1,53 @@
+/** Shows the results and the notes of a SQL text. */
+import { useState } from "preact/hooks"
+import { Checkbox } from "../../kit/fields.js"
+import { countText, plural } from "../../kit/format.js"
+import { type Column, Rows } from "../../kit/table.js"
+import { columnsMax, type Output, type Result, rowsMax } from "./running.js"
+
+type Row = readonly [key: string | number, cells: ReadonlyMap<string, string | null>]
+
+function ResultTable({ result, label }: { readonly result: Result; readonly label: string }) {
+  const [isReversed, setReversed] = useState(false)
+  const rows: Row[] = [...result.rows]
+  const columns = [...result.columns.keys()].map(
+    (title): Column<Row> => ({
+      title,
+      value: ([, cells]) => cells.get(title) ?? null,
+      show: ([, cells]) => cells.get(title) ?? <span class="muted">NULL</span>,
+    }),
+  )
+  return (
+    <div class="stack sql-result">
+      <div class="row spread">
+        <span class="muted">
+          {result.isCut ? `Only the last ${countText(rowsMax)} rows` : plural(rows.length, "row")}
+          {columns.length === columnsMax && `, at most ${columnsMax} columns`}
+        </span>
+        <Checkbox label="Last row first" value={isReversed} onChange={setReversed} />
+      </div>
+      <Rows label={label} rows={isReversed ? rows.reverse() : rows} columns={columns} keyOf={([key]) => key} />
+    </div>
+  )
+}
+
+export function Results({ output: { parts, error } }: { readonly output: Output }) {
+  return (
+    <>
+      {[...parts.entries()].map(([place, part]) =>
+        typeof part === "string" ? (
+          <p key={place} class="sql-text muted">
+            {part}
+          </p>
+        ) : (
+          <ResultTable key={place} result={part} label={`Result ${place + 1}`} />
+        ),
+      )}
+      {error && (
+        <p class="note bad sql-text" role="alert">
+          {error.message}
+        </p>
+      )}
+    </>
+  )
+}
