@@ -80,7 +80,8 @@ export async function prompt(runner: Runner, printer: EventPrinter): Promise<num
     if (!isClosed && waiting === 0) lines.prompt(true)
   }
   const interrupt = (): void => {
-    if (running !== undefined) return running.abort()
+    running?.abort()
+    if (running !== undefined) return
     text = ""
     lines.write(null, { ctrl: true, name: "e" })
     lines.write(null, { ctrl: true, name: "u" })

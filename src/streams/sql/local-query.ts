@@ -23,7 +23,7 @@ export interface LocalOptions {
   readonly access: SchemaAccess
   /** For the stores, and the result of a pull query. */
   readonly memoryBytesMax: number
-  /** For a query that shares its thread: it passes large results on early, counts their memory, and lets others work. */
+  /** On a shared thread: the query passes large results on early, counts their memory, and lets others work. */
   readonly spill?: ((rows: SqlRow[]) => Promise<void>) | undefined
 }
 
