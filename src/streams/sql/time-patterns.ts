@@ -14,11 +14,13 @@ type Field =
   | "minute"
   | "second"
   | "nanos"
-type Parts = Record<Field, number> & { zone: Zone; ms: number }
+type Parts = Record<Field, number> & { zone: Zone; offset?: Zone; ms: number }
 
 interface Piece {
   /** Sticky. */
   readonly shape: RegExp
+  /** The number of its digits, if that is fixed. */
+  readonly width?: number | undefined
   write(parts: Parts): string
   /** Undefined: the text is no value of this piece. */
   read(text: string): Partial<Parts> | undefined
@@ -30,17 +32,20 @@ const months = "January February March April May June July August September Octo
 const weekdays = "Sunday Monday Tuesday Wednesday Thursday Friday Saturday".split(" ")
 
 const padded = (value: number, length: number): string => String(value).padStart(length, "0")
-const digits = (min: number, max: number): RegExp => new RegExp(`\\d{${min},${Math.max(min, max)}}`, "y")
+const digits = (min: number, max: number): Pick<Piece, "shape" | "width"> => ({
+  shape: new RegExp(`\\d{${min},${Math.max(min, max)}}`, "y"),
+  width: min >= max ? min : undefined,
+})
 
 const numeric = (field: Field, count: number, digitsMax = 2): Piece => ({
-  shape: digits(count, digitsMax),
+  ...digits(count, digitsMax),
   write: (parts) => padded(parts[field], count),
   read: (text) => ({ [field]: Number(text) }),
 })
 
 /** Counts from 1 to `last`, which stands for 0. */
 const clockHour = (field: Field, count: number, last: number): Piece => ({
-  shape: digits(count, 2),
+  ...digits(count, 2),
   write: (parts) => padded(parts[field] || last, count),
   read: (text) => ({ [field]: Number(text) === last ? 0 : Number(text) }),
 })
@@ -55,14 +60,14 @@ function named(field: Field, count: number, fullNames: readonly string[], first:
 }
 
 const shortYear: Piece = {
-  shape: digits(2, 2),
+  ...digits(2, 2),
   write: ({ year }) => padded(year % 100, 2),
   read: (text) => ({ year: 2000 + Number(text) }),
 }
 const year = (count: number): Piece => (count === 2 ? shortYear : numeric("year", count, 4))
 
 const fraction = (count: number): Piece => ({
-  shape: digits(count, count),
+  ...digits(count, count),
   write: ({ nanos }) => padded(nanos, 9).slice(0, count),
   read: (text) => ({ nanos: Number(text.padEnd(9, "0").slice(0, 9)) }),
 })
@@ -76,15 +81,18 @@ const ofZone = (write: Piece["write"]): Piece => ({
   },
 })
 
-/** +01, +0100 or +01:00 for one, two or three letters. */
-const offset = (count: number, forUtc?: string): Piece =>
-  ofZone(({ zone, ms }) => {
-    const signed = zone.offsetMs(ms) / 60_000
+/** +01, +0100 or +01:00 for one, two or three letters. Four and five letters add seconds, if there are any. */
+const offset = (count: number, forUtc?: string): Piece => ({
+  shape: new RegExp(`Z|[+-](?:0\\d|1[0-8])(?::?[0-5]\\d){0,${count > 3 ? 2 : 1}}`, "iy"),
+  write: ({ zone, ms }) => {
+    const signed = zone.offsetMs(ms)
     if (signed === 0 && forUtc !== undefined) return forUtc
-    const hours = (signed < 0 ? "-" : "+") + padded(Math.floor(Math.abs(signed) / 60), 2)
-    const minutes = padded(Math.abs(signed) % 60, 2)
-    return count === 1 && minutes === "00" ? hours : hours + (count === 3 || count === 5 ? ":" : "") + minutes
-  })
+    const { hour, minute, second } = fieldsAt(Math.abs(signed), 0)
+    const shown = [hour, minute, second].slice(0, count > 3 && second > 0 ? 3 : count === 1 && minute === 0 ? 1 : 2)
+    return (signed < 0 ? "-" : "+") + shown.map((each) => padded(each, 2)).join(count === 3 || count === 5 ? ":" : "")
+  },
+  read: (text) => ({ offset: zoneOf(text) }),
+})
 
 const letters: Readonly<Record<string, (count: number) => Piece | undefined>> = {
   y: year,
@@ -103,7 +111,7 @@ const letters: Readonly<Record<string, (count: number) => Piece | undefined>> = 
   S: fraction,
   X: (count) => offset(count, "Z"),
   x: (count) => offset(count),
-  Z: (count) => (count < 4 ? offset(2) : undefined),
+  Z: (count) => (count < 4 ? offset(2) : count === 5 ? offset(5, "Z") : undefined),
   z: (count) => (count < 4 ? ofZone(({ zone, ms }) => zone.shortName(ms)) : undefined),
   V: () => ofZone(({ zone }) => zone.id),
 }
@@ -117,14 +125,23 @@ const literal = (text: string): Piece => ({
 /** In a text that is read, the pieces between these two are optional. */
 const [opening, closing] = [literal("["), literal("]")]
 
+/** A number leaves the digits that the numbers directly after it need: 930 fits Hmm. */
+function leavingDigits(piece: Piece, index: number, pieces: readonly Piece[]): Piece {
+  let needed = 0
+  for (let next = index + 1; pieces[next]?.width !== undefined; next++) needed += pieces[next]!.width!
+  return "width" in piece && needed > 0
+    ? { ...piece, shape: new RegExp(`${piece.shape.source}(?=\\d{${needed}})`, "y") }
+    : piece
+}
+
 export class InvalidPattern extends Error {}
 
 /** Errors: InvalidPattern. */
 export const timePattern = memoized((pattern): readonly Piece[] => {
   if (pattern.length > patternCharactersMax)
     throw new InvalidPattern(`a pattern has at most ${patternCharactersMax} characters`)
-  return [...pattern.matchAll(/'([^']*)'|([a-zA-Z])\2*|./gs)].map(([word, quoted, letter]) => {
-    if (quoted !== undefined) return literal(quoted || "'")
+  const pieces = [...pattern.matchAll(/'((?:[^']|'')*)'|([a-zA-Z])\2*|./gs)].map(([word, quoted, letter]) => {
+    if (quoted !== undefined) return literal(quoted.replaceAll("''", "'") || "'")
     if (letter === undefined) return word === "[" ? opening : word === "]" ? closing : literal(word)
     const piece = letters[letter]?.(word.length)
     if (piece !== undefined) return piece
@@ -132,6 +149,7 @@ export const timePattern = memoized((pattern): readonly Piece[] => {
       `${word} is not supported in a pattern. Use the letters ${Object.keys(letters).join(", ")}`,
     )
   })
+  return pieces.map(leavingDigits)
 })
 
 /** `Date.UTC` would add 1900 to a year below 100. */
@@ -175,7 +193,11 @@ function readPiece({ shape, read }: Piece, text: string, { parts, end }: Reading
   shape.lastIndex = end
   const match = shape.exec(text)
   const found = match && read(match[0])
-  return found ? { parts: { ...parts, ...found }, end: shape.lastIndex } : undefined
+  const contradicts = ([field, value]: [string, unknown]): boolean =>
+    typeof value === "number" && (parts[field as Field] ?? value) !== value
+  return found && !Object.entries(found).some(contradicts)
+    ? { parts: { ...parts, ...found }, end: shape.lastIndex }
+    : undefined
 }
 
 function readPieces(text: string, pieces: readonly Piece[]): Reading | undefined {
@@ -188,7 +210,7 @@ function readPieces(text: string, pieces: readonly Piece[]): Reading | undefined
       reading ??= before
     } else reading &&= readPiece(piece, text, reading)
   }
-  return reading
+  return reading ?? beforeOptional.findLast((each) => each !== undefined)
 }
 
 /** Undefined: the text does not fit, or there is no such time. Errors: those of `timeText`. */
@@ -201,12 +223,17 @@ export function parsedTime(
   const defaultZone = zoneOf(zoneId)
   const reading = readPieces(text, timePattern(pattern))
   if (reading === undefined || (reading.end < text.length && !allowsRest)) return undefined
-  const { zone = defaultZone, nanos = 0, ...given } = reading.parts
+  const { zone = defaultZone, offset = zone, nanos = 0, weekday, ...given } = reading.parts
   const { year = 1970, month = 1, day = 1, dayOfYear, half = 0, hourOfHalf = 0, minute = 0, second = 0 } = given
+  const isEndOfDay = given.hour === 24 && minute + second + nanos === 0
+  if (isEndOfDay) given.hour = 0
   const hour = given.hour ?? 12 * half + hourOfHalf
   const startMs = dayOfYear === undefined ? midnightMs(year, month, day) : midnightMs(year, 1, dayOfYear)
   const localMs = startMs + ((hour * 60 + minute) * 60 + second) * 1000 + Math.floor(nanos / 1e6)
   const found = fieldsAt(localMs, 0)
   const exists = Object.entries(given).every(([field, value]) => found[field as Field] === value)
-  return exists ? { ms: zone.instantMs(localMs), localMs } : undefined
+  const hasDate = given.year !== undefined && (dayOfYear ?? (given.month && given.day)) !== undefined
+  if (!exists || (hasDate && (weekday ?? found.weekday) !== found.weekday)) return undefined
+  const resultMs = isEndOfDay ? localMs + dayMs : localMs
+  return { ms: offset.instantMs(resultMs), localMs: resultMs }
 }

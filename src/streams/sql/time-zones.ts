@@ -13,11 +13,41 @@ const dayMs = 86_400_000
 /** Each locale has short names only for the zones near it. */
 const locales = ["en-US", "en-GB", "en-AU", "en-IN"]
 
+const shortNames: Readonly<Record<string, readonly [standard: string, summer?: string]>> = {
+  "America/Anchorage": ["AKST", "AKDT"],
+  "America/Los_Angeles": ["PST", "PDT"],
+  "America/Denver": ["MST", "MDT"],
+  "America/Chicago": ["CST", "CDT"],
+  "America/New_York": ["EST", "EDT"],
+  "America/Halifax": ["AST", "ADT"],
+  "America/St_Johns": ["NST", "NDT"],
+  "Pacific/Honolulu": ["HST"],
+  "Europe/Lisbon": ["WET", "WEST"],
+  "Europe/Paris": ["CET", "CEST"],
+  "Europe/Bucharest": ["EET", "EEST"],
+  "Europe/Moscow": ["MSK"],
+  "Africa/Maputo": ["CAT"],
+  "Africa/Nairobi": ["EAT"],
+  "Asia/Kolkata": ["IST"],
+  "Asia/Singapore": ["SGT"],
+  "Asia/Hong_Kong": ["HKT"],
+  "Asia/Seoul": ["KST"],
+  "Asia/Tokyo": ["JST"],
+  "Australia/Perth": ["AWST"],
+  "Australia/Adelaide": ["ACST", "ACDT"],
+  "Australia/Sydney": ["AEST", "AEDT"],
+  "Pacific/Auckland": ["NZST", "NZDT"],
+}
+const regions = new Map<string | undefined, string>([
+  ...Object.entries(shortNames).flatMap(([region, names]) => names.map((name) => [name, region] as const)),
+  ["BST", "Europe/London"],
+])
+
 function fixedOffsetMs(text: string): number | undefined {
-  const match = /^(?:Z|UTC|GMT|(?:UTC|GMT)?([+-])([01]?\d)(?::?([0-5]\d)(?::\d\d)?)?)$/i.exec(text)
+  const match = /^(?:Z|UTC|GMT|(?:UTC|GMT)?([+-])([01]?\d)(?::?([0-5]\d)(?::?([0-5]\d))?)?)$/i.exec(text)
   if (match === null) return undefined
-  const [, sign, hours = 0, minutes = 0] = match
-  return (sign === "-" ? -60_000 : 60_000) * (Number(hours) * 60 + Number(minutes))
+  const [, sign, hours = 0, minutes = 0, seconds = 0] = match
+  return (sign === "-" ? -1000 : 1000) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds))
 }
 
 /** Errors: RangeError, for an unknown zone. */
@@ -36,26 +66,31 @@ export const zoneOf = memoized((id): Zone => {
       const near = [offsetMs(localMs - dayMs), offsetMs(localMs + dayMs)]
       return localMs - (near.find((each) => offsetMs(localMs - each) === each) ?? near[0]!)
     },
-    shortName: (ms) => lastWord(names(locales.find((each) => !/\d/.test(lastWord(names(each), ms))) ?? "en-US"), ms),
+    shortName: (ms) =>
+      shortNames[id]?.length === 1
+        ? shortNames[id][0]
+        : lastWord(names(locales.find((each) => !/\d/.test(lastWord(names(each), ms))) ?? "en-US"), ms),
   }
 })
 
-/** In a text, a short name stands for its region in all seasons, as in Java. */
-const regions: readonly (readonly [RegExp, string])[] = [
-  [/^P[SD]T$/i, "America/Los_Angeles"],
-  [/^M[SD]T$/i, "America/Denver"],
-  [/^C[SD]T$/i, "America/Chicago"],
-  [/^E[SD]T$/i, "America/New_York"],
-  [/^BST$/i, "Europe/London"],
-  [/^WES?T$/i, "Europe/Lisbon"],
-  [/^CES?T$/i, "Europe/Paris"],
-  [/^EES?T$/i, "Europe/Bucharest"],
-  [/^AE[SD]T$/i, "Australia/Sydney"],
-]
+/** Of a local time that is repeated, the second one is in standard time. */
+const withLaterTimes = (zone: Zone): Zone => ({
+  ...zone,
+  instantMs: (localMs) => {
+    const after = zone.offsetMs(localMs + dayMs)
+    return zone.offsetMs(localMs - after) === after ? localMs - after : zone.instantMs(localMs)
+  },
+})
 
+/** In a text, a short name stands for its region in all seasons, as in Java. */
 export function zoneInText(name: string): Zone | undefined {
+  const upper = name.toUpperCase()
+  const region = regions.get(upper)
+  // Intl knows further names of three letters, with unusual meanings.
+  if (region === undefined && /^(?!UTC|GMT)[A-Z]{3}$/.test(upper)) return undefined
   try {
-    return zoneOf(regions.find(([names]) => names.test(name))?.[1] ?? name)
+    const zone = zoneOf(region ?? name)
+    return region !== undefined && shortNames[region]?.[0] === upper ? withLaterTimes(zone) : zone
   } catch (error) {
     if (error instanceof RangeError) return undefined
     throw error
