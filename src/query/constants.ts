@@ -1,4 +1,5 @@
 /** Calculates the expressions of INSERT ... VALUES, which have no columns. */
+import { losesMeaning, withDoubles } from "../streams/sql/assignment.js"
 import { converted } from "../streams/sql/conversions.js"
 import { SqlError } from "../streams/sql/errors.js"
 import { compile, type Resolver } from "../streams/sql/expressions.js"
@@ -15,7 +16,7 @@ import {
   types,
   typeText,
 } from "../streams/sql/types.js"
-import type { Value } from "../streams/sql/values.js"
+import { isFields, isList, type Value } from "../streams/sql/values.js"
 
 const resolverAt = (nowMs: number): Resolver => ({
   resolve: ({ kind, at }) => {
@@ -41,13 +42,20 @@ function isAssignable(from: Type, to: Type): boolean {
   })
 }
 
+const hasNull = (value: Value): boolean =>
+  value === null || ((isList(value) || isFields(value)) && Object.values(value).some(hasNull))
+const namesNull = (each: Expression): boolean =>
+  each.kind === "literal" ? each.value === null : each.at.name === "NULLIF" || each.args.some(namesNull)
+
 /** Errors: SqlError. */
 export function constantFor({ name, type }: Column, expression: Expression, nowMs: number): Value {
   const compiled = compile(expression, resolverAt(nowMs))
   try {
-    const strictness = typeText(type).includes("DOUBLE") ? "read" : "exact"
-    const value = converted(compiled.run([]), type, compiled.type, strictness)
-    if (value !== undefined && isAssignable(compiled.type, type)) return value
+    const given = compiled.run([])
+    if (hasNull(given) && !namesNull(expression))
+      throw new SqlError(expression.at, `an operation in the value of the column ${name} has no result`)
+    const value = converted(withDoubles(given, type), type, compiled.type, "exact")
+    if (value !== undefined && isAssignable(compiled.type, type) && !losesMeaning(given, type)) return value
   } catch (error) {
     if (!(error instanceof Overflow)) throw error
   }

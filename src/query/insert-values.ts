@@ -1,5 +1,6 @@
 /** Writes the record of an INSERT ... VALUES. */
 import { bytesOf } from "../streams/binary.js"
+import { losesMeaning } from "../streams/sql/assignment.js"
 import { converted } from "../streams/sql/conversions.js"
 import { type Definition, isRowKey, type Part, pseudoColumns } from "../streams/sql/definitions.js"
 import { advice, SqlError } from "../streams/sql/errors.js"
@@ -82,6 +83,8 @@ async function withSchema(
   const plain = format === "JSON_SR" ? (resultSchema(at, "value", format, columns).prepare(fields) as Fields) : fields
   const value = converted(isBare ? plain[columns[0]!.name]! : plain, type, types.any, "exact")
   if (value === undefined) throw new SqlError(at, `the values do not fit the schema of its ${part}s`)
+  if (losesMeaning(isBare ? values[0]! : fields, type, isBare ? columns[0]!.type : { kind: "STRUCT", fields: columns }))
+    throw new SqlError(at, `the schema of its ${part}s cannot hold all parts of the values`)
   return registry.encodeAsLatest(target.topic, part, value)
 }
 

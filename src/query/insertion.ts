@@ -1,4 +1,5 @@
 /** Finds the target of an INSERT, and compiles INSERT INTO ... SELECT as a query that writes the target's topic. */
+import { areSameColumns, columnsText } from "../streams/sql/assignment.js"
 import { type Definition, isRowKey } from "../streams/sql/definitions.js"
 import { SqlError } from "../streams/sql/errors.js"
 import { optionsOf } from "../streams/sql/format-options.js"
@@ -9,7 +10,6 @@ import type { WrittenQuery } from "../streams/sql/queries.js"
 import type { InsertSelect } from "../streams/sql/script.js"
 import type { Create, Select } from "../streams/sql/syntax.js"
 import type { Token } from "../streams/sql/tokens.js"
-import { type Column, isKnown, typeText } from "../streams/sql/types.js"
 
 /** The stream, table or topic of this name, as a query sees it. Errors: SqlError. */
 export function sourceOf(name: Token, surroundings: Surroundings): Definition {
@@ -28,19 +28,10 @@ export function targetOf(name: Token, surroundings: Surroundings): Definition {
 
 export const formatName = ({ format, schema }: Layout): string => schema ?? format
 
-const columnsText = (columns: readonly Column[]): string =>
-  `(${columns.map(({ name, type }) => `${name} ${typeText(type)}`).join(", ")})`
-
 function fits(given: Layout, wanted: Layout): boolean {
   if (wanted.columns.every(isRowKey)) return true
   // JSON has the same bytes for a value with and without a type.
-  const isLoose = formatName(wanted) === "JSON"
-  const isSame = ({ name, type }: Column, other: Column): boolean =>
-    name === other.name &&
-    (typeText(type) === typeText(other.type) ||
-      (!(isKnown(type) && isKnown(other.type)) && (isLoose || other.type.kind === "STRING")))
-  const { columns } = wanted
-  return given.columns.length === columns.length && given.columns.every((each, at) => isSame(each, columns[at]!))
+  return areSameColumns(given.columns, wanted.columns, formatName(wanted) === "JSON")
 }
 
 /** Errors: SqlError. */
@@ -70,7 +61,7 @@ export function insertion({ name, select, query: text }: InsertSelect, surroundi
     if (!fits(own, wanted))
       throw new SqlError(
         name,
-        `the ${part} of the query has the columns ${columnsText(own.columns)}, but ${target.name} has ${columnsText(wanted.columns)}`,
+        `the ${part} of the query has the columns (${columnsText(own.columns)}), but ${target.name} has (${columnsText(wanted.columns)})`,
       )
   }
   return query
