@@ -4,6 +4,7 @@
  * NULL follows three-valued logic. An operation that has no result, such as a division by 0, returns NULL.
  */
 import { aggregateFunctions } from "./aggregates.js"
+import { boundedMap } from "./budget.js"
 import { canonical, compare } from "./comparisons.js"
 import { converted, textOf } from "./conversions.js"
 import { advice, type Place, SqlError, unsupported } from "./errors.js"
@@ -253,7 +254,7 @@ const operations: Readonly<Record<string, Operation>> = {
     }
     return {
       type: { kind: "MAP", item: type },
-      run: (row) => Object.fromEntries(values(row).flatMap((value, index) => entry(row, value, index))),
+      run: (row) => Object.fromEntries(boundedMap(values(row), (value, index) => entry(row, value, index)).flat()),
     }
   },
 }
@@ -268,7 +269,9 @@ function alike(args: readonly Compiled[]): { type: Type; values: (row: Row) => V
   return {
     type,
     values: (row) =>
-      args.map((each) => (each.type.kind === "STRING" ? (converted(each.run(row), type) ?? null) : each.run(row))),
+      boundedMap(args, (each) =>
+        each.type.kind === "STRING" ? (converted(each.run(row), type) ?? null) : each.run(row),
+      ),
   }
 }
 
@@ -325,7 +328,8 @@ function called(scalar: ScalarFunction, args: readonly Compiled[], expression: E
   return {
     type,
     run: (row) => {
-      const values = args.map((each, index) => argumentOf(kinds[index]!, each.run(row), each.type))
+      const argument = (each: Compiled, index: number): Value => argumentOf(kinds[index]!, each.run(row), each.type)
+      const values = max === argumentsMax ? boundedMap(args, argument) : args.map(argument)
       if (values.some((value, index) => value === null && letters[index] === kinds[index])) return null
       try {
         const result = scalar.keepsNaN ? (run(...values) ?? null) : bounded(run(...values))
@@ -416,7 +420,7 @@ export function compile(expression: Expression, resolver: Resolver): Compiled {
       const { names } = expression
       return {
         type: { kind: "STRUCT", fields: names.map((name, index) => ({ name, type: args[index]!.type })) },
-        run: (row) => Object.fromEntries(names.map((name, index) => [name, args[index]!.run(row)])),
+        run: (row) => Object.fromEntries(boundedMap(names, (name, index) => [name, args[index]!.run(row)] as const)),
       }
     }
     default:

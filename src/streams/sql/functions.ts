@@ -7,6 +7,7 @@ import { converted, textOf } from "./conversions.js"
 import { alsoForBytes, bytesFunctions } from "./functions/bytes.js"
 import { collectionFunctions } from "./functions/collections.js"
 import { jsonFunctions } from "./functions/json.js"
+import { joined, replaced, replacedMatches } from "./functions/long-texts.js"
 import { mathFunctions } from "./functions/math.js"
 import { first, type List, present, scalar, type ScalarFunction, textCharactersMax } from "./functions/scalar.js"
 import { textFunctions } from "./functions/texts.js"
@@ -105,9 +106,11 @@ const table: Record<string, ScalarFunction> = {
   TRIM: scalar("s", string, (text: string) => text.trim()),
   INITCAP: scalar("s", string, (text: string) => text.toLowerCase().replace(/(?<!\S)\S/gu, (c) => c.toUpperCase())),
   CONCAT: alsoForBytes(scalar("S*", string, (...texts: List) => texts.join(""))),
-  CONCAT_WS: alsoForBytes(scalar("sS*", string, (separator: string, ...texts: List) => present(texts).join(separator))),
+  CONCAT_WS: alsoForBytes(
+    scalar("sS*", string, (separator: string, ...texts: List) => joined(present(texts), separator)),
+  ),
   SUBSTRING: alsoForBytes(scalar("sn?n", string, substring)),
-  REPLACE: scalar("sss", string, (text: string, old: string, by: string) => text.replaceAll(old, () => by)),
+  REPLACE: scalar("sss", string, replaced),
   INSTR: scalar("Ss?nn", int, (text: string | null, part: string, position?: number, occurrence?: number) =>
     instr(text ?? "", part, position, occurrence),
   ),
@@ -129,12 +132,7 @@ const table: Record<string, ScalarFunction> = {
     (pattern: string, text: string, group = 0) => matches(pattern, text, group, textCharactersMax),
     0,
   ),
-  REGEXP_REPLACE: scalar(
-    "sss",
-    string,
-    (text: string, pattern: string, by: string) => regularExpression(pattern).matcher(text).replaceAll(by, true),
-    1,
-  ),
+  REGEXP_REPLACE: scalar("sss", string, replacedMatches, 1),
 
   ARRAY_LENGTH: scalar("a", int, (list: List) => list.length),
   ARRAY_CONTAINS: scalar("AV", boolean, (list: List | null, value: Value) =>
@@ -144,7 +142,10 @@ const table: Record<string, ScalarFunction> = {
   ARRAY_MAX: scalar("a", item, (list: List) => extreme(list, 1)),
   ARRAY_MIN: scalar("a", item, (list: List) => extreme(list, -1)),
   ARRAY_JOIN: scalar("a?S", string, (list: List, separator: string | null = ",") =>
-    list.map((value) => (value === null ? "null" : textOf(value))).join(separator ?? ""),
+    joined(
+      list.map((value) => (value === null ? "null" : textOf(value))),
+      separator ?? "",
+    ),
   ),
   MAP_KEYS: scalar("m", strings, (map: Fields) => Object.keys(map)),
   MAP_VALUES: scalar(

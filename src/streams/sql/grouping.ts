@@ -4,6 +4,7 @@ import { hopping, session, tumbling, type Windows } from "../dsl/windows.js"
 import { TopologyError } from "../errors.js"
 import { type Aggregate, collectedMax } from "./aggregate.js"
 import { aggregateFunctions } from "./aggregates.js"
+import { boundedMap } from "./budget.js"
 import { type Place, SqlError } from "./errors.js"
 import { compile, type Compiled, condition, needNumber, type Resolver, type Row } from "./expressions.js"
 import { keyOfValues, recordOf } from "./formats.js"
@@ -46,7 +47,7 @@ function windowsOf({ window, emit }: Select): Windows | undefined {
 function asOneArgument(inputs: readonly Compiled[]): Compiled {
   if (inputs.length <= 1) return inputs[0] ?? { type: types.int, run: () => 1 }
   const fields = inputs.map(({ type }, index) => ({ name: index === 0 ? "sort_col" : `col${index - 1}`, type }))
-  const valuesOf = (row: Row): Value[] => inputs.map(({ run }) => run(row))
+  const valuesOf = (row: Row): Value[] => boundedMap(inputs, ({ run }) => run(row))
   return { type: structOf(fields), run: (row) => recordOf(fields, valuesOf(row)) }
 }
 
@@ -187,8 +188,8 @@ export class Grouping implements Resolver {
   ): unknown {
     const aggregates = this.#calls.map(({ aggregate }) => aggregate)
     const inputOf = (row: Row): Input => [
-      this.#keys.map(({ run }) => run(row)),
-      this.#calls.map(({ run }) => run(row)),
+      boundedMap(this.#keys, ({ run }) => run(row)),
+      boundedMap(this.#calls, ({ run }) => run(row)),
       (row[1]?.[2] ?? 0) as number,
     ]
     const initial = (): State => [[], aggregates.map((each) => each.initial)]

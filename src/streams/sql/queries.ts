@@ -2,6 +2,7 @@
 import type { Codec } from "../../client/codecs.js"
 import { type Binary, binaryOf } from "../binary.js"
 import type { Stream } from "../dsl/stream.js"
+import { boundedMap, Budget } from "./budget.js"
 import { converted, typed } from "./conversions.js"
 import {
   checkLayout,
@@ -74,9 +75,10 @@ function setField(fields: Record<string, Value>, name: string, value: Value): vo
 /** It runs for each row, and `flatMap` with `Object.fromEntries` is several times slower. */
 function fieldsOf(items: Selection["items"], row: Row): Fields {
   const fields: Record<string, Value> = {}
+  const budget = new Budget()
   for (const item of items)
-    if ("name" in item) setField(fields, item.name, item.run(row))
-    else for (const [name, value] of item.entries(row)) setField(fields, name, value)
+    if ("name" in item) setField(fields, item.name, budget.counted(item.run(row)))
+    else for (const [name, value] of budget.counted(item.entries(row))) setField(fields, name, value)
   return fields
 }
 
@@ -245,7 +247,7 @@ export function writtenQuery(
     if (ofValue) return binaryOf(registry!.encode(topic, "value", ofValue.prepare(fieldsOf(items, row))))
     if (value.isUnwrapped) return encode(value, [columns[0]!.run(row)], "value")
     if (format === "JSON") return binaryOf(jsonText(fieldsOf(items, row), type))
-    const values = columns.map(({ run }, index) => typed(run(row), named[index]!, "exact"))
+    const values = boundedMap(columns, ({ run }, index) => typed(run(row), named[index]!, "exact"))
     return encode(value, values, "value")
   }
   const readKey: Layout = keyColumns.length > 0 ? key : { format: "NONE", columns: [rowKey] }

@@ -1,4 +1,5 @@
 /** Compiles a SELECT to its rows and the columns of its result. */
+import { boundedMap } from "./budget.js"
 import { type Definition, isRowKey, rowKey } from "./definitions.js"
 import { type Place, SqlError } from "./errors.js"
 import { compile, type Compiled, condition, type Resolver, type Row } from "./expressions.js"
@@ -85,7 +86,7 @@ function partitioned(scope: Scope, { partitionBy }: Select, relation: Relation):
   const needsValue = given.map((each) => !usesOnlyKey(each))
   const keyOf = (row: Row, old: Key | null): Key | null => {
     const isEmpty = row[1]?.[emptySlot] === true
-    const values = terms.map(({ run }, index) => (isEmpty && needsValue[index] ? null : run(row)))
+    const values = boundedMap(terms, ({ run }, index) => (isEmpty && needsValue[index] ? null : run(row)))
     const inner = keyOfValues(key, values)
     return inner === null || old === null || typeof old === "string" ? inner : { ...old, key: inner }
   }
@@ -194,6 +195,19 @@ function resultItems(items: readonly (Item | ResultFields)[], { keyIds }: Relati
   })
 }
 
+/** All results of a record are computed before the first is sent. They are the last part of their rows. */
+function exploded({ relation, items, scope }: Selection, calls: TableCalls): Selection {
+  type Entries = ReturnType<ResultFields["entries"]>
+  const results = items.map((item) =>
+    "name" in item ? (row: Row): Entries => [[item.name, item.run(row)]] : item.entries,
+  )
+  const computed = items.map((item, index) => {
+    const entries = (row: Row): Entries => row.at(-1)![index] as Entries
+    return "name" in item ? { ...item, run: (row: Row): Value => entries(row)[0]![1] } : { entries }
+  })
+  return { relation: calls.relation(relation, results), items: computed, scope }
+}
+
 /** Errors: SqlError. */
 export function compileSelect(select: Select, context: SelectContext): Selection {
   const { name, isWritten, definitionOf } = context
@@ -225,6 +239,7 @@ export function compileSelect(select: Select, context: SelectContext): Selection
   const grouping = isGrouped ? new Grouping(scope, select, relation) : undefined
   const tableCalls = explodes && !relation.isTable ? new TableCalls(scope) : undefined
   const items = itemsOf(scope, select, grouping ?? tableCalls ?? scope, context)
-  relation = grouping?.relation(`${name}-group`) ?? tableCalls?.relation(relation) ?? relation
-  return { relation, items: resultItems(items, relation), scope }
+  relation = grouping?.relation(`${name}-group`) ?? relation
+  const selection = { relation, items: resultItems(items, relation), scope }
+  return tableCalls ? exploded(selection, tableCalls) : selection
 }

@@ -1,10 +1,12 @@
 /** Compiles EXPLODE and CUBE_EXPLODE, which turn one row into several. */
+import type { StreamRecord } from "../operators/processor.js"
+import { boundedMap, Budget } from "./budget.js"
 import { SqlError } from "./errors.js"
 import { compile, type Compiled, type Resolver, type Row } from "./expressions.js"
 import { checkItems, type List } from "./functions/scalar.js"
 import type { Relation } from "./relation.js"
 import type { Scope } from "./scope.js"
-import type { RowStream } from "./sources.js"
+import { innerKey, type Key, type RowStream } from "./sources.js"
 import { type Expression, isTableCall } from "./syntax.js"
 import { isKnown, itemOf } from "./types.js"
 import { isList } from "./values.js"
@@ -47,12 +49,18 @@ export class TableCalls implements Resolver {
     return { type: isCube ? array.type : itemOf(array.type), run: (row) => row.at(-1)![index]! }
   }
 
-  /** `input` is a stream. */
-  relation(input: Relation): Relation {
-    const rowsOf = (row: Row): Row[] => {
-      const lists = this.#calls.map((call) => call(row))
+  /** `input` is a stream. Its rows get a part with the values of `results`. */
+  relation(input: Relation, results: readonly Compiled["run"][]): Relation {
+    const rowsOf = (row: Row, key: Key | null, { headers }: StreamRecord<Key | null, Row>): Row[] => {
+      const lists = boundedMap(this.#calls, (call) => call(row))
       const length = lists.reduce((longest, list) => Math.max(longest, list.length), 0)
-      return Array.from({ length }, (_, index) => [...row, lists.map((list) => list[index] ?? null)])
+      const budget = new Budget()
+      const headerBytes = headers.reduce((sum, each) => sum + 2 + each.key.length + (each.value?.length ?? 0), 0)
+      return Array.from({ length }, (_, index) => {
+        budget.spend(headerBytes + (innerKey(key)?.length ?? 0))
+        const withItems = [...row, lists.map((list) => list[index] ?? null)]
+        return [...row, results.map((run) => budget.counted(run(withItems)))]
+      })
     }
     return {
       ...input,
