@@ -93,6 +93,7 @@ const ownFields = [
   "DescribeClusterResponse.describesConditions",
   "DescribeClusterResponse.describesLoad",
   "DescribeClusterResponse.hasQueues",
+  "DescribeClusterResponse.principal",
   "DescribeQuorumResponse.clocks",
   "EnvelopeRequest.requestId",
   "EnvelopeResponse.metadataOffset",

@@ -6,6 +6,7 @@
 import type * as Inspector from "node:inspector"
 import { runInThisContext } from "node:vm"
 import { isNode } from "./internals.js"
+import { isMainThread } from "node:worker_threads"
 
 /** V8 keeps the timer of a finished call until its limit has passed. Each takes about 300 bytes. */
 export const timersMax = 50_000
@@ -28,6 +29,8 @@ export class Watchdog {
 
   /** Undefined: this runtime has no such inspector, or the process may not use it. */
   static open(): Watchdog | undefined {
+    // The inspector would also cancel the end of a worker thread by `terminate` or `process.exit`.
+    if (!isMainThread) return undefined
     if (!isNode || !process.features.inspector || process.permission !== undefined) return undefined
     return new Watchdog(process.getBuiltinModule("node:inspector"))
   }

@@ -92,7 +92,9 @@ for (const window of ["TUMBLING (SIZE 1 HOUR)", "SESSION (1 HOUR)"])
       await t.sql(counts.replace("GROUP", `WINDOW ${window} GROUP`))
       await t.visit(["a", "a", "ab"])
       await t.shows("a,2", "SELECT id, n FROM counts WHERE id = 'a'")
-      await t.admin.deleteRecords([0, 1].map((partition) => ({ topic: "COUNTS", partition, before: "latest" as const })))
+      await t.admin.deleteRecords(
+        [0, 1].map((partition) => ({ topic: "COUNTS", partition, before: "latest" as const })),
+      )
       assert.equal(await t.sql("SELECT * FROM counts"), "")
     }))
 
