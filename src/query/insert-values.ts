@@ -14,6 +14,7 @@ import { constantFor } from "./constants.js"
 import { targetOf } from "./insertion.js"
 import type { QueryRegistry } from "./query-registry.js"
 import type { Run } from "./run.js"
+import { timeLimit } from "./time-limit.js"
 
 const rowTime: Column = { name: "ROWTIME", type: types.bigint }
 
@@ -96,7 +97,8 @@ export async function insertValues(run: Run, statement: InsertValues): Promise<v
   const value: Layout = { ...found.value, columns: valueColumns(found, statement.columns ?? []) }
   const target: Definition = { ...found, value }
   const nowMs = Math.floor(run.session.env.clock.wallMs())
-  const given = valuesByColumn(statement, [...target.key.columns, ...value.columns], nowMs)
+  const limited = timeLimit(run.options, statement.values)
+  const given = limited(() => valuesByColumn(statement, [...target.key.columns, ...value.columns], nowMs))
   const missing = target.isTable && target.key.columns.find((column) => !given.has(column))
   if (missing) throw new SqlError(name, `a row of a table needs a value for its key ${missing.name}`)
   const timestamp = given.get(rowTime) ?? nowMs

@@ -12,6 +12,7 @@ import { type Batch, mergedRecords } from "./merged-reader.js"
 import { pullKeys } from "./pull-keys.js"
 import type { Run } from "./run.js"
 import { startOf } from "./settings.js"
+import { expressionsOf, timeLimit } from "./time-limit.js"
 import { applicationIdOf } from "./written-queries.js"
 
 type Stored = AsyncIterable<readonly ConsumerRecord[]>
@@ -85,15 +86,20 @@ function withoutGroups(error: unknown): [] {
 }
 
 /** A caller who may not see the group of a command gets no note. */
-async function noteStopped({ options, session, topics }: Run, { sources }: ShownQuery): Promise<void> {
+async function noteStopped({ options, session, topics, definitions }: Run, { sources }: ShownQuery): Promise<void> {
   const results = sources.filter(({ query }) => query !== undefined)
   if (results.length === 0) return
   const listed = await options.queries?.()?.list()
   const groups = listed ? [] : await session.admin.listGroups().catch(withoutGroups)
   for (const result of results) {
     const id = applicationIdOf(result, topics.get(result.topic)!.topicId)
+    const writer = listed?.find(({ query, state }) => query.applicationId === id && state !== "ERROR")
+    for (const { name } of writer?.query.definitions ?? []) {
+      const source = definitions.get(name)
+      if (source?.query !== undefined && !results.some((each) => each.name === name)) results.push(source)
+    }
     const isStopped = listed
-      ? !listed.some(({ query, state }) => query.applicationId === id && state !== "ERROR")
+      ? writer === undefined
       : groups.some(({ groupId, state }) => groupId === id && /^empty$/i.test(state))
     const where = listed ? " in the service" : ""
     if (isStopped)
@@ -105,7 +111,9 @@ export async function select(run: Run, query: ShownQuery, access: SchemaAccess):
   const { env, emit, signal, memoryBytesMax } = run.options
   const isPull = query.select.emit === undefined
   const spill = run.options.application ? undefined : (rows: SqlRow[]): Promise<void> => emit({ type: "rows", rows })
-  const open = (): LocalQuery => new LocalQuery(env, query, { onError: run.onError, access, memoryBytesMax, spill })
+  const limited = timeLimit(run.options, expressionsOf(query.select))
+  const open = (): LocalQuery =>
+    new LocalQuery(env, query, { onError: run.onError, access, memoryBytesMax, spill, limited })
   const stored = await storeOf(run, query)
   const columns = query.columns.map(({ name, type }) => ({ name, type: typeText(type) }))
   let hasBegun = false

@@ -25,6 +25,8 @@ export interface LocalOptions {
   readonly memoryBytesMax: number
   /** On a shared thread: the query passes large results on early, counts their memory, and lets others work. */
   readonly spill?: ((rows: SqlRow[]) => Promise<void>) | undefined
+  /** Runs the work between two pauses. It may end that work with an error. */
+  readonly limited?: (<T>(work: () => T) => T) | undefined
 }
 
 /** As for applications. A record that is further ahead of the clock would close all windows. */
@@ -134,6 +136,18 @@ export class LocalQuery {
 
   /** Returns the new rows. Errors: StreamsError. */
   async process(records: readonly ConsumerRecord[]): Promise<SqlRow[]> {
+    const { limited } = this.options
+    const turns = this.#turns(records)
+    const next = (): IteratorResult<Promise<unknown>> =>
+      limited && records.length > 0 ? limited(() => turns.next()) : turns.next()
+    for (let turn = next(); !turn.done; turn = next()) await turn.value
+    for (const task of this.#tasks.values()) await task.flush()
+    this.#checkMemory()
+    return this.#takeRows()
+  }
+
+  /** Yields what it must wait for. */
+  *#turns(records: readonly ConsumerRecord[]): Generator<Promise<unknown>> {
     const { clock, timers } = this.env
     const { spill } = this.options
     let turnMs = clock.monotonicMs()
@@ -145,20 +159,17 @@ export class LocalQuery {
         const task = this.#tasks.get(record.topic)!
         task.add(record.topic, [record])
         for (task.process(1, () => false); task.buffered(record.topic) > 0; task.process(1, () => false))
-          await new Promise<void>((resolve) => {
+          yield new Promise<void>((resolve) => {
             this.#wake = resolve
           })
       }
       if (spill === undefined) continue
       this.#checkMemory()
-      if (this.#rowBytes > spillBytes) await spill(this.#takeRows())
+      if (this.#rowBytes > spillBytes) yield spill(this.#takeRows())
       if (clock.monotonicMs() - turnMs < turnMsMax) continue
-      await pause(timers, 0)
+      yield pause(timers, 0)
       turnMs = clock.monotonicMs()
     }
-    for (const task of this.#tasks.values()) await task.flush()
-    this.#checkMemory()
-    return this.#takeRows()
   }
 
   #checkMemory(): void {
