@@ -34,6 +34,8 @@ export interface FrozenQuery extends PlannedQuery {
   readonly id: string
   readonly applicationId: string
   readonly topicId: string
+  /** In the order of `sourceTopics`. */
+  readonly sourceTopicIds: readonly string[]
   /** One statement, as it was written. */
   readonly text: string
   /** Of the stream or table that it writes. */

@@ -32,6 +32,14 @@ const planned = ({ name, topic }: Definition, { sources, schemas }: WrittenQuery
   subjects: schemas.map(({ part }) => `${topic}-${part}`),
 })
 
+async function refuseCycle(run: Run, name: Token, own: PlannedQuery): Promise<void> {
+  const others = ((await run.options.queries?.()?.list()) ?? []).map((each) => each.query)
+  const reached = new Set([own.topic])
+  for (const topic of reached) for (const each of others) if (each.sourceTopics.includes(topic)) reached.add(each.topic)
+  if (own.sourceTopics.some((topic) => reached.has(topic)))
+    throw new SqlError(name, "other queries write its records to a source of this query, so they would never end")
+}
+
 /** Refuses a query that cannot run, and then registers its schemas. */
 async function prepare(
   run: Run,
@@ -46,6 +54,7 @@ async function prepare(
   const remedy = "Copy one source with CREATE ... WITH (PARTITIONS = n) AS SELECT, and join the copy"
   if (topics.status === "incorrectlyPartitioned")
     throw new SqlError(at, `${topics.detail.replace(/\.$/, "")}. ${remedy}`)
+  await refuseCycle(run, at, planned(result, query))
   if (run.options.application === undefined) await run.service(at).check(planned(result, query))
   for (const schema of query.schemas) await surroundings.registry!.register(result.topic, schema)
   return topology
@@ -63,11 +72,13 @@ function frozen(
   const applicationId = applicationIdOf(isInsert ? query.definition : result, topicId)
   const prefix = isInsert ? "INSERTQUERY" : result.isTable ? "CTAS" : "CSAS"
   const id = (isInsert && statement.id?.text) || `${prefix}_${safeName(result.name)}_${applicationId.slice(-8)}`
+  const plan = planned(result, query)
   return {
-    ...planned(result, query),
+    ...plan,
     id: id.toUpperCase().replaceAll("-", "_"),
     applicationId,
     topicId,
+    sourceTopicIds: plan.sourceTopics.map((topic) => run.topics.get(topic)!.topicId),
     text: statement.text,
     result,
     definitions: query.sources.flatMap(({ name }) => run.definitions.get(name) ?? []),
@@ -141,10 +152,6 @@ export async function insertSelect(run: Run, statement: Written<InsertSelect>): 
   const others = ((await run.options.queries?.()?.list()) ?? []).map((each) => each.query)
   const rival = others.find(({ id, applicationId }) => (id === own.id) !== (applicationId === own.applicationId))
   if (rival) throw new SqlError(statement.id ?? name, `the query ${rival.id} has the same id or the same text`)
-  const reached = new Set([own.topic])
-  for (const topic of reached) for (const each of others) if (each.sourceTopics.includes(topic)) reached.add(each.topic)
-  if (own.sourceTopics.some((topic) => reached.has(topic)))
-    throw new SqlError(name, "other queries write its records to a source of this query, so they would never end")
   return start(run, own, await prepare(run, name, target, query, surroundings))
 }
 

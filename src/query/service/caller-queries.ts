@@ -51,11 +51,20 @@ export class CallerQueries implements RunningQueries {
     const before = await service.stored.read()
     await requireOfCaller(this.cluster, await this.#needsForState(query, before))
     await service.change(async () => {
+      await this.#removeOutdated(query)
       this.#checkRoom((await service.stored.read()).filter((each) => each.query.id !== query.id))
       await service.stored.write(query.id, { version: 1, query, author })
     })
     await this.#earlierStopped(query.id, before)
     if (query.from === "latest") await this.#started(query.id)
+  }
+
+  /** The queries that wrote an earlier topic with the name of its result can never run again. */
+  async #removeOutdated({ topic, topicId }: FrozenQuery): Promise<void> {
+    const { stored } = this.service
+    const outdated = (await stored.read()).filter(({ query }) => query.topic === topic && query.topicId !== topicId)
+    if (outdated.length === 0 || (await seenTopics(this.cluster, [topic])).get(topic)!.topicId !== topicId) return
+    for (const { query } of outdated) await stored.write(query.id, null)
   }
 
   /** A query that starts at the end of its sources would miss what the caller sends before it runs. */
@@ -128,8 +137,10 @@ export class CallerQueries implements RunningQueries {
     if (!query?.result.isTable) return undefined
     const staleness = writer === undefined ? "is starting" : writer.staleness
     if (staleness !== undefined) say(`note: the rows of ${table.name} may be old: the query ${query.id} ${staleness}`)
-    else if (this.service.hasStaleWriter(query.sourceTopics))
-      say(`note: the rows of ${table.name} may be old: a query that writes its sources has failed or is behind`)
+    else if (this.service.hasStaleWriter(query))
+      say(
+        `note: the rows of ${table.name} may be old: a query that writes its sources has failed, is behind or is not in the service`,
+      )
     if (query.result.window !== table.window) return undefined
     const reader = await tables.read(topic, table.window)
     if (reader === undefined)

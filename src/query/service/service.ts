@@ -11,7 +11,7 @@ import { thrownText } from "../../client/thrown-text.js"
 import type { Env } from "../../env/env.js"
 import { pause } from "../../env/waiting.js"
 import { Errors } from "../../protocol/errors.js"
-import type { QuerySession } from "../contract.js"
+import type { FrozenQuery, QuerySession } from "../contract.js"
 import { clientId, requestTimeoutMs, type ServiceLogin, type ServiceOptions, type StoredQuery } from "./options.js"
 import { Progress } from "./progress.js"
 import { AuthorRights, needsOf, type SeenTopic, seenTopics } from "./rights.js"
@@ -21,6 +21,9 @@ import { Tables } from "./tables.js"
 
 const roundMs = 1_000
 const warningIntervalMs = 60_000
+
+const isDeleted = ({ errorCode, topicId }: SeenTopic, id: string): boolean =>
+  errorCode === Errors.NONE ? topicId !== id : errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION
 
 export class QueryService {
   readonly own: QuerySession
@@ -58,15 +61,16 @@ export class QueryService {
     return this.hasSecurity ? new AuthorRights(this.own.client.cluster, this.own.admin) : undefined
   }
 
-  /** Whether a query that writes these topics, or one before it, has failed or is behind. */
-  hasStaleWriter(topics: readonly string[]): boolean {
-    const reached = new Set(topics)
-    for (const topic of reached)
-      for (const running of this.running.values()) {
-        if (running.stored.query.topic !== topic) continue
-        if (running.staleness !== undefined) return true
-        for (const source of running.stored.query.sourceTopics) reached.add(source)
-      }
+  /** Whether a query that writes its sources, or one before it, does not run or is behind. */
+  hasStaleWriter(last: FrozenQuery): boolean {
+    const reached = new Set([last])
+    for (const { sourceTopics, definitions } of reached) {
+      const writers = [...this.running.values()].filter(({ stored }) => sourceTopics.includes(stored.query.topic))
+      if (writers.some(({ staleness }) => staleness !== undefined)) return true
+      const written = new Set(writers.map(({ stored }) => stored.query.topic))
+      if (definitions.some(({ query, topic }) => query !== undefined && !written.has(topic))) return true
+      for (const { stored } of writers) reached.add(stored.query)
+    }
     return false
   }
 
@@ -99,7 +103,7 @@ export class QueryService {
     if (all.length === 0) return
     const topics = await seenTopics(
       this.own.client.cluster,
-      all.map(({ query }) => query.topic),
+      all.flatMap(({ query }) => [query.topic, ...query.sourceTopics]),
     )
     const rights = this.authorRights()
     for (const [index, stored] of all.entries()) {
@@ -111,7 +115,7 @@ export class QueryService {
       const running = this.running.get(query.id)!
       // The query that it replaces has not stopped yet.
       if (running.stored !== stored) continue
-      const refusal = await this.#refusal(stored, index, topics.get(query.topic)!, rights)
+      const refusal = await this.#refusal(stored, index, topics, rights)
       if (this.#closing.signal.aborted) return
       if (refusal === undefined) running.permit()
       else running.forbid(refusal)
@@ -137,14 +141,15 @@ export class QueryService {
   async #refusal(
     { query, author }: StoredQuery,
     index: number,
-    result: SeenTopic,
+    topics: ReadonlyMap<string, SeenTopic>,
     rights: AuthorRights | undefined,
   ): Promise<string | undefined> {
     // Two instances can accept the last query at the same time.
     if (index >= this.options.queriesMax) return `the service runs at most ${this.options.queriesMax} queries`
-    const isReplaced = result.errorCode === Errors.NONE && result.topicId !== query.topicId
-    if (isReplaced || result.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION)
-      return `its topic ${query.topic} was deleted`
+    if (isDeleted(topics.get(query.topic)!, query.topicId)) return `its topic ${query.topic} was deleted`
+    // With the offsets of the earlier topic, it would skip records of the new one.
+    const source = query.sourceTopics.find((name, at) => isDeleted(topics.get(name)!, query.sourceTopicIds[at]!))
+    if (source !== undefined) return `its source ${source} was deleted`
     const lacking = await rights?.lacking(author, needsOf(query))
     return lacking && `its author ${author} may not ${lacking[0]} the topic ${lacking[1]}`
   }

@@ -33,6 +33,8 @@ const entrySchema = v.object({
     topic: v.string(),
     topicId: v.string(),
     sourceTopics: names,
+    sourceTopicIds: names,
+    definitions: v.array(v.object({})),
     subjects: names,
     result: v.object({}),
   }),

@@ -121,7 +121,9 @@ export class TopicCopy {
   /** False: the log has lost records that the copy has or needs. */
   async #catchUp(): Promise<boolean> {
     const { lookup } = this
-    const { name, partitions } = this.topic
+    const { name, topicId, partitions } = this.topic
+    // The lookup may still have the id of an earlier topic with this name.
+    if ((await lookup.find(name)).topicId !== topicId) lookup.cluster.forget(name)
     const [starts, ends] = await Promise.all([
       offsetsOf(lookup, name, partitions, earliestTimestamp),
       offsetsOf(lookup, name, partitions, latestTimestamp, "read_committed"),
