@@ -34,6 +34,9 @@ export function bytesOf(binary: Binary): Buffer {
 
 export const textOf = (binary: Binary): string => (beyondAscii.test(binary) ? bytesOf(binary).toString("utf8") : binary)
 
+/** For a producer, which takes ASCII without a Buffer. */
+export const sendable = (binary: Binary): string | Buffer => (beyondAscii.test(binary) ? bytesOf(binary) : binary)
+
 /** Big-endian, like all numbers here. */
 export const int32 = (value: number): Binary =>
   String.fromCharCode(value >>> 24, (value >>> 16) & 255, (value >>> 8) & 255, value & 255)

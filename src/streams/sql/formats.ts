@@ -93,9 +93,32 @@ export function decode(
     : columnValues(json, columns, types.any)
 }
 
+const firstNames = new WeakMap<object, { readonly keys: string[]; readonly from: Type; readonly names: Value[] }>()
+
+/** The name of each column in the record. Most records have the fields of the first one, which saves the search. */
+function namesIn(record: Fields, columns: readonly Column[], from: Type): Value[] {
+  const [keys, first] = [Object.keys(record), firstNames.get(columns)]
+  if (
+    first?.from === from &&
+    keys.length === first.keys.length &&
+    keys.every((key, index) => key === first.keys[index])
+  )
+    return first.names
+  if (first !== undefined) return []
+  const ownNames = Object.fromEntries(keys.map((key) => [key, key]))
+  const names = columns.map((column) => columnIn(ownNames, column, from))
+  firstNames.set(columns, { keys, from, names })
+  return names
+}
+
 export function columnValues(record: Value, columns: readonly Column[], from: Type): Value[] {
   if (!isFields(record)) throw new Error("it is not a JSON object")
-  return columns.map((column) => typed(columnIn(record, column, from), column, "read", from))
+  const names = namesIn(record, columns, from)
+  return columns.map((column, index) => {
+    const name = names[index]
+    const value = (typeof name === "string" ? record[name] : null) ?? columnIn(record, column, from)
+    return typed(value, column, "read", from)
+  })
 }
 
 export const recordOf = (columns: readonly Column[], values: readonly Value[]): Fields =>

@@ -7,12 +7,12 @@ import { aggregateFunctions } from "./aggregates.js"
 import { boundedMap } from "./budget.js"
 import { type Place, SqlError } from "./errors.js"
 import { compile, type Compiled, condition, needNumber, type Resolver, type Row } from "./expressions.js"
-import { keyOfValues, recordOf } from "./formats.js"
+import { decodeKey, keyOfValues, recordOf } from "./formats.js"
 import { defaultGraceMs } from "./joins.js"
 import { doubleOf, isNumber } from "./numbers.js"
 import { keyLayout, namer, type Relation } from "./relation.js"
 import type { Scope, Term } from "./scope.js"
-import { binaryCodec, boundsOf, type Key, type Rows, type Sources } from "./sources.js"
+import { binaryCodec, boundsOf, innerKey, type Key, type Rows, type Sources } from "./sources.js"
 import type { Expression, Select } from "./syntax.js"
 import { isKnown, itemOf, structOf, types } from "./types.js"
 import type { Value } from "./values.js"
@@ -164,11 +164,20 @@ export class Grouping implements Resolver {
       select.joins.length === 0
     const keyOf = ([group]: Input): Key | null =>
       group.includes(null) ? null : group.length === 0 ? "\0" : keyOfValues(key, group)
+    // A state without the text of its key is smaller and is parsed faster.
+    const isInKey = keepsKey && columns[0]?.type.kind === "STRING" && !input.isTable && !windows && !having
     const build = (sources: Sources): Rows => {
-      const states = this.#aggregated(input.build(sources), sources, name, windows, keepsKey ? undefined : keyOf)
+      const states = this.#aggregated(
+        input.build(sources),
+        sources,
+        name,
+        windows,
+        keepsKey ? undefined : keyOf,
+        isInKey,
+      )
       const table = (states as Table<Key, State>).mapValues(
         ([group, all], key): Row => [
-          group,
+          isInKey ? decodeKey(input.key, innerKey(key)) : group,
           this.#calls.map(({ aggregate }, index) => aggregate.result(all[index])),
           boundsOf(key),
         ],
@@ -185,10 +194,11 @@ export class Grouping implements Resolver {
     name: string,
     windows: Windows | undefined,
     keyOf: ((input: Input) => Key | null) | undefined,
+    isInKey: boolean,
   ): unknown {
     const aggregates = this.#calls.map(({ aggregate }) => aggregate)
     const inputOf = (row: Row): Input => [
-      boundedMap(this.#keys, ({ run }) => run(row)),
+      isInKey ? [] : boundedMap(this.#keys, ({ run }) => run(row)),
       boundedMap(this.#calls, ({ run }) => run(row)),
       (row[1]?.[2] ?? 0) as number,
     ]

@@ -1,6 +1,6 @@
 /** Adds the end of a query: it passes its rows to a function, or writes them to a topic. */
 import type { Codec } from "../../client/codecs.js"
-import { type Binary, binaryOf } from "../binary.js"
+import { type Binary, binaryOf, sendable } from "../binary.js"
 import type { Stream } from "../dsl/stream.js"
 import { boundedMap, Budget } from "./budget.js"
 import { converted, typed } from "./conversions.js"
@@ -161,6 +161,23 @@ function timedChanges(selection: Selection, sources: Sources, time: TimeColumn):
   }))
 }
 
+const sentCodec: Codec<Binary> = { encode: sendable, decode: binaryCodec.decode }
+
+/** Writes the JSON of a row without making an object first. */
+function jsonWriter(columns: readonly ResultColumn[]): (row: Row) => string {
+  const starts = columns.map(({ name }, index) => `${index === 0 ? "" : ","}${JSON.stringify(name)}:`)
+  return (row) => {
+    const budget = new Budget()
+    let text = "{"
+    for (let index = 0; index < columns.length; index++) {
+      const { run, type } = columns[index]!
+      const value = budget.counted(run(row) ?? null)
+      text += starts[index]! + (Number.isSafeInteger(value) ? String(value) : jsonText(value, type))
+    }
+    return `${text}}`
+  }
+}
+
 const savedColumn = ({ name, type, isFromSchema }: Column): Column => ({ name, type, isFromSchema })
 
 /** The columns that show the key are written only to the key, as in ksqlDB. */
@@ -242,11 +259,12 @@ export function writtenQuery(
   }
   // Later queries do not know the types of a result without named columns, so its times are texts.
   const type = structOf(value.columns)
+  const jsonOf = isOpen ? (row: Row): string => jsonText(fieldsOf(items, row), type) : jsonWriter(columns)
   const encoded = (row: Row | null, registry: Registry | undefined): string | null => {
     if (!hasValue(row, isTable) || (value.isUnwrapped && columns[0]!.run(row) === null)) return null
     if (ofValue) return binaryOf(registry!.encode(topic, "value", ofValue.prepare(fieldsOf(items, row))))
     if (value.isUnwrapped) return encode(value, [columns[0]!.run(row)], "value")
-    if (format === "JSON") return binaryOf(jsonText(fieldsOf(items, row), type))
+    if (format === "JSON") return binaryOf(jsonOf(row))
     const values = boundedMap(columns, ({ run }, index) => typed(run(row), named[index]!, "exact"))
     return encode(value, values, "value")
   }
@@ -270,7 +288,7 @@ export function writtenQuery(
       const { registry } = given.access
       const values = timedChanges(selection, given, time).mapValues((row) => encoded(row, registry))
       const inner = ofKey && schemaKeyCodec(key, (fields) => registry!.encode(topic, "key", ofKey.prepare(fields)))
-      const codecs = { key: keyCodec(window, inner), value: binaryCodec }
+      const codecs = { key: keyCodec(window, inner ?? (window ? binaryCodec : sentCodec)), value: sentCodec }
       ;(keepsKey ? values : values.selectKey(keyOf)).to({ name: topic, codecs })
     },
   }
