@@ -79,18 +79,20 @@ export class SupervisedQuery {
         hasHung = true
         launched.kill()
       })
-    let silence = watch()
+    // Only after the launch, which throws if the system has no memory for a process.
+    let silence: Timer | undefined
     const launched = this.launcher.launch(this.stored, (report) => {
-      silence.cancel()
+      silence?.cancel()
       silence = watch()
       this.report = report
       const hasRecovered = this.#failures === 0 || clock.monotonicMs() - launchedMs >= recoveredMs
       if (report.isRunning && hasRecovered && this.#stopping === undefined) this.#error = undefined
     })
+    silence ??= watch()
     this.#launched = launched
     this.#stopping = undefined
     void launched.ended.then((reason) => {
-      silence.cancel()
+      silence?.cancel()
       this.#launched = undefined
       if (this.#stopping !== undefined) return
       this.#failures = clock.monotonicMs() - launchedMs > stableMs ? 1 : this.#failures + 1
