@@ -66,7 +66,8 @@ export const sqlRoutes = (runs: SqlRuns): Route[] => [
       if (first?.type === "error")
         throw problemOf(run.failure)?.status === 500 ? invalidSql(first.code, first.message) : run.failure
       const headers = { "content-type": ndjson, ...streamHeaders }
-      return new Response(streamOf(run.lines(events, heartbeatIntervalMs), stop), { headers })
+      const lines = await run.firstLines(events)
+      return new Response(run.isOver ? lines : streamOf(run.lines(lines, heartbeatIntervalMs), stop), { headers })
     },
   }),
 ]

@@ -40,13 +40,13 @@ export class SqlRuns {
     const { ServedRun } = await loadSqlCode()
     const { services } = this
     const queries = services.queryService && ((): RunningQueries => services.runningQueries()!)
-    const { env, admin, sqlRuns, occupancy } = services
+    const { env, admin, lookup, sqlRuns, occupancy } = services
     const max = occupancy.shareOf(sqlRunsMax)
     if (sqlRuns.count >= sqlRunsMax || this.#runs.size >= max) throw tooMany("SQL requests", max, "end a push query")
     // Its own connections, because its requests wait for records.
     const client = this.newClient()
     const serde = async (): Promise<Serde> => new Serde(registry ?? clientOf(services.registry))
-    const run = new ServedRun(sql, { env, client, admin, settings, isReadOnly, queries, serde })
+    const run = new ServedRun(sql, { env, client, admin, lookup, settings, isReadOnly, queries, serde })
     const release = services.hold()
     sqlRuns.count++
     this.#runs.add(run)

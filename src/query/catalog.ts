@@ -43,9 +43,24 @@ function entryOf(value: Buffer): Entry | undefined {
 /** By name. Undefined: the entry is invalid. */
 type Entries = ReadonlyMap<string, Entry | null | undefined>
 
+interface ReadCatalog {
+  readonly version: string
+  readonly atMs: number
+  readonly entries: Entries
+}
+
 /** Of each caller, so that a pull query does not read the topic. The right to read is checked again after a time. */
-const lastRead = new WeakMap<Admin, { readonly version: string; readonly atMs: number; readonly entries: Entries }>()
+const lastRead = new WeakMap<Admin, ReadCatalog>()
 const lastReadMsMax = 30_000
+
+export const versionOf = (topicId: string, ends: readonly (bigint | number | undefined)[]): string =>
+  `${topicId} ${ends.join()}`
+
+/** It is valid only if its version is still that of the topic. */
+export function recentCatalog({ admin, env }: QuerySession): ReadCatalog | undefined {
+  const last = lastRead.get(admin)
+  return last && env.clock.monotonicMs() - last.atMs < lastReadMsMax ? last : undefined
+}
 
 async function entriesOf(session: QuerySession, topic: ListedTopic, signal: AbortSignal): Promise<Entries> {
   const { admin, env } = session
@@ -60,8 +75,8 @@ async function entriesOf(session: QuerySession, topic: ListedTopic, signal: Abor
     if (end.error !== undefined) throw end.error
     return end.offset
   })
-  const [version, atMs, last] = [`${topic.topicId} ${offsets.join()}`, env.clock.monotonicMs(), lastRead.get(admin)]
-  if (last?.version === version && atMs - last.atMs < lastReadMsMax) return last.entries
+  const [version, atMs, last] = [versionOf(topic.topicId, offsets), env.clock.monotonicMs(), recentCatalog(session)]
+  if (last?.version === version) return last.entries
   const entries = new Map<string, Entry | null | undefined>()
   for await (const { records } of mergedRecords(
     session,

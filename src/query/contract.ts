@@ -15,6 +15,18 @@ export interface QuerySession {
   say(line: string): void
 }
 
+/** A topic as the brokers describe it to one user. */
+export interface SeenTopic {
+  readonly name: string
+  readonly topicId: string
+  readonly partitions: number
+  readonly replicationFactor: number
+  /** By partition. */
+  readonly leaderIds: readonly number[]
+  readonly errorCode: number
+  may(operation: "read" | "write" | "describe"): boolean
+}
+
 /** What SET has changed, by the names of ksqlDB. */
 export type QuerySettings = Readonly<Record<string, string>>
 
@@ -75,6 +87,8 @@ export interface RunningQueries {
     signal: AbortSignal,
     /** `QuerySession.say`. It gets a note if the rows may be old. */
     say: (line: string) => void,
+    /** The table's topic, if the brokers have described it to the caller for this statement. */
+    seen?: SeenTopic,
   ): Promise<AsyncIterable<readonly ConsumerRecord[]> | undefined>
 }
 

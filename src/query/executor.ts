@@ -80,14 +80,15 @@ export async function execute(statements: readonly Written[], options: RunOption
   checkEnds(steps)
   const change = options.isReadOnly && statements.find(({ kind }) => !readingKinds.includes(kind))
   if (change) throw new SqlError(change.first, "the console is read-only")
-  const stopping = new AbortController()
-  const signal = AbortSignal.any([options.signal, stopping.signal])
+  // Only applications need it, and signals are a large part of the cost of a pull query.
+  const stopping = options.application && new AbortController()
+  const signal = stopping ? AbortSignal.any([options.signal, stopping.signal]) : options.signal
   const run = new Run({ ...options, signal })
   const running: Promise<unknown>[] = []
   const failures: unknown[] = []
   const start = (application: Application): void => {
     const ended = application.run({ signal }).catch((error: unknown) => failures.push(error))
-    running.push(ended.finally(() => stopping.abort()))
+    running.push(ended.finally(() => stopping?.abort()))
   }
   const runProgram = async (step: readonly Written<Statement>[]): Promise<void> => {
     const surroundings = await run.surroundings(step)
@@ -101,7 +102,7 @@ export async function execute(statements: readonly Written[], options: RunOption
     for (const each of program.shown) if (!signal.aborted) await select(run, each, surroundings)
   }
   try {
-    await run.load()
+    await run.load(statements)
     for (const step of steps) {
       if (options.signal.aborted)
         throw new ClientError("ABORTED", "the statements were stopped before their end", false)
@@ -112,7 +113,7 @@ export async function execute(statements: readonly Written[], options: RunOption
     }
     if (!statements.some(({ kind }) => kind === "select" || kind === "print")) await Promise.all(running)
   } finally {
-    stopping.abort()
+    stopping?.abort()
     await Promise.all([...running, run.close()])
   }
   if (failures.length > 0) throw failures[0]

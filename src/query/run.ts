@@ -1,5 +1,6 @@
 /** Holds what the statements of one text share: the topics and definitions, the settings and the output. */
 import type { Position } from "../client/admin/positions.js"
+import type { Lookup } from "../client/lookup.js"
 import type { Producer } from "../client/producer/producer.js"
 import type { Serde } from "../client/schema/serde.js"
 import { thrownText } from "../client/thrown-text.js"
@@ -8,12 +9,13 @@ import { type ErrorDecision, type Failure, recordText } from "../streams/errors.
 import { type Definition, schemaFormats } from "../streams/sql/definitions.js"
 import { type Place, unsupported } from "../streams/sql/errors.js"
 import type { Surroundings } from "../streams/sql/program.js"
-import type { Command } from "../streams/sql/script.js"
+import type { Command, Written } from "../streams/sql/script.js"
 import type { Statement } from "../streams/sql/syntax.js"
 import type { Token } from "../streams/sql/tokens.js"
 import type { Fields } from "../streams/sql/values.js"
 import { savedDefinitions } from "./catalog.js"
 import type { FrozenQuery, QueryEvent, QuerySession, QuerySettings, RunningQueries } from "./contract.js"
+import { type KnownSource, knownSource } from "./known-source.js"
 import type { QueryRegistry } from "./query-registry.js"
 import type { KnownTopic } from "./result-topic.js"
 
@@ -30,6 +32,8 @@ export interface RunOptions extends Omit<QuerySession, "say"> {
   readonly memoryBytesMax: number
   /** Where each SELECT starts, in place of the settings. */
   readonly from?: Position | undefined
+  /** It has the caller's login. With it, a SELECT that follows another text needs fewer requests. */
+  readonly lookup?: Lookup | undefined
   readonly isReadOnly?: boolean | undefined
   readonly serde?: (() => Promise<Serde>) | undefined
   /** It is called only for statements that need the service. */
@@ -63,6 +67,8 @@ export class Run {
   /** Both are read once, and then follow the statements, because other brokers learn of a new topic later. */
   readonly topics = new Map<string, KnownTopic>()
   readonly definitions = new Map<string, Definition>()
+  /** If it is set, `topics` and `definitions` have only this source. */
+  source: KnownSource | undefined
   #serde: Serde | undefined
   #producer: Producer | undefined
 
@@ -72,7 +78,17 @@ export class Run {
     this.session = { env, client, admin, say: (message) => void emit({ type: "note", message }) }
   }
 
-  async load(): Promise<void> {
+  async load(statements: readonly Written[]): Promise<void> {
+    const { lookup } = this.options
+    this.source = lookup && (await knownSource(this.session, lookup, statements))
+    if (this.source === undefined) return this.loadAll()
+    const { topic, definition } = this.source
+    this.topics.set(topic.name, topic)
+    this.definitions.set(definition.name, definition)
+  }
+
+  async loadAll(): Promise<void> {
+    this.source = undefined
     const topics = await this.session.admin.listTopics()
     for (const topic of topics) this.topics.set(topic.name, topic)
     for (const each of await savedDefinitions(this.session, topics, this.options.signal))

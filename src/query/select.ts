@@ -74,10 +74,13 @@ async function* storedRows(
   yield []
 }
 
-async function storeOf({ options, session }: Run, { select, sources }: ShownQuery): Promise<Stored | undefined> {
+async function storeOf(
+  { options, session, source }: Run,
+  { select, sources }: ShownQuery,
+): Promise<Stored | undefined> {
   const table = sources[0]!
   if (select.emit || sources.length > 1 || !table.isTable || table.query === undefined) return undefined
-  return options.queries?.()?.read(table, pullKeys(table.key, select.where), options.signal, session.say)
+  return options.queries?.()?.read(table, pullKeys(table.key, select.where), options.signal, session.say, source?.topic)
 }
 
 function withoutGroups(error: unknown): [] {
@@ -86,9 +89,11 @@ function withoutGroups(error: unknown): [] {
 }
 
 /** A caller who may not see the group of a command gets no note. */
-async function noteStopped({ options, session, topics, definitions }: Run, { sources }: ShownQuery): Promise<void> {
+async function noteStopped(run: Run, { sources }: ShownQuery): Promise<void> {
+  const { options, session, topics, definitions } = run
   const results = sources.filter(({ query }) => query !== undefined)
   if (results.length === 0) return
+  if (run.source !== undefined) await run.loadAll()
   const listed = await options.queries?.()?.list()
   const groups = listed ? [] : await session.admin.listGroups().catch(withoutGroups)
   for (const result of results) {

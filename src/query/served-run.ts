@@ -16,6 +16,8 @@ export type ServedOptions = Omit<RunOptions, "signal" | "emit" | "memoryBytesMax
 const memoryBytesMax = 16 << 20
 /** The query waits while a batch of rows or this number of other events is not taken. */
 const waitingEventsMax = 100
+/** One for each event that follows the columns of a short result: rows, end and done. */
+const furtherTakesMax = 3
 
 /** One line of JSON, whose numbers have all their digits. */
 function lineOf(event: QueryEvent): string {
@@ -91,9 +93,20 @@ export class ServedRun {
     return this.#events.splice(0)
   }
 
+  /** The lines of `first` and of the events that follow at once, so that a short answer needs one write. */
+  async firstLines(first: readonly QueryEvent[]): Promise<string> {
+    const events = [...first]
+    for (let left = furtherTakesMax; left > 0 && !this.isOver; left--) {
+      const further = await this.take(0)
+      events.push(...further)
+      if (further.length === 0 || events.filter(({ type }) => type === "rows").length > 1) break
+    }
+    return events.map(lineOf).join("")
+  }
+
   /** An empty line keeps a quiet connection open. */
-  async *lines(first: readonly QueryEvent[], waitMs: number): AsyncGenerator<Buffer> {
-    yield Buffer.from(first.map(lineOf).join("") || "\n")
+  async *lines(first: string, waitMs: number): AsyncGenerator<Buffer> {
+    yield Buffer.from(first || "\n")
     while (!this.isOver) {
       const events = await this.take(waitMs)
       if (events.length > 0 || !this.isOver) yield Buffer.from(events.map(lineOf).join("") || "\n")

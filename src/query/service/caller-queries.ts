@@ -5,7 +5,7 @@ import { ClientError } from "../../client/errors.js"
 import { pause } from "../../env/waiting.js"
 import { anonymous, userPrincipal } from "../../security/identity.js"
 import type { Definition } from "../../streams/sql/definitions.js"
-import type { FrozenQuery, PlannedQuery, QueryStatus, RunningQueries } from "../contract.js"
+import type { FrozenQuery, PlannedQuery, QueryStatus, RunningQueries, SeenTopic } from "../contract.js"
 import type { StoredQuery } from "./options.js"
 import { denied, type Need, needsOf, principalOf, requireOfCaller, seenTopics } from "./rights.js"
 import type { QueryService } from "./service.js"
@@ -128,9 +128,13 @@ export class CallerQueries implements RunningQueries {
     keys: readonly Buffer[] | undefined,
     signal: AbortSignal,
     say: (line: string) => void,
+    seen?: SeenTopic,
   ): Promise<AsyncIterable<readonly ConsumerRecord[]> | undefined> {
     const { running, tables } = this.service
-    const topic = (await requireOfCaller(this.cluster, [["read", table.topic]])).get(table.topic)!
+    const topic =
+      seen?.name === table.topic && seen.may("read")
+        ? seen
+        : (await requireOfCaller(this.cluster, [["read", table.topic]])).get(table.topic)!
     const writes = ({ query }: StoredQuery): boolean => query.topic === topic.name && query.topicId === topic.topicId
     const writer = [...running.values()].find(({ stored }) => writes(stored))
     const query = (writer?.stored ?? (await this.service.stored.read()).find(writes))?.query

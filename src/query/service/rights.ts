@@ -12,8 +12,7 @@ import { Errors } from "../../protocol/errors.js"
 import { describeCluster } from "../../protocol/messages/describe-cluster.js"
 import { metadata } from "../../protocol/messages/metadata.js"
 import { Operation, subjectResource } from "../../security/acl.js"
-import type { PlannedQuery } from "../contract.js"
-import type { CopiedTopic } from "./topic-copy.js"
+import type { PlannedQuery, SeenTopic } from "../contract.js"
 
 export type Need = readonly [operation: "read" | "write", topic: string]
 
@@ -24,11 +23,6 @@ export const needsOf = ({ sourceTopics, topic, subjects }: PlannedQuery): Need[]
 ]
 
 export const denied = (message: string): ClientError => new ClientError("TOPIC_AUTHORIZATION_FAILED", message, false)
-
-export interface SeenTopic extends CopiedTopic {
-  readonly errorCode: number
-  may(operation: "read" | "write" | "describe"): boolean
-}
 
 /** As the user of `cluster` sees them now. The brokers also report the rights for a topic that does not exist. */
 export async function seenTopics(cluster: Cluster, names: readonly string[]): Promise<Map<string, SeenTopic>> {
@@ -43,6 +37,8 @@ export async function seenTopics(cluster: Cluster, names: readonly string[]): Pr
       name: name!,
       topicId,
       partitions: partitions.length,
+      replicationFactor: partitions[0]?.replicaNodes.length ?? 0,
+      leaderIds: partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex).map(({ leaderId }) => leaderId),
       errorCode,
       may: (operation) => (topicAuthorizedOperations & (1 << Operation[operation])) !== 0,
     }),
