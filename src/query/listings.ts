@@ -10,7 +10,7 @@ import { savedQuery } from "../streams/sql/saved-query.js"
 import type { Command, InsertSelect, Listing } from "../streams/sql/script.js"
 import { type SchemaAccess, Sources } from "../streams/sql/sources.js"
 import type { Statement } from "../streams/sql/syntax.js"
-import type { Token } from "../streams/sql/tokens.js"
+import { compactText, type Token, Tokens } from "../streams/sql/tokens.js"
 import { columnsIn, typeText } from "../streams/sql/types.js"
 import { accessOf, compileFrozen } from "./frozen-query.js"
 import { formatName, insertion, sourceOf } from "./insertion.js"
@@ -36,7 +36,7 @@ const facts = (run: Run, rows: readonly Cells[]): Promise<void> =>
     rows.filter(([, value]) => value !== undefined).map((cells) => cells.map(String)),
   )
 
-const oneLine = (text: string): string => text.replace(/\s*\n\s*/g, " ")
+const oneLine = (text: string): string => compactText(new Tokens(text).all)
 const valueFormat = ({ formats, value }: Definition): string => formats?.value ?? formatName(value)
 
 interface Lister {

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { loadLanguages } from "../client/schema/languages.js"
+import { loadRegistryCode } from "../registry/mount.js"
 import { parse } from "../streams/sql/parser.js"
 import type { Select } from "../streams/sql/syntax.js"
 import { types } from "../streams/sql/types.js"
@@ -113,4 +115,25 @@ test("a pull query asks for single keys only if WHERE allows no others", () => {
       where,
     )
   }
+})
+
+test("SHOW QUERIES and EXPLAIN show a statement with the meaning that it has", () =>
+  inServiceWorld(async (t) => {
+    await t.sql("CREATE STREAM some AS SELECT * FROM visits -- not all\r\n  WHERE page = '--a\n b'")
+    const shown = await t.sql("SHOW QUERIES")
+    for (const text of [shown, await t.sql(`EXPLAIN ${shown.split(",")[0]}`)])
+      assert.match(text, /FROM visits WHERE page = '--a\n b'/)
+  }))
+
+test("PRINT shows logical types, also if a header names the schema", async () => {
+  await Promise.all([loadLanguages(), loadRegistryCode()])
+  await inServiceWorld(async (t) => {
+    const schema = JSON.stringify({ type: "bytes", logicalType: "decimal", precision: 4, scale: 2 })
+    const id = await t.useRegistry().registry.register("price", { schemaType: "AVRO", schema })
+    const prefix = Buffer.of(0, 0, 0, 0, id)
+    await using producer = t.clients.admin.producer()
+    const headers = [{ key: "__value_schema_id", value: prefix }]
+    await producer.send({ topic: "visits", key: Buffer.of(...prefix, 125), value: Buffer.of(25), headers })
+    assert.match(await t.sql("PRINT visits FROM BEGINNING LIMIT 1"), /,1.25,0.25$/)
+  })
 })

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { createInterface } from "node:readline"
 import { SqlError } from "../../streams/sql/errors.js"
-import { type Token, Tokens } from "../../streams/sql/tokens.js"
+import { compactText, type Token, Tokens } from "../../streams/sql/tokens.js"
 import { exitCodes } from "../errors.js"
 import { configDirectory } from "../connection/profiles.js"
 import { exitCodeOf, reasonOf, say } from "../session.js"
@@ -52,9 +52,7 @@ function finished(text: string): string | undefined {
   }
   const last = words.at(-1)
   if (last !== undefined && (last.kind !== "symbol" || last.text !== ";")) return undefined
-  return words
-    .map(({ start, end }, index) => (start > (words[index - 1]?.end ?? start) ? " " : "") + text.slice(start, end))
-    .join("")
+  return compactText(words)
 }
 
 export async function prompt(runner: Runner, printer: EventPrinter): Promise<number> {

@@ -1,4 +1,5 @@
 /** Runs one stored query as an exactly-once stream application. */
+import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { ClientCore } from "../../client/core.js"
 import { Lookup } from "../../client/lookup.js"
 import { unobserved } from "../../client/observer.js"
@@ -68,17 +69,29 @@ function checkTopics({ subtopologies }: Plan, query: FrozenQuery): void {
   }
 }
 
-function errorPolicy({ clock, log }: Env, query: string, decision: ErrorDecision): (failure: Failure) => ErrorDecision {
+/** Queries pass headers on, so this finds a dead letter that has come back to the topic in which it has failed. */
+const hasFailedBefore = ({ topic, headers }: ConsumerRecord): boolean =>
+  headers.some(({ key, value }) => key === "__streams.errors.topic" && value?.toString() === topic)
+
+function errorPolicy(
+  { clock, log }: Env,
+  { id: query, sourceTopics }: FrozenQuery,
+  deadLetterTopic: string | undefined,
+): (failure: Failure) => ErrorDecision {
+  // A query would read its own dead letters without end.
+  const writesLetters = deadLetterTopic !== undefined && !sourceTopics.includes(deadLetterTopic)
   let count = 0
   let loggedMs = Number.NEGATIVE_INFINITY
   return ({ kind, record, error }) => {
     // A missing right is no fault of the record, which must be processed when the right is back.
     if (kind === "produce" || (error instanceof SchemaRegistryError && error.status === 403)) return "stop"
+    // The stream application logs its dead letters.
+    if (writesLetters && !(record && hasFailedBefore(record))) return "deadLetter"
     count++
-    if (clock.monotonicMs() - loggedMs < skipLogIntervalMs) return decision
+    if (clock.monotonicMs() - loggedMs < skipLogIntervalMs) return "skip"
     loggedMs = clock.monotonicMs()
     log.log("warn", "a query skips records", { query, count, record: recordText(record), reason: thrownText(error) })
-    return decision
+    return "skip"
   }
 }
 
@@ -101,7 +114,7 @@ export async function runQuery(env: Env, { query, author }: StoredQuery, options
     const startMs = env.clock.monotonicMs()
     const isAssigned = (): boolean => app.tasks.length > 0 || env.clock.monotonicMs() - startMs > assignmentMsMax
     const report = (): void => onReport({ isRunning: app.state === "running" && isAssigned(), inputs })
-    const onError = errorPolicy(env, query.id, streams.deadLetterTopic === undefined ? "skip" : "deadLetter")
+    const onError = errorPolicy(env, query, streams.deadLetterTopic)
     const app: StreamsCore = new StreamsCore(
       env,
       topology,

@@ -143,3 +143,22 @@ test("beyond the limits, CREATE is refused and a table is read from its topic", 
     },
     { queriesMax: 1, tableBytesMax: 16_000 },
   ))
+
+test("queries that read the dead letters, also through another query, do not write them again and again", () =>
+  inServiceWorld(async (t) => {
+    t.streams = { deadLetterTopic: "letters" }
+    await t.sql(`CREATE STREAM letters (id STRING KEY, page STRING) WITH (PARTITIONS = 1);
+      CREATE STREAM numbers (id STRING KEY, page INT) WITH (KAFKA_TOPIC = 'letters');
+      CREATE STREAM direct AS SELECT * FROM numbers;
+      CREATE STREAM strict (id STRING KEY, page INT) WITH (KAFKA_TOPIC = 'visits');
+      CREATE STREAM checked AS SELECT * FROM strict`)
+    const staysAt = async (count: string): Promise<void> => {
+      await t.broker.passTime(8_000)
+      assert.equal(await t.sql("SELECT COUNT(*) FROM letters"), count)
+    }
+    await t.visit(["a"])
+    await staysAt("1")
+    await t.sql("INSERT INTO visits SELECT * FROM letters")
+    await staysAt("1")
+    assert.equal(await t.sql("SELECT COUNT(*) FROM visits"), "2")
+  }))

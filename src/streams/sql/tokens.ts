@@ -46,6 +46,15 @@ function tokenAt(source: string, start: number): Token | number {
   throw new SqlError({ source, start, end: start + 1 }, "this character is allowed only inside quotes")
 }
 
+/** The tokens as they were written. One space replaces the white space and the comments between two of them. */
+export const compactText = (tokens: readonly Token[]): string =>
+  tokens
+    .map(
+      ({ source, start, end }, index) =>
+        (start > (tokens[index - 1]?.end ?? start) ? " " : "") + source.slice(start, end),
+    )
+    .join("")
+
 // biome-ignore format: one list
 const reserved = new Set([
   "SELECT", "FROM", "WHERE", "GROUP", "HAVING", "WINDOW", "PARTITION", "EMIT", "LIMIT", "AS", "ON", "JOIN", "INNER",
