@@ -13,6 +13,9 @@ import { type BrokerWorld, inBrokerWorld } from "../node/fixtures/broker-world.j
 import { auditLines, plain } from "../node/fixtures/secured-world.js"
 import { nodeAccess } from "./http-access.js"
 import { createNodeEnv } from "../env/node/index.js"
+import { loadSqlCode } from "../gateway/sql-runs.js"
+
+await loadSqlCode()
 
 const basic = (user: string, password = `${user}-secret`) =>
   `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`
@@ -163,6 +166,10 @@ for (const [name, acls] of Object.entries(rights))
         for (const { text } of [await bob.get(path), await bob.get("/metrics")])
           for (const each of names) assert.equal(text.includes(`"${each}"`), visible.includes(each), `${path} ${each}`)
 
+      await send(clientOf("admin"))
+      const printed = await (await call(bob, "POST /sql", { sql: "PRINT t FROM BEGINNING LIMIT 1" })).text()
+      assert.equal(printed.includes('"type":"rows"'), (await byKafka(read)) === "done", printed)
+
       const asMember = await byKafka((client) =>
         client.consumer({ groupId: "g", topics: ["t"], autoCommit: false }).poll({ timeoutMs: 5000 }),
       )
@@ -218,6 +225,7 @@ test("each route except the health checks is in the comparison, and needs valid 
       ["GET /topics"],
       ["GET /groups"],
       ["GET /metrics"],
+      ["POST /sql"],
     ].map(([route]) => route)
     const { paths } = JSON.parse((await as().get("/openapi.json")).text)
     for (const { method, path } of as().gateway.routes) {

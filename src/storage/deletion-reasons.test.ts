@@ -11,6 +11,7 @@ const checked = "checks a reason"
 /** The number of deleting calls in each file of the server, and why they lose no record. */
 const places: Readonly<Record<string, readonly [number, string]>> = {
   "node/restore/logs-copy.ts": [1, "the mark of a clean stop"],
+  "query/service/topic-copy.ts": [2, "rows of a copy in memory"],
   "raft/snapshot-file.ts": [1, "a temporary file"],
   "raft/snapshots.ts": [4, "temporary files, and snapshots before a stored one"],
   "replication/mirror/diverged-file.ts": [1, "a file without records"],

@@ -143,14 +143,11 @@ export function aggregateGroups(
       aggregateSessions(step, writer, sizeMs, closing, checkingTypes(aggregation, value)),
     )
   }
-  return aggregatedTable(
-    table,
-    node,
-    windowSpec(settings, sizeMs, windows.kind !== "sliding"),
-    isFinal,
-    (step, writer) =>
-      windows.kind === "sliding"
-        ? aggregateSlidingWindows(step, writer, sizeMs, closing, checkingTypes(aggregation, value))
-        : aggregateTimeWindows(step, writer, windows, closing, checkingTypes(aggregation, value)),
+  const isAligned = windows.kind !== "sliding"
+  const shape = isAligned ? `windows of ${sizeMs} ms every ${windows.advanceMs} ms` : `sliding windows of ${sizeMs} ms`
+  return aggregatedTable(table, node, { ...windowSpec(settings, sizeMs, isAligned), shape }, isFinal, (step, writer) =>
+    windows.kind === "sliding"
+      ? aggregateSlidingWindows(step, writer, sizeMs, closing, checkingTypes(aggregation, value))
+      : aggregateTimeWindows(step, writer, windows, closing, checkingTypes(aggregation, value)),
   )
 }

@@ -10,6 +10,8 @@ export interface Place {
   readonly topic: string
   /** Such as "the store totals". */
   readonly title: string
+  /** Of a store: its kind, or its windows. */
+  readonly shape?: string
   /** The operator that writes it. */
   readonly node: GraphNode
   readonly parts: readonly StoredPart[]
@@ -32,6 +34,7 @@ export function placesOf(plan: Plan): Place[] {
     kind: changelog === undefined ? "local" : "changelog",
     topic: changelog ?? `${applicationId}-${name}-local`,
     title: `the store ${name}`,
+    shape: spec.shape ?? spec.kind,
     node,
     parts: withSources(node, spec.parts),
     placesState: false,

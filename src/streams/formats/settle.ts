@@ -26,6 +26,7 @@ import { refuseNewStores } from "./new-stores.js"
 import { type Place, placesOf } from "./places.js"
 import { isJsonText, likelyFormats, misfit } from "./samples.js"
 import { type Format, jsonOrStrings, type Opened, type StoredCodec, type StoredPart } from "./stored-codec.js"
+import { checkedShapes } from "./shapes.js"
 
 const partName = ({ side, part }: StoredPart): string => (side === undefined ? part : `${side} ${part}`)
 const keyOf = (place: Place, part: StoredPart): string => `${place.topic} ${partName(part)}`
@@ -135,7 +136,7 @@ export async function settleFormats(run: EarlierRun, plan: Plan, user: object): 
   const questions = await Promise.all(
     places.flatMap((place) => place.parts.map((part) => settlement.question(place, part))),
   )
-  const formats = new Map<string, Format>()
+  const formats = await checkedShapes(run, places, topic.formats)
   for (const question of questions.sort((one, other) => turnOf(one) - turnOf(other))) {
     const { place, part } = question
     const { format, codec, warning } = await settlement.choose(question).catch(registryFailed)

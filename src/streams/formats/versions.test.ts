@@ -7,6 +7,7 @@ import { double, long } from "../codecs.js"
 import { defaultCodec } from "../default-codec.js"
 import type { Table } from "../dsl/table.js"
 import { type Topology, topology } from "../dsl/topology.js"
+import { hopping, sliding, tumbling } from "../dsl/windows.js"
 import { inVersionsWorld, type Loose, named, out, type VersionsWorld } from "./fixtures/versions-world.js"
 
 interface Version {
@@ -106,6 +107,22 @@ const protobuf =
 const jsonSchema: CodecOf = (w) => w.schema({ json: { type: "object" } })
 const hex: CodecOf = () => ({ encode: (n) => n.toString(16), decode: (text) => Number.parseInt(String(text), 16) })
 
+const counted =
+  (windows: Loose): Build =>
+  (w) => {
+    const app = topology()
+    const source = named("a", plain(w))
+    app
+      .stream(source)
+      .groupByKey()
+      .windowedBy(windows)
+      .count({ store: "s" })
+      .toStream()
+      .selectKey(() => "k")
+      .to(out)
+    return { app, feed: () => w.send(source, ["k", 1]) }
+  }
+
 /** The results of a recomputation, or the refusal. "unrecorded": the first version has not recorded its codecs. */
 // biome-ignore format: a table
 const pairs: [string, Build, Build, object | RegExp, "unrecorded"?][] = [
@@ -119,6 +136,11 @@ const pairs: [string, Build, Build, object | RegExp, "unrecorded"?][] = [
   ["removed validation", lookup(checked, hundred), lookup(plain), { k: hundred }],
   ["new validation with a default", lookup(plain, hundred), lookup(() => json(v.object({ price: v.number(), discount: v.optional(v.number(), 0) }))), evolved],
   ["validation that old rows fail", lookup(plain, { price: "x" }), lookup(checked), /cannot be decoded.* price/],
+  ["another size of windows", counted(tumbling("1d")), counted(tumbling("2d")), /store s .*86400000 ms.*removedStores/],
+  ["another advance of windows", counted(tumbling("1d")), counted(hopping("1d", "12h")), /every 43200000 ms/],
+  ["another kind of windows", counted(tumbling("1d")), counted(sliding("1d")), /as "sliding/],
+  ["another grace of windows", counted(tumbling("1d")), counted(tumbling("1d", { grace: "1h" })), { k: 2 }],
+  ["a table that becomes versioned", lookup(plain, 1), lookup(plain, 1, { versioned: "1h" }), /as "versioned"/],
   ["double for long", sum(() => long, 100), sum(() => double, 5), /values of the store s .*"long".*"double"/],
   ["JSON for strings", sum(() => string, "100"), sum(plain, 5), /"string".*"json"/],
   ["an own codec for JSON", sum(plain, 100), sum(hex, 5), /"json".*"custom"/],

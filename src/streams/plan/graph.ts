@@ -29,6 +29,8 @@ export interface StoreSpec<Store = unknown> extends StoreSettings {
   /** @internal All codecs that have a part in its bytes. */
   readonly parts?: readonly StoredPart[]
   readonly topicConfigs: Readonly<Record<string, string>>
+  /** @internal What its entries mean, if `kind` does not say enough. It is stored, so the text must not change. */
+  readonly shape?: string
   /** Its entries are removed as the stream time advances. */
   readonly expires?: boolean
   open(access: StoreAccess): Store
