@@ -91,7 +91,7 @@ test("behind a proxy that replaces the host and adds a prefix, the page names th
     await logIn(c, undefined, "open")
     await c.page.getByRole("button", { name: "Create topic" }).first().click()
     await c.page.getByLabel("Name", { exact: true }).fill(` pasted-${process.pid} `)
-    await c.page.getByRole("dialog").locator("textarea").fill("segment.ms=60000")
+    await c.page.getByRole("dialog").locator("textarea").fill("segment.ms=1min")
     await c.page.keyboard.press("Escape")
     await c.page.getByText("Press Escape again").waitFor()
     await c.page.getByRole("dialog").locator("[type=submit]").click()

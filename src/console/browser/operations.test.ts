@@ -83,7 +83,7 @@ test(
       await c.page.getByLabel("Topic", { exact: true }).fill("moved")
       await c.page.getByLabel("Brokers", { exact: true }).fill("2")
       await c.button("Show the plan").click()
-      await c.row("moved112").waitFor()
+      await c.row("moved-112").waitFor()
       await c.checkAccessibility()
       assert.match(await c.runShownCommand("--dry-run"), /moved-1 +1 +2\n2 partitions would move/)
       await c.submit()
@@ -96,7 +96,7 @@ test(
     }
     await admin.alterPartitionReassignments([{ topic: "stuck", partition: 0, replicas: [2] }])
     await c.open("brokers?tab=moves+of+replicas")
-    await c.row("stuck021").waitFor()
+    await c.row("stuck-021").waitFor()
     await c.checkAccessibility()
     await c.button("Cancel moves").click()
     await c.submit()
