@@ -155,6 +155,7 @@ export const columnIn = (value: Value, { name, isFromSchema, alias }: Column, fr
 
 /** Throws if the value cannot have the type of the column. */
 export function typed(value: Value, { name, type }: Column, strictness: Strictness, from?: Type): Value {
+  if (typeof value === "string" && type.kind === "STRING" && !type.isUuid) return value
   // CASE and COALESCE leave the number of each branch as it is.
   const isRounded = type.kind === "DOUBLE" && value instanceof Decimal && Math.abs(value.toNumber()) < 2 ** 53
   const result = converted(value, type, from, isRounded ? "read" : strictness)

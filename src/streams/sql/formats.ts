@@ -3,6 +3,7 @@ import { type Binary, binaryOf, bytesOf, int32, int64, textOf as utf8Of } from "
 import { double, int } from "../codecs.js"
 import { canonical } from "./comparisons.js"
 import { columnIn, textOf, typed } from "./conversions.js"
+import { FlatJsonReader } from "./flat-json.js"
 import { jsonScalar, jsonText, parseJson } from "./json.js"
 import { unitsOf } from "./times.js"
 import { type Column, digitsOf, isContainer, structOf, type Type, types } from "./types.js"
@@ -86,37 +87,60 @@ export function decode(
     if (fields.length !== columns.length) throw new Error(`it has ${fields.length} fields instead of ${columns.length}`)
     return columns.map((column, index) => typed(fields[index]!, column, "read"))
   }
+  const isSingle = isUnwrapped || (part === "key" && columns.length === 1)
+  const direct = isSingle ? undefined : directValues(bytes, columns)
+  if (direct !== undefined) return direct
   const json = parseJson(bytes.toString())
   if (json === null) return null
-  return isUnwrapped || (part === "key" && columns.length === 1)
-    ? [typed(json, first, "read")]
-    : columnValues(json, columns, types.any)
+  return isSingle ? [typed(json, first, "read")] : columnValues(json, columns, types.any)
 }
 
-const firstNames = new WeakMap<object, { readonly keys: string[]; readonly from: Type; readonly names: Value[] }>()
+/** The fields of the first record that was read with some columns. Most later records have the same ones. */
+interface Shape {
+  readonly keys: readonly string[]
+  readonly from: Type
+  /** For each column, the index of its field in `keys`, or -1. */
+  readonly places: readonly number[]
+  reader?: FlatJsonReader
+}
 
-/** The name of each column in the record. Most records have the fields of the first one, which saves the search. */
-function namesIn(record: Fields, columns: readonly Column[], from: Type): Value[] {
-  const [keys, first] = [Object.keys(record), firstNames.get(columns)]
-  if (
-    first?.from === from &&
-    keys.length === first.keys.length &&
-    keys.every((key, index) => key === first.keys[index])
-  )
-    return first.names
-  if (first !== undefined) return []
-  const ownNames = Object.fromEntries(keys.map((key) => [key, key]))
-  const names = columns.map((column) => columnIn(ownNames, column, from))
-  firstNames.set(columns, { keys, from, names })
-  return names
+const shapes = new WeakMap<readonly Column[], Shape>()
+
+function directValues(bytes: Buffer, columns: readonly Column[]): Value[] | undefined {
+  const shape = shapes.get(columns)
+  if (shape?.from !== types.any) return undefined
+  const { keys, places } = shape
+  shape.reader ??= new FlatJsonReader(keys, places)
+  const fields = shape.reader.read(bytes)
+  if (fields === undefined) return undefined
+  const values = new Array<Value>(columns.length)
+  for (let index = 0; index < columns.length; index++) {
+    const value = places[index]! < 0 ? null : fields[places[index]!]!
+    if (value === null && columns[index]!.alias !== undefined) return undefined
+    values[index] = typed(value, columns[index]!, "read")
+  }
+  return values
+}
+
+/** Undefined: the record has other fields than the first one. */
+function shapeOf(record: Fields, columns: readonly Column[], from: Type): Shape | undefined {
+  const [keys, first] = [Object.keys(record), shapes.get(columns)]
+  if (first !== undefined) {
+    const isSame = keys.length === first.keys.length && keys.every((key, index) => key === first.keys[index])
+    return isSame && first.from === from ? first : undefined
+  }
+  const indexes = Object.fromEntries(keys.map((key, index) => [key, index]))
+  const shape = { keys, from, places: columns.map((column) => (columnIn(indexes, column, from) ?? -1) as number) }
+  shapes.set(columns, shape)
+  return shape
 }
 
 export function columnValues(record: Value, columns: readonly Column[], from: Type): Value[] {
   if (!isFields(record)) throw new Error("it is not a JSON object")
-  const names = namesIn(record, columns, from)
+  const shape = shapeOf(record, columns, from)
   return columns.map((column, index) => {
-    const name = names[index]
-    const value = (typeof name === "string" ? record[name] : null) ?? columnIn(record, column, from)
+    const name = shape?.keys[shape.places[index]!]
+    const value = (name === undefined ? null : record[name]) ?? columnIn(record, column, from)
     return typed(value, column, "read", from)
   })
 }

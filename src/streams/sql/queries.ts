@@ -1,6 +1,6 @@
 /** Adds the end of a query: it passes its rows to a function, or writes them to a topic. */
 import type { Codec } from "../../client/codecs.js"
-import { type Binary, binaryOf, sendable } from "../binary.js"
+import { type Binary, sendable } from "../binary.js"
 import type { Stream } from "../dsl/stream.js"
 import { boundedMap, Budget } from "./budget.js"
 import { converted, typed } from "./conversions.js"
@@ -162,6 +162,7 @@ function timedChanges(selection: Selection, sources: Sources, time: TimeColumn):
 }
 
 const sentCodec: Codec<Binary> = { encode: sendable, decode: binaryCodec.decode }
+const encodedCodec: Codec<string | Buffer> = { encode: (value) => value, decode: (bytes) => bytes }
 
 /** Writes the JSON of a row without making an object first. */
 function jsonWriter(columns: readonly ResultColumn[]): (row: Row) => string {
@@ -260,13 +261,15 @@ export function writtenQuery(
   // Later queries do not know the types of a result without named columns, so its times are texts.
   const type = structOf(value.columns)
   const jsonOf = isOpen ? (row: Row): string => jsonText(fieldsOf(items, row), type) : jsonWriter(columns)
-  const encoded = (row: Row | null, registry: Registry | undefined): string | null => {
+  const encoded = (row: Row | null, registry: Registry | undefined): string | Buffer | null => {
     if (!hasValue(row, isTable) || (value.isUnwrapped && columns[0]!.run(row) === null)) return null
-    if (ofValue) return binaryOf(registry!.encode(topic, "value", ofValue.prepare(fieldsOf(items, row))))
-    if (value.isUnwrapped) return encode(value, [columns[0]!.run(row)], "value")
-    if (format === "JSON") return binaryOf(jsonOf(row))
-    const values = boundedMap(columns, ({ run }, index) => typed(run(row), named[index]!, "exact"))
-    return encode(value, values, "value")
+    if (ofValue) return registry!.encode(topic, "value", ofValue.prepare(fieldsOf(items, row)))
+    if (format === "JSON" && !value.isUnwrapped) return jsonOf(row)
+    const values = value.isUnwrapped
+      ? [columns[0]!.run(row)]
+      : boundedMap(columns, ({ run }, index) => typed(run(row), named[index]!, "exact"))
+    const binary = encode(value, values, "value")
+    return binary === null ? null : sendable(binary)
   }
   const readKey: Layout = keyColumns.length > 0 ? key : { format: "NONE", columns: [rowKey] }
   const query = queryText({ text: create.query, key, value, sources, time })
@@ -288,7 +291,7 @@ export function writtenQuery(
       const { registry } = given.access
       const values = timedChanges(selection, given, time).mapValues((row) => encoded(row, registry))
       const inner = ofKey && schemaKeyCodec(key, (fields) => registry!.encode(topic, "key", ofKey.prepare(fields)))
-      const codecs = { key: keyCodec(window, inner ?? (window ? binaryCodec : sentCodec)), value: sentCodec }
+      const codecs = { key: keyCodec(window, inner ?? (window ? binaryCodec : sentCodec)), value: encodedCodec }
       ;(keepsKey ? values : values.selectKey(keyOf)).to({ name: topic, codecs })
     },
   }

@@ -112,6 +112,28 @@ function timeOf(definition: Definition, key: Key | null, payload: Payload | null
   return recordTime(definition, given)
 }
 
+/** It runs for each record, and an array that grows is copied. */
+function partOf(
+  time: number,
+  partition: number,
+  offset: number,
+  bounds: Value[],
+  keys: Value[],
+  values: Value[] | null,
+): Value[] {
+  const firstValueSlot = firstKeySlot + keys.length
+  const part = new Array<Value>(firstValueSlot + (values?.length ?? 0))
+  part[emptySlot] = values === null
+  part[0] = time
+  part[1] = partition
+  part[2] = offset
+  part[3] = bounds[0]!
+  part[4] = bounds[1]!
+  for (let slot = firstKeySlot; slot < part.length; slot++)
+    part[slot] = slot < firstValueSlot ? keys[slot - firstKeySlot]! : values![slot - firstValueSlot]!
+  return part
+}
+
 /** Builds the nodes of the queries of one topology. */
 export class Sources {
   /** A topology reads a topic once, so all queries must name it with the same codecs. */
@@ -151,10 +173,7 @@ export class Sources {
         if (values === null && definition.isTable) return { value: null }
         if (values === null && !keepsEmpty) return undefined
         const { partition, offset } = context.source!
-        const bounds = boundsOf(key)
-        const part: Value[] = [timestamp, partition, Number(offset), bounds[0]!, bounds[1]!, values === null]
-        for (const each of keysOf(definition, key)) part.push(each)
-        for (const each of values ?? []) part.push(each)
+        const part = partOf(timestamp, partition, Number(offset), boundsOf(key), keysOf(definition, key), values)
         if (usesClock && values !== null) part.push(Math.floor(context.wallMs()))
         return { value: index === 1 ? [null, part] : [...before, part] }
       },
