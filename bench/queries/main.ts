@@ -15,11 +15,11 @@ import { writeSection } from "../../verify/harness/page.js"
 import { start } from "../../verify/harness/processes.js"
 import { askSql, queryPids, startQueryService } from "../../verify/harness/query-service.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
-import { quantile } from "../../verify/harness/statistics.js"
+import { median, quantile } from "../../verify/harness/statistics.js"
 import { until } from "../../verify/harness/until.js"
 import { parseOptions } from "../options.js"
 
-const { names, quick, profiles, writes } = parseOptions(process.argv.slice(2), {})
+const { names, quick, profiles, writes, runs } = parseOptions(process.argv.slice(2), {})
 const keys = quick ? 250_000 : 1_000_000
 const records = 2 * keys
 const partitions = 4
@@ -27,9 +27,8 @@ const warmingShare = 0.2
 const pulls = { warming: 1000, measured: 2000 }
 const targets = { ratio: 0.7, p99Ms: 10 }
 const queries = {
-  filter:
-    "CREATE STREAM filtered AS SELECT id, UCASE(item) AS item, amount * 2 AS twice FROM orders WHERE amount >= 100",
-  sum: "CREATE TABLE sums AS SELECT id, COUNT(*) AS n, SUM(amount) AS total FROM orders GROUP BY id",
+  filter: "CREATE STREAM $name AS SELECT id, UCASE(item) AS item, amount * 2 AS twice FROM orders WHERE amount >= 100",
+  sum: "CREATE TABLE $name AS SELECT id, COUNT(*) AS n, SUM(amount) AS total FROM orders GROUP BY id",
 }
 
 const work = join(process.cwd(), "bench", ".work", "queries")
@@ -74,6 +73,11 @@ interface Figures {
   readonly cpuUs: number
 }
 
+const medians = (all: readonly Figures[]): Figures => ({
+  rate: median(all.map(({ rate }) => rate))!,
+  cpuUs: median(all.map(({ cpuUs }) => cpuUs))!,
+})
+
 async function measure(groupId: string, pid: number): Promise<Figures> {
   const mark = (count: number): Promise<{ done: number; ms: number; cpu: number }> =>
     until(`${groupId} has committed ${count} records`, async () => {
@@ -85,9 +89,9 @@ async function measure(groupId: string, pid: number): Promise<Figures> {
   return { rate: (count * 1000) / (to.ms - from.ms), cpuUs: ((to.cpu - from.cpu) * 1e6) / count }
 }
 
-async function inTypeScript(name: string): Promise<Figures> {
+async function inTypeScript(kind: string, name: string): Promise<Figures> {
   await admin.createTopics([{ name, partitions }])
-  const args = [fileURLToPath(new URL("application.js", import.meta.url)), name, broker.bootstrap, name, data]
+  const args = [fileURLToPath(new URL("application.js", import.meta.url)), kind, broker.bootstrap, name, data]
   const application = new RunningTool("the application", start(process.execPath, args))
   return measure(name, application.pid).finally(() => application.kill())
 }
@@ -101,13 +105,13 @@ async function inSql(sql: string): Promise<Figures> {
   return measure(group.groupId, queryPids(service)[0]!)
 }
 
-async function pullTable(): Promise<string> {
+async function pullTable(table: string): Promise<string> {
   const times: number[] = []
   let startCpu = 0
   for (let index = 0; index < pulls.warming + pulls.measured; index++) {
     if (index === pulls.warming) startCpu = cpuSeconds(service.pid)!
     const [id, startMs] = [scattered(index), performance.now()]
-    const { rows } = await askSql(port, `SELECT * FROM sums WHERE id = 'k${id}'`)
+    const { rows } = await askSql(port, `SELECT * FROM ${table} WHERE id = 'k${id}'`)
     times.push(performance.now() - startMs)
     assert.deepEqual(rows, [{ ID: `k${id}`, N: 2, TOTAL: 2 * (id % 1000) }])
   }
@@ -125,7 +129,12 @@ try {
   const lines: string[] = []
   for (const [name, sql] of Object.entries(queries)) {
     if (names.length > 0 && !names.includes(name)) continue
-    const [code, query] = [await inTypeScript(name), await inSql(sql)]
+    const pairs: [Figures, Figures][] = []
+    for (let run = 1; run <= runs; run++) {
+      await askSql(port, "TERMINATE ALL")
+      pairs.push([await inTypeScript(name, `code-${name}-${run}`), await inSql(sql.replace("$name", name + run))])
+    }
+    const [code, query] = [medians(pairs.map(([each]) => each)), medians(pairs.map(([, each]) => each))]
     const ratio = query.rate / code.rate
     const cells = [
       whole(query.rate),
@@ -133,12 +142,12 @@ try {
       ...[query.cpuUs, code.cpuUs, ratio].map((each) => each.toFixed(2)),
     ]
     lines.push(`| ${name} | ${cells.join(" | ")} | >= ${targets.ratio} (${verdict(ratio >= targets.ratio)}) |`)
-    if (name === "sum") lines.push("", await pullTable())
-    await askSql(port, "TERMINATE ALL")
+    if (name === "sum") lines.push("", await pullTable(name + runs))
   }
-  const text = `\`npm run bench:queries\` runs a query in \`ottla query-service\`, and the same topology in TypeScript. Each runs once, with exactly-once, and reads ${whole(records)} JSON records of 100 bytes. The first ${warmingShare * 100} % are not measured. The filter keeps 90 % and calculates two columns. The sum has COUNT and SUM for ${whole(keys)} keys.
+  await askSql(port, "TERMINATE ALL")
+  const text = `\`npm run bench:queries\` runs a query in \`ottla query-service\`, and the same topology in TypeScript. They run alternately with exactly-once, and figures are medians. Each run reads ${whole(records)} JSON records of 100 bytes. The first ${warmingShare * 100} % are not measured. The filter keeps 90 % and calculates two columns. The sum has COUNT and SUM for ${whole(keys)} keys.
 
-${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.
+${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}, runs: ${runs}.
 
 | work | SQL, records/s | TypeScript, records/s | SQL, CPU us per record | TypeScript, CPU us per record | ratio of the rates | target |
 |---|---:|---:|---:|---:|---:|---|
