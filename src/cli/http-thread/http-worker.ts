@@ -7,10 +7,9 @@ import { gatewaySettings } from "../../gateway/gateway-settings.js"
 import { loadGateway } from "../../gateway/load-gateway.js"
 import { RelayReceiver } from "../../http/sockets/relay/receiver.js"
 import { addressesOf } from "../broker-addresses.js"
-import { nodeAccess } from "../http-access.js"
 import { optionsOfNode } from "../query-service/service-options.js"
 import { version } from "../version.js"
-import { withStartFiles } from "./start-files.js"
+import { taskAccess } from "./task-access.js"
 import type { FromHttpWorker, HttpTask, ToHttpWorker } from "./thread.js"
 import { reachingOwn } from "../own-addresses.js"
 
@@ -27,33 +26,26 @@ function envOf({ log, clockOriginMs }: HttpTask): Env {
 }
 
 async function run(task: HttpTask): Promise<void> {
-  const { endpoints, insecure, history } = task
+  const { endpoints, history } = task
   let { changed } = task
   const env = reachingOwn(envOf(task), task.ownAddresses)
   const config = loadServerConfig(task.settings).config!
   const settings = gatewaySettings(config)
-  const openAccess = (env: Env) =>
-    nodeAccess(
-      env,
-      config,
-      (name) => addressesOf(endpoints, name),
-      insecure,
-      (name) => changed.get(name),
-    )
+  const presentTask = (): HttpTask => ({ ...task, changed })
   const gateway = loadGateway(env, {
     ...settings,
     bodyBytesInAllMax: task.bodyBytesInAllMax,
     version,
     // Only this listener of the other brokers is sure to be reachable.
     bootstrap: addressesOf(endpoints, config.listeners.interBrokerListenerName),
-    access: await openAccess(env).catch(() => withStartFiles(env, task.files, openAccess)),
+    access: await taskAccess(env, config, presentTask),
     console: settings.console && {
       ...settings.console,
       recordsFromStart: true,
       history,
       bootstrap: addressesOf(endpoints),
     },
-    queries: optionsOfNode(config, () => ({ ...task, changed })),
+    queries: optionsOfNode(config, presentTask),
     probes: { readiness: () => [{ name: "path", isOk: false, detail: "only /readyz has the state of the broker" }] },
   })
   const requests = new RelayReceiver(gateway.listener, (messages) => send({ kind: "relay", messages }))

@@ -12,8 +12,7 @@ import { StreamsError } from "../../streams/errors.js"
 import { outliveReaders } from "../broken-pipe.js"
 import { addressesOf } from "../broker-addresses.js"
 import { gatewayAccess } from "../gateway-access.js"
-import { nodeAccess, type OpenAccess } from "../http-access.js"
-import { withStartFiles } from "../http-thread/start-files.js"
+import { taskAccess } from "../http-thread/task-access.js"
 import { reachingOwn } from "../own-addresses.js"
 import type { FromQuery, QueryTask } from "./processes.js"
 import { usableDirectory } from "./state-directory.js"
@@ -26,17 +25,9 @@ async function loginOf(env: Env, source: QueryTask["access"]): Promise<ServiceLo
     const { access, bootstrap } = await gatewayAccess(env, source.flags, true)
     return ownAccess(access, bootstrap)!
   }
-  const { settings, endpoints, insecure, changed, files } = source.node
+  const { settings, endpoints } = source.node
   const config = loadServerConfig(settings).config!
-  const open = (env: Env): Promise<OpenAccess | undefined> =>
-    nodeAccess(
-      env,
-      config,
-      (name) => addressesOf(endpoints, name),
-      insecure,
-      (name) => changed.get(name),
-    )
-  const access = await open(env).catch(() => withStartFiles(env, files, open))
+  const access = await taskAccess(env, config, () => source.node)
   return ownAccess(access, addressesOf(endpoints, config.listeners.interBrokerListenerName))!
 }
 
