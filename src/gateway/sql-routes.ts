@@ -1,6 +1,6 @@
 /** Declares the route that runs SQL and streams its results. */
 import * as v from "valibot"
-import { Problem, problemOf } from "../http/problem.js"
+import { badField, Problem, problemOf } from "../http/problem.js"
 import { type Route, route } from "../http/route.js"
 import { streamHeaders, streamOf } from "../http/streams.js"
 import { properties } from "../query/settings.js"
@@ -50,12 +50,18 @@ export const sqlRoutes = (runs: SqlRuns): Route[] => [
     body: v.strictObject({ sql: v.string(), settings: v.optional(settingsSchema) }),
     answers: { 200: { description: "The events.", schema: eventSchema, contentTypes: [ndjson] } },
     problems: {
-      400: "a field or a statement is invalid",
+      400: "a field or a statement is invalid, or the request has an Idempotency-Key",
       404: "a topic, stream, table or query does not exist",
       429: "too many SQL requests are running",
       503: "no broker can be reached",
     },
-    async handle({ body: { sql, settings = {} }, signal }) {
+    async handle({ body: { sql, settings = {} }, context, signal }) {
+      if (context.req.header("idempotency-key") !== undefined)
+        throw badField(
+          "header Idempotency-Key",
+          "SQL has no such keys, so a repeated INSERT would store its record again",
+          "omit the header, or send the records to /topics/{topic}/messages",
+        )
       const run = await runs.start({ sql, settings: settings as Record<string, string> })
       const stop = (): void => run.stop()
       if (signal().aborted) stop()

@@ -88,3 +88,11 @@ test("a read-only console runs only statements that read, and ends a query whose
     },
     { console: { isReadOnly: true } },
   ))
+
+test("SQL with an Idempotency-Key is refused, and stores nothing", () =>
+  inGatewayWorld(async (g) => {
+    await g.t.createTopic("t")
+    const headers = { "idempotency-key": "k" }
+    await g.refused(g.post("/sql", { sql: "INSERT INTO t (n) VALUES (1)" }, { headers }), 400, "header Idempotency-Key")
+    assert.doesNotMatch((await g.post("/sql", { sql: "SELECT * FROM t" })).text, /"values"/)
+  }))
