@@ -1,4 +1,5 @@
 /** Declares what an aggregate function is. */
+import { Overflow } from "./numbers.js"
 import type { Type } from "./types.js"
 import type { Value } from "./values.js"
 
@@ -26,3 +27,13 @@ export interface AggregateFunction {
 
 /** The largest number of values that a function collects, as in ksqlDB. */
 export const collectedMax = 1000
+
+/** A state keeps one value beyond the limit. That marks it as incomplete, and no value is removed from it again. */
+export const limited = <T>(values: readonly T[]): readonly T[] => values.slice(0, collectedMax + 1)
+export const isIncomplete = (values: readonly unknown[]): boolean => values.length > collectedMax
+
+/** Errors: Overflow. */
+export function complete<T>(values: readonly T[]): readonly T[] {
+  if (isIncomplete(values)) throw new Overflow(`an aggregate has collected more than ${collectedMax} values`)
+  return values
+}

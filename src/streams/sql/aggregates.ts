@@ -1,7 +1,7 @@
 /** Lists the aggregate functions of SQL. Each of their states has a bounded size. */
 import { createHash } from "node:crypto"
 import type { ExactNumber } from "../../schema/typed/json.js"
-import { type Aggregate, type AggregateFunction, collectedMax } from "./aggregate.js"
+import { type Aggregate, type AggregateFunction, complete, isIncomplete, limited } from "./aggregate.js"
 import { compare, distinct, identityOf } from "./comparisons.js"
 import { calculate, doubleOf, numberOf } from "./numbers.js"
 import { statistics } from "./statistics.js"
@@ -60,7 +60,7 @@ function extreme(type: Type, sign: number): Aggregate {
 }
 
 function collecting(type: Type, merge: (one: List, other: List) => List): Aggregate<List> {
-  return { type: arrayOf(type), initial: [], add: (list, value) => merge(list, [value]), merge, result: same }
+  return { type: arrayOf(type), initial: [], add: (list, value) => merge(list, [value]), merge, result: complete }
 }
 
 const top = (
@@ -156,14 +156,15 @@ const table: Record<string, AggregateFunction> = {
   LATEST_BY_OFFSET: byOffset(true),
   COLLECT_LIST: plain((type) =>
     aggregate<List>({
-      ...collecting(type, (one, other) => [...one, ...other].slice(0, collectedMax)),
+      ...collecting(type, (one, other) => limited([...one, ...other])),
       subtract: (list, value) => {
+        if (isIncomplete(list)) return list
         const last = list.map(identityOf).lastIndexOf(identityOf(value))
         return list.filter((_, index) => index !== last)
       },
     }),
   ),
-  COLLECT_SET: plain((type) => collecting(type, (one, other) => distinct([...one, ...other]).slice(0, collectedMax))),
+  COLLECT_SET: plain((type) => collecting(type, (one, other) => limited(distinct([...one, ...other])))),
   TOPK: {
     signatures: ["n"],
     columns: "any",

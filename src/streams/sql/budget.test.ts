@@ -1,7 +1,9 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { aggregateFunctions } from "./aggregates.js"
 import { rowsOf } from "./fixtures/run-sql.js"
 import { scalarFunctions } from "./functions.js"
+import { types } from "./types.js"
 import type { Value } from "./values.js"
 
 const text = "x".repeat(1 << 20)
@@ -36,5 +38,24 @@ test("a function does not build a text that is too long for its result", () => {
     CONCAT_WS: [text, ...list.map(String)],
   }
   for (const [name, args] of Object.entries(calls))
-    assert.ok(scalarFunctions.get(name)!.run(...(args as never[])) === null, name)
+    assert.throws(() => scalarFunctions.get(name)!.run(...(args as never[])), /16777216 characters/, name)
 })
+
+test("a text that is too long fails its record", async () => {
+  const longest = "RPAD('', 16777216, 'x')"
+  assert.equal(await counted(`LEN(${longest})`), 1)
+  for (const item of ["LPAD('', 2000000000, '0')", `${longest} + 'x'`, `CONCAT(${longest}, 'x')`])
+    await assert.rejects(counted(item), /16777216 characters/, item)
+})
+
+for (const name of ["COLLECT_LIST", "COLLECT_SET", "HISTOGRAM", "ATTR"])
+  test(`${name} has no result that lacks values, and its state stays bounded`, () => {
+    const { initial, add, merge, subtract, result } = aggregateFunctions.get(name)!.create(types.int, undefined, true)
+    let full = initial
+    for (let n = 0; n < 1000; n++) full = add(full, n, n)
+    assert.doesNotThrow(() => result(full))
+    const over = add(add(full, -1, 0), -2, 0)
+    assert.deepEqual(add(over, -3, 0), over)
+    for (const state of [over, merge(full, add(initial, -1, 0)), merge(initial, over), subtract?.(over, 0) ?? over])
+      assert.throws(() => result(state), /more than 1000 values/)
+  })

@@ -73,7 +73,6 @@ test("functions", () =>
     "COALESCE(none, missing, n)": 7,
     "ROUND(1.005, 2)": 1.01,
     "LPAD(id, 4, '0')": "0042",
-    "LPAD(id, 2000000000, '0')": null,
     "INSTR(s, 'l', -1)": 4,
     "REGEXP_EXTRACT('H(.)', s, 1)": "e",
     "REGEXP_REPLACE(s, 'l+', '$0$0')": "Hellllo",

@@ -9,7 +9,7 @@ import { canonical, compare } from "./comparisons.js"
 import { converted, textOf } from "./conversions.js"
 import { advice, type Place, SqlError, unsupported } from "./errors.js"
 import { argumentOf, scalarFunctions } from "./functions.js"
-import { type ScalarFunction, textCharactersMax } from "./functions/scalar.js"
+import { checkCharacters, type ScalarFunction } from "./functions/scalar.js"
 import { lambdaCall, lambdaFunctions } from "./lambdas.js"
 import { calculate, doubleOf, isNumber, numberOf, type Operator, Overflow, resultType } from "./numbers.js"
 import { isLike } from "./patterns.js"
@@ -50,11 +50,11 @@ export const needNumber = (expression: Expression, compiled: Compiled): void =>
 
 const truth = (value: Value): boolean | null => (typeof value === "boolean" ? value : null)
 
-const bounded = (value: Value | undefined): Value =>
-  (typeof value === "number" && !Number.isFinite(value)) ||
-  ((typeof value === "string" || Buffer.isBuffer(value)) && value.length > textCharactersMax)
-    ? null
-    : (value ?? null)
+function bounded(value: Value | undefined): Value {
+  if (typeof value === "number") return Number.isFinite(value) ? value : null
+  if (typeof value === "string" || Buffer.isBuffer(value)) checkCharacters(value.length)
+  return value ?? null
+}
 
 const binary = (type: Type, [left, right]: readonly Compiled[], run: (a: Present, b: Present) => Value): Compiled => ({
   type,

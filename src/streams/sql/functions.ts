@@ -9,7 +9,15 @@ import { collectionFunctions } from "./functions/collections.js"
 import { jsonFunctions } from "./functions/json.js"
 import { joined, replaced, replacedMatches } from "./functions/long-texts.js"
 import { mathFunctions } from "./functions/math.js"
-import { first, type List, present, scalar, type ScalarFunction, textCharactersMax } from "./functions/scalar.js"
+import {
+  checkCharacters,
+  first,
+  type List,
+  present,
+  scalar,
+  type ScalarFunction,
+  textCharactersMax,
+} from "./functions/scalar.js"
 import { textFunctions } from "./functions/texts.js"
 import { timeFunctions } from "./functions/times.js"
 import { urlFunctions } from "./functions/urls.js"
@@ -36,9 +44,11 @@ function substring(text: string, position: number, length = text.length): string
 }
 
 const padding = (pad: "padStart" | "padEnd"): ScalarFunction =>
-  scalar("sns", string, (text: string, length: number, fill: string) =>
-    length < 0 || length > textCharactersMax || fill === "" ? null : text[pad](length, fill).slice(0, length),
-  )
+  scalar("sns", string, (text: string, length: number, fill: string) => {
+    if (length < 0 || fill === "") return null
+    checkCharacters(length)
+    return text[pad](length, fill).slice(0, length)
+  })
 
 function instr(text: string, part: string, position = 1, occurrence = 1): number {
   let at = position > 0 ? position - 2 : text.length + position + 1

@@ -47,3 +47,10 @@ test("a nested field that no record has gets a note", async () => {
   const { notes } = await run("CREATE STREAM o AS SELECT a->ctiy, b FROM t", Array(100).fill(values[0]))
   assert.match(notes, /field ctiy.*field b/s)
 })
+
+test("a list of more than 1,000 values is NULL with a note, and the other results stay exact", async () => {
+  const text = "SELECT ARRAY_LENGTH(COLLECT_LIST(n)), COUNT(*) FROM t EMIT CHANGES"
+  const { rows, notes } = await run(text, Array(1002).fill('{"n":1}'))
+  assert.deepEqual(rows.slice(-3), ["1000,1000", "null,1001", "null,1002"])
+  assert.match(notes, /NULL.*more than 1000 values/)
+})

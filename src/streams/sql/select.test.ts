@@ -45,7 +45,7 @@ test("the state of an aggregate is bounded, and COUNT_DISTINCT is then near the 
     assert.ok(JSON.stringify(state).length < 20_000)
     return { aggregate, state, result: aggregate.result(state) }
   }
-  assert.equal((filled("COLLECT_LIST", 0, 1100).result as []).length, 1000)
+  assert.throws(() => filled("COLLECT_LIST", 0, 1100), /more than 1000 values/)
   assert.equal(filled("COUNT_DISTINCT", 0, 1000).result, 1000)
   const { aggregate, state } = filled("COUNT_DISTINCT", 0, 4000)
   const merged = aggregate.result(aggregate.merge(state, filled("COUNT_DISTINCT", 3000, 6000).state)) as number

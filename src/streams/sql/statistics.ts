@@ -1,7 +1,7 @@
 /** Lists the aggregates of SQL for deviations, correlations and frequencies. */
 import { Decimal } from "../../schema/typed/decimal.js"
 import type { ExactNumber } from "../../schema/typed/json.js"
-import { type Aggregate, type AggregateFunction, collectedMax } from "./aggregate.js"
+import { type Aggregate, type AggregateFunction, complete, isIncomplete, limited } from "./aggregate.js"
 import { identityOf } from "./comparisons.js"
 import { textOf } from "./conversions.js"
 import { doubleOf, isFiniteNumber, numberOf } from "./numbers.js"
@@ -57,12 +57,13 @@ const ofSample = (result: (sums: Sums) => number): AggregateFunction => ({
 type Counts = readonly (readonly [value: Value, count: number])[]
 
 function withCounts(counts: Counts, changes: Counts): Counts {
+  if (isIncomplete(counts)) return counts
   const all = new Map(counts.map((entry) => [identityOf(entry[0]), entry]))
   for (const [value, change] of changes) {
     const identity = identityOf(value)
     all.set(identity, [value, (all.get(identity)?.[1] ?? 0) + change])
   }
-  return [...all.values()].filter(([, count]) => count > 0).slice(0, collectedMax)
+  return limited([...all.values()].filter(([, count]) => count > 0))
 }
 
 const counting = (
@@ -75,7 +76,7 @@ const counting = (
   add: (counts, value) => withCounts(counts, [[counted(value), 1]]),
   subtract: (counts, value) => withCounts(counts, [[counted(value), -1]]),
   merge: withCounts,
-  result,
+  result: (counts) => result(complete(counts)),
 })
 
 export const statistics: Readonly<Record<string, AggregateFunction>> = {

@@ -55,6 +55,8 @@ export const compactText = (tokens: readonly Token[]): string =>
     )
     .join("")
 
+export const oneLine = (text: string): string => compactText(new Tokens(text).all)
+
 // biome-ignore format: one list
 const reserved = new Set([
   "SELECT", "FROM", "WHERE", "GROUP", "HAVING", "WINDOW", "PARTITION", "EMIT", "LIMIT", "AS", "ON", "JOIN", "INNER",

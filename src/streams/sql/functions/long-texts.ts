@@ -1,28 +1,30 @@
-/** Builds the texts whose length can be the product of two arguments. Null: the text would be too long. */
+/** Builds the texts whose length can be the product of two arguments. Errors: Overflow. */
 import { regularExpression } from "../patterns.js"
-import { type List, textCharactersMax } from "./scalar.js"
+import { checkCharacters, type List, textCharactersMax } from "./scalar.js"
 
-export const joined = (texts: List, separator: string): string | null =>
-  (texts.length - 1) * separator.length > textCharactersMax ? null : texts.join(separator)
+export function joined(texts: List, separator: string): string {
+  checkCharacters((texts.length - 1) * separator.length)
+  return texts.join(separator)
+}
 
-export function replaced(text: string, old: string, by: string): string | null {
+export function replaced(text: string, old: string, by: string): string {
   let added = 0
-  const result = text.replaceAll(old, () => {
+  return text.replaceAll(old, () => {
     added += by.length
-    return added > textCharactersMax ? "" : by
+    checkCharacters(added)
+    return by
   })
-  return added > textCharactersMax ? null : result
 }
 
 /** A reference to a group counts as the whole match. */
-export function replacedMatches(text: string, pattern: string, by: string): string | null {
+export function replacedMatches(text: string, pattern: string, by: string): string {
   const matcher = regularExpression(pattern).matcher(text)
   if ((text.length + 1) * by.length > textCharactersMax) {
     const references = by.split("$").length - 1
     let added = 0
     while (matcher.find()) {
       added += by.length + references * (matcher.end() - matcher.start())
-      if (added > textCharactersMax) return null
+      checkCharacters(added)
     }
   }
   return matcher.replaceAll(by, true)

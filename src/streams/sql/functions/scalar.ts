@@ -25,7 +25,6 @@ export interface ScalarFunction {
 export type Functions = Readonly<Record<string, ScalarFunction>>
 export type List = readonly Value[]
 
-/** A longer result is NULL. */
 export const textCharactersMax = 1 << 24
 /** Of an array that is longer than the arguments of its function. */
 const itemsMax = 100_000
@@ -33,6 +32,11 @@ const itemsMax = 100_000
 /** Errors: Overflow. */
 export function checkItems(count: number): void {
   if (count > itemsMax) throw new Overflow(`an array would have more than ${itemsMax} items`)
+}
+
+/** Errors: Overflow. */
+export function checkCharacters(count: number): void {
+  if (count > textCharactersMax) throw new Overflow(`a text would have more than ${textCharactersMax} characters`)
 }
 
 export const first = ([type]: readonly Type[]): Type => type!
