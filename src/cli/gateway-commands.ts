@@ -90,7 +90,7 @@ export const queryServiceCommand = buildCommand({
       },
       queryMemory: memory("Limit for the state of one query, and again for its heap"),
       tableMemory: memory("Memory for the tables that pull queries read"),
-      deadLetterTopic: text("topic", "Gets the records that a query cannot process; default: they are skipped"),
+      deadLetterTopic: text("topic", "Gets the records that a query cannot process; default: the query stops"),
     },
     aliases: { b: "bootstrapServer" },
   },

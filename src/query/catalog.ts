@@ -14,6 +14,8 @@ export const catalogTopic = "_ottla_sql"
 export interface Entry {
   readonly definition: Definition
   readonly topicId: string
+  /** The statement of a query, as it was written. It is outside the definition, on which ids of applications depend. */
+  readonly text?: string | undefined
 }
 
 const digits = v.pipe(v.number(), v.integer(), v.minValue(-decimalDigitsMax), v.maxValue(2 * decimalDigitsMax))
@@ -28,6 +30,7 @@ const type: v.GenericSchema = v.variant("kind", [
 const layout = v.object({ format: v.picklist(["KAFKA", "JSON", "DELIMITED", "NONE"]), columns: v.array(column) })
 const entry = v.object({
   topicId: v.string(),
+  text: v.optional(v.string()),
   definition: v.object({ name: v.string(), isTable: v.boolean(), topic: v.string(), key: layout, value: layout }),
 })
 
@@ -89,11 +92,11 @@ async function entriesOf(session: QuerySession, topic: ListedTopic, signal: Abor
   return entries
 }
 
-export async function savedDefinitions(
+export async function savedEntries(
   session: QuerySession,
   topics: readonly ListedTopic[],
   signal: AbortSignal,
-): Promise<Definition[]> {
+): Promise<Entry[]> {
   const byName = new Map(topics.map((each) => [each.name, each]))
   if (!byName.has(catalogTopic)) return []
   const entries = await entriesOf(session, byName.get(catalogTopic)!, signal).catch((error: unknown) => {
@@ -103,7 +106,7 @@ export async function savedDefinitions(
   })
   return [...entries].flatMap(([name, saved]) => {
     if (saved === undefined) session.say(`note: the definition of ${name} in ${catalogTopic} is invalid and is ignored`)
-    return saved && byName.get(saved.definition.topic)?.topicId === saved.topicId ? [saved.definition] : []
+    return saved && byName.get(saved.definition.topic)?.topicId === saved.topicId ? [saved] : []
   })
 }
 

@@ -58,6 +58,8 @@ export interface FrozenQuery extends PlannedQuery {
   readonly schemas: readonly (readonly [string, TopicSchemas])[] | undefined
   /** Where it starts in a partition for which its application has no offset. */
   readonly from: "earliest" | "latest"
+  /** The choice of its author for a record that it cannot process. */
+  readonly onError?: "stop" | "skip" | undefined
 }
 
 export interface QueryStatus {

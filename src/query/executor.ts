@@ -4,6 +4,7 @@ import { SqlError } from "../streams/sql/errors.js"
 import { compileProgram } from "../streams/sql/program.js"
 import type { Command, Written } from "../streams/sql/script.js"
 import type { Statement } from "../streams/sql/syntax.js"
+import { throwWithRemedy } from "./failed-record.js"
 import { insertValues } from "./insert-values.js"
 import { describe, explain, explainQuery, show } from "./listings.js"
 import { print } from "./print.js"
@@ -116,7 +117,7 @@ export async function execute(statements: readonly Written[], options: RunOption
     stopping?.abort()
     await Promise.all([...running, run.close()])
   }
-  if (failures.length > 0) throw failures[0]
+  if (failures.length > 0) throwWithRemedy(failures[0])
   if (run.skipped > reportedFailuresMax) run.session.say(`${run.skipped} records were skipped`)
   await options.emit({ type: "done", skipped: run.skipped })
 }

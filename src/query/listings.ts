@@ -10,7 +10,7 @@ import { savedQuery } from "../streams/sql/saved-query.js"
 import type { Command, InsertSelect, Listing } from "../streams/sql/script.js"
 import { type SchemaAccess, Sources } from "../streams/sql/sources.js"
 import type { Statement } from "../streams/sql/syntax.js"
-import { compactText, type Token, Tokens } from "../streams/sql/tokens.js"
+import { oneLine, type Token } from "../streams/sql/tokens.js"
 import { columnsIn, typeText } from "../streams/sql/types.js"
 import { accessOf, compileFrozen } from "./frozen-query.js"
 import { formatName, insertion, sourceOf } from "./insertion.js"
@@ -36,7 +36,6 @@ const facts = (run: Run, rows: readonly Cells[]): Promise<void> =>
     rows.filter(([, value]) => value !== undefined).map((cells) => cells.map(String)),
   )
 
-const oneLine = (text: string): string => compactText(new Tokens(text).all)
 const valueFormat = ({ formats, value }: Definition): string => formats?.value ?? formatName(value)
 
 interface Lister {
@@ -129,7 +128,7 @@ export async function describe(run: Run, command: Extract<Command, { kind: "desc
     ["value format", valueFormat(source)],
     ["timestamp", source.timestamp],
     ["window", typeof window === "number" ? `${window} ms` : window],
-    ["query", query && savedQuery(query).text],
+    ["query", query && (run.texts.get(source.name) ?? savedQuery(query).text)],
     ...queries.filter((each) => each.topic === topic).map(({ id }) => ["written by", id]),
     ...queries.filter((each) => each.sourceTopics.includes(topic)).map(({ id }) => ["read by", id]),
   ])

@@ -13,7 +13,7 @@ import type { Command, Written } from "../streams/sql/script.js"
 import type { Statement } from "../streams/sql/syntax.js"
 import type { Token } from "../streams/sql/tokens.js"
 import type { Fields } from "../streams/sql/values.js"
-import { savedDefinitions } from "./catalog.js"
+import { savedEntries } from "./catalog.js"
 import type { FrozenQuery, QueryEvent, QuerySession, QuerySettings, RunningQueries } from "./contract.js"
 import { type KnownSource, knownSource } from "./known-source.js"
 import type { QueryRegistry } from "./query-registry.js"
@@ -67,6 +67,8 @@ export class Run {
   /** Both are read once, and then follow the statements, because other brokers learn of a new topic later. */
   readonly topics = new Map<string, KnownTopic>()
   readonly definitions = new Map<string, Definition>()
+  /** The statements of the definitions that have a query, by name. */
+  readonly texts = new Map<string, string | undefined>()
   /** If it is set, `topics` and `definitions` have only this source. */
   source: KnownSource | undefined
   #serde: Serde | undefined
@@ -91,8 +93,10 @@ export class Run {
     this.source = undefined
     const topics = await this.session.admin.listTopics()
     for (const topic of topics) this.topics.set(topic.name, topic)
-    for (const each of await savedDefinitions(this.session, topics, this.options.signal))
-      this.definitions.set(each.name, each)
+    for (const { definition, text } of await savedEntries(this.session, topics, this.options.signal)) {
+      this.definitions.set(definition.name, definition)
+      this.texts.set(definition.name, text)
+    }
   }
 
   readonly onError = ({ kind, record, error }: Failure): ErrorDecision => {

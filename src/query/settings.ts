@@ -7,6 +7,7 @@ import type { QuerySettings } from "./contract.js"
 /** The values of each property. The first is the default. */
 export const properties = {
   "auto.offset.reset": ["earliest", "latest"],
+  "ottla.on.error": ["auto", "stop", "skip"],
   "ottla.schema": ["false", "true"],
 } as const
 
@@ -22,6 +23,11 @@ const withoutEffect: readonly string[] = [
 
 export const startOf = (settings: QuerySettings): "earliest" | "latest" =>
   settings["auto.offset.reset"] === "latest" ? "latest" : "earliest"
+
+export function onErrorOf(settings: QuerySettings): "stop" | "skip" | undefined {
+  const value = settings["ottla.on.error"]
+  return value === "stop" || value === "skip" ? value : undefined
+}
 
 /** Without a value, the property gets its default. Errors: SqlError. */
 export function changed(

@@ -9,13 +9,14 @@ import type { WrittenQuery } from "../streams/sql/queries.js"
 import type { InsertSelect, Written } from "../streams/sql/script.js"
 import { Sources } from "../streams/sql/sources.js"
 import type { Statement } from "../streams/sql/syntax.js"
-import type { Token } from "../streams/sql/tokens.js"
+import { oneLine, type Token } from "../streams/sql/tokens.js"
 import { type Entry, save } from "./catalog.js"
 import type { FrozenQuery, PlannedQuery, QueryStatus } from "./contract.js"
+import { closesCycle, cycleReason } from "./cycles.js"
 import { insertion, targetOf } from "./insertion.js"
 import { prepareTopic } from "./result-topic.js"
 import type { Application, Run, RunSurroundings } from "./run.js"
-import { startOf } from "./settings.js"
+import { onErrorOf, startOf } from "./settings.js"
 
 /** Offsets and state belong to one query and one topic. */
 export function applicationIdOf({ name, firstQuery, query }: Definition, topicId: string): string {
@@ -34,10 +35,7 @@ const planned = ({ name, topic }: Definition, { sources, schemas }: WrittenQuery
 
 async function refuseCycle(run: Run, name: Token, own: PlannedQuery): Promise<void> {
   const others = ((await run.options.queries?.()?.list()) ?? []).map((each) => each.query)
-  const reached = new Set([own.topic])
-  for (const topic of reached) for (const each of others) if (each.sourceTopics.includes(topic)) reached.add(each.topic)
-  if (own.sourceTopics.some((topic) => reached.has(topic)))
-    throw new SqlError(name, "other queries write its records to a source of this query, so they would never end")
+  if (closesCycle(own, others)) throw new SqlError(name, cycleReason)
 }
 
 /** Refuses a query that cannot run, and then registers its schemas. */
@@ -84,6 +82,7 @@ function frozen(
     definitions: query.sources.flatMap(({ name }) => run.definitions.get(name) ?? []),
     schemas: schemas && [...schemas],
     from: startOf(run.settings),
+    onError: onErrorOf(run.settings),
   }
 }
 
@@ -93,7 +92,7 @@ async function start(run: Run, query: FrozenQuery, topology: Topology): Promise<
   if (application === undefined) await queries!().start(query)
   const writer = application ? `application ${query.applicationId}` : `query ${query.id}`
   run.session.say(`${query.name} is written to the topic ${query.topic} by the ${writer}`)
-  return application ? [application(topology, query, run.onError)] : []
+  return application ? [application(topology, query, query.onError === "stop" ? () => "stop" : run.onError)] : []
 }
 
 /** As in ksqlDB, DROP ends the query that has created the name, and is refused while others use it. */
@@ -133,7 +132,9 @@ export async function define(
     const { topicId } = await prepareTopic(session, each, topics)
     if (run.options.application && definition.firstQuery !== undefined && earlier?.query !== definition.query)
       session.say(`note: stop each process with the earlier query of ${name}, because it shares the work`)
-    if (isSaved) entries.set(name, { definition, topicId })
+    const text = query && oneLine((statement as Written).text)
+    run.texts.set(name, text)
+    if (isSaved) entries.set(name, { definition, topicId, text })
     if (query) queries.set(frozen(run, statement as Written, definition, query, surroundings), topology!)
     definitions.set(name, definition)
   }

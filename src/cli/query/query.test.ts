@@ -346,3 +346,11 @@ test("a field that an older record lacks has its Avro default or the value of it
   assert.deepEqual(Object.values(JSON.parse(out || "{}")), ["a", "1970-01-02", "1970-01-02", null, null], err)
   assert.match(err, /the schema has no field dya/)
 })
+
+test("a query that writes a topic stops at a record that it cannot process, if SET asks for it", async () => {
+  await send("broken", [["no JSON", 1]])
+  const text = "SET 'ottla.on.error' = 'stop'; CREATE STREAM whole AS SELECT page FROM broken"
+  const { code, err } = await broker.run(["query", text])
+  assert.equal(code, 1)
+  assert.match(err, /offset 0 of broken-0.*SET 'ottla.on.error' = 'skip'/)
+})

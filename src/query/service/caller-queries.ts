@@ -6,9 +6,11 @@ import { pause } from "../../env/waiting.js"
 import { anonymous, userPrincipal } from "../../security/identity.js"
 import type { Definition } from "../../streams/sql/definitions.js"
 import type { FrozenQuery, PlannedQuery, QueryStatus, RunningQueries, SeenTopic } from "../contract.js"
+import { closesCycle, cycleReason } from "../cycles.js"
 import type { StoredQuery } from "./options.js"
 import { denied, type Need, needsOf, principalOf, requireOfCaller, seenTopics } from "./rights.js"
 import type { QueryService } from "./service.js"
+import { storedBefore } from "./stored-queries.js"
 import { queriesTopic } from "./topic-name.js"
 
 const startWaitMs = { step: 50, max: 30_000 }
@@ -54,6 +56,9 @@ export class CallerQueries implements RunningQueries {
       await this.#removeOutdated(query)
       this.#checkRoom((await service.stored.read()).filter((each) => each.query.id !== query.id))
       await service.stored.write(query.id, { version: 1, query, author })
+      if (!closesCycle(query, storedBefore(await service.stored.read(), query.id))) return
+      await service.stored.write(query.id, null)
+      throw new ClientError("QUERY_CYCLE", cycleReason, false)
     })
     await this.#earlierStopped(query.id, before)
     if (query.from === "latest") await this.#started(query.id)

@@ -39,3 +39,34 @@ test("a pull query has a note if a query before its own was terminated", () =>
       assert.match(t.notes, /be old/, name)
     }
   }))
+
+const other = "CREATE STREAM other (id STRING KEY, page STRING) WITH (KAFKA_TOPIC = 'other', PARTITIONS = 2)"
+
+for (const instances of [1, 2])
+  test(`of two queries that form a cycle and start at once in ${instances} instances, only one runs`, () =>
+    inServiceWorld(async (t) => {
+      await t.sql(other)
+      const queries = []
+      for (const text of ["INSERT INTO other SELECT * FROM visits", "INSERT INTO visits SELECT * FROM other"]) {
+        await t.sql(text)
+        queries.push((await t.queries().list())[0]!.query)
+        await t.sql("TERMINATE ALL")
+      }
+      t.launched.length = 0
+      const first = t.queries()
+      if (instances === 2) t.start("two")
+      const results = await Promise.allSettled([first.start(queries[0]!), t.queries().start(queries[1]!)])
+      assert.deepEqual(
+        results.flatMap((each) => (each.status === "rejected" ? each.reason.code : [])),
+        ["QUERY_CYCLE"],
+      )
+      await t.broker.passTime(3_000)
+      assert.equal((await first.list()).length, 1)
+      assert.equal(new Set(t.launched).size, 1)
+    }))
+
+test("DESCRIBE EXTENDED has the statement as it was written, also after TERMINATE", () =>
+  inServiceWorld(async (t) => {
+    for (const before of [counts, "TERMINATE ALL"])
+      assert.ok((await t.sql(`${before}; DESCRIBE counts EXTENDED`)).includes(`query,${counts}`))
+  }))

@@ -4,7 +4,6 @@ import { ClientCore } from "../../client/core.js"
 import { Lookup } from "../../client/lookup.js"
 import { unobserved } from "../../client/observer.js"
 import { parseBootstrap } from "../../client/options.js"
-import { SchemaRegistryError } from "../../client/schema/errors.js"
 import { Serde } from "../../client/schema/serde.js"
 import { thrownText } from "../../client/thrown-text.js"
 import { inputTopicsOf } from "../../assignment/streams-topology.js"
@@ -18,6 +17,7 @@ import type { Plan } from "../../streams/plan/plan.js"
 import { StreamsCore } from "../../streams/runtime/core.js"
 import type { StreamsOptions } from "../../streams/runtime/options.js"
 import type { FrozenQuery, QuerySession } from "../contract.js"
+import { mustBeRepeated, throwWithRemedy } from "../failed-record.js"
 import { topologyOf } from "../frozen-query.js"
 import { QueryRegistry } from "../query-registry.js"
 import { clientId, type Report, requestTimeoutMs, type ServiceLogin, type StoredQuery } from "./options.js"
@@ -75,18 +75,19 @@ const hasFailedBefore = ({ topic, headers }: ConsumerRecord): boolean =>
 
 function errorPolicy(
   { clock, log }: Env,
-  { id: query, sourceTopics }: FrozenQuery,
+  { id: query, sourceTopics, onError }: FrozenQuery,
   deadLetterTopic: string | undefined,
 ): (failure: Failure) => ErrorDecision {
   // A query would read its own dead letters without end.
   const writesLetters = deadLetterTopic !== undefined && !sourceTopics.includes(deadLetterTopic)
   let count = 0
   let loggedMs = Number.NEGATIVE_INFINITY
-  return ({ kind, record, error }) => {
-    // A missing right is no fault of the record, which must be processed when the right is back.
-    if (kind === "produce" || (error instanceof SchemaRegistryError && error.status === 403)) return "stop"
+  return (failure) => {
+    const { record, error } = failure
+    if (onError === "stop" || mustBeRepeated(failure)) return "stop"
     // The stream application logs its dead letters.
     if (writesLetters && !(record && hasFailedBefore(record))) return "deadLetter"
+    if (onError !== "skip") return "stop"
     count++
     if (clock.monotonicMs() - loggedMs < skipLogIntervalMs) return "skip"
     loggedMs = clock.monotonicMs()
@@ -133,7 +134,7 @@ export async function runQuery(env: Env, { query, author }: StoredQuery, options
     const keepReporting = async (): Promise<void> => {
       for (; !ended.signal.aborted; await pause(env.timers, reportIntervalMs, ended.signal)) report()
     }
-    await Promise.race([app.run({ signal }), keepReporting()])
+    await Promise.race([app.run({ signal }).catch(throwWithRemedy), keepReporting()])
   } finally {
     ended.abort()
     caller?.close()

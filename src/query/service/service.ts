@@ -12,10 +12,11 @@ import type { Env } from "../../env/env.js"
 import { pause } from "../../env/waiting.js"
 import { Errors } from "../../protocol/errors.js"
 import type { FrozenQuery, QuerySession, SeenTopic } from "../contract.js"
+import { closesCycle, cycleReason } from "../cycles.js"
 import { clientId, requestTimeoutMs, type ServiceLogin, type ServiceOptions, type StoredQuery } from "./options.js"
 import { Progress } from "./progress.js"
 import { AuthorRights, needsOf, seenTopics } from "./rights.js"
-import { StoredQueries } from "./stored-queries.js"
+import { storedBefore, StoredQueries } from "./stored-queries.js"
 import { SupervisedQuery } from "./supervised-query.js"
 import { Tables } from "./tables.js"
 
@@ -38,7 +39,8 @@ export class QueryService {
   readonly #closing = new AbortController()
   #turn: Promise<unknown> = Promise.resolve()
   #hasUnusedFiles = true
-  #warnedMs = Number.NEGATIVE_INFINITY
+  /** By message. */
+  readonly #warnedMs = new Map<string, number>()
 
   constructor(
     private readonly env: Env,
@@ -76,7 +78,8 @@ export class QueryService {
 
   /** Runs one change of the stored queries at a time, and applies it in this instance. */
   change(work: () => Promise<void>): Promise<void> {
-    const done = this.#turn.then(work).then(() => this.#round().catch(this.#warn))
+    const warn = (error: unknown): void => this.#warn("the query service cannot check its queries", error)
+    const done = this.#turn.then(work).then(() => this.#round().catch(warn))
     this.#turn = done.catch(() => {})
     return done
   }
@@ -89,11 +92,12 @@ export class QueryService {
     }
   }
 
-  readonly #warn = (error: unknown): void => {
+  #warn(message: string, error: unknown, fields: Readonly<Record<string, string>> = {}): void {
     const nowMs = this.env.clock.monotonicMs()
-    if (this.#closing.signal.aborted || nowMs - this.#warnedMs < warningIntervalMs) return
-    this.#warnedMs = nowMs
-    this.env.log.log("warn", "the query service cannot check its queries", { reason: thrownText(error) })
+    const warnedMs = this.#warnedMs.get(message) ?? Number.NEGATIVE_INFINITY
+    if (this.#closing.signal.aborted || nowMs - warnedMs < warningIntervalMs) return
+    this.#warnedMs.set(message, nowMs)
+    this.env.log.log("warn", message, { ...fields, reason: thrownText(error) })
   }
 
   async #round(): Promise<void> {
@@ -106,7 +110,7 @@ export class QueryService {
       all.flatMap(({ query }) => [query.topic, ...query.sourceTopics]),
     )
     const rights = this.authorRights()
-    for (const [index, stored] of all.entries()) {
+    for (const stored of all) {
       const { query } = stored
       if (!this.running.has(query.id)) {
         const progress = new Progress(this.#progressLookup, this.own.admin, query)
@@ -115,12 +119,15 @@ export class QueryService {
       const running = this.running.get(query.id)!
       // The query that it replaces has not stopped yet.
       if (running.stored !== stored) continue
-      const refusal = await this.#refusal(stored, index, topics, rights)
+      const refusal = await this.#refusal(stored, storedBefore(all, query.id), topics, rights)
       if (this.#closing.signal.aborted) return
       if (refusal === undefined) running.permit()
       else running.forbid(refusal)
       // After an error the result counts as old, and pull queries say so.
-      if (running.report) running.progress.check(running.report.inputs).catch(() => {})
+      if (running.report)
+        running.progress
+          .check(running.report.inputs)
+          .catch((error: unknown) => this.#warn("the progress of a query is unknown", error, { query: query.id }))
     }
   }
 
@@ -140,12 +147,13 @@ export class QueryService {
 
   async #refusal(
     { query, author }: StoredQuery,
-    index: number,
+    earlier: readonly FrozenQuery[],
     topics: ReadonlyMap<string, SeenTopic>,
     rights: AuthorRights | undefined,
   ): Promise<string | undefined> {
-    // Two instances can accept the last query at the same time.
-    if (index >= this.options.queriesMax) return `the service runs at most ${this.options.queriesMax} queries`
+    // Two instances can accept the last query, or the parts of a cycle, at the same time.
+    if (earlier.length >= this.options.queriesMax) return `the service runs at most ${this.options.queriesMax} queries`
+    if (closesCycle(query, earlier)) return cycleReason
     if (isDeleted(topics.get(query.topic)!, query.topicId)) return `its topic ${query.topic} was deleted`
     // With the offsets of the earlier topic, it would skip records of the new one.
     const source = query.sourceTopics.find((name, at) => isDeleted(topics.get(name)!, query.sourceTopicIds[at]!))

@@ -11,7 +11,7 @@ import { BrokerError, ClientError } from "../../client/errors.js"
 import type { Lookup } from "../../client/lookup.js"
 import { Errors } from "../../protocol/errors.js"
 import { createTopic } from "../catalog.js"
-import type { QuerySession } from "../contract.js"
+import type { FrozenQuery, QuerySession } from "../contract.js"
 import { requestTimeoutMs, type StoredQuery } from "./options.js"
 import { seenTopics } from "./rights.js"
 import { TopicCopy } from "./topic-copy.js"
@@ -39,6 +39,12 @@ const entrySchema = v.object({
     result: v.object({}),
   }),
 })
+
+/** All instances see the same order, so it decides between queries that were accepted at the same time. */
+export function storedBefore(all: readonly StoredQuery[], id: string): FrozenQuery[] {
+  const index = all.findIndex(({ query }) => query.id === id)
+  return all.slice(0, Math.max(0, index)).map(({ query }) => query)
+}
 
 export class StoredQueries {
   #copy: TopicCopy | undefined
