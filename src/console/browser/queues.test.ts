@@ -40,3 +40,27 @@ test("a queue shows its workers and dead letters, which are dropped and sent bac
   await until("the worker has the jobs", () => done.length >= 3)
   assert.deepEqual(done.sort(), ["b.png", "c.png", "d.png"])
 })
+
+test("a dead letter shows its value as the list of records does", async (c) => {
+  const group = unique("billing")
+  const schema = JSON.stringify({ type: "record", name: "Order", fields: [{ name: "total", type: "long" }] })
+  const registered = await c.page.request.post(`${c.server.apiUrl}/subjects/${group}/versions`, { data: { schema } })
+  const { id } = await registered.json()
+  // Avro, an unknown schema, a count, other bytes, and JSON with a space.
+  const values = [`${id.toString(16).padStart(10, "0")}54`, "000001000002", "0000000000000007", "ff00", "5b20315d"]
+  await failJobs(
+    c.client,
+    group,
+    values.map((hex) => Buffer.from(hex, "hex")),
+  )
+  for (const place of [`topics/${group}-jobs`, `queues/${group}?tab=dead+letters`]) {
+    await c.open(place)
+    await c.page
+      .locator("tbody tr")
+      .nth(values.length - 1)
+      .waitFor()
+    const cells = (await c.page.getByRole("cell").allTextContents()).map((text) => text.trim())
+    for (const shown of ['{"total":42}', "not decodedhex 00 00 01 00 00 02", "integer 7", "hex ff 00", "[1]"])
+      assert.ok(cells.includes(shown), `${place} lacks ${shown}`)
+  }
+})

@@ -1,7 +1,5 @@
 /** Answers the calls for queues and dead letters. */
-import { isUtf8 } from "node:buffer"
 import * as v from "valibot"
-import { bytesText } from "../../base/format.js"
 import {
   allows,
   answerMsMax,
@@ -14,6 +12,7 @@ import { type DeadLetter, deadLetterTopicOf } from "../../client/queue/dead-lett
 import { findLetters } from "../../client/queue/find-letters.js"
 import { progressTopicOf } from "../../client/queue/redrive/progress.js"
 import type { Handlers, UserClients } from "../handler.js"
+import { Decoder } from "../records/decoder.js"
 import {
   type Letter,
   type Letters,
@@ -23,6 +22,7 @@ import {
   redrivenLettersMax,
   shownLettersMax,
 } from "../shared/queues.js"
+import type { Content } from "../shared/records.js"
 import type { WithGaps } from "../shared/topics.js"
 import { listGroups } from "./groups.js"
 import { findGroup } from "./groups/describe.js"
@@ -61,18 +61,17 @@ async function listQueues(clients: UserClients): Promise<WithGaps<ListedQueue>> 
   return { rows: groups.map((each) => ({ ...each, jobs: jobs.get(each.id) ?? null })), gaps: notes }
 }
 
-/** A value with a schema begins with a zero. */
-const previewOf = (bytes: Buffer): string =>
-  isUtf8(bytes) && bytes[0] !== 0 ? bytes.toString("utf8", 0, shownLengthMax) : `(${bytesText(bytes.length)})`
-
-const letterOf = ({ id, record, origin, deliveryCount, message, isUnreadable }: DeadLetter): Letter => ({
+const letterOf = (
+  { id, record, origin, deliveryCount, message, isUnreadable }: DeadLetter,
+  value: Content | null,
+): Letter => ({
   id,
   place: { topic: record.topic, partition: record.partition, offset: Number(record.offset) },
   origin: { ...origin, offset: Number(origin.offset) },
   timestamp: record.timestamp,
   deliveryCount,
   message: message.slice(0, shownLengthMax),
-  value: record.value && previewOf(record.value),
+  value,
   isUnreadable,
 })
 
@@ -94,10 +93,14 @@ async function listLetters(clients: UserClients, group: string, named: string | 
     progressTopicOf(group),
     ...found.map(({ origin }) => origin.topic),
   ])
+  const decoder = new Decoder(clients, { keyFormat: "auto", valueFormat: "auto" })
+  const rows: Letter[] = []
+  for (const letter of found.slice(0, shownLettersMax))
+    rows.push(letterOf(letter, await decoder.listedValue(letter.record)))
   return {
     topic,
     otherTopic,
-    rows: found.slice(0, shownLettersMax).map(letterOf),
+    rows,
     hasMore: found.length > shownLettersMax,
     mayChange: written.some((each) => allows(each.topicAuthorizedOperations, "write")),
   }

@@ -112,6 +112,10 @@ export class Decoder {
     }
   }
 
+  listedValue(record: ConsumerRecord): Promise<Content | null> {
+    return this.#content(record, "value", listed.lengthMax, "list")
+  }
+
   async #content(record: ConsumerRecord, part: Part, lengthMax: number, purpose: Purpose): Promise<Content | null> {
     const bytes = record[part]
     if (bytes === null) return null

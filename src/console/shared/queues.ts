@@ -1,6 +1,7 @@
 /** Defines the calls for queues, and for the dead letters of any group. */
 import type { Call, Nothing } from "./calls.js"
 import type { ListedGroup, Place } from "./groups.js"
+import type { Content } from "./records.js"
 import type { WithGaps } from "./topics.js"
 
 export const shownLettersMax = 100
@@ -29,8 +30,8 @@ export interface Letter {
   readonly deliveryCount: number
   /** Its start. */
   readonly message: string
-  /** Its start, or its size if it is not text. */
-  readonly value: string | null
+  /** As in a list of records. */
+  readonly value: Content | null
   readonly isUnreadable: boolean
 }
 

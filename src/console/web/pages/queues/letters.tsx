@@ -9,6 +9,7 @@ import { TextField } from "../../kit/fields.js"
 import { Empty, Loaded, Note, Time } from "../../kit/layout.js"
 import { href, hrefWith, useParam } from "../../kit/router.js"
 import { type Column, Table } from "../../kit/table.js"
+import { ContentLine } from "../records/list.js"
 import { recordId } from "../records/view.js"
 import { RowAction, RowButton } from "../security/row-action.js"
 import { Drop, Redrive } from "./letter-forms.js"
@@ -33,7 +34,12 @@ const columns: readonly Column<Letter>[] = [
     show: (row) => <Time ms={row.timestamp} />,
   },
   { title: "Reason", value: ({ message }) => message },
-  { title: "Value", isMinor: true, value: ({ value, isUnreadable }) => (isUnreadable ? "(no content)" : value) },
+  {
+    title: "Value",
+    isMinor: true,
+    value: ({ value }) => value?.text ?? null,
+    show: ({ value, isUnreadable }) => (isUnreadable ? "(no content)" : <ContentLine content={value} />),
+  },
   {
     title: "Origin",
     width: 11,
