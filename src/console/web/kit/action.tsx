@@ -8,7 +8,7 @@ import { Command } from "./command.js"
 import { TextField } from "./fields.js"
 import { Failed } from "./layout.js"
 import { announce } from "./notices.js"
-import { setParams, useLocation } from "./router.js"
+import { currentPlace, setParams, useLocation } from "./router.js"
 
 export interface DialogProps {
   readonly title: string
@@ -98,6 +98,29 @@ export function Action({ id, title, isAllowed, button, isWide, children }: Actio
   )
 }
 
+function dialogInAddress(): string {
+  const { path, query } = currentPlace()
+  return JSON.stringify([path, query.get("action"), query.get("row")])
+}
+
+/** The result ends the watch, and says whether the present dialog has been open all the time. */
+function watchDialog(): () => boolean {
+  const own = dialogInAddress()
+  let isOpen = true
+  const check = (): boolean => (isOpen &&= dialogInAddress() === own)
+  addEventListener("hashchange", check)
+  return () => {
+    removeEventListener("hashchange", check)
+    return check()
+  }
+}
+
+export interface Outcome {
+  readonly text: string
+  /** Changes the address. It is not called if the user has left the dialog. */
+  readonly leave?: (() => void) | undefined
+}
+
 export interface ActionFormProps {
   /** The text of the button. */
   readonly submit: string
@@ -107,7 +130,7 @@ export interface ActionFormProps {
   readonly confirm?: string | undefined
   readonly isDisabled?: boolean
   /** Resolves with a sentence about the result. Then the dialog closes and all data is loaded again. */
-  run(): Promise<string>
+  run(): Promise<string | Outcome>
   readonly children?: ComponentChildren
 }
 
@@ -120,12 +143,21 @@ export function ActionForm({ submit, command, confirm, isDisabled, run, children
     event.preventDefault()
     if (isBlocked) return
     setRunning(true)
+    const hasStayed = watchDialog()
     try {
-      announce(await run())
-      closeAction()
+      const result = await run()
+      const { text, leave }: Outcome = typeof result === "string" ? { text: result } : result
+      announce(text)
+      if (hasStayed()) {
+        // First, so that the Back button does not open the dialog again.
+        closeAction()
+        leave?.()
+      }
       reloadAll()
     } catch (thrown) {
-      setError(failureOf(thrown))
+      const failure = failureOf(thrown)
+      if (hasStayed()) setError(failure)
+      else announce(`"${submit}" has failed: ${failure.detail}`, "bad")
     } finally {
       setRunning(false)
     }

@@ -1,13 +1,18 @@
 /** Shows for some seconds what an action has done. Screen readers announce it. */
 import { useEffect, useState } from "preact/hooks"
 
-const shownMs = 6000
-let show: (notice: { readonly text: string }) => void = () => {}
+interface Notice {
+  readonly text: string
+  readonly tone: "good" | "bad"
+}
 
-export const announce = (text: string): void => show({ text })
+const shownMs = 6000
+let show: (notice: Notice) => void = () => {}
+
+export const announce = (text: string, tone: Notice["tone"] = "good"): void => show({ text, tone })
 
 export function Notices() {
-  const [notice, setNotice] = useState<{ readonly text: string }>()
+  const [notice, setNotice] = useState<Notice>()
   show = setNotice
   useEffect(() => {
     const timer = notice && setTimeout(() => setNotice(undefined), shownMs)
@@ -15,7 +20,7 @@ export function Notices() {
   }, [notice])
   return (
     <div class="notices" role="status">
-      {notice && <p class="note good">{notice.text}</p>}
+      {notice && <p class={`note ${notice.tone}`}>{notice.text}</p>}
     </div>
   )
 }

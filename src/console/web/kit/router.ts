@@ -20,7 +20,7 @@ function decoded(part: string): string {
   }
 }
 
-function current(): Place {
+export function currentPlace(): Place {
   const [, path = "", query] = /^#?\/?([^?]*)\??(.*)$/s.exec(location.hash)!
   return { path: path.replace(/\/$/, "").split("/").map(decoded), query: new URLSearchParams(query) }
 }
@@ -34,7 +34,7 @@ export function href(path: readonly (string | number)[], params: Params = {}): s
 
 /** The address of this page with changed parameters. */
 export function hrefWith(changes: Params): string {
-  const { path, query } = current()
+  const { path, query } = currentPlace()
   return href(path, { ...Object.fromEntries(query), ...changes })
 }
 
@@ -58,7 +58,7 @@ export function useLocation(): Place {
     if (rendered !== location.hash) changed()
     return () => removeEventListener("hashchange", changed)
   }, [rendered])
-  return current()
+  return currentPlace()
 }
 
 /** Like `useState`, for a parameter. Its value comes from a link, so it can be any text. */

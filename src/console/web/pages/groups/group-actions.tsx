@@ -62,8 +62,7 @@ function DeleteGroup({ group }: Props) {
       isDisabled={group.state !== "Empty"}
       run={async () => {
         await call("groups.delete", { group: group.id })
-        navigate(href(["groups"]))
-        return `The group ${group.id} was deleted.`
+        return { text: `The group ${group.id} was deleted.`, leave: () => navigate(href(["groups"])) }
       }}
     >
       <p>This deletes the group with all its committed offsets. The records stay.</p>

@@ -36,15 +36,12 @@ export function OpenRecord({ id, query, records, mayWrite, onProduced }: OpenRec
   const mayCopy = useMayChange(mayWrite)
   const isCopying = useLocation().query.get("action") === "copy" && mayCopy
   if (!isValid) return null
-  const produced = () => {
-    setParams({ record: undefined })
-    onProduced()
-  }
+  const leave = (): void => setParams({ record: undefined })
   if (isCopying)
     return (
       <Action id="copy" title="Produce a changed copy" button="none" isWide>
         <Loaded result={result}>
-          {(record) => <ProduceForm topic={topic} original={record} onProduced={produced} />}
+          {(record) => <ProduceForm topic={topic} original={record} onProduced={onProduced} leave={leave} />}
         </Loaded>
       </Action>
     )

@@ -1,7 +1,7 @@
 /** The form that produces a new record, or a changed copy of a stored one. */
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks"
 import type { NewRecord, Produced, RecordDetail } from "../../../shared/records.js"
-import { ActionForm } from "../../kit/action.js"
+import { ActionForm, type Outcome } from "../../kit/action.js"
 import { type CallError, call, failureOf, useCall } from "../../kit/api.js"
 import { CopyButton } from "../../kit/command.js"
 import { Select, TextArea, TextField } from "../../kit/fields.js"
@@ -48,9 +48,10 @@ export interface ProduceFormProps {
   readonly topic: string
   readonly original?: RecordDetail
   onProduced(): void
+  readonly leave?: Outcome["leave"]
 }
 
-export function ProduceForm({ topic, original, onProduced }: ProduceFormProps) {
+export function ProduceForm({ topic, original, onProduced, leave }: ProduceFormProps) {
   const [initial] = useState(() => (original ? draftOf(topic, original) : emptyDraft(topic)))
   const [draft, setDraft] = useState(initial)
   const change = (changes: Partial<Draft>) => setDraft((before) => ({ ...before, ...changes }))
@@ -68,9 +69,9 @@ export function ProduceForm({ topic, original, onProduced }: ProduceFormProps) {
   const refusal =
     mistake ?? (target.data?.mayWrite === false ? `You need the right Write on ${draft.topic}.` : undefined)
   const run = async () => {
-    const said = await send(record!)
+    const text = await send(record!)
     onProduced()
-    return said
+    return { text, leave }
   }
   return (
     <ActionForm submit="Produce" command={commands?.ottla ?? commands?.curl ?? ""} isDisabled={!!refusal} run={run}>

@@ -8,8 +8,7 @@ import { CallError, call, failureOf } from "../../kit/api.js"
 import { Command } from "../../kit/command.js"
 import { Select, TextArea, TextField } from "../../kit/fields.js"
 import { Failed, Note } from "../../kit/layout.js"
-import { href } from "../../kit/router.js"
-import { leaveTo } from "../topics/leave.js"
+import { href, navigate } from "../../kit/router.js"
 import { useSchemaCommand } from "./command.js"
 import { referenceLine } from "./difference.js"
 import { typeNames } from "./schema-view.js"
@@ -124,8 +123,10 @@ export function RegisterSchema(props: { readonly subject?: string; readonly late
       isDisabled={!isComplete}
       run={async () => {
         const { id, version } = await call("schemas.register", input).catch(explained)
-        leaveTo(href(["schemas", subject], { version: version ?? undefined }))
-        return `${subject} has the schema${version === null ? "" : ` as version ${version}`} with id ${id}.`
+        return {
+          text: `${subject} has the schema${version === null ? "" : ` as version ${version}`} with id ${id}.`,
+          leave: () => navigate(href(["schemas", subject], { version: version ?? undefined })),
+        }
       }}
     >
       {props.subject === undefined && (

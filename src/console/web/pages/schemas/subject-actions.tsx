@@ -5,8 +5,7 @@ import { ActionForm } from "../../kit/action.js"
 import { call } from "../../kit/api.js"
 import { Select } from "../../kit/fields.js"
 import { Note } from "../../kit/layout.js"
-import { href } from "../../kit/router.js"
-import { leaveTo } from "../topics/leave.js"
+import { href, navigate } from "../../kit/router.js"
 import { useSchemaCommand } from "./command.js"
 
 function meaningOf(level: CompatibilityLevel): string {
@@ -66,8 +65,10 @@ export function DeleteSchema({ subject, version }: DeleteProps) {
       command={schemaCommand("delete", [subject], [version !== null && ["--version", version], "--yes"])}
       run={async () => {
         await call("schemas.delete", { subject, version })
-        leaveTo(href(version === null ? ["schemas"] : ["schemas", subject]))
-        return `${what} was deleted.`
+        return {
+          text: `${what} was deleted.`,
+          leave: () => navigate(href(version === null ? ["schemas"] : ["schemas", subject])),
+        }
       }}
     >
       <Note tone="warn">

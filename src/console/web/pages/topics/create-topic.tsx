@@ -8,10 +8,9 @@ import { useOttla } from "../../kit/command.js"
 import { Select, TextArea, TextField } from "../../kit/fields.js"
 import { plural } from "../../kit/format.js"
 import { Note } from "../../kit/layout.js"
-import { href } from "../../kit/router.js"
+import { href, navigate } from "../../kit/router.js"
 import { cleanupPolicies } from "../settings/change-setting.js"
 import { meaningOf, readable, unitHint } from "../settings/readable.js"
-import { leaveTo } from "./leave.js"
 import "./topics.css"
 
 const nameRule = "A name has 1 to 249 of the characters a-z, A-Z, 0-9, '.', '_' and '-', and is not '.' or '..'."
@@ -69,8 +68,7 @@ export function CreateTopic({ initialName = "" }: { readonly initialName?: strin
       isDisabled={name === "" || problems.length > 0}
       run={async () => {
         await call("topics.create", { name, partitions: countOf(partitions), replicas: countOf(replicas), settings })
-        leaveTo(href(["topics", name]))
-        return `The topic ${name} was created.`
+        return { text: `The topic ${name} was created.`, leave: () => navigate(href(["topics", name])) }
       }}
     >
       <TextField isName label="Name" value={name} onChange={setName} isRequired />

@@ -7,8 +7,7 @@ import { useOttla } from "../../kit/command.js"
 import { Select, TextField } from "../../kit/fields.js"
 import { countText, plural } from "../../kit/format.js"
 import { Note } from "../../kit/layout.js"
-import { href } from "../../kit/router.js"
-import { leaveTo } from "./leave.js"
+import { href, navigate } from "../../kit/router.js"
 import "./topics.css"
 
 interface Props {
@@ -107,8 +106,7 @@ function DeleteTopic({ topic: { name, isInternal } }: Props) {
       command={ottla(["topic", "delete"], [name], ["--yes"])}
       run={async () => {
         await call("topics.delete", { name })
-        leaveTo(href(["topics"]))
-        return `The topic ${name} was deleted.`
+        return { text: `The topic ${name} was deleted.`, leave: () => navigate(href(["topics"])) }
       }}
     >
       <Note tone="warn">
