@@ -29,7 +29,7 @@ test("a browser gets the page at /, and clients of the registry still get its an
       assert.equal((await g.get("/", { headers: { accept } })).text, "{}")
   }))
 
-test("the files of the page are at most 150 kB, never change, and have a policy without inline code", () =>
+test("the files of the page are at most 150 kB, never change, and have a policy without inline code", (t) =>
   inConsoleWorld(async ({ g }) => {
     const page = await g.get("/", { headers: browser })
     assert.match(page.headers.get("content-security-policy")!, /^default-src 'none'; script-src 'self'; /)
@@ -44,6 +44,7 @@ test("the files of the page are at most 150 kB, never change, and have a policy 
       assert.match(response.headers.get("cache-control")!, /immutable/)
       assert.equal(String(gunzipSync(compressed)), (await g.get(path)).text)
     }
+    t.diagnostic(`the files of the page have ${bytes} bytes`)
     assert.ok(bytes <= 150_000, `${bytes} bytes`)
     for (const path of ["/console/constructor", "/console/api/topics.list"])
       assert.equal((await g.get(path)).status, 404)
