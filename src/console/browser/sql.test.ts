@@ -42,3 +42,15 @@ test(
   },
   { onlyOttla: "ottla console has no query service" },
 )
+
+test("the reason for a skipped record names no flag of a command", async (c) => {
+  const topic = unique("counts")
+  await c.client.admin().createTopics([{ name: topic, partitions: 1 }])
+  await c.client.producer().send({ topic, key: Buffer.from([0, 0, 0, 7]), value: '{"n":1}' })
+  await c.open("sql")
+  await run(
+    c,
+    `CREATE STREAM ${topic} (k INT KEY, n INT) WITH (KAFKA_TOPIC = '${topic}', FORMAT = 'JSON'); SELECT * FROM ${topic}`,
+  )
+  assert.doesNotMatch(await c.page.getByText("it is not JSON").innerText(), /--\w/)
+})

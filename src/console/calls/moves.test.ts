@@ -24,3 +24,18 @@ test("a read-only console changes no replicas, mirrors or dead letters", () =>
     },
     { console: { isReadOnly: true } },
   ))
+
+test("the reason for an impossible plan names no flag of a command", () =>
+  inThreeNodes(async (t, admin) => {
+    const c = consoleOn(t.clients.env, t.addressOf(1))
+    await admin.createTopics([{ name: "t", partitions: 1, replicationFactor: 3 }])
+    for (const goal of [
+      ...[[1], [1, 2], [1, 2, 9]].map((to) => ({ kind: "topic", topic: "t", to })),
+      { kind: "topic", topic: "missing", to: [1] },
+      ...[1, 9].map((broker) => ({ kind: "drain", broker })),
+    ]) {
+      const { status, text } = await c.send("moves.plan", goal)
+      assert.equal(status, 409, text)
+      assert.doesNotMatch(text, /--\w/)
+    }
+  }))

@@ -224,3 +224,15 @@ test("the example of a schema can be produced", () =>
       assert.equal(result.stored, "yes", JSON.stringify([text, result]))
     }
   }))
+
+test("the reason for a refused value names no flag of a command", () =>
+  inRecordsWorld(1, async (w) => {
+    for (const logicalType of ["date", "unknown"]) {
+      const schema = JSON.stringify(["null", { type: "int", logicalType }])
+      await w.c.g.post(`/subjects/${logicalType}/versions`, { schema })
+      const value = { form: "schema", subject: logicalType, text: "true" } as const
+      const { text } = await w.c.send("records.produce", { ...empty, value })
+      assert.match(text, /expected/)
+      assert.doesNotMatch(text, /--\w/)
+    }
+  }))

@@ -21,7 +21,8 @@ async function encoded(clients: UserClients, payload: Payload | null, what: stri
     )
   } catch (error) {
     if (!(error instanceof SchemaMismatchError || error instanceof InvalidSchemaError)) throw error
-    throw new EncodingError(`${what}: ${error.message}`)
+    // The hint names an option that the console always sets.
+    throw new EncodingError(`${what}: ${error.message.replace(/; a value of the logical type .*/, "")}`)
   }
 }
 

@@ -88,7 +88,7 @@ export class TopicFinder {
     }
     const added = await addTopics({ ...run, skip }, wanted, clusterId, request)
     for (const [name, reason] of this.#refusals)
-      run.skip("topic", name, `${reason} (at the last start with --fail-back)`)
+      run.skip("topic", name, `${reason} (at the last ottla mirror start --fail-back)`)
     return added
   }
 
@@ -147,7 +147,7 @@ function isNewHere(run: LinkRun, { name, topicId }: SourceTopic, request: TopicR
     mirror !== undefined
       ? `the mirror ${mirror} copies it already, and a topic can have only one source`
       : topicId === here.topicId || topicId === zeroUuid
-        ? "it exists here. If one is a copy of the other, start the mirror with --fail-back"
+        ? "it exists here. If one is a copy of the other, use ottla mirror start --fail-back"
         : "this cluster has another topic with this name. Delete it, or add it to mirror.topics.exclude"
   run.skip("topic", name, reason)
   return false

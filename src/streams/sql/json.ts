@@ -19,15 +19,20 @@ export function checkDepth(value: unknown): void {
   if (isTooDeep(value, 1)) throw new Error(`it has more than ${depthMax} levels`)
 }
 
+/** The text begins with a zero byte. The message has the remedy for the value of a record. */
+export class BinaryDataError extends Error {
+  constructor() {
+    super(
+      "it is not JSON. For the format of the schema registry use --schema, and for Java's numbers VALUE_FORMAT = 'KAFKA'",
+    )
+  }
+}
+
 function roundedJson(text: string): Value {
   try {
     return JSON.parse(text) as Value
   } catch {
-    throw new Error(
-      text.startsWith("\0")
-        ? "it is not JSON. For the format of the schema registry use --schema, and for Java's numbers VALUE_FORMAT = 'KAFKA'"
-        : "it is not JSON",
-    )
+    throw text.startsWith("\0") ? new BinaryDataError() : new Error("it is not JSON")
   }
 }
 

@@ -14,7 +14,7 @@ import { typed } from "./conversions.js"
 import { type Definition, isRowKey } from "./definitions.js"
 import type { Row } from "./expressions.js"
 import { columnValues, decode, decodeKey } from "./formats.js"
-import { parseJson } from "./json.js"
+import { parseJson, BinaryDataError } from "./json.js"
 import { recordTime } from "./record-times.js"
 import { keyOfSchema, type Registry, valueOfSchema } from "./schema-sources.js"
 import { types } from "./types.js"
@@ -96,7 +96,11 @@ function keysOf({ key: layout }: Definition, key: Key | null): Value[] {
     return decodeKey(layout, innerKey(key))
   } catch (error) {
     if (isRowKey(layout.columns[0]!)) return [null]
-    throw new Error(`its key cannot be read: ${(error as Error).message}`)
+    const reason =
+      error instanceof BinaryDataError
+        ? "it is not JSON. Set KEY_FORMAT, such as 'AVRO', or 'KAFKA' for Java's numbers"
+        : (error as Error).message
+    throw new Error(`its key cannot be read: ${reason}`)
   }
 }
 

@@ -44,7 +44,10 @@ test("a broker cannot be drained to a machine that already has a replica, becaus
   const plan = drainPlan(state, new Set([1, 2]))
   assert.match("impossible" in plan ? plan.impossible : "", /t-0 needs 2 replicas, and only 1 machine is left/)
   const placed = placeTopic(state, "t", [1, 2], 2)
-  assert.match("impossible" in placed ? placed.impossible : "", /t-0 needs 2 replicas, and --to has only 1 machine$/)
+  assert.match(
+    "impossible" in placed ? placed.impossible : "",
+    /t-0 needs 2 replicas, and the list of brokers has only 1 machine$/,
+  )
 })
 
 test("fenced brokers get no replicas", () => {
@@ -130,7 +133,7 @@ test("a topic is placed on the given brokers, or the reason is reported", () => 
   const refused: [number[], number | undefined, RegExp][] = [
     [[1, 9], undefined, /no broker 9; there are 1, 2, 3, 4/],
     [[1, 4], 2, /broker 4 is fenced/],
-    [[1, 2], 3, /t-0 needs 3 replicas, and --to has only 2 brokers/],
+    [[1, 2], 3, /t-0 needs 3 replicas, and the list of brokers has only 2 brokers/],
   ]
   for (const [to, factor, expected] of refused) {
     const plan = placeTopic(state, "t", to, factor)

@@ -143,7 +143,7 @@ export function placeTopic(
       const next = choose(state, targets as BrokerState[], replicas, loads, replicas.length === 0)
       if (next === undefined)
         return {
-          impossible: `${nameOf(partition)} needs ${count} replicas, and --to has only ${places(targets as BrokerState[]).replace(/ (is|are)$/, "")}`,
+          impossible: `${nameOf(partition)} needs ${count} replicas, and the list of brokers has only ${places(targets as BrokerState[]).replace(/ (is|are)$/, "")}`,
         }
       loads.replicas.set(next, (loads.replicas.get(next) ?? 0) + 1)
       if (replicas.length === 0) loads.first.set(next, (loads.first.get(next) ?? 0) + 1)
