@@ -1,10 +1,11 @@
 /**
  * `npm run bench`: compares Ottla with Apache Kafka and with the physical limits of the machine.
  *
- * Prints a table to stdout, and writes bench/results.json and one section of docs/reference/performance.md. They are
+ * Prints a table to stdout, and writes bench/results.json and one section of bench/RESULTS.md. They are
  * written after every group, every ordinary load and a signal, so an interrupted run keeps its figures. With
  * `--profile`, it records a profile of Ottla instead (see `profile/profiler.ts`).
  */
+import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { rdkafkaPerformance, typescriptGenerator } from "./generator.js"
@@ -38,6 +39,7 @@ import { Processes } from "./processes.js"
 import { Profiler } from "./profile/profiler.js"
 import { plainTable, encodeResults, type Results, resultsText, Samples } from "./report.js"
 import { type GroupName, groupNames, mainName, type Row, rows, rowsWith, selectRows } from "./rows.js"
+import { summaryName, summaryRows, writeSummary } from "./summary.js"
 import { kafka, ottla } from "./systems.js"
 import { compiled, kafkaJars, rdkafkaProgram } from "./tools.js"
 
@@ -73,21 +75,32 @@ async function main(): Promise<void> {
   if (process.argv.includes("--help")) {
     const names = rows.map(({ row }) => row).join(", ")
     process.stdout.write(
-      `${usage}\n\ngroups: ${mainName}, ${clientsName}, ${groupNames.join(", ")}\nrows: ${names}\nany ordinary load: ${shapeSyntax}\n`,
+      `${usage}\n\ngroups: ${mainName}, ${summaryName}, ${clientsName}, ${groupNames.join(", ")}\nrows: ${names}\nany ordinary load: ${shapeSyntax}\n`,
     )
     return
   }
   const options = parseOptions(process.argv.slice(2), process.env)
-  const selected = selectRows(options.names)
+  const selected = selectRows(options.names.flatMap((name) => (name === summaryName ? summaryRows : name)))
   const unknown = selected.unknown.filter((name) => name !== clientsName)
   if (unknown.length > 0) {
-    const known = new Set([mainName, clientsName, ...groupNames, ...rows.map(({ row }) => row), shapeSyntax])
+    const known = new Set([
+      mainName,
+      summaryName,
+      clientsName,
+      ...groupNames,
+      ...rows.map(({ row }) => row),
+      shapeSyntax,
+    ])
     throw new UsageError(`there is no ${unknown.join(", ")}; there are ${[...known].join(", ")}`)
   }
   const root = process.cwd()
   const resultsFile = join(root, "bench", "results.json")
   const before = existsSync(resultsFile) ? (JSON.parse(readFileSync(resultsFile, "utf8")) as Results) : {}
-  if (options.isPageOnly) return writeSection(root, "Broker", resultsText(before, new Map()))
+  const writePages = (results: Results, skipped: ReadonlyMap<string, string>): void => {
+    writeSection(root, "Broker", resultsText(results, skipped))
+    if (writeSummary(root, results)) say("docs/reference/performance.md has these figures")
+  }
+  if (options.isPageOnly) return writePages(before, new Map())
   const work = join(root, "bench", ".work")
   mkdirSync(work, { recursive: true })
   const directory = dataDirectory(options.data ?? work)
@@ -144,7 +157,9 @@ async function main(): Promise<void> {
     ...("path" in program || !needsGenerator ? [] : [`Load generator: ${generator.name}; ${generator.settings}.`]),
     ...(options.note === undefined ? [] : [options.note]),
   ]
+  const commit = spawnSync("git", ["rev-parse", "--short", "HEAD"], { encoding: "utf8" }).stdout?.trim()
   const occasion = {
+    ...(commit && { commit }),
     date: new Date().toISOString().slice(0, 10),
     machine: machineLine(directory),
     ...(notes.length > 0 && { note: notes.join(" ") }),
@@ -155,7 +170,7 @@ async function main(): Promise<void> {
     const encoded = encodeResults(samples.results(before, occasion))
     writeFileSync(resultsFile, encoded)
     // From the rounded figures, so that `--page-only` writes the same page.
-    writeSection(root, "Broker", resultsText(JSON.parse(encoded) as Results, samples.skipped))
+    writePages(JSON.parse(encoded) as Results, samples.skipped)
   }
   for (const group of groupNames) {
     const asked = known.filter((row) => row.group === group && context.rows.has(row.row))

@@ -26,11 +26,11 @@ export interface Options {
   readonly data: string | undefined
   /** A remark that the report shows with the figures of this run. */
   readonly note: string | undefined
-  /** False: bench/results.json and the manual stay as they are. */
+  /** False: bench/results.json and the pages stay as they are. */
   readonly writes: boolean
   /** Records a profile of Ottla in the selected rows. */
   readonly profiles: boolean
-  /** Measures nothing, and writes the manual from bench/results.json and `rows.ts`. */
+  /** Measures nothing, and writes the pages from bench/results.json and `rows.ts`. */
   readonly isPageOnly: boolean
 }
 
@@ -39,8 +39,8 @@ export const usage = `npm run bench [-- names...] [--runs N] [--seconds S] [--qu
 --seconds    the duration of one run of an ordinary load; the figures are not stored
 --quick      smaller loads and a shorter warm-up
 --peer       the folder with the jars of Apache Kafka; none: Ottla runs alone
---no-write   does not store the figures in bench/results.json and docs/reference/performance.md
---page-only  writes docs/reference/performance.md from the stored figures
+--no-write   does not store the figures in bench/results.json and bench/RESULTS.md
+--page-only  writes bench/RESULTS.md from the stored figures
 --profile    shows where Ottla's time goes`
 
 const switches = ["--quick", "--no-write", "--page-only", "--profile"]

@@ -48,7 +48,7 @@ test("the report names the rows that were not measured, and replaces its section
   const results = samples.results({}, on("2026-01-02"))
   const text = resultsText(results, skipped)
   assert.match(text, /consume-cold: needs root/)
-  const page = withSection(withSection("", "Broker", "old"), "HTTP API", "other")
+  const page = withSection(withSection("# Results", "Broker", "old"), "HTTP API", "other")
   assert.equal(withSection(page, "Broker", text), page.replace("old", text.trim()))
 })
 

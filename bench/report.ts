@@ -17,6 +17,7 @@ export type Subject = "ottla" | "kafka" | "limit"
 export interface Occasion {
   readonly date: string
   readonly machine: string
+  readonly commit?: string
   /** A remark about unusual conditions in this run. */
   readonly note?: string
 }
@@ -25,6 +26,8 @@ export interface Medians extends Occasion {
   readonly runs: number
   readonly ottla?: number
   readonly kafka?: number
+  /** The lowest and the highest ratio of a run of Ottla to the run of Apache Kafka beside it. */
+  readonly spread?: readonly [number, number]
   readonly limit?: number
   /** The value of the limit in the figure's `absoluteIf`. */
   readonly condition?: number
@@ -60,11 +63,13 @@ export class Samples {
     for (const { id, limit, absoluteIf } of all.flatMap((row) => row.figures)) {
       const [own, peer, alone] = [this.of(id, "ottla"), this.of(id, "kafka"), this.of(id, "limit")]
       if (own.length + peer.length + alone.length === 0) continue
+      const ratios = own.map((value, run) => value / peer[run]!).filter(Number.isFinite)
       results[id] = {
         ...occasion,
         runs: Math.max(own.length, peer.length, alone.length),
         ...defined("ottla", median(own)),
         ...defined("kafka", median(peer)),
+        ...(ratios.length > 1 && { spread: [Math.min(...ratios), Math.max(...ratios)] as const }),
         ...defined("limit", median(alone) ?? this.#valueOf(limit)),
         ...defined("condition", this.#valueOf(absoluteIf?.limit)),
       }
@@ -183,7 +188,7 @@ const ordinaryText: readonly string[] = [
   "- The page cache is written to the disk after each run. This counts as disk operations, but not as time. On a cloud volume it is done only for Apache Kafka, so that Ottla's checkpoints keep their work.",
 ]
 
-/** The section of the manual. `skipped`: what the last run could not measure, with the reasons. */
+/** The section of bench/RESULTS.md. `skipped`: what the last run could not measure, with the reasons. */
 export function resultsText(
   results: Results,
   skipped: ReadonlyMap<string, string>,

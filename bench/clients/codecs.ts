@@ -89,7 +89,7 @@ function tableLines(work: string, samples: readonly CodecSample[]): string[] {
   })
 }
 
-/** Measures, and returns the text of a section of docs/reference/performance.md. */
+/** Measures, and returns the text of a section of bench/RESULTS.md. */
 export async function codecSection(context: CodecContext, system: System): Promise<string> {
   const samples = await measureCodecs(context, system)
   const lines = operations.flatMap((operation) =>

@@ -3,7 +3,7 @@
  * Kafka.
  *
  * The libraries run alternately, and the first run of each is a warm-up. Writes three sections of
- * docs/reference/performance.md, unless `--no-write` is given; `--only throughput`, `codecs` or `rebalances` selects
+ * bench/RESULTS.md, unless `--no-write` is given; `--only throughput`, `codecs` or `rebalances` selects
  * one, and `--codec NAME` one codec. `worker.ts` has the settings of each library.
  */
 import { readFileSync, rmSync } from "node:fs"

@@ -1,6 +1,6 @@
 /**
  * Measures how long partitions are not read when a member joins or leaves a group, and returns the section of
- * docs/reference/performance.md.
+ * bench/RESULTS.md.
  *
  * `rebalance-worker.ts` runs the members.
  */

@@ -1,6 +1,6 @@
 /**
  * `npm run bench:console`: measures the web console in Chromium, and writes the section in
- * docs/reference/performance.md.
+ * bench/RESULTS.md.
  * `--no-write` keeps the page.
  */
 import { mkdirSync } from "node:fs"

@@ -2,7 +2,7 @@
  * `npm run bench:http`: measures the requests and event streams that the HTTP API of one broker can serve.
  *
  * Each request load runs once as a warm-up and is then measured several times. The event streams run only once, without
- * a warm-up. Writes the section in docs/reference/performance.md. The client is `load-worker.ts`, in its own process.
+ * a warm-up. Writes the section in bench/RESULTS.md. The client is `load-worker.ts`, in its own process.
  */
 import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"

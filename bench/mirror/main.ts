@@ -1,5 +1,5 @@
 /**
- * `npm run bench:mirror`: measures exact mirroring, and writes the section in docs/reference/performance.md.
+ * `npm run bench:mirror`: measures exact mirroring, and writes the section in bench/RESULTS.md.
  * `--no-write` keeps the page. `--quick` is a short trial that keeps it too.
  */
 import { mkdirSync, rmSync } from "node:fs"

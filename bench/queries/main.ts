@@ -1,5 +1,5 @@
 /**
- * `npm run bench:queries [-- filter sum]`: measures the query service, and writes its section of the manual.
+ * `npm run bench:queries [-- filter sum]`: measures the query service, and writes its section of bench/RESULTS.md.
  *
  * `--quick` uses a quarter of the records. `--profile` writes CPU profiles to bench/.work/queries.
  */

@@ -1,6 +1,6 @@
 /**
  * `npm run bench:queues`: measures share groups beside Apache Kafka and jobs beside BullMQ, and writes the section in
- * docs/reference/performance.md. Words select parts: `throughput`, `memory`, `fail-over`, `jobs`.
+ * bench/RESULTS.md. Words select parts: `throughput`, `memory`, `fail-over`, `jobs`.
  * Options: `--runs N`, `--concurrency N` of each worker in `jobs`, `--quick`, `--no-write`.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"

@@ -1,6 +1,6 @@
 /**
  * `npm run bench:registry`: measures the schema registry and the codec of the client, and writes the section in
- * docs/reference/performance.md. `--no-write` keeps the page.
+ * bench/RESULTS.md. `--no-write` keeps the page.
  */
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"

@@ -1,6 +1,6 @@
 /**
  * `npm run bench:streams [-- ROW...]`: compares `ottla/streams` with Java's Kafka Streams on one Ottla broker, and
- * writes the section in docs/reference/performance.md.
+ * writes the section in bench/RESULTS.md.
  *
  * `--quick` uses a tenth of the records. `--peer none` runs only Ottla. `--profile` writes CPU profiles of Ottla's runs
  * to bench/.work/streams. Only a full run without `--no-write` changes the page.

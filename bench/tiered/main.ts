@@ -1,6 +1,6 @@
 /**
  * `npm run bench:tiered`: measures producing during uploads and reading from the store, and writes the section in
- * docs/reference/performance.md. Options: `--store NAME`, `--runs N`, `--quick`, `--no-write`.
+ * bench/RESULTS.md. Options: `--store NAME`, `--runs N`, `--quick`, `--no-write`.
  */
 import { once } from "node:events"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"

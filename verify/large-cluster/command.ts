@@ -1,7 +1,7 @@
 /**
  * `npm run simulate -- --large`: runs the large cluster at several sizes and prints the report.
  *
- * A run with the default sizes, scenarios and settings also writes the report to docs/reference/performance.md.
+ * A run with the default sizes, scenarios and settings also writes the report to bench/RESULTS.md.
  */
 import { type ResourceLimits, Worker } from "node:worker_threads"
 import { machineLine } from "../harness/machine.js"
@@ -25,7 +25,7 @@ export const largeUsage = `  --large           run a large cluster through fault
     --scenario A,B    some of: ${scenarioNames.join(", ")} (default: all)
     --restarts N      end the rolling restart after N brokers (default: all)
     --set NAME=VALUE  a setting of all nodes; may be repeated
-    --write           write docs/reference/performance.md although the run is not complete
+    --write           write bench/RESULTS.md although the run is not complete
 `
 
 /** The values of the command line. */
