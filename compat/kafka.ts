@@ -51,6 +51,7 @@ const artifacts = [
 const jarsOf = (list: readonly string[]) => list.map((artifact) => `${artifact.split(":").slice(1).join("-")}.jar`)
 
 const mainClasses = {
+  "connect-distributed": "org.apache.kafka.connect.cli.ConnectDistributed",
   "connect-mirror-maker": "org.apache.kafka.connect.mirror.MirrorMaker",
   "connect-standalone": "org.apache.kafka.connect.cli.ConnectStandalone",
   "kafka-acls": "org.apache.kafka.tools.AclCommand",
@@ -117,7 +118,7 @@ export const jars = installer(
     writeFileSync(join(home, "pom.xml"), pom(list))
     const args = ["-q", "-B", "-f", join(home, "pom.xml"), "dependency:copy-dependencies", `-DoutputDirectory=${libs}`]
     const result = await run("mvn", args, { timeoutMs: 600_000 })
-    if (result.code !== 0) throw new Skip(`mvn could not fetch Apache Kafka: ${tail(result.stdout, 2)}`)
+    if (result.code !== 0) throw new Skip(`mvn could not fetch ${list[0]}: ${tail(result.stdout, 2)}`)
     return libs
   },
 )

@@ -73,6 +73,8 @@ import { mirrorMaker } from "./mirror/mirror-maker.js"
 import { copiedSettings } from "./mirror/copied-settings.js"
 import { mirrorRate } from "./mirror/rate.js"
 import { mirroredDirectory } from "./mirror/in-kafka.js"
+import { debezium } from "./neighbours/debezium.js"
+import { flink } from "./neighbours/flink.js"
 import { parseOptions, positive } from "./options.js"
 import { folderChecks } from "./resources/folders.js"
 import { linkChecks } from "./resources/links.js"
@@ -151,6 +153,8 @@ const checks: readonly Check[] = [
   ...folderChecks,
   ...linkChecks,
   connectStandalone,
+  debezium,
+  flink,
   streamsWordCount,
   ...streamsJavaChecks,
   streamsKafka,

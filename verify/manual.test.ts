@@ -31,6 +31,8 @@ const pagesWithPrograms = [
   "build/streams-monitoring",
   "build/streams-sql",
 ]
+/** These programs are only compiled here. `npm run compat -- debezium` runs them. */
+const pagesThatNeedJava = ["build/postgresql"]
 const data = temporaryDirectory("manual")
 /** Inside the checkout, where the package can be imported by its own name. */
 const programs = join("build", "manual")
@@ -70,7 +72,8 @@ test("the first commands of the README store a record and print it", async () =>
 test("every program of the manual compiles, runs, and prints the lines in its comments", async () => {
   const texts = [readme, ...pagesWithPrograms].flatMap((name) => blocksOf("ts", page(name)))
   assert.ok(texts.length >= 12)
-  for (const [index, text] of texts.entries()) writeFileSync(join(programs, `${index}.ts`), text)
+  const compiled = [...texts, ...pagesThatNeedJava.flatMap((name) => blocksOf("ts", page(name)))]
+  for (const [index, text] of compiled.entries()) writeFileSync(join(programs, `${index}.ts`), text)
   const config = join(programs, "tsconfig.json")
   const paths = Object.fromEntries(
     Object.entries({ client: "client", streams: "streams", testing: "testing", "compat/kafkajs": "kafkajs" }).map(
@@ -97,7 +100,7 @@ test("every page that contains a program is tested", () => {
     .filter((name) => name.endsWith(".md"))
     .map((name) => name.replace(/\.md$/, ""))
   const withPrograms = names.filter((name) => blocksOf("ts", page(name)).length > 0)
-  assert.deepEqual(withPrograms.sort(), [...pagesWithPrograms].sort())
+  assert.deepEqual(withPrograms.sort(), [...pagesWithPrograms, ...pagesThatNeedJava].sort())
 })
 
 test("the client's page describes every option", () => {
