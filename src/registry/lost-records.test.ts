@@ -61,3 +61,15 @@ test("in a topic that begins after offset 0, ids continue above all that the mis
       assert.equal(await r.register("new", '"int"'), 4)
     })
 })
+
+test("the id in a damaged batch is not given again", () =>
+  inRegistryWorld(async (r) => {
+    const { t } = r.g
+    await r.register("first", '"int"')
+    const id = await r.register("second", '"boolean"')
+    await t.restart()
+    const path = t.disk.paths().find((each) => /\/_schemas-0\/0+\.log$/.test(each))!
+    t.disk.flipBit(path, Buffer.from(t.disk.peek(path)!).indexOf("boolean"), 3)
+    assert.ok((await r.another().register("new", '"long"')) > id)
+    assert.ok(t.world.logLines.some(({ message }) => message.includes("skips a record")))
+  }))

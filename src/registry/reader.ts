@@ -129,6 +129,7 @@ export class RegistryReader {
       } catch (error) {
         if (!(error instanceof UnreadableError)) throw error
         this.#skipped(replica, error.offset, error)
+        replica.state.damagedOffsets += Number(error.nextOffset - error.offset)
         replica.offset = Number(error.nextOffset)
         replica.leaderEpoch = -1
       }

@@ -140,7 +140,7 @@ function newId(state: RegistryState, context: string): number {
       `The first ${state.startOffset} records of the registry's topic were deleted, so a new id could be one that records still name. In the mode IMPORT, register the lost schemas, or one schema with an id above all earlier ones`,
     )
   // Each missing record may have used one id.
-  return Math.max(state.highestId(context), state.startOffset) + 1
+  return Math.max(state.highestId(context), state.startOffset) + state.damagedOffsets + 1
 }
 
 function idOf(state: RegistryState, subject: string, candidate: Candidate, wanted: number): number {

@@ -70,6 +70,8 @@ export class RegistryState {
   removals = 0
   /** The offset at which reading began. Earlier records were deleted, or were compacted before a mirror copied them. */
   startOffset = 0
+  /** The number of offsets in batches that could not be read. */
+  damagedOffsets = 0
   readonly #subjects = new Map<string, Version[]>()
   readonly #byId = new Index()
   readonly #byGuid = new Index()
