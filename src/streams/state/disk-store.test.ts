@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { spawn, spawnSync } from "node:child_process"
 import { once } from "node:events"
-import { existsSync, mkdtempSync, rmSync, statSync, truncateSync, watch, writeFileSync } from "node:fs"
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, watch, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { type TestContext, test } from "node:test"
@@ -9,12 +9,18 @@ import { fileURLToPath } from "node:url"
 import fc from "fast-check"
 import { byTier } from "../../../verify/harness/series.js"
 import { hangMs } from "../../../verify/harness/until.js"
+import { createNodeEnv } from "../../env/node/index.js"
+import { loadLmdb } from "../../env/node/lmdb.js"
+import { World } from "../../sim/world.js"
 import { int32 } from "../binary.js"
+import type { StoreSpec } from "../plan/graph.js"
 import { batchEntriesMax } from "./disk-store.js"
 import { DraftBuffer } from "./draft-buffer.js"
-import { openDiskStore } from "./fixtures/disk-world.js"
+import { checkpointAt, openDiskStore } from "./fixtures/disk-world.js"
+import { clusterAt, optionsWith, planWith } from "./fixtures/state-world.js"
 import { operations, perform, sorted } from "./fixtures/store-model.js"
 import { requireLmdb } from "./lmdb-file.js"
+import { openLocalState } from "./local-state.js"
 import { diskKeyBytesMax } from "./long-keys.js"
 
 const writer = fileURLToPath(new URL("./fixtures/disk-writer.js", import.meta.url))
@@ -227,4 +233,68 @@ test("a first restore of large values keeps the last write of each key, also whi
   const { store, offset } = await openDiskStore(folder)
   assert.deepEqual([offset, [...store.bytes.range("", undefined)]], [3, sorted(model)])
   await store.close(false)
+})
+
+test("a changed byte in an entry is an error, and one in the checkpoint empties the store", async (t) => {
+  const longKey = "k".repeat(2_000)
+  for (const [text, key] of [["small", "a"], ["large", "b"], ["long", longKey], ["third"], ["offsets"]]) {
+    const folder = newFolder(t)
+    const path = join(folder, "s.lmdb")
+    const before = await openDiskStore(folder)
+    for (const entry of Object.entries({ a: "small", b: "large".padEnd(90_000), [longKey]: "long", third: "" }))
+      before.store.bytes.put(...entry)
+    before.commit(1)
+    await before.store.close(true)
+    writeFileSync(path, readFileSync(path, "latin1").replaceAll(text!, `${text!.slice(0, -1)}X`), "latin1")
+    const { store, offset, problems } = await openDiskStore(folder)
+    const all = () => [...store.bytes.range("", undefined)]
+    const error = { code: "UNREADABLE_STATE", message: /s\.lmdb is damaged/ }
+    if (key !== undefined) assert.throws(() => store.bytes.get(key), error)
+    if (text === "offsets") assert.deepEqual([offset, all(), problems.length], [undefined, [], 1])
+    else assert.throws(all, error)
+    await store.close(false)
+  }
+})
+
+test("a file without checksums is continued", async (t) => {
+  const folder = newFolder(t)
+  const options = { path: join(folder, "s.lmdb"), noSubdir: true, encoding: "binary", keyEncoding: "binary" }
+  const database = requireLmdb(loadLmdb, "s").open({ ...options, overlappingSync: false })
+  const header = JSON.stringify({ formatVersion: 1, identity: "test", checkpoint: checkpointAt(1) })
+  for (const [key, value] of Object.entries({ "\0": header, "\x01a": "1" }))
+    await database.put(Buffer.from(key) as never, Buffer.from(value))
+  await database.close()
+  for (const round of [1, 2]) {
+    const { store, offset, commit } = await openDiskStore(folder)
+    assert.deepEqual([offset, store.bytes.get("a")], [round, `${round}`])
+    store.bytes.put("a", "2")
+    commit(2)
+    await store.close(true)
+  }
+})
+
+test("a store without a changelog is emptied with a warning if it gets other windows", async (t) => {
+  const directory = newFolder(t)
+  const warnings: string[] = []
+  const env = { ...createNodeEnv(), log: { log: (_: string, message: string) => void warnings.push(message) } }
+  const found: unknown[] = []
+  for (const shape of [undefined, "windows of 1 ms", "windows of 1 ms", "windows of 2 ms"]) {
+    const spec = { name: "s", kind: "window", shape } as StoreSpec
+    const plan = planWith(() => {}, { spec, changelog: undefined, storage: "disk" })
+    // Without a changelog, nothing connects.
+    const state = await openLocalState(
+      env,
+      clusterAt(new World(1).addNode("a").env, "none", 1),
+      plan,
+      optionsWith({ directory, loadLmdb }),
+    )
+    const task = state.open(plan.subtopologies[0]!, 0)
+    await task.restore()
+    found.push(task.bytes("s").get("a"))
+    task.bytes("s").put("a", "1")
+    task.committed(new Map())
+    await state.close()
+  }
+  assert.deepEqual(found, [undefined, "1", "1", undefined])
+  assert.match(warnings.join(), /starts empty/)
 })

@@ -19,6 +19,8 @@ export interface StoreFiles {
   readonly path: string
   /** Kind and topic of the store. Files with another identity are not used. */
   readonly identity: string
+  /** Its windows. Files that name other ones are not used. */
+  readonly shape?: string | undefined
   /** The store has no changelog. */
   readonly isOnlyCopy?: boolean
 }

@@ -3,11 +3,13 @@
  *
  * Reads are synchronous. A thread of lmdb writes each batch in one transaction.
  */
+import { crc32c } from "../../base/crc32c.js"
 import { thrownText } from "../../client/thrown-text.js"
 import { type Disk, DiskError } from "../../env/env.js"
 import { type Binary, bytesOf, copyBinary } from "../binary.js"
 import { StreamsError } from "../errors.js"
 import type { Entry } from "./byte-store.js"
+import { checksumBytes, isIntact, keyChecksum, withChecksum } from "./entry-checksum.js"
 import { hasUsedPages, neededBytes } from "./lmdb-size.js"
 import { diskKeyBytesMax, longEntryOf, longRange, merged, shortKeyOf, withRestOfKey } from "./long-keys.js"
 import { type EntryInPage, Page } from "./page.js"
@@ -20,6 +22,9 @@ export const deletedMark = "\x00"
 /** Ordinary keys start with 1 in the file. The header and the keys of `long-keys.ts` start with 0. */
 type Key = Binary | { readonly short: Binary }
 const headerKey: Key = { short: "" }
+/** The first byte of the header in a file with checksums. Releases that do not know them refuse such a header. */
+const checksumsMark = "\x02"
+const binaryOfKey = (key: Key): Binary => (typeof key === "string" ? key : key.short)
 
 export type Batch = readonly (Page | EntryInPage)[]
 
@@ -80,6 +85,7 @@ const partBytesMax = 1 << 20
 
 export class LmdbFile {
   readonly #database: Database
+  readonly #hasChecksums: boolean
   #hasLongKeys: boolean
 
   /** Errors: UnusableFile, DiskError and those of lmdb. */
@@ -112,23 +118,42 @@ export class LmdbFile {
       // Otherwise a failed write rejects a promise of lmdb that nothing can handle.
       eventTurnBatching: false,
     })
-    this.#hasLongKeys = this.#range(true, "", undefined, false).next().done !== true
+    const header = this.#database.getBinaryFast(headerKey)
+    // Without a header, the file has only entries that its journal writes again.
+    this.#hasChecksums = header === undefined || header.toString("latin1", 0, 1) === checksumsMark
+    const [first] = this.#database.getRange({ start: { short: "\0" }, end: undefined, reverse: false })
+    this.#hasLongKeys = typeof first?.key === "object"
   }
 
+  /** Errors: UnusableFile. */
   get header(): string | undefined {
-    return this.#read(headerKey, "utf8")
+    const stored = this.#database.getBinaryFast(headerKey)
+    if (stored === undefined || !this.#hasChecksums) return stored?.toString("utf8", 0, stored.length)
+    if (!isIntact("", stored)) throw new UnusableFile("its header is damaged")
+    return stored.toString("utf8", checksumsMark.length, stored.length - checksumBytes)
   }
 
+  /** Errors: StreamsError. */
   get(key: Binary): Binary | undefined {
-    if (key.length <= diskKeyBytesMax) return this.#read(key, "latin1")
-    const stored = this.#read({ short: shortKeyOf(key) }, "latin1")
+    if (key.length <= diskKeyBytesMax) return this.#read(key)
+    const stored = this.#read({ short: shortKeyOf(key) })
     return stored && longEntryOf(key, stored)[1]
   }
 
-  #read(key: Key, encoding: BufferEncoding): string | undefined {
-    // The buffer is shared, and only its property `length` says where the value ends.
-    const value = this.#database.getBinaryFast(key)
-    return value?.toString(encoding, 0, value.length)
+  #read(key: Key): Binary | undefined {
+    const stored = this.#database.getBinaryFast(key)
+    return stored && this.#valueIn(stored, binaryOfKey(key))
+  }
+
+  /** The buffer is shared, and only its property `length` says where it ends. */
+  #valueIn(stored: Buffer, key: Binary): Binary {
+    if (!this.#hasChecksums) return stored.toString("latin1", 0, stored.length)
+    if (isIntact(key, stored)) return stored.toString("latin1", 0, stored.length - checksumBytes)
+    throw new StreamsError(
+      "UNREADABLE_STATE",
+      `${this.path} is damaged: the checksum of an entry does not match. Stop the application and delete the folder ` +
+        "of this file. Its stores are then restored from their changelogs; those without one start empty",
+    )
   }
 
   /** Like `ByteStore.range`, but it may miss later writes. */
@@ -150,12 +175,12 @@ export class LmdbFile {
       const end = isReversed ? headerKey : undefined
       for (const { key: found, value } of this.#database.getRange({ start, end, reverse: isReversed })) {
         if ((typeof found !== "string") !== isShort) break
-        const key = typeof found === "string" ? found : found.short
+        const key = binaryOfKey(found)
         const isBelow = key < from
         const isAbove = to !== undefined && key >= to
         if (isReversed ? isBelow : isAbove) break
         if (isBelow || isAbove || key === last) continue
-        part.push([key, value.toString("latin1", 0, value.length)])
+        part.push([key, this.#valueIn(value, key)])
         bytes += value.length
         hasMore = part.length === limit || bytes >= partBytesMax
         if (hasMore) break
@@ -174,7 +199,8 @@ export class LmdbFile {
         for (const part of batch)
           if (!(part instanceof Page)) this.#writeEntry(part)
           else for (let index = 0; index < part.count; index++) this.#writeEntry({ page: part, index })
-        if (header !== undefined) database.put(headerKey, Buffer.from(header))
+        if (header !== undefined)
+          this.#put(headerKey, keyChecksum(""), Buffer.from(this.#hasChecksums ? checksumsMark + header : header))
       })
     } catch (error) {
       // This promise rejects with the error of the system.
@@ -185,19 +211,28 @@ export class LmdbFile {
     if (header !== undefined) await this.#extend()
   }
 
+  #put(key: Key | EntryInPage, checksumOfKey: number, value: Uint8Array): void {
+    this.#database.put(key, this.#hasChecksums ? withChecksum(checksumOfKey, value) : value)
+  }
+
   #writeEntry(entry: EntryInPage): void {
     const { page, index } = entry
     const mark = page.keyEnd(index)
     if (mark - page.start(index) > diskKeyBytesMax) this.#writeLong(page.key(index), page.value(index))
     else if (page.bytes[mark] === 0) this.#database.remove(entry)
-    else this.#database.put(entry, new Uint8Array(page.bytes.buffer, mark + 1, page.valueBytes(index) - 1))
+    else
+      this.#put(
+        entry,
+        crc32c(page.bytes, page.start(index), mark),
+        new Uint8Array(page.bytes.buffer, mark + 1, page.valueBytes(index) - 1),
+      )
   }
 
   #writeLong(key: Binary, marked: Binary): void {
     const short = shortKeyOf(key)
     this.#hasLongKeys = true
     if (marked === deletedMark) this.#database.remove({ short })
-    else this.#database.put({ short }, bytesOf(withRestOfKey(key, marked.slice(1))))
+    else this.#put({ short }, keyChecksum(short), bytesOf(withRestOfKey(key, marked.slice(1))))
   }
 
   /** lmdb does not write its last pages if they are free. The next start would take that for a cut file. */

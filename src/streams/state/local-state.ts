@@ -174,7 +174,7 @@ class ThreadState implements LocalState {
       return new DiskStore(
         this.env,
         this.lmdb,
-        { ...files!, isOnlyCopy: topic === undefined },
+        { ...files!, shape: store.spec.shape, isOnlyCopy: topic === undefined },
         this.buffers,
         this,
         intervalMs,

@@ -17,11 +17,13 @@ const frameBytes = 1 << 20
 /** The content of a file cannot be used. The changelog replaces it. */
 export class UnusableFile extends Error {}
 
-export const headerText = ({ identity }: StoreFiles, checkpoint: Checkpoint, pages?: number): string =>
-  JSON.stringify({ formatVersion, identity, checkpoint, pages })
+export const headerText = ({ identity, shape }: StoreFiles, checkpoint: Checkpoint, pages?: number): string =>
+  JSON.stringify({ formatVersion, identity, shape, checkpoint, pages })
 
-export function parseHeader({ identity }: StoreFiles, text: string): { checkpoint: Checkpoint; pages: number } {
-  let header: { formatVersion: unknown; identity: unknown; checkpoint: Checkpoint; pages: number } | undefined
+export function parseHeader({ identity, shape }: StoreFiles, text: string): { checkpoint: Checkpoint; pages: number } {
+  let header:
+    | { formatVersion: unknown; identity: unknown; shape: unknown; checkpoint: Checkpoint; pages: number }
+    | undefined
   try {
     header = JSON.parse(text)
   } catch {
@@ -30,6 +32,7 @@ export function parseHeader({ identity }: StoreFiles, text: string): { checkpoin
   if (header?.formatVersion !== formatVersion)
     throw new UnusableFile(`it has the format version ${header?.formatVersion}, not ${formatVersion}`)
   if (header.identity !== identity) throw new UnusableFile(`it belongs to "${header.identity}", not to "${identity}"`)
+  if ((header.shape ?? shape) !== shape) throw new UnusableFile(`it has "${header.shape}", not "${shape}"`)
   return header
 }
 
