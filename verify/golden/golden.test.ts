@@ -21,6 +21,10 @@ const corrections: Record<string, Record<number, Shown[]>> = {
   "sliding-sent-twice": { 2: [out("a", "3", 36, 26, 36)] },
   "session-late-short-retention": { 2: [out("a", "(|1)3", 10, 10, 10)] },
   "suppress-session-twice": { 1: [], 2: [], 3: [out("a", "(|1)3", 10, 10, 10), out("b", "2", 17, 17, 17)] },
+  "suppress-sliding": {
+    2: [out("a", 1, 20, 10, 20), out("a", 2, 24, 14, 24)],
+    3: [out("a", 1, 24, 21, 31), out("b", 1, 36, 26, 36)],
+  },
   "stream-outer-join-sent-late": { 5: [out("b", "null+R8", 8)], 6: [out("c", "L9+null", 9), out("d", "L12+null", 12)] },
   "table-self-join-delete": { 1: [out("a", null, 2)] },
 }

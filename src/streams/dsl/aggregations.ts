@@ -133,8 +133,7 @@ export function aggregateGroups(
   const table = {
     graph,
     key: windowedCodec(key as never, isSession ? "session" : sizeMs) as AnyCodec,
-    // As in Java, `suppress` sends a sliding window 1 ms before it closes.
-    closesAfterMs: windows.kind === "unlimited" ? undefined : closing.graceMs + (isSession ? 1 : 0),
+    closesAfterMs: windows.kind === "unlimited" ? undefined : closing.graceMs + includesEnd,
   }
   if (isSession) {
     if (aggregation.merge === undefined)

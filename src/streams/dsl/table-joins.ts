@@ -7,10 +7,12 @@ import { TopologyError } from "../errors.js"
 import { type StoredPart, stored } from "../formats/stored-codec.js"
 import { type Answer, answer, type ForeignKeyJoin, resolve, subscribe } from "../operators/foreign-key-join.js"
 import { type Joiner, type Mapper, synchronous } from "../operators/functions.js"
+import { SelfJoinRows } from "../operators/self-join.js"
 import { joinedLookup, joinTables, type TablesJoin } from "../operators/table-table-join.js"
 import { TableWriter } from "../operators/table-writer.js"
-import { sourcesOf } from "../plan/graph.js"
+import { type StoreSpec, sourcesOf, withUpstream } from "../plan/graph.js"
 import { rawSpec } from "../stores/key-value-store.js"
+import type { LoggedStore } from "../stores/logged-store.js"
 import { type AnyCodec, isSynchronous, unchanged } from "../stores/store-codec.js"
 import { copartition, pathOf, sameTopology, through } from "./flow.js"
 import {
@@ -24,6 +26,12 @@ import {
 } from "./table-node.js"
 
 export type JoinKind = "join" | "leftJoin" | "outerJoin"
+
+/** The stores of the operators that are before both tables. */
+function commonStores(left: TableNode, right: TableNode): Set<StoreSpec> {
+  const beforeLeft = withUpstream([left.node])
+  return new Set([...withUpstream([right.node])].flatMap((node) => (beforeLeft.has(node) && node.stores?.()) || []))
+}
 
 export function joinByKey(
   kind: JoinKind,
@@ -46,6 +54,7 @@ export function joinByKey(
   const inputStores = views.flatMap((view) => view.stores)
   const sharesStore = views[0].stores.some((store) => views[1].stores.includes(store))
   if (sharesStore) left.sendOld(true)
+  const watched = [...commonStores(left, right)].filter((store) => inputStores.includes(store))
   const key = left.key ?? right.key
   const spec = isStoredBy(options) ? tableSpec(name, options, { key, value: undefined }) : undefined
   const output = { sendsOld: false }
@@ -59,11 +68,13 @@ export function joinByKey(
     create: (step) => {
       const writer = spec && new TableWriter(step, spec, output)
       const lookups = [views[0].open(step), views[1].open(step)] as const
+      const selfJoin = watched.length > 0 ? new SelfJoinRows(...lookups) : undefined
+      for (const store of watched) (step.task.store(store) as LoggedStore).watchers.push(selfJoin!)
       return joinTables(
         step,
         join,
         lookups,
-        { sendsOld: output.sendsOld && writer === undefined, sharesStore },
+        { sendsOld: output.sendsOld && writer === undefined, selfJoin },
         (update) => (writer === undefined ? step.forward(update) : writer.put(update, update.value)),
       )
     },

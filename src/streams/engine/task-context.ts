@@ -45,6 +45,8 @@ export class TaskContext {
   timeLimit = Number.POSITIVE_INFINITY
   /** False between a flush and the next work, and after the task is closed. */
   isWritable = true
+  /** The application or one of its operators has a dead-letter topic. */
+  hasDeadLetters = false
   /** Estimated memory of the updates that `caches` hold. */
   cachedBytes = 0
   /** The lists are in the order of the operators, so an entry causes work only for later entries. */

@@ -59,6 +59,7 @@ export class Task implements RunningTask {
       for (const [name, time] of each.times) times.set(name, Math.max(time, times.get(name) ?? -1))
     const streamTime = Math.max(-1, ...[...saved.values()].map(({ partitionTime }) => partitionTime))
     const context = new TaskContext(plan.applicationId, subtopology, partition, host, options, { streamTime, times })
+    context.hasDeadLetters = options.deadLetterTopic !== undefined || plan.deadLetterTopics.length > 0
     context.settled = () => (this.#resume === undefined ? host.wake() : this.#resume())
     this.#context = context
     this.#busy = { wallMs: host.wallMs(), streamTime }

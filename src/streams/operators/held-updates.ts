@@ -73,12 +73,15 @@ export class HeldUpdates {
   release(isDue: (time: number) => boolean, sendsDeletes: boolean): void {
     const { step } = this
     for (let next = this.store.oldest(); next !== undefined && isDue(next.time); next = this.store.oldest()) {
-      const { origin, prior, value } = decodeHeld(this.store.get(next.key)!)
-      this.#write(next.key, null, origin.timestamp)
-      if (value === null && !sendsDeletes) continue
-      const key = this.settings.keys.decode(next.key)
-      const update = message(key, this.#decoded(value), origin.timestamp, origin.headers, this.#decoded(prior))
-      step.resume(origin.offset < 0n ? undefined : origin, () => step.forward(update))
+      const { key: id } = next
+      const { origin, prior, value } = decodeHeld(this.store.get(id)!)
+      const key = this.settings.keys.decode(id)
+      this.store.watched(key, () => {
+        this.#write(id, null, origin.timestamp)
+        if (value === null && !sendsDeletes) return
+        const update = message(key, this.#decoded(value), origin.timestamp, origin.headers, this.#decoded(prior))
+        step.resume(origin.offset < 0n ? undefined : origin, () => step.forward(update))
+      })
     }
   }
 }

@@ -1,6 +1,7 @@
 /** Joins two tables by their keys: an update of one side looks up the row of the other. */
 import { type Message, message, type Processor, type Step } from "../engine/step.js"
 import type { Joiner } from "./functions.js"
+import type { Rows, SelfJoinRows } from "./self-join.js"
 import type { Lookup } from "./stream-table-join.js"
 
 export interface TablesJoin {
@@ -10,11 +11,12 @@ export interface TablesJoin {
   readonly joiner: Joiner
 }
 
+const hasResult = ({ keepsLeft, keepsRight }: TablesJoin, left: unknown, right: unknown): boolean =>
+  left === null ? right !== null && keepsRight : right !== null || keepsLeft
+
 /** The result for two rows. Null stands for a missing row. */
-function joined({ keepsLeft, keepsRight, joiner }: TablesJoin, left: unknown, right: unknown, key: unknown): unknown {
-  const exists = left === null ? right !== null && keepsRight : right !== null || keepsLeft
-  return exists ? joiner(left, right, key) : null
-}
+const joined = (join: TablesJoin, left: unknown, right: unknown, key: unknown): unknown =>
+  hasResult(join, left, right) ? join.joiner(left, right, key) : null
 
 export const joinedLookup =
   (join: TablesJoin, left: Lookup, right: Lookup): Lookup =>
@@ -25,15 +27,11 @@ export const joinedLookup =
     return { value, timestamp: Math.max(leftRow?.timestamp ?? -1, rightRow?.timestamp ?? -1) }
   }
 
-/**
- * `sharesStore`: both sides come from one table. Then a delete finds the other side deleted too, although the result
- * still exists.
- */
 export function joinTables(
   step: Step,
   join: TablesJoin,
   [left, right]: readonly [Lookup, Lookup],
-  { sendsOld, sharesStore }: { readonly sendsOld: boolean; readonly sharesStore: boolean },
+  { sendsOld, selfJoin }: { readonly sendsOld: boolean; readonly selfJoin: SelfJoinRows | undefined },
   send: (update: Message) => void,
 ): Processor[] {
   return [true, false].map((isLeft) => ({ key, value, old, timestamp, headers, isLatest }) => {
@@ -41,14 +39,13 @@ export function joinTables(
     if (!isLatest) return step.drop("older version")
     const row = (isLeft ? right : left)(key)
     const isKept = isLeft ? join.keepsLeft : join.keepsRight
-    if (row === undefined && (!isKept || (value === null && old === null))) {
-      if (sharesStore && isLeft && !isKept && value === null && old !== null)
-        send(message(key, null, timestamp, headers))
-      return
-    }
     const other = row?.value ?? null
-    const result = (own: unknown): unknown => (isLeft ? joined(join, own, other, key) : joined(join, other, own, key))
+    const rowsWith = (own: unknown): Rows => (isLeft ? [own, other] : [other, own])
+    const result = (rows: Rows): unknown => joined(join, rows[0], rows[1], key)
+    const after = rowsWith(value)
+    const before = selfJoin?.replace(key, after) ?? rowsWith(old)
+    if (row === undefined && (!isKept || (value === null && old === null)) && !hasResult(join, ...before)) return
     const time = Math.max(timestamp, row?.timestamp ?? -1)
-    send(message(key, result(value), time, headers, sendsOld ? result(old) : null))
+    send(message(key, result(after), time, headers, sendsOld ? result(before) : null))
   })
 }

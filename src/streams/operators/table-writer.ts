@@ -6,6 +6,7 @@
  */
 import type { Header } from "../../client/producer/producer-batch.js"
 import type { Binary } from "../binary.js"
+import { CopiedContent } from "../engine/copied-content.js"
 import { type Message, message, type Step } from "../engine/step.js"
 import type { StoreSpec } from "../plan/graph.js"
 import { type LoggedStore, noHeaders, rowValue } from "../stores/logged-store.js"
@@ -29,6 +30,7 @@ interface CachedUpdate {
   readonly topic: string | undefined
   readonly offset: bigint | undefined
   readonly headers: readonly Header[]
+  readonly source: CopiedContent | undefined
   readonly trace: KeptTrace | undefined
   /** The flush that is in progress has reached it. */
   isSent: boolean
@@ -86,6 +88,20 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     timestamp: number,
     encoded: Binary | null = this.encode(id, value, timestamp),
   ): void {
+    if (this.#cache !== undefined || this.store.watchers.length === 0)
+      this.#write(cause, key, id, before, value, timestamp, encoded)
+    else this.store.watched(key, this.#write.bind(this, cause, key, id, before, value, timestamp, encoded))
+  }
+
+  #write(
+    cause: Message,
+    key: unknown,
+    id: Binary,
+    before: Binary | undefined,
+    value: unknown,
+    timestamp: number,
+    encoded: Binary | null,
+  ): void {
     const { store, step } = this
     const written = store.write(id, encoded, timestamp)
     if (written === "refused") return void step.drop("late")
@@ -117,7 +133,11 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
     for (const header of headers) task.cachedBytes += updateBytes + (header.value?.length ?? 0)
     const trace = task.tracing?.keep(task.record)
     if (trace !== undefined && earlier === undefined) task.cachedBytes += keptTraceBytes
+    const mayBeLetter = task.hasDeadLetters && !this.output.isSilent && this.step.edges.length > 0
+    const source = mayBeLetter && task.record !== undefined ? new CopiedContent(task.record) : undefined
+    task.cachedBytes += (source?.bytes ?? 0) - (earlier?.source?.bytes ?? 0)
     cache.set(id, {
+      source,
       trace,
       before: earlier === undefined ? before : earlier.before,
       value,
@@ -131,24 +151,38 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
   }
 
   #flush(): void {
-    const { store, step } = this
-    const { partition } = step.task
+    const { store } = this
     const cache = this.#cache!
     if (cache.size === 0) return
-    for (const [id, update] of cache) {
-      const { before, value, timestamp, causeTime, topic, offset, headers } = update
-      update.isSent = true
-      if (before === undefined && value === null) continue
-      store.log(id, value, value === null || this.#logsRecordTime ? causeTime : timestamp)
-      if (this.output.isSilent || step.edges.length === 0) continue
-      const record =
-        topic === undefined || offset === undefined
-          ? undefined
-          : { topic, partition, offset, timestamp: causeTime, key: null, value: null, headers: noHeaders }
-      const decoded = value === null ? null : store.values.decode(value)
-      const cause = record && update.trace ? update.trace(record) : record
-      step.resume(cause, () => step.forward(message(store.keyOf(id), decoded, timestamp, headers, this.#old(before))))
-    }
+    for (const [id, update] of cache)
+      if (store.watchers.length === 0) this.#send(id, update)
+      else store.watched(store.keyOf(id), () => this.#send(id, update))
     cache.clear()
+  }
+
+  #send(id: Binary, update: CachedUpdate): void {
+    const { store, step } = this
+    const { partition } = step.task
+    const { before, value, timestamp, causeTime, topic, offset, headers, source } = update
+    update.isSent = true
+    if (before === undefined && value === null) return
+    store.log(id, value, value === null || this.#logsRecordTime ? causeTime : timestamp)
+    if (this.output.isSilent || step.edges.length === 0) return
+    const record =
+      topic === undefined || offset === undefined
+        ? undefined
+        : {
+            topic,
+            partition,
+            offset,
+            timestamp: causeTime,
+            key: null,
+            value: null,
+            headers: noHeaders,
+            ...source?.content,
+          }
+    const decoded = value === null ? null : store.values.decode(value)
+    const cause = record && update.trace ? update.trace(record) : record
+    step.resume(cause, () => step.forward(message(store.keyOf(id), decoded, timestamp, headers, this.#old(before))))
   }
 }

@@ -35,7 +35,8 @@ export function windowedProcessors(
     sentUntil.value = closeTime
     for (const entry of store.between(from, closeTime - closedAfterMs)) {
       const value = store.values.decode(rowValue(entry.row))
-      step.forward(message(store.keyOf(entry.id), value, store.timestampOf(entry), headers))
+      const key = store.keyOf(entry.id)
+      store.watched(key, () => step.forward(message(key, value, store.timestampOf(entry), headers)), true)
     }
   }
   const clockOf = (index: number): OperatorClock => {

@@ -113,11 +113,18 @@ export class Graph {
 /** The topics that these nodes and the nodes before them read. */
 export function sourcesOf(
   nodes: readonly GraphNode[],
-  parentsOf = (child: GraphNode): readonly GraphNode[] => child.parents,
+  parentsOf?: (child: GraphNode) => readonly GraphNode[],
 ): TopicUse[] {
+  return [...withUpstream(nodes, parentsOf)].flatMap((node) => node.source?.topics ?? [])
+}
+
+export function withUpstream(
+  nodes: readonly GraphNode[],
+  parentsOf = (child: GraphNode): readonly GraphNode[] => child.parents,
+): Set<GraphNode> {
   const upstream = new Set(nodes)
   for (const node of upstream) for (const parent of parentsOf(node)) upstream.add(parent)
-  return [...upstream].flatMap((node) => node.source?.topics ?? [])
+  return upstream
 }
 
 export const internalName = (applicationId: string, { name, isInternal }: TopicUse): string =>

@@ -56,9 +56,16 @@ export const rowValue = (row: Binary): Binary => row.slice(8)
 /** Only versioned stores have the results "older" and "refused". */
 export type Written = "latest" | "older" | "refused"
 
+export interface UpdateWatcher {
+  /** Joins of tables do not find the new row yet, unless `isFirst`: then no row of this key was sent before. */
+  begin(key: unknown, isFirst: boolean): void
+  end(): void
+}
+
 export abstract class LoggedStore {
   /** The cache of the operator that writes this store, by id. */
   cached: ReadonlyMap<Binary, { readonly before: Binary | undefined; readonly isSent: boolean }> | undefined
+  readonly watchers: UpdateWatcher[] = []
 
   constructor(
     protected readonly access: StoreAccess,
@@ -121,6 +128,16 @@ export abstract class LoggedStore {
     const id = this.idOf(key)
     const update = this.cached.get(id)
     return this.rowAt(id, update === undefined || update.isSent ? this.read(id) : update.before)
+  }
+
+  /** `send` makes an update of `key` visible to joins of tables, and passes it to the next operators. */
+  watched(key: unknown, send: () => void, isFirst = false): void {
+    for (const watcher of this.watchers) watcher.begin(key, isFirst)
+    try {
+      send()
+    } finally {
+      for (const watcher of this.watchers) watcher.end()
+    }
   }
 
   protected rowAt(_id: Binary, row: Binary | undefined): Row | undefined {
