@@ -216,3 +216,48 @@ story("a job with two letters is sent back once, and again after its next failur
   }
   assert.equal((await simulated.broker.records("q.redriven.q")).length, 4)
 })
+
+/** Stores the first letter again, as after a crash. */
+async function repeatLetter({ client, deadLetters }: QueueWorld): Promise<void> {
+  const { topic, key, value, headers } = (await deadLetters.peek())[0]!.record
+  await client.producer().send({ topic, key, value, headers })
+}
+
+for (const [first, id] of [
+  ["redrive", "0:0"],
+  ["redrive", "0:1"],
+  ["drop", "0:0"],
+] as const)
+  story(
+    `a job with two letters is sent back once if a separate ${first} has closed ${id}`,
+    async (world, { broker }) => {
+      await world.create()
+      await world.fail(["a"])
+      await repeatLetter(world)
+      await world.deadLetters[first]({ ids: [id] })
+      await world.deadLetters.redrive()
+      assert.deepEqual([(await broker.records("q.redriven.q")).length, await open(world)], [1, ""])
+    },
+  )
+
+story("a job that fails again after its group has gone back is sent back again", async (world) => {
+  await world.create()
+  await world.fail(["a", "b"])
+  await world.deadLetters.redrive({ ids: ["0:1"] })
+  await world.client.admin().alterShareGroupOffsets("q", [
+    { topic: "q", partition: 0, offset: 1n },
+    { topic: "q.redriven.q", partition: 0, offset: 1n },
+  ])
+  void world.queue().run(fails, { retry: { attempts: 1 } })
+  await until(async () => (await open(world)) === "ab")
+  assert.equal((await world.deadLetters.redrive()).sent, 2)
+})
+
+story("a consumer's record with two letters is appended once", async (world, { broker }) => {
+  await world.create()
+  await world.send("a", "a")
+  await failInConsumer(world)
+  await repeatLetter(world)
+  await world.deadLetters.redrive()
+  assert.deepEqual([(await stored(broker)).length, await open(world)], [4, ""])
+})

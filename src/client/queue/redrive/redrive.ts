@@ -24,7 +24,7 @@ import { outdatedOf } from "./outdated.js"
 import { Progress, progressTopicOf, redriveGroupOf } from "./progress.js"
 import { ProgressWriter } from "./progress-writer.js"
 import { openRetryTopic } from "./retry-route.js"
-import { jobIdOf, SentJobs } from "./sent-jobs.js"
+import { EarlierJobs, jobIdHeader, jobIdOf, SentJobs } from "./sent-jobs.js"
 
 /** `repeated`: another letter of its job was sent. */
 type Ending = "sent" | "repeated" | "unreadable" | "outdated" | "dropped"
@@ -34,7 +34,7 @@ interface Turn {
   readonly writer: ProgressWriter
   readonly progress: Progress
   /** By source topic. Undefined: the group reads no retry topic. */
-  readonly retryTopics: Map<string, string | undefined>
+  readonly retryTopics: Map<string, EarlierJobs | undefined>
 }
 
 /** Turns in a row that close no letter. */
@@ -120,17 +120,19 @@ export class Redrive {
     const jobs: ProducerRecord[] = []
     const jobIds = new Set<string>()
     for (const found of groupBy(open(), ({ origin }) => origin.topic).values()) {
-      const topic = await this.#retryTopicFor(turn, found)
-      if (topic === undefined) for (const letter of await this.#outdated(found)) endings.set(letter, "outdated")
-      else
-        for (const letter of found) {
-          const jobId = jobIdOf(letter)
-          const isRepeated = jobIds.has(jobId) || this.#sent.has(jobId)
-          jobIds.add(jobId)
-          endings.set(letter, isRepeated ? "repeated" : "sent")
-          if (isRepeated || progress.closed[partition]!.has(Number(letter.record.offset))) continue
-          jobs.push(this.#jobOf(letter, topic))
-        }
+      const retry = await this.#retryTopicFor(turn, found)
+      if (retry === undefined) for (const letter of await this.#outdated(found)) endings.set(letter, "outdated")
+      else await retry.readFor(found)
+      for (const letter of found.filter((each) => !endings.has(each))) {
+        const jobId = jobIdOf(letter)
+        const isRepeated = jobIds.has(jobId) || this.#sent.has(jobId) || retry?.has(jobId, letter) === true
+        if (isRepeated) endings.set(letter, "repeated")
+        else jobIds.add(jobId)
+        if (isRepeated || retry === undefined) continue
+        endings.set(letter, "sent")
+        if (!progress.closed[partition]!.has(Number(letter.record.offset)))
+          jobs.push(this.#jobOf(letter, jobId, retry.topic))
+      }
     }
     // A caller that cannot store the progress must fail before it has appended records.
     if (open().length > 0) await writer.store(progress, partition)
@@ -148,7 +150,7 @@ export class Redrive {
     if (failure !== undefined) throw failure
   }
 
-  async #retryTopicFor({ writer, progress, retryTopics }: Turn, found: DeadLetter[]): Promise<string | undefined> {
+  async #retryTopicFor({ writer, progress, retryTopics }: Turn, found: DeadLetter[]): Promise<EarlierJobs | undefined> {
     const { topic } = found[0]!.origin
     if (retryTopics.has(topic)) return retryTopics.get(topic)
     let { refusal } = writer
@@ -159,11 +161,11 @@ export class Redrive {
       if (!isForbidden(error)) throw error
       refusal = error
     }
-    retryTopics.set(topic, retryTopic)
+    retryTopics.set(topic, retryTopic === undefined ? undefined : new EarlierJobs(this.letters, retryTopic))
     const why = refusal?.message ?? "the group does not read a retry topic"
     if (retryTopic === undefined)
       this.#warn(`letters are appended to ${topic}, where all groups get them again: ${why}`)
-    return retryTopic
+    return retryTopics.get(topic)
   }
 
   async #outdated(found: readonly DeadLetter[]): Promise<DeadLetter[]> {
@@ -180,10 +182,10 @@ export class Redrive {
     }
   }
 
-  #jobOf(letter: DeadLetter, topic: string): ProducerRecord {
+  #jobOf(letter: DeadLetter, jobId: string, topic: string): ProducerRecord {
     const { key, value, headers } = contentOf(letter)
     const redriven = { key: redrivenHeader, value: redrivenText(letter.origin, `${letter.id}@${this.letters.topicId}`) }
-    return { topic, partition: 0, key, value, headers: [...headers, redriven] }
+    return { topic, partition: 0, key, value, headers: [...headers, { key: jobIdHeader, value: jobId }, redriven] }
   }
 
   /** Appends the records to their own topics. Returns the first error. */

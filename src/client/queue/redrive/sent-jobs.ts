@@ -6,11 +6,17 @@
  */
 import { createHash } from "node:crypto"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
-import type { DeadLetter } from "./letters.js"
+import { untraced } from "../../options.js"
+import { type DeadLetter, letterHeader, type LetterTopic, resultOf } from "./letters.js"
 
 /** Jobs of one call that are remembered. */
 const jobsMax = 1_000_000
+/** The newest offsets of a retry topic in which the jobs of other calls are found. */
+const recalledMax = 100_000n
 const digestBytes = 16
+
+/** In a retry topic: the result of `jobIdOf` for the letter that was sent. */
+export const jobIdHeader = `${headerPrefix}job`
 
 /** With the content, because a topic that was created again has the same offsets. */
 export function jobIdOf({ origin, record: { key, value, headers } }: DeadLetter): string {
@@ -18,7 +24,7 @@ export function jobIdOf({ origin, record: { key, value, headers } }: DeadLetter)
   const own = headers.filter((header) => !header.key.startsWith(headerPrefix))
   for (const part of [key, value, ...own.flatMap((header) => [header.key, header.value])])
     hash.update(` ${part?.length ?? -1} `).update(part ?? "")
-  return hash.digest().toString("latin1", 0, digestBytes)
+  return hash.digest().toString("base64url", 0, digestBytes)
 }
 
 export class SentJobs {
@@ -35,6 +41,47 @@ export class SentJobs {
     for (const oldest of this.#ids) {
       if (this.#ids.size <= jobsMax) return
       this.#ids.delete(oldest)
+    }
+  }
+}
+
+/** The jobs that other calls have written to one retry topic. It is valid until this call is fenced. */
+export class EarlierJobs {
+  /** By id: the latest time at which the job was sent. */
+  readonly #sentMs = new Map<string, number>()
+  #unread: { readonly first: bigint; end: bigint } | undefined
+
+  constructor(
+    private readonly letters: LetterTopic,
+    readonly topic: string,
+  ) {}
+
+  /** A letter that is younger than the redrive is a new failure, for example of a group that has gone back. */
+  has(id: string, { record }: DeadLetter): boolean {
+    return record.timestamp <= (this.#sentMs.get(id) ?? Number.NEGATIVE_INFINITY)
+  }
+
+  /** Reads what `has` needs for these letters. Errors: those of the admin client and of a consumer. */
+  async readFor(found: readonly DeadLetter[]): Promise<void> {
+    const { client, admin } = this.letters
+    const place = { topic: this.topic, partition: 0 }
+    if (this.#unread === undefined) {
+      const end = resultOf((await admin.listOffsets([place]))[0]).offset
+      this.#unread = { first: end > recalledMax ? end - recalledMax : 0n, end }
+    }
+    const { first, end } = this.#unread
+    if (first === end) return
+    const oldestMs = found.reduce((least, { record }) => Math.min(least, record.timestamp), Number.POSITIVE_INFINITY)
+    const { offset } = resultOf((await admin.listOffsets([{ ...place, at: { timestamp: Math.max(0, oldestMs) } }]))[0])
+    if (offset < 0n || offset >= end) return
+    this.#unread.end = offset > first ? offset : first
+    await using consumer = client.consumer(
+      untraced({ partitions: [place], until: { offset: end }, isolationLevel: "read_committed" }),
+    )
+    consumer.seek(this.topic, 0, this.#unread.end)
+    for await (const record of consumer) {
+      const id = letterHeader(record, "job")
+      if (id !== undefined) this.#sentMs.set(id, Math.max(record.timestamp, this.#sentMs.get(id) ?? 0))
     }
   }
 }
