@@ -74,7 +74,7 @@ async function move(source: Site, copy: Site, mode: "exact" | "translated", id: 
     await copy.mirror("promote", mode, "--dry-run", "-o", "json"),
   ).comparison
   const harmful = comparison.differences.filter(({ isHarmful }) => isHarmful).map(({ name }) => name)
-  expectEqual(harmful, [`connect-${mode}`, ...(mode === "exact" ? [] : [queue])], JSON.stringify(comparison))
+  expectEqual(harmful, [`connect-${mode}`], JSON.stringify(comparison))
   await copy.mirror("promote", mode, "--accept", "group")
   expectEqual((await copy.records(topic)).length, sent, "the records")
   const schemas = await withRegistry(copy, (store) => store.read(versionsOf))

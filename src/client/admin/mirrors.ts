@@ -13,7 +13,15 @@ import {
   requireAccepted,
   tooOld,
 } from "./mirror-gate.js"
-import { changeMirror, isOttla, type MirrorChange, mirrorMetadata, summaryOf, viewMirror } from "./mirror-requests.js"
+import {
+  changeMirror,
+  isOttla,
+  type MirrorChange,
+  mirrorMetadata,
+  requireMirroring,
+  summaryOf,
+  viewMirror,
+} from "./mirror-requests.js"
 import { aclRules, groupFilter, matching, patternsOf } from "./mirror-rules.js"
 import type {
   ComparingMirrors,
@@ -87,6 +95,7 @@ export class ExactMirrors implements ComparingMirrors {
 
   async create({ name, settings }: MirrorDefinition): Promise<void> {
     checkPatterns(settings)
+    await requireMirroring(this.#routing(), await this.#begin())
     await this.#change(await this.#begin(), name, "create", { settings })
   }
 
@@ -110,6 +119,7 @@ export class ExactMirrors implements ComparingMirrors {
 
   /** Makes ordinary topics refuse all producers, or accept them again. */
   async setReadOnly(topics: readonly string[], isReadOnly: boolean): Promise<Result<{ readonly name: string }>[]> {
+    if (isReadOnly) await requireMirroring(this.#routing(), await this.#begin())
     const change = { topics: topics.map((name) => ({ name })) }
     return changeMirror(this.#routing(), await this.#begin(), "", isReadOnly ? "makeReadOnly" : "makeWritable", change)
   }

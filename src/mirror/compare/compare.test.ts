@@ -60,7 +60,7 @@ const settings = { "share.coordinator.state.topic.num.partitions": "1", "log.cle
 
 for (const mode of ["exact", "translated"] as const) {
   /** The mirror "m" from `a` into `b` is defined. `a` has the topic "t" with three records. */
-  const rule = (name: string, story: (a: Place, b: Place, mirrors: ComparingMirrors) => Promise<void>) =>
+  const rule = (name: string, story: (a: Place, b: Place, mirrors: ComparingMirrors) => Promise<void>, more = {}) =>
     test(`${mode}: ${name}`, async () => {
       await loadMirrorLinks()
       await withTwoClusters(
@@ -73,7 +73,7 @@ for (const mode of ["exact", "translated"] as const) {
           if (mode === "translated") b.run("m")
           await story(a, b, mirrors)
         },
-        { settings },
+        { settings: { ...settings, ...more } },
       )
     })
 
@@ -133,11 +133,32 @@ for (const mode of ["exact", "translated"] as const) {
     assertHas(seen[0]!, /harm group connect-sink.*leaves it out/, /note group console-consumer-1/)
   })
 
-  rule("a queue with waiting jobs is copied or reported, and so are its settings", async (a, b, mirrors) => {
+  rule(
+    "a promotion is refused if the copy has deleted unfinished jobs",
+    async (a, b, mirrors) => {
+      for (const [group, offset] of [
+        ["waiting", 1n],
+        ["finished", 3n],
+      ] as const)
+        all(await a.admin.alterShareGroupOffsets(group, [{ topic: "t", partition: 0, offset }]))
+      await mirrors.alter("m", { "mirror.topic.properties.exclude": "retention.ms" })
+      await mirrors.start("m")
+      await b.has("t", ["1", "2", "3"])
+      await set(b, "topic", "t", "retention.ms", "1000")
+      await b.has("t", [])
+      const comparison = await mirrors.compare("m")
+      assertHas(comparison, /harm group waiting: .*deleted here/)
+      assert.doesNotMatch(textOf(comparison), /harm group finished/)
+      await assert.rejects(mirrors.promote("m", quick), /--accept group/)
+    },
+    { "log.retention.check.interval.ms": "1000" },
+  )
+
+  rule("a queue with waiting jobs is copied, and other settings are reported", async (a, b, mirrors) => {
     all(await a.admin.alterShareGroupOffsets("q", [{ topic: "t", partition: 0, offset: 1n }]))
     await mirrors.start("m")
     await b.has("t", ["1", "2", "3"])
-    assertHas(await mirrors.compare("m"), mode === "exact" ? /1 copied/ : /harm group q: .*unfinished records in t-0/)
+    assertHas(await mirrors.compare("m"), /1 copied/)
     await mirrors.stop("m")
     await set(a, "group", "q", "share.isolation.level", "read_committed")
     assertHas(await mirrors.compare("m"), /harm group-setting q: share.isolation.level is read_uncommitted here/)

@@ -161,15 +161,11 @@ async function atMove(
       : undefined
   if (group.here !== undefined && (group.here.type === "share") !== isShare)
     return { text: "it is a share group in only one cluster", isHarmful: true }
-  if (isShare && !isExact && position.here !== pair.offsetHere(source)) {
-    const isWaiting = await comparing.source.hasRecords(
-      pair.source,
-      Math.max(source, pair.source.start),
-      pair.source.end,
-    )
-    const state = isWaiting ? `has unfinished records in ${name} from offset ${source} on` : `has finished ${name}`
-    return { text: `the share group is not copied, and ${state}. Set its start offsets here`, isHarmful: isWaiting }
-  }
+  if (isShare && !hasMembers(group.here) && (await isDeletedHere(comparing, pair, source)))
+    return {
+      text: `its jobs in ${name} from offset ${source} on are unfinished, and some are deleted here. Let its workers finish them in the source`,
+      isHarmful: true,
+    }
   if (position.here === undefined)
     return { text: `it has no offset in ${name} here, and ${source} in the source`, isHarmful: true }
   if (pair.topic.state === "apart" && source > copiedEnd)
@@ -197,4 +193,14 @@ async function atMove(
   const catchesUp =
     group.isCopied && pair.topic.state === "copying" && (hasMembers(group.source) || copiedEnd < pair.source.end)
   return { text: `${text}. It reads records again`, isHarmful: !catchesUp }
+}
+
+/** Whether the copy has deleted the source's first record from `offset` on. Its retention does not wait for jobs. */
+async function isDeletedHere(comparing: Comparing, pair: PartitionPair, offset: number): Promise<boolean> {
+  const { source, here, readableEnd } = pair
+  const from = Math.max(offset, source.start)
+  if (here.start === 0 || from >= readableEnd || (pair.offsetHere(from) ?? 0) > here.start) return false
+  const { records, next } = await comparing.source.page(source, from, readableEnd, 0)
+  const first = Number(records[0]?.offset ?? next)
+  return first < readableEnd && (pair.locate(first) ?? -1) < here.start
 }

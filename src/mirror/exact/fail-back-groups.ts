@@ -8,6 +8,7 @@ import type { CommittedOffset, NewOffset } from "../../client/admin/group-offset
 import { nameOf, type TopicPartition } from "../../client/admin/routing.js"
 import type { ClientError } from "../../client/errors.js"
 import { partitionMirror } from "../../metadata/mirrors.js"
+import { chunks } from "../chunks.js"
 import {
   type Groups,
   groupsPerRequestMax,
@@ -16,8 +17,8 @@ import {
   listGroups,
   readOffsets,
   writeOffsets,
-} from "./group-offsets.js"
-import { chunks, failBackKey, type LinkedTopic, type LinkRun, remember, remembered } from "./link-run.js"
+} from "../group-offsets.js"
+import { failBackKey, type LinkedTopic, type LinkRun, remember, remembered } from "./link-run.js"
 import { hashOf, saveValues } from "./saved-values.js"
 
 const groupPrefix = "fail-back-group:"

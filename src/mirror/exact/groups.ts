@@ -9,6 +9,7 @@ import { groupFilter } from "../../client/admin/mirror-rules.js"
 import { nameOf, type TopicPartition } from "../../client/admin/routing.js"
 import type { ClientError } from "../../client/errors.js"
 import { mirrorText } from "../../config/mirror-configs.js"
+import { chunks } from "../chunks.js"
 import { correctGroups, markedTopics, type Uncorrected } from "./fail-back-groups.js"
 import {
   groupsPerRequestMax,
@@ -17,17 +18,8 @@ import {
   listGroups,
   readOffsets,
   writeOffsets,
-} from "./group-offsets.js"
-import {
-  activeTopics,
-  chunks,
-  isAtSource,
-  isPaused,
-  type LinkRun,
-  readSourceTopics,
-  remember,
-  remembered,
-} from "./link-run.js"
+} from "../group-offsets.js"
+import { activeTopics, isAtSource, isPaused, type LinkRun, readSourceTopics, remember, remembered } from "./link-run.js"
 import { GroupSettings } from "../group-settings.js"
 import { decideOffset } from "../offset-decision.js"
 

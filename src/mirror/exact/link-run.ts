@@ -14,6 +14,7 @@ import {
   type TopicMirror,
 } from "../../metadata/mirrors.js"
 import { Errors } from "../../protocol/errors.js"
+import { chunks } from "../chunks.js"
 
 export interface Site {
   readonly admin: Admin
@@ -118,10 +119,6 @@ export async function change(
   for (const part of chunks(topics, topicsPerChangeMax))
     results.push(...(await changeMirror(routing, routing.begin(), name, action, { topics: part })))
   return results
-}
-
-export function* chunks<T>(items: readonly T[], size: number): Iterable<T[]> {
-  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size)
 }
 
 const valuesPerRequestMax = 1000

@@ -1,5 +1,5 @@
 /**
- * Translates the committed offsets of the source's groups, and commits them in the destination.
+ * Translates the offsets of the source's groups and share groups, and commits them in the destination.
  *
  * A group with members in the destination is left alone. An offset moves back only if this process has committed the
  * present one, because a group that has already read in the destination must not read again.
@@ -7,13 +7,15 @@
 import type { CommittedOffset, NewOffset } from "../../client/admin/group-offsets.js"
 import type { ListedGroup } from "../../client/admin/groups.js"
 import { nameOf } from "../../client/admin/routing.js"
+import type { ClientError } from "../../client/errors.js"
+import { retryInfix } from "../../config/letter-topics.js"
+import { type Groups as ListedGroups, isShareGroup, listGroups, readOffsets, writeOffsets } from "../group-offsets.js"
 import { GroupSettings } from "../group-settings.js"
 import { decideOffset } from "../offset-decision.js"
 import { inRequests } from "../setting-changes.js"
 import type { Copy } from "./copy.js"
 import { activeCopies, type Link } from "./link.js"
 import type { MirrorMakerTopics } from "./mirror-maker-topics.js"
-import type { Side } from "./side.js"
 import type { Skipped } from "./stored-state.js"
 
 export interface Translated extends NewOffset {
@@ -22,11 +24,14 @@ export interface Translated extends NewOffset {
 
 const hasMembers = ({ state }: ListedGroup): boolean => !["", "empty", "dead"].includes(state.toLowerCase())
 
-async function groupsOf(side: Side): Promise<ListedGroup[]> {
-  const groups = await side.admin.listGroups()
-  return groups.filter(
-    ({ type, protocolType }) => type !== "share" && ["", "consumer", "streams"].includes(protocolType),
-  )
+const hasOffsets = (group: ListedGroup): boolean =>
+  isShareGroup(group) || ["", "consumer", "streams"].includes(group.protocolType)
+
+/** Why a group of the destination gets no offsets. */
+function obstacleOf(group: ListedGroup | undefined, isShare: boolean): string | undefined {
+  if (group === undefined) return undefined
+  if (isShareGroup(group) !== isShare) return "it is a share group in only one cluster"
+  return hasMembers(group) ? "it has members in the destination" : undefined
 }
 
 export class Groups {
@@ -59,15 +64,22 @@ export class Groups {
       // The offsets of a failed partition may be those of other records.
       if (copy.progress.failure?.resumeAt === undefined) known.set(nameOf(copy.source), { copy, start })
     }
-    const groups = (await groupsOf(source)).filter(({ groupId }) => settings.includesGroup(groupId))
+    const groups = await listGroups(source)
+    const selected = [...groups.keys()].filter(settings.includesGroup)
     const skipped = new Map<string, string>()
     const translated = new Map<string, Translated[]>()
-    const found = await source.admin.listOffsetsOfGroups(groups.map(({ groupId }) => groupId))
+    const unread: ClientError[] = []
+    const found = await readOffsets(
+      source,
+      groups,
+      selected.filter((id) => hasOffsets(groups.get(id)!)),
+      unread,
+    )
+    errors.push(...unread.slice(0, 1))
     await this.committed()
-    for (const [index, group] of found.entries()) {
-      const { groupId } = group
-      if (group.error !== undefined) errors.push(group.error)
-      for (const { offset, metadata, ...at } of group.error === undefined ? group.offsets : []) {
+    for (const [groupId, offsets] of found) {
+      const group = groups.get(groupId)!
+      for (const { offset, metadata, ...at } of offsets) {
         const { copy, start } = known.get(nameOf(at)) ?? {}
         if (copy === undefined) continue
         // A replaced runner can begin a copy after the records of its successor, but it cannot store it.
@@ -75,23 +87,27 @@ export class Groups {
           errors.push(new Error(`the copy of ${nameOf(at)} is not stored yet`))
           continue
         }
+        if (isShareGroup(group) && at.topic.includes(retryInfix) && at.topic !== copy.destination.topic) {
+          skipped.set(groupId, `its workers do not read the copy of ${at.topic}, which has another name`)
+          continue
+        }
         const to = copy.runs.translate(Number(offset), start!)
         const each = { ...copy.destination, offset: BigInt(to ?? 0), metadata, upstream: Number(offset) }
         if (to === undefined) skipped.set(groupId, `its offset in ${nameOf(at)} is older than the stored translations`)
         else if (translated.get(groupId)?.push(each) === undefined) translated.set(groupId, [each])
-        if (copy.progress.state === "STOPPING" && hasMembers(groups[index]!))
+        if (copy.progress.state === "STOPPING" && hasMembers(group))
           skipped.set(groupId, "it still has members in the source. What they commit from now on is not copied")
       }
     }
     const refused = await this.#copySettings(copies, translated, errors)
     await this.committed()
-    await this.#commit(translated, skipped, errors)
+    await this.#commit(groups, translated, skipped, errors)
     link.skipped.group = refused.concat([...skipped].map(([name, reason]) => ({ kind: "group", name, reason })))
-    this.mirrorMaker.offer(translated)
+    this.mirrorMaker.offer(new Map([...translated].filter(([groupId]) => !isShareGroup(groups.get(groupId)))))
     if (errors.length > 0) throw errors[0]
   }
 
-  /** Share groups get their settings too. Returns the settings that are not copied. */
+  /** Share groups get their settings also without a start offset. Returns the settings that are not copied. */
   async #copySettings(
     copies: readonly Copy[],
     translated: ReadonlyMap<string, unknown>,
@@ -117,17 +133,25 @@ export class Groups {
     return [...skipped].map(([name, reason]) => ({ kind: "setting", name, reason }))
   }
 
-  async #commit(translated: Map<string, Translated[]>, skipped: Map<string, string>, errors: unknown[]): Promise<void> {
+  async #commit(
+    sources: ListedGroups,
+    translated: Map<string, Translated[]>,
+    skipped: Map<string, string>,
+    errors: unknown[],
+  ): Promise<void> {
     const { destination, lifetime } = this.link
     if (translated.size === 0) return
-    const busy = new Set((await groupsOf(destination)).filter(hasMembers).map(({ groupId }) => groupId))
+    const groups = await listGroups(destination)
     const written = new Map<string, number>()
-    for (const group of await destination.admin.listOffsetsOfGroups([...translated.keys()])) {
-      const { groupId } = group
-      if (busy.has(groupId)) skipped.set(groupId, "it has members in the destination")
-      else if (group.error !== undefined) errors.push(group.error)
-      if (busy.has(groupId) || group.error !== undefined || lifetime.isOver) continue
-      const present = new Map<string, CommittedOffset>(group.offsets.map((each) => [nameOf(each), each]))
+    const unread: ClientError[] = []
+    const found = await readOffsets(destination, groups, [...translated.keys()], unread)
+    errors.push(...unread.slice(0, 1))
+    for (const [groupId, offsets] of found) {
+      const isShare = isShareGroup(sources.get(groupId))
+      const obstacle = obstacleOf(groups.get(groupId), isShare)
+      if (obstacle !== undefined) skipped.set(groupId, obstacle)
+      if (obstacle !== undefined || lifetime.isOver) continue
+      const present = new Map<string, CommittedOffset>(offsets.map((each) => [nameOf(each), each]))
       const changes = translated.get(groupId)!.filter((each) => {
         const key = `${nameOf(each)} ${groupId}`
         const [source, here] = [Number(each.offset), Number(present.get(nameOf(each))?.offset ?? -1)]
@@ -137,9 +161,11 @@ export class Groups {
         else if (here > source + 1) skipped.set(groupId, `it is further in ${nameOf(each)} of the destination`)
         return action === "commit"
       })
-      const results = changes.length === 0 ? [] : await destination.admin.alterGroupOffsets(groupId, changes)
+      const results = await writeOffsets(destination, groupId, isShare, changes)
       const error = results.find((each) => each.error !== undefined)?.error
       if (error?.code === "UNKNOWN_MEMBER_ID") skipped.set(groupId, "it has members in the destination")
+      // The destination may have no share groups. A promotion reports the missing offsets.
+      else if (isShare && error?.retriable === false) skipped.set(groupId, error.message)
       else if (error !== undefined) errors.push(error)
     }
     this.#written = written

@@ -1,9 +1,14 @@
 /** Reads and writes the offsets of groups of any type. The offsets of a share group are its start offsets. */
-import type { CommittedOffset, NewOffset } from "../../client/admin/group-offsets.js"
-import type { ListedGroup } from "../../client/admin/groups.js"
-import type { Result, TopicPartition } from "../../client/admin/routing.js"
-import type { ClientError } from "../../client/errors.js"
-import { chunks, type Site } from "./link-run.js"
+import type { Admin } from "../client/admin/admin.js"
+import type { CommittedOffset, NewOffset } from "../client/admin/group-offsets.js"
+import type { ListedGroup } from "../client/admin/groups.js"
+import type { Result, TopicPartition } from "../client/admin/routing.js"
+import type { ClientError } from "../client/errors.js"
+import { chunks } from "./chunks.js"
+
+interface Site {
+  readonly admin: Admin
+}
 
 export const groupsPerRequestMax = 100
 const offsetsPerCommitMax = 2000
