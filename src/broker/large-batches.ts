@@ -5,7 +5,6 @@
  * are checked at the same time, because each needs a codec's window in memory; others wait.
  */
 import type { Timers } from "../env/env.js"
-import type { LargeBatch, RefusedBatch, ValidBatch } from "../protocol/batch-validator.js"
 
 const checkedMax = 4
 
@@ -16,7 +15,7 @@ export class LargeBatches {
   constructor(private readonly timers: Timers) {}
 
   /** The memory of the batch must stay valid until this resolves. */
-  async check(batch: LargeBatch): Promise<ValidBatch | RefusedBatch> {
+  async check<Result>(batch: { check(): Iterator<unknown, Result> }): Promise<Result> {
     if (this.#checked < checkedMax) this.#checked++
     else await new Promise<void>((resolve) => this.#waiting.push(resolve))
     try {

@@ -4,18 +4,18 @@
  * Invariant: a record is rejected only after its dead letter is stored.
  */
 import type { Admin } from "../client/admin/admin.js"
-import { FailedRecords } from "../client/consumer/group/failed-records.js"
+import { FailedRecords, isTooLarge } from "../client/consumer/group/failed-records.js"
 import type { ClientCore } from "../client/core.js"
 import { AuthenticationError, ClientError } from "../client/errors.js"
 import type { Isolation, Lookup } from "../client/lookup.js"
-import type { Delivery, LockedRecord } from "../client/queue/delivery.js"
+import type { LockedRecord } from "../client/queue/delivery.js"
 import { ensureGroupSettings, type GroupSettings } from "../client/queue/group-settings.js"
 import { ensureDeadLetterTopic } from "../client/queue/letter-topic.js"
 import type { Queue } from "../client/queue/queue.js"
 import { attemptsUsedUp } from "../client/queue/queue-run.js"
 import { jobOf } from "../client/queue/retry-topics.js"
 import { Attempts } from "../client/queue/run-setup.js"
-import { storeLetter } from "../client/queue/store-letter.js"
+import { type FailedDelivery, storeLetter } from "../client/queue/store-letter.js"
 import type { Env } from "../env/env.js"
 import { pause } from "../env/waiting.js"
 import { joinWaitMsMax } from "./group-sessions.js"
@@ -178,7 +178,8 @@ export class QueueMember {
         const isPassing = failure instanceof ClientError && failure.retriable
         this.#failures.warn(`a dead letter is ${isPassing ? "not stored yet" : "refused"}`, record, failure, {})
         if (!isPassing) {
-          this.#refusedLetter = failure
+          // The broker keeps a job that is too large, so other jobs need not wait.
+          if (!isTooLarge(failure) || !delivery.lock.partition.isQueue) this.#refusedLetter = failure
           break
         }
         await pause(env.timers, deadLetterPauseMs)
@@ -209,7 +210,7 @@ export class QueueMember {
   }
 
   /** Errors: ClientError. */
-  storeLetter(delivery: Pick<Delivery, "record" | "deliveryCount" | "error">, reason: unknown): Promise<void> {
+  storeLetter(delivery: FailedDelivery, reason: unknown): Promise<void> {
     const timer = this.parts.env.timers.after(slowLetterMs, () => void this.#restoreDeadLetterTopic())
     return storeLetter(this.#failures, delivery, reason, this.#closed.signal).finally(() => timer.cancel())
   }

@@ -102,7 +102,7 @@ for (const creator of ["a worker", "the broker"])
   )
 
 story(
-  "a worker warns of a weaker dead-letter topic, where only a job that does not fit loses its content",
+  "a worker warns of a weaker dead-letter topic, where only a job that does not fit waits for its letter",
   { topics: { [letters]: { configs: { "max.message.bytes": 1000 } } } },
   async (t) => {
     const lines: string[] = []
@@ -113,8 +113,16 @@ story(
     await sleep(1000)
     await client.close()
     assert.match(lines.join(), /less safe.*max.message.bytes=1000|max.message.bytes=1000.*less safe/)
-    await t.send("a", "b".repeat(5000), { value: createHash("shake128", { outputLength: 2000 }).digest() })
+    await t.send("a", { value: createHash("shake128", { outputLength: 300_000 }).digest() }, "b".repeat(5000))
     await exhaust(t)
-    assert.deepEqual((await t.values(letters)).sort(), ["a", "b".repeat(5000), "null"])
+    await sleep(30_000)
+    assert.deepEqual((await t.values(letters)).sort(), ["a", "b".repeat(5000)])
+    const changes = [{ name: "max.message.bytes", value: "400000" }]
+    await t.admin.incrementalAlterConfigs([{ type: "topic", name: letters, changes }])
+    await sleep(30_000)
+    assert.deepEqual(
+      (await t.broker.records(letters)).slice(2).map(({ value }) => value?.length),
+      [300_000],
+    )
   },
 )

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { surveyNodes } from "../client/admin/diagnosis/node-survey.js"
 import { sleep, until } from "../client/queue/fixtures/scenarios.js"
+import { noise } from "../client/queue/fixtures/story.js"
 import { type QueueSite, queueStory as story } from "./fixtures/queue-site.js"
 import { tieredBrokerSettings } from "./fixtures/tiered-site.js"
 
@@ -134,5 +135,42 @@ story(
     await slow.receive()
     await sleep(15_000)
     assert.deepEqual(await t.values(letters), [])
+  },
+)
+
+story(
+  "a delay past retention is also refused without DescribeConfigs, and the settings stay hidden",
+  {
+    configs,
+    settings: {
+      "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+      "allow.everyone.if.no.acl.found": "true",
+    },
+  },
+  async (t) => {
+    const allow = (operation: "read" | "write") =>
+      t.admin.createAcls([{ principal: "User:*", resourceType: "topic", resourceName: "q", operation }])
+    const keys = ["retention.ms", "cleanup.policy", "ottla.keeps.jobs"]
+    const assertHidden = async (asked: string[]) =>
+      assert.equal(
+        (await t.admin.describeConfigs([{ type: "topic", name: "q", keys: asked }]))[0]!.error?.code,
+        "TOPIC_AUTHORIZATION_FAILED",
+      )
+    await allow("read")
+    await assertHidden(keys)
+    await allow("write")
+    await assert.rejects(t.send({ value: "a", delay: 9000 }), /retention.ms = 2000/)
+    for (const asked of [[], ["retention.ms"], [...keys, "segment.ms"]]) await assertHidden(asked)
+  },
+)
+
+story(
+  "a job whose letter is too large is not kept for ever",
+  { configs, settings: bounded, topics: { [letters]: { configs: { "max.message.bytes": "2000" } } } },
+  async (t) => {
+    await t.define()
+    await t.send({ value: noise(5000) })
+    await sleep(20_000)
+    assert.deepEqual([await t.values(), await t.values(letters)], [[], ["null"]])
   },
 )

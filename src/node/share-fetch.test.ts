@@ -363,6 +363,20 @@ for (const compression of ["none", "gzip"] as const)
     assert.ok(Math.abs(t.world.nowMs - beganMs - 60_000) < 100)
   })
 
+rule("delayed records wait also in batches that are too large to be decompressed at once", async (q) => {
+  await q.produce(1)
+  const large = { compression: "gzip", value: Buffer.alloc(6 << 20) } as const
+  await q.produceDelayed([60_000, undefined, 60_000], large)
+  await q.produceDelayed([undefined, 60_000, 60_000], large)
+  const a = await q.member()
+  for (const offset of [0, 2, 4]) {
+    assert.equal(await a.acquire({ maxWaitMs: 1000 }), `${offset}:1`)
+    await a.acknowledge(range(offset, offset, accept))
+  }
+  assert.equal(await a.acquire({ maxWaitMs: 1000 }), "")
+  assert.match(await a.acquire({ maxWaitMs: 90_000 }), /^1:1 3:1/)
+})
+
 rule(
   "any number of records can pass a delayed one, and the stored state stays small",
   async (q) => {

@@ -2,8 +2,10 @@
 export const notBeforeHeader = "ottla-not-before"
 /** DescribeConfigs shows it for a topic whose retention waits for the jobs of queues. */
 export const keepsJobsSetting = "ottla.keeps.jobs"
+/** They limit the delays in a topic. Ottla shows exactly this list also to a user who may only write the topic. */
+export const delaySettings: readonly string[] = ["retention.ms", "cleanup.policy", keepsJobsSetting]
 
-const valueBytesMax = 40
+export const notBeforeBytesMax = 40
 const milliseconds = /^\d{1,15}$/
 const timeWithZone = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:?\d\d)$/i
 
@@ -12,7 +14,7 @@ const timeWithZone = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d
  * value is something else, and the record is not delayed.
  */
 export function parseNotBefore(value: Uint8Array | string | null | undefined): number | undefined {
-  if (value === null || value === undefined || value.length > valueBytesMax) return undefined
+  if (value === null || value === undefined || value.length > notBeforeBytesMax) return undefined
   const text = (typeof value === "string" ? value : String.fromCharCode(...value)).trim()
   if (milliseconds.test(text)) return Number(text)
   const ms = timeWithZone.test(text) ? Date.parse(text) : Number.NaN

@@ -5,8 +5,10 @@
  *            values that are set. Passwords have no value. Versions: v1+ has synonyms on request, v3+ types and
  *            documentation on request.
  */
+import { resourceTypes } from "../../metadata/image.js"
 import { Errors } from "../../protocol/errors.js"
 import { describeConfigs } from "../../protocol/messages/describe-configs.js"
+import { delaySettings } from "../../protocol/not-before.js"
 import { accessOf } from "../access/access.js"
 import { configRefusal } from "../access/refusals.js"
 import { nodeHandler } from "../services.js"
@@ -15,8 +17,14 @@ export const describeConfigsHandler = nodeHandler(describeConfigs, (services, re
   const access = accessOf(services, context)
   return {
     results: request.resources.map(({ resourceType, resourceName, configurationKeys }) => {
+      const isDelayCheck =
+        resourceType === resourceTypes.topic &&
+        !request.includeSynonyms &&
+        configurationKeys?.length === delaySettings.length &&
+        delaySettings.every((name) => configurationKeys.includes(name)) &&
+        access.allows("write", "topic", resourceName)
       const refused =
-        configRefusal(access, "describeConfigs", { resourceType, resourceName }) ??
+        (isDelayCheck ? undefined : configRefusal(access, "describeConfigs", { resourceType, resourceName })) ??
         services.configs.resourceProblem(resourceType, resourceName)
       if (refused !== undefined) return { ...refused, resourceType, resourceName, configs: [] }
       const wanted =

@@ -1,4 +1,5 @@
 /** Builds the batches with the dead letters of jobs. Source: KIP-1191 for the headers. */
+import type { Offset } from "../../base/ids.js"
 import { batchHeaderBytes } from "../../protocol/batch-header.js"
 import { buildBatch, type RecordInput } from "../../protocol/record-batch.js"
 import type { DeadJob, JobContent } from "../share/letter-contract.js"
@@ -35,12 +36,13 @@ const bytesOf = ({ key, value, headers }: JobContent): number =>
     recordExtraBytes + (key?.length ?? 0) + (value?.length ?? 0),
   )
 
+/** Yields the offset of a job whose letter is too large. */
 export function* letterBatches(
   origin: LetterOrigin,
   jobs: readonly DeadJob[],
   bytesMax: number,
   timestamp: number,
-): Generator<Buffer> {
+): Generator<Buffer | Offset> {
   const build = (records: readonly RecordInput[]): Buffer => buildBatch({ records, timestamp })
   let letters: JobContent[] = []
   let bytes = batchHeaderBytes
@@ -60,6 +62,7 @@ export function* letterBatches(
     // The job may have fitted into its own topic only with compression.
     const alone = buildBatch({ records: [letter], timestamp, compression: "gzip" })
     if (alone.length <= bytesMax) yield alone
+    else if (!job.isExpired) yield job.offset
     else yield build([letterOf(origin, { ...job, content: undefined, reason: `${tooLarge}. ${job.reason}` })])
   }
   if (letters.length > 0) yield build(letters)

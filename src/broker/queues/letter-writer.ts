@@ -9,7 +9,7 @@ import { storeLetters } from "../../protocol/messages/queue-definitions.js"
 import type { Partition } from "../../replication/partition.js"
 import { appendLetters, type Letters, lettersTimeoutMs, type LettersResult } from "../api/store-letters.js"
 import type { Services } from "../services.js"
-import type { DeadJob, LetterWriter } from "../share/letter-contract.js"
+import { type DeadJob, type LetterWriter, OversizedLetters } from "../share/letter-contract.js"
 import { letterBatches } from "./letter-batches.js"
 import { type LetterRoute, letterRoute } from "./letter-route.js"
 
@@ -38,11 +38,16 @@ export class RoutingLetterWriter implements LetterWriter {
     const { maxMessageBytes, segmentBytes } = services.configs.logConfig(topic)
     const origin = { topic: source.topic, partition: source.partition, group: groupId }
     const nowMs = Math.floor(services.env.clock.wallMs())
+    const oversized: number[] = []
     for (const batch of letterBatches(origin, jobs, Math.min(maxMessageBytes, segmentBytes), nowMs)) {
+      if (typeof batch === "number") {
+        oversized.push(batch)
+        continue
+      }
       const result = await this.#send(leader, { ...author, topic, partition, batch })
       if (result.errorCode !== Errors.NONE) return errorOf(`${topic}-${partition} has not stored them`, result)
     }
-    return undefined
+    return oversized.length === 0 ? undefined : new OversizedLetters(topic, oversized)
   }
 
   async #send(leader: number, letters: Letters): Promise<LettersResult> {

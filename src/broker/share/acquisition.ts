@@ -8,7 +8,7 @@
  */
 import type { Offset } from "../../base/ids.js"
 import { wholePayloadBytesMax } from "../../protocol/record-batch.js"
-import type { Chunk, Delay } from "./chunk.js"
+import type { Chunk, ChunkBatch, Delay, SearchedBatch } from "./chunk.js"
 import type { DeliveryWindow, WindowRules } from "./delivery-window.js"
 import { attemptsOf, type Lock, type Run, type Unit } from "./runs.js"
 
@@ -34,6 +34,8 @@ export interface AcquiredRange {
 export class Acquisition {
   readonly ranges: AcquiredRange[] = []
   count = 0
+  /** The acquisition has stopped before this large batch, because its delays are unknown. */
+  unsearched: ChunkBatch | undefined
   #decompressedBytes = 0
 
   constructor(
@@ -43,6 +45,7 @@ export class Acquisition {
     private readonly rules: WindowRules,
     private readonly lock: Lock,
     private readonly wallMs: number,
+    private readonly searched: SearchedBatch | undefined,
   ) {}
 
   /** Acquires from the window's next offset, which the chunk must have, up to `last` at most. */
@@ -76,7 +79,8 @@ export class Acquisition {
 
   /** Adds about `wanted` records from `first` on to the window. False: no more may be added now. */
   #admit(first: Offset, lastMax: Offset, wanted: number): boolean {
-    const { window, chunk, demand, rules } = this
+    const { window, chunk, demand, rules, searched } = this
+    if (this.unsearched !== undefined) return false
     const isNew = first >= window.runs.end
     if (this.#decompressedBytes >= wholePayloadBytesMax || (isNew && !window.hasRoom)) return false
     let last = Math.min(lastMax, first + (isNew ? Math.min(wanted, rules.maxLocks - window.inFlight) : wanted) - 1)
@@ -86,9 +90,16 @@ export class Acquisition {
     const unitStarts = [first]
     for (let index = chunk.indexAt(first); (chunk.batches[index]?.first ?? last + 1) <= last; index++) {
       const batch = chunk.batches[index]!
+      const found =
+        batch.last === searched?.last ? { delays: searched.delays, decompressedBytes: 0 } : chunk.delaysIn(batch)
+      if (found === undefined) {
+        this.unsearched = batch
+        last = batch.first - 1
+        if (last < first) return false
+        break
+      }
       if (!demand.isStrict && batch.first - unitStarts.at(-1)! >= Math.max(1, demand.batchSize))
         unitStarts.push(batch.first)
-      const found = chunk.delaysIn(batch)
       for (const delay of found.delays) {
         // Inside a loaded window, a record whose time has come may be far before the others.
         if (delay.offset < first || delay.offset > last || (isNew && delay.notBeforeMs <= this.wallMs)) continue

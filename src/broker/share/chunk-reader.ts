@@ -12,7 +12,8 @@ import { inMemory } from "../../replication/replica-copy.js"
 import type { ConsumerIsolation } from "../../replication/tiered/remote-reads.js"
 import { readRemote } from "../remote-fetch.js"
 import type { Services } from "../services.js"
-import { Chunk } from "./chunk.js"
+import { Chunk, type ChunkBatch, type SearchedBatch } from "./chunk.js"
+import { largeDelays } from "./large-delays.js"
 
 /** Of all share partitions of a broker. The oldest chunk is dropped first. */
 export const keptChunkBytesMax = 32 << 20
@@ -41,6 +42,11 @@ export class ChunkReader {
   forget(owner: object): void {
     this.#keptBytes -= this.#kept.get(owner)?.bytes ?? 0
     this.#kept.delete(owner)
+  }
+
+  async search({ bytes }: Chunk, { start, end, last }: ChunkBatch): Promise<SearchedBatch> {
+    const delays = await this.services().largeBatches.check({ check: () => largeDelays(bytes.subarray(start, end)) })
+    return { last, delays }
   }
 
   /** Returns NONE if there is nothing to read now. */

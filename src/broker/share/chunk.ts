@@ -34,6 +34,12 @@ export interface Delay {
   readonly notBeforeMs: number
 }
 
+/** The delays of the large batch that ends at `last`. */
+export interface SearchedBatch {
+  readonly last: Offset
+  readonly delays: readonly Delay[]
+}
+
 const headerName = Buffer.from(notBeforeHeader)
 
 export const notBeforeOf = ({ headers }: RecordView): number | undefined =>
@@ -141,14 +147,15 @@ export class Chunk {
 
   /**
    * The records of a batch that have a readable `ottla-not-before`, and the bytes that were decompressed to find them.
-   * A batch above `wholePayloadBytesMax` is not searched.
+   * Undefined: the batch is above `wholePayloadBytesMax`, and needs `large-delays.ts`.
    */
-  delaysIn({ start, end, isAborted }: ChunkBatch): { delays: Delay[]; decompressedBytes: number } {
+  delaysIn({ start, end, isAborted }: ChunkBatch): { delays: Delay[]; decompressedBytes: number } | undefined {
     const delays: Delay[] = []
     const { bytes } = this
     if (isAborted || isOldFormat(bytes, start)) return { delays, decompressedBytes: 0 }
     const payload = recordsPayload(bytes, start, end, wholePayloadBytesMax)
-    if (payload instanceof DecompressError) return { delays, decompressedBytes: wholePayloadBytesMax }
+    if (payload instanceof DecompressError)
+      return payload.kind === "too-large" ? undefined : { delays, decompressedBytes: wholePayloadBytesMax }
     try {
       for (const record of payload.includes(headerName) ? recordsOf(bytes, start) : []) {
         const notBeforeMs = notBeforeOf(record)

@@ -9,7 +9,7 @@ import type { Timer } from "../../env/env.js"
 import { backoffMs } from "../../env/waiting.js"
 import { errorByCode } from "../../protocol/errors.js"
 import { Chunk, notBeforeOf } from "./chunk.js"
-import type { DeadJob, LetterWriter } from "./letter-contract.js"
+import { type DeadJob, type LetterWriter, OversizedLetters } from "./letter-contract.js"
 import type { LoadedPartition } from "./loaded-partition.js"
 import { attemptsOf, isFinished } from "./runs.js"
 
@@ -21,12 +21,14 @@ const pauseMsMin = 100
 const pauseMsMax = 10_000
 
 /** Undefined: the record needs no letter. `stop`: it must stay, and so must all later ones. */
-type Choice = Pick<DeadJob, "attempts" | "reason"> | "stop" | undefined
+type Choice = Pick<DeadJob, "attempts" | "reason" | "isExpired"> | "stop" | undefined
 
 export class DeadJobs {
   /** Why the last letters were not stored. */
   failure: Error | undefined
   #failures = 0
+  /** The next write begins here, so that jobs with too large letters hold back no others. */
+  #resumeAt: Offset = 0
   #timer: Timer | undefined
   #isStopped = false
   /** One write at a time, so that no job is in two of them. */
@@ -64,7 +66,7 @@ export class DeadJobs {
       if (offset >= below) return "stop"
       if (offset < window.runs.start || (run !== undefined && open === undefined)) return undefined
       if (Math.max(headerMs, open?.notBeforeMs ?? 0) > dueUntilMs) return "stop"
-      return { attempts: open === undefined ? 0 : attemptsOf(open), reason }
+      return { attempts: open === undefined ? 0 : attemptsOf(open), reason, isExpired: true }
     }
     for (let from = -1; from < window.runs.start && window.runs.start < Math.min(below, this.loaded.endOffset()); ) {
       from = window.runs.start
@@ -86,7 +88,11 @@ export class DeadJobs {
   async #archiveDead(): Promise<void> {
     const { window } = this.loaded
     const { runs } = window
-    const dead = runs.all.filter(({ state }) => state === "dead").map((run) => ({ ...run }))
+    const all = runs.all.filter(({ state }) => state === "dead")
+    if (all.every(({ last }) => last < this.#resumeAt)) this.#resumeAt = 0
+    const dead = all
+      .map((run) => ({ ...run, first: Math.max(run.first, this.#resumeAt) }))
+      .filter(({ first, last }) => first <= last)
     if (dead.length === 0) return
     let index = 0
     const end = await this.#write(dead[0]!.first, (offset) => {
@@ -98,17 +104,24 @@ export class DeadJobs {
         ? "The last worker has crashed or has lost the lock"
         : "The last worker released it"
       const attempts = attemptsOf(run)
-      return { attempts, reason: `no worker has finished the record in ${attempts} deliveries. ${how}` }
+      const reason = `no worker has finished the record in ${attempts} deliveries. ${how}`
+      return { attempts, reason, isExpired: false }
     })
     if (end instanceof Error) return
+    const kept = this.failure instanceof OversizedLetters ? this.failure.offsets : []
+    if (kept.length > 0) this.#resumeAt = end
     for (const run of dead) {
-      const [first, last] = [Math.max(run.first, runs.start), Math.min(run.last, end - 1)]
-      if (first <= last) window.skip(first, last)
+      let first = Math.max(run.first, runs.start)
+      const runEnd = Math.min(run.last + 1, end)
+      for (const next of [...kept.filter((offset) => offset >= first && offset < runEnd), runEnd]) {
+        if (first < next) window.skip(first, next - 1)
+        first = next + 1
+      }
     }
     window.settle()
   }
 
-  /** Returns the offset below which all chosen jobs from `from` on have their letters. */
+  /** Returns the offset below which all chosen jobs from `from` on have their letters, or are named by `failure`. */
   async #write(from: Offset, choose: (offset: Offset, notBeforeMs: number) => Choice): Promise<Offset | Error> {
     const { groupId, partition, window, writer } = this.loaded
     // A leader that was replaced, or whose group was reset, must write no letters.
@@ -131,6 +144,11 @@ export class DeadJobs {
       bytes += (record?.key?.length ?? 0) + (record?.value?.length ?? 0)
     }
     const failure = jobs.length === 0 ? undefined : await this.letters.write(groupId, partition, jobs)
+    if (failure instanceof OversizedLetters) {
+      this.#failed(failure)
+      window.counts.rejected += jobs.length - failure.offsets.length
+      return end
+    }
     if (failure !== undefined) return this.#failed(failure)
     this.failure = undefined
     this.#failures = 0

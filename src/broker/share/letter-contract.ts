@@ -7,6 +7,8 @@ export interface DeadJob {
   /** The deliveries that have counted. */
   readonly attempts: number
   readonly reason: string
+  /** Retention does not wait for it any longer. Its letter may lack content that is too large. */
+  readonly isExpired: boolean
   /** Undefined: the record is damaged, or too large to be read. */
   readonly content: JobContent | undefined
 }
@@ -15,6 +17,16 @@ export interface JobContent {
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
   readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[]
+}
+
+/** The letters of these jobs are too large for their topic. All others are committed. */
+export class OversizedLetters extends Error {
+  constructor(
+    topic: string,
+    readonly offsets: readonly Offset[],
+  ) {
+    super(`the job at offset ${offsets[0]} is too large for ${topic}. Raise its max.message.bytes`)
+  }
 }
 
 export interface LetterWriter {

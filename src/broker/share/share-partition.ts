@@ -13,7 +13,7 @@ import type { Partition } from "../../replication/partition.js"
 import type { AdvanceListener } from "../../replication/waiters.js"
 import type { ShareSettings, ShareSettingsOf } from "../share-settings.js"
 import { type AcquiredRange, Acquisition, type Demand } from "./acquisition.js"
-import { Chunk } from "./chunk.js"
+import { Chunk, type ChunkBatch, type SearchedBatch } from "./chunk.js"
 import type { ChunkReader } from "./chunk-reader.js"
 import type { DeliveryCounts } from "./delivery-counts.js"
 import {
@@ -90,6 +90,8 @@ export class SharePartition implements AdvanceListener {
   readonly #loading: Promise<void>
   #droppedFor: Refusal | undefined
   readonly #listening: BagEntry<AdvanceListener>
+  #searching: Promise<undefined> | undefined
+  #searched: SearchedBatch | undefined
   #reading: Promise<ErrorCode | undefined> | undefined
   #bytesPerRecord = 1024
   #timer: Timer | undefined
@@ -267,6 +269,7 @@ export class SharePartition implements AdvanceListener {
     minBytes: number,
     settings: ShareSettings,
   ): Promise<ErrorCode | undefined> | undefined {
+    if (this.#searching !== undefined) return this.#searching
     const next = this.window!.nextOffset()
     const chunk = this.#chunk(settings)
     const unseen = this.unseen(settings)
@@ -281,6 +284,11 @@ export class SharePartition implements AdvanceListener {
       this.#reading = undefined
     })
     return this.#reading
+  }
+
+  async #search(chunk: Chunk, batch: ChunkBatch): Promise<undefined> {
+    this.#searched = await this.home.chunks.search(chunk, batch).catch((error) => void this.home.onBroken(error))
+    this.#searching = undefined
   }
 
   async #read(offset: Offset, bytes: number, { isolation }: ShareSettings): Promise<ErrorCode | undefined> {
@@ -318,8 +326,10 @@ export class SharePartition implements AdvanceListener {
     if (!isFirst && chunk.slice(next, next).length > maxBytes) return undefined
     const lock = newLock(session.memberId, Number.POSITIVE_INFINITY, keepMsOf(session, settings))
     const waitingBefore = window.waiting.count
-    const acquisition = new Acquisition(window, chunk, demand, settings, lock, clock.wallMs())
-    const { ranges, count } = acquisition.run(chunk.lastWithin(next, maxBytes))
+    const acquisition = new Acquisition(window, chunk, demand, settings, lock, clock.wallMs(), this.#searched)
+    const { ranges, count, unsearched } = acquisition.run(chunk.lastWithin(next, maxBytes))
+    if (unsearched !== undefined) this.#searching ??= this.#search(chunk, unsearched)
+    if (this.#searched !== undefined && window.nextOffset() > this.#searched.last) this.#searched = undefined
     const records =
       count === 0 || lock.keepMs > 0
         ? chunk.only(ranges)

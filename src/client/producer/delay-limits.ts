@@ -6,7 +6,7 @@
 import { pause } from "../../env/waiting.js"
 import { Errors } from "../../protocol/errors.js"
 import { describeConfigs } from "../../protocol/messages/describe-configs.js"
-import { keepsJobsSetting } from "../../protocol/not-before.js"
+import { delaySettings } from "../../protocol/not-before.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster.js"
 import { BrokerError, ClientError, ClosedError, ConfigError } from "../errors.js"
@@ -67,7 +67,7 @@ export class DelayLimits {
   }
 
   async #read(topic: string): Promise<number> {
-    const configurationKeys = ["retention.ms", "cleanup.policy", keepsJobsSetting]
+    const configurationKeys = [...delaySettings]
     const resources = [{ resourceType: topicResource, resourceName: topic, configurationKeys }]
     const request = { resources, includeSynonyms: false, includeDocumentation: false }
     const { results } = await this.cluster.askAny(

@@ -11,7 +11,7 @@ import { unlessAborted } from "../abort.js"
 import { inBackground } from "../background.js"
 import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
-import { FailedRecords } from "../consumer/group/failed-records.js"
+import { FailedRecords, isTooLarge } from "../consumer/group/failed-records.js"
 import { ClientError, ConfigError, TimeoutError } from "../errors.js"
 import { refuseUnknownOptions } from "../option-names.js"
 import { limitOption, numberOption } from "../options.js"
@@ -314,6 +314,12 @@ export class QueueRun implements Taker {
         await storeLetter(this.#failures, delivery, error, signal)
         break
       } catch (failure) {
+        if (isTooLarge(failure) && delivery.lock.partition.isQueue) {
+          const line = "a job stays in its queue until max.message.bytes of the dead-letter topic allows its letter"
+          this.#failures.warn(line, delivery.record, failure, {})
+          if (!job.delivery.lock.isSettled) job.delivery.lock.acknowledge(Ack.release)
+          return
+        }
         if (!(failure instanceof ClientError) || !failure.retriable) throw failure
         this.#failures.warn("a dead letter is not stored yet, and is sent again", delivery.record, failure, {})
         await pause(this.parts.env.timers, deadLetterPauseMs)

@@ -179,8 +179,8 @@ story("a dead-letter topic that is missing or refuses a record ends the run", as
   await world.send("a")
   const queue = new QueueWorld(client, "q").queue()
   await assert.rejects(queue.run(fails), /dead-letter topic q\.dead-letters cannot be used.*Create it/)
-  await client.admin().createTopics([{ name: "small", configs: { "max.message.bytes": "100" } }])
-  await assert.rejects(queue.run(fails, { retry: { attempts: 1 }, deadLetterTopic: "small" }), /has not acknowledged/)
+  await client.admin().createTopics([{ name: "keyed", configs: { "cleanup.policy": "compact" } }])
+  await assert.rejects(queue.run(fails, { retry: { attempts: 1 }, deadLetterTopic: "keyed" }), /has not acknowledged/)
   assert.deepEqual(seen(await queue.receive()), ["a2"])
 })
 
@@ -225,7 +225,22 @@ story(
   { settings: { "message.max.bytes": "10000" } },
 )
 
-story(
+story("a job that is too large for the dead-letter topic stays until its letter fits", async (world, { broker }) => {
+  const admin = world.client.admin()
+  await world.create()
+  await admin.createTopics([{ name: "q.dead-letters", configs: { "max.message.bytes": "2000" } }])
+  await world.send({ value: noise(5_000) }, "a")
+  const sizes = async () => (await world.deadLetters.peek()).map(({ record }) => record.value?.length)
+  await Promise.race([world.queue().run(fails, { retry: { attempts: 1 } }), sleep(20_000)])
+  assert.deepEqual(await sizes(), [1])
+  const changes = [{ name: "max.message.bytes", value: "9000" }]
+  await admin.incrementalAlterConfigs([{ type: "topic", name: "q.dead-letters", changes }])
+  await sleep(15_000)
+  await broker.until.groupLag("q")
+  assert.deepEqual(await sizes(), [1, 5_000])
+})
+
+plainStory(
   "a record that is too large for the dead-letter topic gets a letter without content",
   async (world, { broker }) => {
     await world.create()

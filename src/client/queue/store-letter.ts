@@ -1,13 +1,23 @@
-/** Stores the dead letter of a delivery. It has no content if the record is damaged, or too large for the topic. */
+/**
+ * Stores the dead letter of a delivery.
+ *
+ * It has no content if the record is damaged, or if it is too large for the topic and its broker would not keep it.
+ */
 import { type FailedRecords, isTooLarge } from "../consumer/group/failed-records.js"
 import { thrownText } from "../thrown-text.js"
 import { unreadableHeader } from "./dead-letters.js"
 import type { Delivery } from "./delivery.js"
+import type { Lock } from "./lock.js"
+
+export interface FailedDelivery extends Pick<Delivery, "record" | "deliveryCount" | "error"> {
+  /** Undefined: only the broker of a queue holds the lock. */
+  readonly lock?: Lock
+}
 
 /** Errors: as `FailedRecords.setAside`. */
 export async function storeLetter(
   failures: FailedRecords,
-  { record, deliveryCount, error }: Pick<Delivery, "record" | "deliveryCount" | "error">,
+  { record, deliveryCount, error, lock }: FailedDelivery,
   reason: unknown,
   signal: AbortSignal,
 ): Promise<void> {
@@ -16,7 +26,7 @@ export async function storeLetter(
   try {
     await failures.setAside(isUnreadable ? empty : record, reason, deliveryCount, signal)
   } catch (failure) {
-    if (isUnreadable || !isTooLarge(failure)) throw failure
+    if (isUnreadable || !isTooLarge(failure) || (lock?.partition.isQueue ?? true)) throw failure
     // Otherwise the record would end one run after another, and the broker would then give it up without a letter.
     const note = "This letter has no content, because the record is too large for max.message.bytes of this topic"
     await failures.setAside(empty, `${note}. ${thrownText(reason)}`, deliveryCount, signal)
