@@ -29,8 +29,8 @@ const allowedSkips: readonly AllowedSkip[] = [
     because: "a controller that runs late waits longer on purpose, so the measured time says nothing",
   },
   {
-    name: /^src\/console\/browser\/overview/,
-    says: /other tests have created topics|it starts its own brokers/,
+    name: /^src\/console\/browser\/(overview|operations|sql)\./,
+    says: /other tests have created topics|it starts (its own|a second) broker|has no (exact mirrors|query service)/,
     because: "these tests do not apply when the check console-kafka runs them with Apache Kafka",
   },
   { name: /^folders-letter-case$/, says: /ntfs-3g|cannot be mounted/, because: "it needs root, FUSE and ntfs-3g" },

@@ -88,7 +88,7 @@ export const franzGo: Check = {
     mkdirSync(home, { recursive: true })
     writeFileSync(join(home, "main.go"), program)
     writeFileSync(join(home, "go.mod"), `module compat\n\ngo 1.21\n\nrequire github.com/twmb/franz-go ${version}\n`)
-    const options = { cwd: home, timeoutMs: 300_000 }
+    const options = { cwd: home, timeoutMs: 900_000 }
     const tidied = await run("go", ["mod", "tidy"], options)
     if (tidied.code !== 0) throw new Skip(`go could not fetch franz-go: ${tail(tidied.stderr, 1)}`)
     await runOk("go", ["build", "-o", "compat", "."], options)

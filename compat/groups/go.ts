@@ -26,7 +26,7 @@ export const goProgram = installer(
     for (const file of readdirSync(sources)) copyFileSync(join(sources, file), join(home, file))
     const requirements = Object.entries(required).map(([module, version]) => `require ${module} ${version}\n`)
     writeFileSync(join(home, "go.mod"), `module compat/program\n\ngo 1.25.0\n\n${requirements.join("")}`)
-    const options = { cwd: home, timeoutMs: 300_000 }
+    const options = { cwd: home, timeoutMs: 900_000 }
     const tidied = await run("go", ["mod", "tidy"], options)
     if (tidied.code !== 0) throw new Skip(`go could not fetch the clients: ${tail(tidied.stderr, 1)}`)
     const program = join(home, "program")
