@@ -46,6 +46,14 @@ test("the states of share groups are reported only if more brokers could have a 
   )
 })
 
+test("a topic that the brokers create has too few replicas only if more brokers could have one", () => {
+  for (const topic of ["__transaction_state", "__share_group_state", "__remote_log_metadata"]) {
+    const partitions = [partition(0, [1], { topic, wantedMinIsr: 2 })]
+    assert.deepEqual(tooFewReplicas(cluster({ brokers: [broker(1)], partitions })), [])
+    assert.match(tooFewReplicas(cluster({ brokers: [broker(1), broker(2)], partitions })).join(), /\(1 of 2\)/)
+  }
+})
+
 test("brokers whose clocks differ are reported with the difference, without judging which is wrong", () => {
   const warnings = (...aheadMs: number[]) =>
     differentClocks(

@@ -20,6 +20,7 @@ import { brokerTimeoutMs } from "../../client/admin/placement/read-state.js"
 const topicsNamedMax = 10
 const consumerOffsetsTopic = "__consumer_offsets"
 const shareStateTopic = "__share_group_state"
+const transactionStateTopic = "__transaction_state"
 const remoteMetadataTopic = "__remote_log_metadata"
 /** Smaller differences are ignored, because the brokers' reports take some time. */
 const clockSkewMsMax = 60_000
@@ -68,7 +69,7 @@ async function tieredProblems(admin: Admin, { partitions }: ClusterState): Promi
 export function tooFewReplicas({ partitions, brokers }: ClusterState): string[] {
   // The brokers create these topics with as many replicas as they can, and with the minimum for three.
   const isAtItsBest = (topic: string, replicas: number) =>
-    (topic === remoteMetadataTopic || topic === shareStateTopic) && replicas >= brokers.length
+    [remoteMetadataTopic, shareStateTopic, transactionStateTopic].includes(topic) && replicas >= brokers.length
   const topics = new Map<string, string>()
   for (const { topic, replicas, wantedMinIsr } of partitions)
     if (replicas.length < wantedMinIsr && !isAtItsBest(topic, replicas.length))
