@@ -105,7 +105,36 @@ A broker serves [metrics](../reference/metrics.md) for Prometheus at \`http://12
 |---|---|
 | \`/healthz\` | Status 200 if the process runs. |
 | \`/readyz\` | Status 200 if requests can be served. Otherwise status 503 with the checks that fail. |
-| \`/metrics\` | Metrics in Prometheus' text format. On a secured node it [needs a login](../build/http-api.md#security). |
+| \`/metrics\` | Metrics in Prometheus' text format. On a secured node it [needs a login](#prometheus). |
+
+## Prometheus
+
+On a [secured cluster](tls.md#create-a-secured-cluster), create a user as \`admin\`. Without these ACLs a scrape succeeds, but lacks the metrics of topics, groups and disks:
+
+\`\`\`sh
+(umask 077 && openssl rand -hex 16 > prometheus.password)
+ottla user create prometheus < prometheus.password
+ottla acl allow prometheus --operation describe --topic '*' --group '*' --cluster
+ottla acl allow prometheus --operation describe-configs --cluster
+\`\`\`
+
+Put that file, the cluster's \`ca.pem\` and the package's \`dashboards/alerts.yml\` beside this \`prometheus.yml\`, and let the user of Prometheus read them:
+
+\`\`\`yaml
+rule_files: [alerts.yml]
+scrape_configs:
+  - job_name: ottla
+    scrape_interval: 15s
+    scheme: https
+    tls_config: { ca_file: ca.pem }
+    basic_auth: { username: prometheus, password_file: prometheus.password }
+    static_configs:
+      - targets: ["kafka1:9095", "kafka2:9095", "kafka3:9095"]
+\`\`\`
+
+Without security, use the addresses of \`ottla.http.listeners\`, and leave out \`scheme\`, \`tls_config\` and \`basic_auth\`. A controller without a broker has no default for \`ottla.http.listeners\`, so set it there.
+
+Check that \`up\` is 1 for each node. A job that has never reached a node, for example with a wrong password, causes no alert.
 
 ## Health
 
@@ -122,6 +151,8 @@ A node logs why it closes the connection of a client, with address, client id, A
 Add [dashboards/alerts.yml](../../dashboards/alerts.yml) to \`rule_files\` of Prometheus. Give each cluster its own job, and scrape all nodes, also the controllers, at least once a minute. A rolling restart causes no alert if each partition can spare a replica and each node is back within five minutes.
 
 ${table(["alert", "remedy"], alerts)}
+
+These rules do not watch applications. For consumers and [SQL queries](query-service.md#records-that-fail), add a rule with your own limit, such as \`ottla_group_lag_max_seconds > 600\`.
 
 With another system, watch these first: whether every node responds, whether the sum of \`ottla_active_controller\` is 1, and \`ottla_condition\`. Without a controller, the numbers of offline and under-replicated partitions do not change. [Metrics of Apache Kafka](../reference/kafka-metrics.md) translates existing rules and dashboards.
 `

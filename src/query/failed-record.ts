@@ -12,6 +12,6 @@ export function throwWithRemedy(error: unknown): never {
   const { code, cause, failure } = error
   const remedy = mustBeRepeated(failure)
     ? "The query can continue when the cause is removed"
-    : "To continue without such records, run SET 'ottla.on.error' = 'skip' and repeat the statement"
+    : "To continue without such records, run SET 'ottla.on.error' = 'skip' and repeat the statement in the same command or prompt"
   throw new StreamsError(code, `${failureText(failure)}. ${remedy}`, cause, failure)
 }
