@@ -261,3 +261,44 @@ story("a consumer's record with two letters is appended once", async (world, { b
   await world.deadLetters.redrive()
   assert.deepEqual([(await stored(broker)).length, await open(world)], [4, ""])
 })
+
+for (const [clock, skewMs] of [
+  ["behind", -60_000],
+  ["ahead", 60_000],
+] as const)
+  story(`a second letter and a new failure are told apart if the worker's clock is ${clock}`, async (world) => {
+    await world.create()
+    await world.fail(["a"])
+    const { topic, key, value, headers, timestamp } = (await world.deadLetters.peek())[0]!.record
+    const store = () => world.client.producer().send({ topic, key, value, headers, timestamp: timestamp + skewMs })
+    await store()
+    await world.deadLetters.redrive({ ids: ["0:0"] })
+    const repeated = await world.deadLetters.redrive()
+    await store()
+    assert.deepEqual([repeated.sent, (await world.deadLetters.redrive()).sent], [0, 1])
+  })
+
+story("a job that is too large for the retry topic keeps its letter, and the error has the remedy", async (world) => {
+  const admin = world.client.admin()
+  await world.create()
+  await admin.createTopics([{ name: "q.redriven.q", configs: { "max.message.bytes": "2000" } }])
+  await world.fail([{ value: noise(5_000) }])
+  await assert.rejects(world.deadLetters.redrive(), /Raise max\.message\.bytes of q\.redriven\.q/)
+  const changes = [{ name: "max.message.bytes", value: "9000" }]
+  await admin.incrementalAlterConfigs([{ type: "topic", name: "q.redriven.q", changes }])
+  assert.equal((await world.deadLetters.redrive()).sent, 1)
+})
+
+story("a letter that was sent back is not sent again from a copy with other offsets", async (world) => {
+  await world.create()
+  await world.fail(["a"])
+  const { topic, key, value, headers, timestamp } = (await world.deadLetters.peek())[0]!.record
+  await world.deadLetters.redrive()
+  await world.client.admin().deleteTopics([topic])
+  await world.client.admin().createTopics([{ name: topic }])
+  await world.client.producer().sendAll([
+    { topic, value: "no letter" },
+    { topic, key, value, headers, timestamp },
+  ])
+  assert.deepEqual([await open(world), (await world.deadLetters.redrive()).sent], ["a", 0])
+})

@@ -6,7 +6,7 @@
  */
 import { groupBy } from "../../../base/group-by.js"
 import { backoffMs, pause } from "../../../env/waiting.js"
-import { headerPrefix } from "../../consumer/group/failed-records.js"
+import { headerPrefix, isTooLarge } from "../../consumer/group/failed-records.js"
 import { ClientError, TransactionError } from "../../errors.js"
 import type { Producer, ProducerRecord } from "../../producer/producer.js"
 import { redrivenHeader, redrivenText } from "../retry-topics.js"
@@ -24,7 +24,7 @@ import { outdatedOf } from "./outdated.js"
 import { Progress, progressTopicOf, redriveGroupOf } from "./progress.js"
 import { ProgressWriter } from "./progress-writer.js"
 import { openRetryTopic } from "./retry-route.js"
-import { EarlierJobs, jobIdHeader, jobIdOf, SentJobs } from "./sent-jobs.js"
+import { EarlierJobs, jobHeaderOf, jobIdOf, SentJobs } from "./sent-jobs.js"
 
 /** `repeated`: another letter of its job was sent. */
 type Ending = "sent" | "repeated" | "unreadable" | "outdated" | "dropped"
@@ -143,7 +143,9 @@ export class Redrive {
     )
     if (this.selection.ids === undefined) ranges.push([0, Number(open()[0]?.record.offset ?? last.offset + 1n)])
     progress.close(partition, ranges, last.timestamp)
-    await writer.store(progress, partition, jobs)
+    await writer.store(progress, partition, jobs).catch((error: unknown) => {
+      throw withRemedy(error, jobs)
+    })
     this.#sent.add(jobIds)
     for (const ending of endings.values()) this.counts[ending]++
     this.#closedCount += endings.size
@@ -185,7 +187,7 @@ export class Redrive {
   #jobOf(letter: DeadLetter, jobId: string, topic: string): ProducerRecord {
     const { key, value, headers } = contentOf(letter)
     const redriven = { key: redrivenHeader, value: redrivenText(letter.origin, `${letter.id}@${this.letters.topicId}`) }
-    return { topic, partition: 0, key, value, headers: [...headers, { key: jobIdHeader, value: jobId }, redriven] }
+    return { topic, partition: 0, key, value, headers: [...headers, jobHeaderOf(jobId, this.letters), redriven] }
   }
 
   /** Appends the records to their own topics. Returns the first error. */
@@ -212,6 +214,14 @@ export class Redrive {
     if (!this.#warned.has(line)) this.letters.client.cluster.env.log.log("warn", line, { groupId: this.letters.group })
     this.#warned.add(line)
   }
+}
+
+/** A retry topic keeps its limit when that of the dead-letter topic is raised. */
+function withRemedy(error: unknown, jobs: readonly ProducerRecord[]): unknown {
+  if (!(error instanceof ClientError) || !isTooLarge(error) || jobs.length === 0) return error
+  const topics = [...new Set(jobs.map(({ topic }) => topic))].join(", ")
+  const advice = `Raise max.message.bytes of ${topics} above that of the dead-letter topic`
+  return new ClientError(error.code, `a job is too large to be sent back, so its letter stays. ${advice}`, false, error)
 }
 
 function contentOf({

@@ -7,16 +7,22 @@
 import { createHash } from "node:crypto"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
 import { untraced } from "../../options.js"
+import { redrivenOf } from "../retry-topics.js"
 import { type DeadLetter, letterHeader, type LetterTopic, resultOf } from "./letters.js"
 
 /** Jobs of one call that are remembered. */
 const jobsMax = 1_000_000
 /** The newest offsets of a retry topic in which the jobs of other calls are found. */
 const recalledMax = 100_000n
+/** The search begins so long before the oldest letter, because its writer has another clock. */
+const skewMsMax = 600_000
 const digestBytes = 16
 
-/** In a retry topic: the result of `jobIdOf` for the letter that was sent. */
-export const jobIdHeader = `${headerPrefix}job`
+/** For a job in a retry topic: its id, and the end offset of each partition of the letters. */
+export const jobHeaderOf = (id: string, { ends }: LetterTopic): { key: string; value: string } => ({
+  key: `${headerPrefix}job`,
+  value: `${id} ${ends.join()}`,
+})
 
 /** With the content, because a topic that was created again has the same offsets. */
 export function jobIdOf({ origin, record: { key, value, headers } }: DeadLetter): string {
@@ -45,10 +51,17 @@ export class SentJobs {
   }
 }
 
+interface EarlierJob {
+  readonly offset: bigint
+  readonly timestamp: number
+  /** From its header. Undefined: they belong to another topic, such as the source of a translated mirror. */
+  readonly ends: string | undefined
+}
+
 /** The jobs that other calls have written to one retry topic. It is valid until this call is fenced. */
 export class EarlierJobs {
-  /** By id: the latest time at which the job was sent. */
-  readonly #sentMs = new Map<string, number>()
+  /** By id: the newest record of the job. */
+  readonly #sent = new Map<string, EarlierJob>()
   #unread: { readonly first: bigint; end: bigint } | undefined
 
   constructor(
@@ -56,14 +69,17 @@ export class EarlierJobs {
     readonly topic: string,
   ) {}
 
-  /** A letter that is younger than the redrive is a new failure, for example of a group that has gone back. */
+  /** A letter that was stored after the redrive is a new failure, for example of a group that has gone back. */
   has(id: string, { record }: DeadLetter): boolean {
-    return record.timestamp <= (this.#sentMs.get(id) ?? Number.NEGATIVE_INFINITY)
+    const job = this.#sent.get(id)
+    if (job === undefined) return false
+    if (job.ends === undefined) return record.timestamp <= job.timestamp
+    return record.offset < Number(job.ends.split(",")[record.partition] ?? 0)
   }
 
   /** Reads what `has` needs for these letters. Errors: those of the admin client and of a consumer. */
   async readFor(found: readonly DeadLetter[]): Promise<void> {
-    const { client, admin } = this.letters
+    const { client, admin, topicId } = this.letters
     const place = { topic: this.topic, partition: 0 }
     if (this.#unread === undefined) {
       const end = resultOf((await admin.listOffsets([place]))[0]).offset
@@ -72,7 +88,8 @@ export class EarlierJobs {
     const { first, end } = this.#unread
     if (first === end) return
     const oldestMs = found.reduce((least, { record }) => Math.min(least, record.timestamp), Number.POSITIVE_INFINITY)
-    const { offset } = resultOf((await admin.listOffsets([{ ...place, at: { timestamp: Math.max(0, oldestMs) } }]))[0])
+    const timestamp = Math.max(0, oldestMs - skewMsMax)
+    const { offset } = resultOf((await admin.listOffsets([{ ...place, at: { timestamp } }]))[0])
     if (offset < 0n || offset >= end) return
     this.#unread.end = offset > first ? offset : first
     await using consumer = client.consumer(
@@ -80,8 +97,10 @@ export class EarlierJobs {
     )
     consumer.seek(this.topic, 0, this.#unread.end)
     for await (const record of consumer) {
-      const id = letterHeader(record, "job")
-      if (id !== undefined) this.#sentMs.set(id, Math.max(record.timestamp, this.#sentMs.get(id) ?? 0))
+      const [id, ends] = letterHeader(record, "job")?.split(" ") ?? []
+      if (id === undefined || record.offset < (this.#sent.get(id)?.offset ?? 0n)) continue
+      const isOwn = redrivenOf(record)?.letter.endsWith(`@${topicId}`)
+      this.#sent.set(id, { offset: record.offset, timestamp: record.timestamp, ends: isOwn ? ends : undefined })
     }
   }
 }
