@@ -62,14 +62,38 @@ test("in a topic that begins after offset 0, ids continue above all that the mis
     })
 })
 
+function damage({ g: { t } }: RegistryWorld, text: string): void {
+  const path = t.disk.paths().find((each) => /\/_schemas-0\/0+\.log$/.test(each))!
+  t.disk.flipBit(path, Buffer.from(t.disk.peek(path)!).indexOf(text), 3)
+}
+
 test("the id in a damaged batch is not given again", () =>
   inRegistryWorld(async (r) => {
-    const { t } = r.g
     await r.register("first", '"int"')
     const id = await r.register("second", '"boolean"')
-    await t.restart()
-    const path = t.disk.paths().find((each) => /\/_schemas-0\/0+\.log$/.test(each))!
-    t.disk.flipBit(path, Buffer.from(t.disk.peek(path)!).indexOf("boolean"), 3)
-    assert.ok((await r.another().register("new", '"long"')) > id)
-    assert.ok(t.world.logLines.some(({ message }) => message.includes("skips a record")))
+    await r.g.t.restart()
+    damage(r, "boolean")
+    const node = r.another()
+    await node.ok("PUT /mode/other", { mode: "IMPORT" })
+    await node.register("other", '"int"', { id: 1, version: 1 })
+    assert.ok((await node.register("new", '"long"')) > id)
+    assert.ok(r.g.t.world.logLines.some(({ message }) => message.includes("skips a record")))
+  }))
+
+test("after each damaged batch, no version or id is assigned until a schema is imported", () =>
+  inRegistryWorld(async (r) => {
+    for (const type of ["int", "double", "boolean"]) await r.register(type, `"${type}"`)
+    await r.g.t.restart()
+    for (const [type, id] of Object.entries({ boolean: 3, double: 2 })) {
+      damage(r, type)
+      const node = r.another()
+      const path = `POST /subjects/${type}/versions`
+      for (const schema of ['"long"', '"int"'])
+        assert.match(await node.fails(42205, path, { schema }), /damaged.*IMPORT/)
+      assert.equal(await node.register("int", '"int"'), 1)
+      await node.ok(`PUT /mode/${type}`, { mode: "IMPORT" })
+      await node.fails(42205, path, { schema: `"${type}"`, id })
+      await node.register(type, `"${type}"`, { id, version: 1 })
+      assert.ok((await r.another().register(`new-${id}`, '"long"')) > 3)
+    }
   }))

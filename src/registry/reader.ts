@@ -130,6 +130,7 @@ export class RegistryReader {
         if (!(error instanceof UnreadableError)) throw error
         this.#skipped(replica, error.offset, error)
         replica.state.damagedOffsets += Number(error.nextOffset - error.offset)
+        replica.state.openDamage.add(Number(error.nextOffset))
         replica.offset = Number(error.nextOffset)
         replica.leaderEpoch = -1
       }

@@ -77,11 +77,13 @@ export type Entry =
   | { readonly kind: "context"; readonly context: string; readonly value?: true }
   | { readonly kind: "deleted subject"; readonly subject: string; readonly upTo: number }
   | { readonly kind: "cleared subject"; readonly subject: string }
+  | { readonly kind: "accepted damage"; readonly endOffset: number }
   | { readonly kind: "used id"; readonly context: string; readonly id: number }
   | { readonly kind: "used version"; readonly subject: string; readonly version: number }
 
 /** Other registries skip records of the type NOOP. */
 const highestIdName = "__ottla_highest_id"
+const damagePrefix = "__ottla_accepted_damage_"
 
 /** Undefined: the record changes nothing. Throws if it cannot be read. */
 export function readEntry({ key, value }: StoredRecord): Entry | undefined {
@@ -108,6 +110,8 @@ export function readEntry({ key, value }: StoredRecord): Entry | undefined {
     case "CLEAR_SUBJECT":
       return isRemoved ? undefined : { kind: "cleared subject", subject }
     case "NOOP":
+      if (!isRemoved && subject.startsWith(damagePrefix))
+        return { kind: "accepted damage", endOffset: Number(subject.slice(damagePrefix.length)) }
       if (isRemoved || !subject.endsWith(highestIdName)) return undefined
       return { kind: "used id", context: contextOf(subject), id: read(idValue).id }
     default:
@@ -159,6 +163,7 @@ export const records = {
     record({ keytype: "CONTEXT", tenant: "default", context, magic: 0 }, { tenant: "default", context }),
   /** It outlasts the compaction of schemas that were deleted permanently. */
   highestId: (context: string, id: number) => ofSubject("NOOP", inContext(context, highestIdName), { id }),
+  acceptedDamage: (endOffset: number) => ofSubject("NOOP", damagePrefix + endOffset, {}),
   nothing: () => record({ keytype: "NOOP", magic: 0 }, null),
   /** Compaction compares bytes, and registries write keys differently. So each key that was read is removed. */
   removal: (stored: { readonly keys: readonly string[] } | undefined): StoredRecord[] =>

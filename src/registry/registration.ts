@@ -134,6 +134,13 @@ function tagged(state: RegistryState, subject: string, request: RegisterRequest,
   return changed(own, previous ? tagsOf(parsedVersion(state, previous), false) : [], [])
 }
 
+function refuseIfDamaged({ openDamage: [endOffset] }: RegistryState): void {
+  if (endOffset === undefined) return
+  throw errors.notPermitted(
+    `The batch before offset ${endOffset} of the registry's topic is damaged, so a new version or id could be one that it has used. In the mode IMPORT, register the lost schemas with their id and version`,
+  )
+}
+
 function newId(state: RegistryState, context: string): number {
   if (state.hasLostIds)
     throw errors.notPermitted(
@@ -168,6 +175,7 @@ export function register(
   if (known !== undefined) return { records: [], result: known }
   refuseIfReadOnly(state, subject)
   if (isImport !== request.id >= 0) throw wrongMode(subject, isImport ? "not in read-write" : "not in import")
+  if (!isImport || request.version <= 0) refuseIfDamaged(state)
 
   const all = state.versions(subject, true)
   const next = state.highestVersion(subject) + 1
@@ -201,6 +209,7 @@ export function register(
       ...(replaced === undefined ? [] : [records.highestId(context, state.highestId(context))]),
       records.schema(result),
       ...outdated.filter((each) => state.referrersOf(each).length === 0).flatMap(records.removal),
+      ...[...state.openDamage].map(records.acceptedDamage),
     ],
     result,
   }

@@ -72,6 +72,8 @@ export class RegistryState {
   startOffset = 0
   /** The number of offsets in batches that could not be read. */
   damagedOffsets = 0
+  /** The end offsets of those batches that no import has made up for. */
+  readonly openDamage = new Set<number>()
   readonly #subjects = new Map<string, Version[]>()
   readonly #byId = new Index()
   readonly #byGuid = new Index()
@@ -141,6 +143,7 @@ export class RegistryState {
     if (entry.kind === "schema") this.#setVersion(entry, key, timestamp)
     else if (entry.kind === "config") put(this.configs, entry.subject, key, entry.value)
     else if (entry.kind === "mode") put(this.modes, entry.subject, key, entry.value)
+    else if (entry.kind === "accepted damage") this.openDamage.delete(entry.endOffset)
     else if (entry.kind === "used id") this.#useId(entry.context, entry.id)
     else if (entry.kind === "used version")
       this.#unreadVersions.set(entry.subject, Math.max(entry.version, this.#unreadVersions.get(entry.subject) ?? 0))
