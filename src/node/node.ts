@@ -14,7 +14,7 @@ import type { ServerConfig } from "../config/server-config.js"
 import { DiskError, type Env, type Timer } from "../env/env.js"
 import { resultWithin } from "../env/waiting.js"
 import { emptyImage, type Endpoint, type MetadataImage, topicById } from "../metadata/image.js"
-import { queuesByTopic } from "../metadata/queues.js"
+import { keepingQueues } from "../metadata/copied-queues.js"
 import { decodeRecord, encodeRecord, type MetadataRecord } from "../metadata/records.js"
 import { replayBatch } from "../metadata/replay.js"
 import { snapshotRecords } from "../metadata/snapshot.js"
@@ -286,7 +286,7 @@ export class Node {
         backlogBytes: sizes.backlogBytes,
         ...(newClusterId !== undefined && { newClusterId }),
         configOf: (topic) => node!.#configs.logConfig(topic),
-        queuesOf: (topic) => queuesByTopic(node!.#machine.head).get(topic),
+        queuesOf: (topic) => keepingQueues(node!.#machine.head).get(topic),
         topicNameOf: (topicId) => topicById(node!.#machine.head, topicId)?.name,
         topicOf: (name) => knownTopic(node!.#machine.head, name),
         cleanerSettings: () => cleanerSettingsOf(config, node!.#configs, sizes.cleanerBytes),

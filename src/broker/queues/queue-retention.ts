@@ -8,7 +8,9 @@ import type { Offset } from "../../base/ids.js"
 import { shellWord } from "../../base/shell-word.js"
 import { Slots } from "../../base/slots.js"
 import { DiskError } from "../../env/env.js"
-import { groupOverrides, queueSource, queuesByTopic } from "../../metadata/queues.js"
+import { keepingQueues } from "../../metadata/copied-queues.js"
+import { activeMirrorOf } from "../../metadata/mirrors.js"
+import { groupOverrides, queueSource } from "../../metadata/queues.js"
 import type { Condition } from "../../observe/conditions.js"
 import { Errors } from "../../protocol/errors.js"
 import type { Partition } from "../../replication/partition.js"
@@ -50,7 +52,7 @@ export class QueueRetention {
   check(appliesLimits: boolean): void {
     const { image, replicas, configs } = this.services()
     const extraMs = configs.brokerNumber("ottla.queue.retention.extra.ms")
-    const byTopic = queuesByTopic(image())
+    const byTopic = keepingQueues(image())
     for (const partition of this.#holders.keys())
       if (!partition.servesAsLeader || !byTopic.has(partition.topic)) this.#holders.delete(partition)
     for (const [topic, queues] of byTopic)
@@ -68,7 +70,7 @@ export class QueueRetention {
   }
 
   conditions(): Condition[] {
-    const byTopic = queuesByTopic(this.services().image())
+    const byTopic = keepingQueues(this.services().image())
     const found = new Map<string, Condition>()
     for (const [{ topic, log }, holders] of this.#holders)
       for (const { groupId, offset, records, failure } of holders) {
@@ -135,21 +137,28 @@ export class QueueRetention {
   }
 
   async #neededFrom(partition: Partition, groupId: string): Promise<Offset | undefined> {
-    const { shareState, shareSettings } = this.services()
+    const { shareState } = this.services()
     const key = { groupId, topicId: partition.topicId, partition: partition.partition }
     const { errorCode, startOffset } = await shareState.summary(key)
     if (errorCode !== Errors.NONE) return undefined
-    // Such a queue has no jobs in the partition before its first fetch.
-    if (startOffset < 0 && shareSettings(groupId, partition).offsetReset.type !== "earliest")
-      return Number.POSITIVE_INFINITY
+    if (startOffset < 0 && !this.#hasJobsWithoutStart(partition, groupId)) return Number.POSITIVE_INFINITY
     return Math.max(startOffset, partition.logStartOffset, this.#forfeited.get(partition)?.get(groupId) ?? 0)
+  }
+
+  #hasJobsWithoutStart(partition: Partition, groupId: string): boolean {
+    const { image, shareSettings } = this.services()
+    // The start offset of a copied queue arrives after its records.
+    if (queueSource(groupOverrides(image(), groupId), partition.topic) === undefined)
+      return activeMirrorOf(image(), partition.topicId) !== undefined
+    return shareSettings(groupId, partition).offsetReset.type === "earliest"
   }
 
   async #limit(partition: Partition, groupId: string, start: Offset, found: JobLimits): Promise<Holder> {
     const services = this.services()
     const { topic } = partition
     const source = queueSource(groupOverrides(services.image(), groupId), topic)
-    if (source === undefined) return { groupId, offset: start, records: 0, failure: undefined }
+    // A copied queue has no worker whose permissions could store letters. Its source applies the limits.
+    if (source === undefined) return { groupId, offset: start, records: found.expiredEnd - start, failure: undefined }
     const usedMs = services.shares.sessions.hasGroup(groupId) ? Number.POSITIVE_INFINITY : source.sinceMs
     const limits = found.limits.filter(({ usedUntilMs }) => usedMs <= usedUntilMs)
     // No job is due that early, so this passes only markers and aborted records.

@@ -20,6 +20,7 @@ import {
   writeOffsets,
 } from "../group-offsets.js"
 import { activeTopics, isAtSource, isPaused, type LinkRun, readSourceTopics, remember, remembered } from "./link-run.js"
+import { noteQueues } from "./queues.js"
 import { GroupSettings } from "../group-settings.js"
 import { decideOffset } from "../offset-decision.js"
 
@@ -52,13 +53,14 @@ export class GroupCopier {
     const [include, exclude] = ["include", "exclude"].map((name) => mirrorText(run.settings, `mirror.groups.${name}`))
     const failedBack = markedTopics(run, topics)
     if (failedBack.length === 0) this.uncorrected = []
+    const names = new Set(topics.map(({ name }) => name))
+    if (include === "") await noteQueues(run, new Map(), [...names])
     if (topics.length === 0 || (include === "" && failedBack.length === 0)) return true
     const isSelected = groupFilter(include, exclude)
     const listed = await listGroups(run.source)
     const groupIds = [...new Set([...listed.keys(), ...this.#copies.keys()])].filter(isSelected)
     const errors: ClientError[] = []
     const wanted = new Map<string, CommittedOffset[]>()
-    const names = new Set(topics.map(({ name }) => name))
     for (const [groupId, offsets] of await readOffsets(run.source, listed, groupIds, errors)) {
       const own = offsets.filter(({ topic }) => names.has(topic))
       if (own.length > 0 || this.#copies.has(groupId)) wanted.set(groupId, own)
@@ -81,6 +83,8 @@ export class GroupCopier {
         isReader: (groupId) => wanted.has(groupId),
         skip: (name, reason) => run.skip("setting", name, reason),
       })
+      const presentNames = present.map(({ name }) => name)
+      failures.push(...(await noteQueues(run, listed, presentNames)))
       errors.push(...failures.slice(0, 1))
     }
     if (wanted.size > 0 || failedBack.length > 0) {

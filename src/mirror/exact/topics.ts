@@ -20,6 +20,7 @@ import {
   type SourceTopic,
   type SourceTopics,
 } from "./link-run.js"
+import { noteQueuesOfNewTopics } from "./queues.js"
 import { noteNames } from "./saved-values.js"
 import { wantedSettings } from "./topic-settings.js"
 
@@ -181,6 +182,10 @@ async function addTopics(
   // The source's new topics are added before the request of a fail-back arrives, and bring the settings of groups.
   if (request?.isFailBack !== true && matching.some((topic) => awaitsFailBack(run, topic))) await saveSettings(run, [])
   const prepared = request?.isFailBack === true ? await prepareFailBack(run, topics) : topics
+  await noteQueuesOfNewTopics(
+    run,
+    prepared.map(({ name }) => name),
+  )
   // A stop changes the settings first.
   if (mirrorByName(run.image(), run.name)?.settings !== run.settings)
     throw new Error("the mirror was changed meanwhile")
