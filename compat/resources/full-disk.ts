@@ -83,6 +83,9 @@ async function fillAndFree(site: Site): Promise<string> {
       await site.start()
       await user.readInGroup(`after-${end}`)
     }
+    // Retention waits for the jobs of a queue, and a full disk takes no dead letters.
+    const [deleted] = await client.admin().deleteGroups(["queue"])
+    expect(deleted?.error === undefined, `the queue is not deleted: ${deleted?.error?.message}`)
   } finally {
     clearInterval(taking)
   }
