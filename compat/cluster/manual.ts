@@ -41,7 +41,7 @@ class Traffic {
   async #consume(): Promise<void> {
     const consumer = this.#client.consumer({ groupId: "billing", topics: [topic], from: "earliest" })
     while (!this.#stopped || this.seen.size < this.acknowledged.length) {
-      for (const { value } of await consumer.poll()) this.seen.add(Number(value))
+      for (const { value } of await consumer.poll({ timeoutMs: 1000 })) this.seen.add(Number(value))
       await consumer.commit()
     }
   }
