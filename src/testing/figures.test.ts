@@ -9,7 +9,7 @@ import { hangMs } from "../../verify/harness/until.js"
  * Limits for the size and speed of the package. Times are CPU times with wide limits, because other tests run at the
  * same time.
  */
-const importCpuMsMax = 200
+const importedCharactersMax = 1.5e6
 const startMsMax = 100
 const idleConsumersBytesMax = 150e6
 
@@ -21,14 +21,21 @@ async function printedBy(text: string): Promise<number> {
   return Number(stdout)
 }
 
-test("importing the client takes little CPU time", async () => {
-  const cpuMs = await printedBy(`
-    const before = process.cpuUsage()
+test("importing the client loads little code: no broker, codec or schema library", async () => {
+  const characters = await printedBy(`
+    import { Session } from "node:inspector"
+    const session = new Session()
+    let characters = 0
+    session.connect()
+    session.on("Debugger.scriptParsed", ({ params }) => {
+      if (params.url.startsWith("file:")) characters += params.length
+    })
+    session.post("Debugger.enable")
     await import("ottla/client")
-    const { user, system } = process.cpuUsage(before)
-    console.log((user + system) / 1000)
+    session.disconnect()
+    console.log(characters)
   `)
-  assert.ok(cpuMs < importCpuMsMax, `${cpuMs} ms`)
+  assert.ok(characters > 1e5 && characters < importedCharactersMax, `${characters} characters`)
 })
 
 test("two hundred brokers in one file start in milliseconds each, and leave no handles open", async () => {
