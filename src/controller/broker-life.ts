@@ -13,12 +13,19 @@ import { BrokerClocks } from "./rules/broker-clocks.js"
 import { BrokerSessions } from "./rules/broker-sessions.js"
 import type { ControllerView } from "./rules/controller-view.js"
 import { type Handicap, Handicaps } from "./rules/handicaps.js"
-import { type HeartbeatRequest, type HeartbeatResult, onHeartbeat, staleEpoch } from "./rules/heartbeat.js"
+import {
+  type HeartbeatRequest,
+  type HeartbeatResult,
+  ignoresMirrors,
+  onHeartbeat,
+  staleEpoch,
+} from "./rules/heartbeat.js"
 import { type RegistrationRequest, registerBroker } from "./rules/registration.js"
 import type { Env, Timer } from "../env/env.js"
 import type { SilentLeader } from "../raft/leading.js"
 import type { BrokerRegistration, Endpoint } from "../metadata/image.js"
 import type { MetadataRecord } from "../metadata/records.js"
+import { RareWarning } from "../observe/rare-warning.js"
 import { Errors, type ErrorCode } from "../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../protocol/message.js"
 import type { brokerHeartbeat } from "../protocol/messages/broker-heartbeat.js"
@@ -96,10 +103,15 @@ export class BrokerLife {
   readonly #clocks = new BrokerClocks()
   /** Brokers whose wall clocks differ from most others. */
   readonly #wrongClocks = new Set<BrokerId>()
+  readonly #withoutMirroring: RareWarning
 
   constructor(private readonly options: BrokerLifeOptions) {
     this.#env = options.env
     this.#decisions = options.decisions
+    this.#withoutMirroring = new RareWarning(
+      options.env,
+      "a broker stays fenced, because it would accept writes to mirrored or read-only topics: upgrade it",
+    )
   }
 
   get demoted(): ReadonlySet<BrokerId> {
@@ -289,6 +301,7 @@ export class BrokerLife {
       // It takes a visit to all brokers, and only a broker that stops needs it.
       lowestActiveOffset: shutdownOffset === undefined ? -1 : sessions.lowestActiveOffset(view.image),
     })
+    if (ignoresMirrors(view.image, request)) this.#withoutMirroring.log({ brokerId })
     if (result.state === "controlled-shutdown") sessions.shutsDown(brokerId, nextOffset + records.length - 1)
     this.#logChange(view.image.brokers.get(brokerId)!, result, request, isDemoted, records.length)
     if (records.length === changesPerHeartbeat) this.options.later(() => void this.#handOverMore(sessions, request))
