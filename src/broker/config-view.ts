@@ -14,6 +14,7 @@ import {
   describeBroker,
   describeClientMetrics,
   describeClusterDefault,
+  describeCopiedTopics,
   describeGroup,
   describeMirrorName,
   describeTopic,
@@ -27,9 +28,9 @@ import { tieredTopicConflict } from "../config/tiered-topics.js"
 import type { ConfigRules } from "../controller/rules/configs.js"
 import type { TopicSettingsOf } from "../controller/rules/controller-view.js"
 import { invalidTopicName } from "../controller/rules/topics.js"
+import { copiedTopicsOf, copiedTopicsSetting, keepingQueues } from "../metadata/copied-queues.js"
 import { configOverrides, type MetadataImage, resourceTypes } from "../metadata/image.js"
 import { activeMirrorOf } from "../metadata/mirrors.js"
-import { queuesByTopic } from "../metadata/queues.js"
 import { Errors, type ErrorCode } from "../protocol/errors.js"
 import { restoreOf } from "../metadata/restored.js"
 
@@ -126,8 +127,11 @@ export class ConfigView {
         return [...describeTopic(layers, overrides), ...this.#statesOf(resourceName)]
       case resourceTypes.broker:
         return resourceName === "" ? describeClusterDefault(layers) : describeBroker(layers)
-      case resourceTypes.group:
-        return describeGroup(layers, overrides)
+      case resourceTypes.group: {
+        const copied = copiedTopicsOf(this.image(), resourceName)
+        const states = copied === undefined ? [] : [describeCopiedTopics(copiedTopicsSetting, copied)]
+        return [...describeGroup(layers, overrides), ...states]
+      }
       case resourceTypes.clientMetrics:
         return describeClientMetrics(overrides)
       default:
@@ -140,7 +144,7 @@ export class ConfigView {
     if (topic === undefined) return []
     const mirror = activeMirrorOf(this.image(), topic.topicId)
     const states = mirror === undefined ? [] : [describeMirrorName(mirror)]
-    return queuesByTopic(this.image()).has(name) ? [...states, keepsJobs] : states
+    return keepingQueues(this.image()).has(name) ? [...states, keepsJobs] : states
   }
 
   /** Why the settings of a resource cannot be described here. Undefined if they can. */

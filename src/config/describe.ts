@@ -107,6 +107,15 @@ export const keepsJobs: DescribedConfig = {
   synonyms: [],
 }
 
+/** Shown for a queue that an exact mirror has copied. As a default, so that tools do not copy it to other groups. */
+export const describeCopiedTopics = (name: string, topics: string): DescribedConfig => ({
+  ...keepsJobs,
+  name,
+  value: topics,
+  type: configTypeCodes.list,
+  documentation: "The topics that this queue reads in the source of a mirror. Their copies keep its unfinished jobs.",
+})
+
 /** All settings of one broker. */
 export function describeBroker(layers: BrokerLayers, names: readonly string[] | null = null): DescribedConfig[] {
   const isSet = (name: string) =>

@@ -1,13 +1,16 @@
 /**
  * Finds the queues whose jobs a topic keeps: those that are defined here, and those of an exact mirror's source.
  *
- * Format: a mirror has the value `queue:TOPIC GROUP` for each queue that reads the topic in the source.
+ * Format: a mirror has the value `queue:TOPIC GROUP` for each queue that reads the topic in the source. The group
+ * shows these topics as a setting, so that a copy of the copy keeps its jobs too.
  */
-import type { MetadataImage } from "./image.js"
+import { groupBy } from "../base/group-by.js"
+import type { ConfigOverrides, MetadataImage } from "./image.js"
 import { topicMirror } from "./mirrors.js"
-import { queuesByTopic } from "./queues.js"
+import { queuesByTopic, queueTopics } from "./queues.js"
 
 const prefix = "queue:"
+export const copiedTopicsSetting = "ottla.queue.copied.topics"
 
 export interface CopiedQueue {
   readonly topic: string
@@ -46,3 +49,25 @@ export function keepingQueues(image: MetadataImage): Index {
   indexes.set(defined, { mirrors, index })
   return index
 }
+
+const topicsByGroup = new WeakMap<MetadataImage["mirrors"]["definitions"], ReadonlyMap<string, CopiedQueue[]>>()
+
+/** The value of `copiedTopicsSetting`. Undefined: no mirror has copied the queue. */
+export function copiedTopicsOf({ mirrors: { definitions } }: MetadataImage, groupId: string): string | undefined {
+  let index = topicsByGroup.get(definitions)
+  if (index === undefined) {
+    const all = [...definitions.values()].flatMap(({ values }) => [...copiedQueues(values.keys())])
+    index = groupBy(all, (each) => each.groupId)
+    topicsByGroup.set(definitions, index)
+  }
+  return index
+    .get(groupId)
+    ?.map(({ topic }) => topic)
+    .join()
+}
+
+/** `described`: the settings of a group in the source. Returns the topics that keep its jobs there. */
+export const keptTopics = (described: ConfigOverrides): string[] => [
+  ...queueTopics(described),
+  ...(described.get(copiedTopicsSetting)?.split(",") ?? []),
+]

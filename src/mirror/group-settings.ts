@@ -33,6 +33,10 @@ const ifOffered = <T>(request: Promise<T>): Promise<T | undefined> =>
 export const hasGroupSettings = async (admin: Admin): Promise<boolean> =>
   (await ifOffered(admin.describeFeatures()))?.some(({ name }) => name === "group.version") === true
 
+/** The groups with settings. Unlike the list of groups, this one does not need their coordinators. */
+export const configuredGroups = async (admin: Admin): Promise<string[]> =>
+  ((await ifOffered(admin.listConfigResources(["group"]))) ?? []).map(({ name }) => name)
+
 export class GroupSettings {
   /** The groups that had settings at the source in the last complete run. Their removal is copied too. */
   #known: ReadonlySet<string> = new Set()
@@ -53,8 +57,7 @@ export class GroupSettings {
       return settings
     }
     if (!(await hasGroupSettings(source))) return errors
-    const configured = (await ifOffered(source.listConfigResources(["group"]))) ?? []
-    const ids = new Set([...run.listed, ...configured.map(({ name }) => name), ...this.#known])
+    const ids = new Set([...run.listed, ...(await configuredGroups(source)), ...this.#known])
     const wanted = await read(
       source,
       [...ids].filter((id) => id !== "" && run.isSelected(id)),

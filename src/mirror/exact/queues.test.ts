@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type Place, withTwoClusters } from "../translated/fixtures/two-clusters.js"
+import { Place, withTwoClusters } from "../translated/fixtures/two-clusters.js"
 import { all } from "../translated/side.js"
 import { loadMirrorLinks } from "./links.js"
 
@@ -66,3 +66,41 @@ for (const [policy, configs] of Object.entries(policies))
         { settings },
       )
     })
+
+test("the copy of a copy waits for jobs until the first source has finished them", async () => {
+  await loadMirrorLinks()
+  await withTwoClusters(
+    async (a, b, world) => {
+      const c = new Place(world, "c", 1, settings)
+      await c.cluster.start()
+      await a.create("t", 1, policies.retention)
+      await addJobs(a)
+      await startMirror(a, b)
+      await b.has("t", jobs.slice(0, -1))
+      await startMirror(b, c)
+      await world.sleep(20_000)
+      assert.deepEqual(await c.values("t"), jobs.slice(0, -1))
+      await a.admin.alterShareGroupOffsets("q", [{ topic: "t", partition: 0, offset: 3n }])
+      await c.has("t", [])
+    },
+    { settings },
+  )
+})
+
+test("a copy waits for the jobs of a queue whose coordinator is down when the mirror starts", async () => {
+  await loadMirrorLinks()
+  await withTwoClusters(
+    async (a, b, world) => {
+      await a.create("t", 1, policies.retention)
+      await addJobs(a)
+      const leaderOf = async (name: string) => all(await a.admin.describeTopics([name]))[0]!.partitions[0]!.leader
+      const [coordinator, leader] = [await leaderOf("__consumer_offsets"), await leaderOf("t")]
+      assert.notEqual(coordinator, leader)
+      await a.cluster.stop(coordinator)
+      await startMirror(a, b)
+      await world.sleep(60_000)
+      assert.deepEqual(await b.values("t"), jobs.slice(0, -1))
+    },
+    { settings, sourceBrokers: 3, sourceSettings: { "offsets.topic.replication.factor": "1" } },
+  )
+})

@@ -2,10 +2,10 @@
 import { groupFilter } from "../../client/admin/mirror-rules.js"
 import type { ClientError } from "../../client/errors.js"
 import { mirrorText } from "../../config/mirror-configs.js"
-import { copiedQueueKey, copiedQueues } from "../../metadata/copied-queues.js"
-import { queueTopics } from "../../metadata/queues.js"
+import { copiedQueueKey, copiedQueues, keptTopics } from "../../metadata/copied-queues.js"
 import { keepsJobsSetting } from "../../protocol/not-before.js"
 import { type Groups, isShareGroup, listGroups } from "../group-offsets.js"
+import { configuredGroups } from "../group-settings.js"
 import { describeAll } from "../setting-changes.js"
 import { type LinkRun, remember, remembered } from "./link-run.js"
 
@@ -20,9 +20,10 @@ export async function noteQueues(run: LinkRun, listed: Groups, names: readonly s
   )
   const topics = new Set(names)
   const noted = [...copiedQueues(remembered(run).keys())].filter(({ topic }) => topics.has(topic))
-  // The list lacks a group whose coordinator has failed, so only its settings show that a queue has ended.
-  const candidates = [...[...listed.values()].filter(isShareGroup), ...noted]
-  const groupIds = [...new Set(candidates.map(({ groupId }) => groupId))].filter(isSelected)
+  // The list lacks a group whose coordinator has failed, so only its settings show whether it is a queue.
+  const known = [...[...listed.values()].filter(isShareGroup), ...noted].map(({ groupId }) => groupId)
+  const unlisted = (await configuredGroups(run.source.admin)).filter((id) => id !== "" && !listed.has(id))
+  const groupIds = [...new Set([...known, ...unlisted])].filter(isSelected)
   const errors: ClientError[] = []
   const unread = new Set<string>()
   const wanted = new Set<string>()
@@ -34,7 +35,7 @@ export async function noteQueues(run: LinkRun, listed: Groups, names: readonly s
       if (found.error.retriable) errors.push(found.error)
     } else if (groupId.length > groupIdLengthMax) run.skip("group", groupId, "its id is too long to keep its jobs here")
     else
-      for (const topic of queueTopics(new Map(found.configs.map(({ name, value }) => [name, value ?? ""]))))
+      for (const topic of keptTopics(new Map(found.configs.map(({ name, value }) => [name, value ?? ""]))))
         if (topics.has(topic)) wanted.add(copiedQueueKey({ topic, groupId }))
   }
   const before = noted.filter(({ groupId }) => !unread.has(groupId))
