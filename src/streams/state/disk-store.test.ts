@@ -256,6 +256,39 @@ test("a changed byte in an entry is an error, and one in the checkpoint empties 
   }
 })
 
+test("a changed byte in a key hides no entry from a lookup or a range", async (t) => {
+  const folder = newFolder(t)
+  const path = join(folder, "s.lmdb")
+  const keys = Array.from({ length: 120 }, (_, index) => `key-${100 + index}`)
+  const before = await openDiskStore(folder)
+  for (const key of keys) before.store.bytes.put(key, "v".repeat(200))
+  before.commit(1)
+  await before.store.close(true)
+  const intact = readFileSync(path)
+  const places = [...intact.toString("latin1").matchAll(/key-\d{3}/g)]
+  // A key that occurs twice is also in a branch of the tree.
+  const isInBranch = (key: string) => places.filter(([each]) => each === key).length > 1
+  assert.ok(keys.some(isInBranch))
+  for (const { 0: changed, index } of places.filter(([key], nth) => nth % 10 === 0 || isInBranch(key)))
+    for (const digit of "09") {
+      writeFileSync(path, Buffer.from(intact).fill(digit, index + 4, index + 5))
+      const { store } = await openDiskStore(folder)
+      const finds: Record<string, (key: string) => boolean> = {
+        get: (key) => store.bytes.get(key) !== undefined,
+        range: (key) => [...store.bytes.range(key, `${key}\0`)].length === 1,
+        reversed: (key) => [...store.bytes.range(key, `${key}\0`, true)].length === 1,
+      }
+      for (const [name, find] of Object.entries(finds))
+        for (const key of keys)
+          try {
+            assert.ok(find(key), `${name} misses ${key} if ${changed} at ${index} has a ${digit}`)
+          } catch (error) {
+            if ((error as { code?: string }).code !== "UNREADABLE_STATE") throw error
+          }
+      await store.close(false)
+    }
+})
+
 test("a file without checksums is continued", async (t) => {
   const folder = newFolder(t)
   const options = { path: join(folder, "s.lmdb"), noSubdir: true, encoding: "binary", keyEncoding: "binary" }

@@ -25,6 +25,7 @@ const headerKey: Key = { short: "" }
 /** The first byte of the header in a file with checksums. Releases that do not know them refuse such a header. */
 const checksumsMark = "\x02"
 const binaryOfKey = (key: Key): Binary => (typeof key === "string" ? key : key.short)
+const placeOf = (key: Key): Binary => (typeof key === "string" ? `\x01${key}` : `\x00${key.short}`)
 
 export type Batch = readonly (Page | EntryInPage)[]
 
@@ -142,16 +143,36 @@ export class LmdbFile {
 
   #read(key: Key): Binary | undefined {
     const stored = this.#database.getBinaryFast(key)
-    return stored && this.#valueIn(stored, binaryOfKey(key))
+    if (stored !== undefined) return this.#valueIn(stored, binaryOfKey(key))
+    if (this.#reaches(key, false) || this.#reaches(key, true)) throw this.#damaged()
+    return undefined
+  }
+
+  /**
+   * Checks the first entry from the key on, in one direction, and returns whether it has this key. A damaged key misleads
+   * the search for others. Such a search ends beside it, or beside a key that is on the wrong side.
+   */
+  #reaches(key: Key, reverse: boolean): boolean {
+    if (!this.#hasChecksums) return false
+    for (const { key: found, value } of this.#database.getRange({ start: key, end: undefined, reverse })) {
+      const [place, wanted] = [placeOf(found), placeOf(key)]
+      if (!isIntact(binaryOfKey(found), value) || (reverse ? place > wanted : place < wanted)) throw this.#damaged()
+      return place === wanted
+    }
+    return false
   }
 
   /** The buffer is shared, and only its property `length` says where it ends. */
   #valueIn(stored: Buffer, key: Binary): Binary {
     if (!this.#hasChecksums) return stored.toString("latin1", 0, stored.length)
     if (isIntact(key, stored)) return stored.toString("latin1", 0, stored.length - checksumBytes)
-    throw new StreamsError(
+    throw this.#damaged()
+  }
+
+  #damaged(): StreamsError {
+    return new StreamsError(
       "UNREADABLE_STATE",
-      `${this.path} is damaged: the checksum of an entry does not match. Stop the application and delete the folder ` +
+      `${this.path} is damaged: an entry has a wrong checksum or place. Stop the application and delete the folder ` +
         "of this file. Its stores are then restored from their changelogs; those without one start empty",
     )
   }
@@ -173,14 +194,17 @@ export class LmdbFile {
       let bytes = 0
       let hasMore = false
       const end = isReversed ? headerKey : undefined
+      if (this.#reaches(start, !isReversed) && this.#database.getBinaryFast(start) === undefined) throw this.#damaged()
       for (const { key: found, value } of this.#database.getRange({ start, end, reverse: isReversed })) {
-        if ((typeof found !== "string") !== isShort) break
         const key = binaryOfKey(found)
+        // The key that ends the range can be damaged too.
+        const checked = this.#valueIn(value, key)
+        if ((typeof found !== "string") !== isShort) break
         const isBelow = key < from
         const isAbove = to !== undefined && key >= to
         if (isReversed ? isBelow : isAbove) break
         if (isBelow || isAbove || key === last) continue
-        part.push([key, this.#valueIn(value, key)])
+        part.push([key, checked])
         bytes += value.length
         hasMore = part.length === limit || bytes >= partBytesMax
         if (hasMore) break
