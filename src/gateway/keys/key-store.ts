@@ -19,6 +19,9 @@ const localBytesMax = 256 << 20
 /** Brokers without SyncKey are asked again after this time, because they may have been upgraded. */
 const unsupportedMs = 10_000
 const supportTimeoutMs = 2_000
+const localWarning =
+  "the brokers cannot store idempotency keys, so a key holds only at this gateway and until its restart. Send a " +
+  "repeated request to the same gateway"
 
 export class KeyStore {
   readonly #lane: Lane
@@ -43,6 +46,7 @@ export class KeyStore {
     for (const record of this.local.expired()) this.local.replay(record)
     try {
       const isLocal = this.local.has(localKey) || !(await withRetries(this.cluster, () => this.#support()))
+      if (isLocal && this.local.bytes === 0) this.cluster.env.log.log("warn", localWarning, {})
       const history = new KeyHistory((request) =>
         isLocal
           ? this.#syncHere({ ...request, key: localKey })

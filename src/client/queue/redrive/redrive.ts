@@ -166,7 +166,7 @@ export class Redrive {
     retryTopics.set(topic, retryTopic === undefined ? undefined : new EarlierJobs(this.letters, retryTopic))
     const why = refusal?.message ?? "the group does not read a retry topic"
     if (retryTopic === undefined)
-      this.#warn(`letters are appended to ${topic}, where all groups get them again: ${why}`)
+      this.#warn(`letters are appended to ${topic}, where all groups get them again, at least once: ${why}`)
     return retryTopics.get(topic)
   }
 
