@@ -60,7 +60,9 @@ export class Task implements RunningTask {
     const streamTime = Math.max(-1, ...[...saved.values()].map(({ partitionTime }) => partitionTime))
     const context = new TaskContext(plan.applicationId, subtopology, partition, host, options, { streamTime, times })
     context.hasDeadLetters = options.deadLetterTopic !== undefined || plan.deadLetterTopics.length > 0
-    context.settled = () => (this.#resume === undefined ? host.wake() : this.#resume())
+    // V8 keeps a function that is written directly into a property, and so its task, until a full garbage collection.
+    const settled = (): void => (this.#resume === undefined ? host.wake() : this.#resume())
+    context.settled = settled
     this.#context = context
     this.#busy = { wallMs: host.wallMs(), streamTime }
 

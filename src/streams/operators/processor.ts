@@ -56,6 +56,37 @@ export interface UserProcessor<K, V, T> {
 
 export type ProcessorFactory<K, V, T> = (context: ProcessorContext) => UserProcessor<K, V, T>
 
+/** A class, because getters in an object literal would keep each task alive until a full garbage collection. */
+class Context implements ProcessorContext {
+  readonly partition: number
+  readonly #step: Step
+  readonly #stores: readonly StoreSpec[]
+
+  constructor(step: Step, stores: readonly StoreSpec[]) {
+    this.partition = step.task.partition
+    this.#step = step
+    this.#stores = stores
+  }
+
+  get streamTime(): number {
+    return this.#step.task.streamTime
+  }
+
+  get source(): ProcessorContext["source"] {
+    return this.#step.task.record
+  }
+
+  readonly wallMs = (): number => this.#step.task.host.wallMs()
+
+  readonly store = <Store>(definition: StoreSpec<Store>): Store => {
+    const { task, node } = this.#step
+    if (this.#stores.includes(definition)) return task.store(definition)
+    throw new TopologyError(
+      `the operator ${node.name} uses the store ${definition.name}. Add it to its option \`stores\``,
+    )
+  }
+}
+
 export function runProcessor(
   step: Step,
   factory: ProcessorFactory<unknown, unknown, Partial<Output<unknown, unknown>>>,
@@ -63,20 +94,7 @@ export function runProcessor(
 ): Processor {
   const { task } = step
   const { name } = step.node
-  const processor = factory({
-    partition: task.partition,
-    get streamTime() {
-      return task.streamTime
-    },
-    get source() {
-      return task.record
-    },
-    wallMs: () => task.host.wallMs(),
-    store: (definition) => {
-      if (settings.stores.includes(definition)) return task.store(definition)
-      throw new TopologyError(`the operator ${name} uses the store ${definition.name}. Add it to its option \`stores\``)
-    },
-  })
+  const processor = factory(new Context(step, settings.stores))
   const runs = new WeakMap<Message, Punctuation<unknown>>()
   const workOn = ({ timestamp }: Message): void => {
     for (const store of settings.stores) task.writeTimes.set(store.name, timestamp)

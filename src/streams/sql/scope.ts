@@ -36,7 +36,8 @@ const declaredColumns = ({ definition }: Source): Column[] => [...definition.key
 
 function slot(source: Source, position: number, column: Column): ColumnTerm {
   const { index } = source
-  return { ...column, id: `${index}.${position}`, sources: [source], run: (row) => row[index]?.[position] ?? null }
+  // With the spread first, V8 would make new hidden classes for each column of each query.
+  return { id: `${index}.${position}`, sources: [source], run: (row) => row[index]?.[position] ?? null, ...column }
 }
 
 export const keyColumns = (source: Source): ColumnTerm[] =>
