@@ -31,6 +31,7 @@ import { invalidTopicName } from "../controller/rules/topics.js"
 import { copiedTopicsOf, copiedTopicsSetting, keepingQueues } from "../metadata/copied-queues.js"
 import { configOverrides, type MetadataImage, resourceTypes } from "../metadata/image.js"
 import { activeMirrorOf } from "../metadata/mirrors.js"
+import { queuesByTopic } from "../metadata/queues.js"
 import { Errors, type ErrorCode } from "../protocol/errors.js"
 import { restoreOf } from "../metadata/restored.js"
 
@@ -144,7 +145,9 @@ export class ConfigView {
     if (topic === undefined) return []
     const mirror = activeMirrorOf(this.image(), topic.topicId)
     const states = mirror === undefined ? [] : [describeMirrorName(mirror)]
-    return keepingQueues(this.image()).has(name) ? [...states, keepsJobs] : states
+    // After a stop, the note of a mirror can name a queue that was deleted since.
+    const queues = mirror === undefined ? queuesByTopic(this.image()) : keepingQueues(this.image())
+    return queues.has(name) ? [...states, keepsJobs] : states
   }
 
   /** Why the settings of a resource cannot be described here. Undefined if they can. */

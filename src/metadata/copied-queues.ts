@@ -5,9 +5,9 @@
  * shows these topics as a setting, so that a copy of the copy keeps its jobs too.
  */
 import { groupBy } from "../base/group-by.js"
-import type { ConfigOverrides, MetadataImage } from "./image.js"
+import type { MetadataImage } from "./image.js"
 import { topicMirror } from "./mirrors.js"
-import { queuesByTopic, queueTopics } from "./queues.js"
+import { queuesByTopic } from "./queues.js"
 
 const prefix = "queue:"
 export const copiedTopicsSetting = "ottla.queue.copied.topics"
@@ -65,9 +65,3 @@ export function copiedTopicsOf({ mirrors: { definitions } }: MetadataImage, grou
     ?.map(({ topic }) => topic)
     .join()
 }
-
-/** `described`: the settings of a group in the source. Returns the topics that keep its jobs there. */
-export const keptTopics = (described: ConfigOverrides): string[] => [
-  ...queueTopics(described),
-  ...(described.get(copiedTopicsSetting)?.split(",") ?? []),
-]

@@ -16,10 +16,10 @@ const policies = {
   compaction: { "cleanup.policy": "compact", "segment.ms": "1000", "min.cleanable.dirty.ratio": "0" },
 }
 
-async function startMirror(a: Place, b: Place): Promise<void> {
+async function startMirror(a: Place, b: Place, more = {}): Promise<void> {
   const { mirrors } = b.admin
   const own = { "bootstrap.servers": a.cluster.bootstrap, "mirror.groups.refresh.interval.ms": "2000" }
-  await mirrors.create({ name: "m", settings: own })
+  await mirrors.create({ name: "m", settings: { ...own, ...more } })
   await mirrors.start("m")
 }
 
@@ -102,5 +102,44 @@ test("a copy waits for the jobs of a queue whose coordinator is down when the mi
       assert.deepEqual(await b.values("t"), jobs.slice(0, -1))
     },
     { settings, sourceBrokers: 3, sourceSettings: { "offsets.topic.replication.factor": "1" } },
+  )
+})
+
+test("after a fail-over, jobs are kept there and in a further copy until their queue is deleted", async () => {
+  await loadMirrorLinks()
+  await withTwoClusters(
+    async (a, b, world) => {
+      const c = new Place(world, "c", 1, settings)
+      await c.cluster.start()
+      await a.create("t", 1, policies.retention)
+      await addJobs(a)
+      await startMirror(a, b)
+      await world.sleep(10_000)
+      await startMirror(b, c)
+      await b.admin.mirrors.stop("m")
+      await world.sleep(20_000)
+      assert.deepEqual(await c.values("t"), jobs.slice(0, -1))
+      all(await b.admin.deleteGroups(["q"]))
+      await c.has("t", [])
+      await assert.rejects(b.client.producer().send({ topic: "t", value: "v", delay: "1h" }), /before its time/)
+    },
+    { settings },
+  )
+})
+
+test("a mirror reports a topic whose queue it cannot see", async () => {
+  await loadMirrorLinks()
+  await withTwoClusters(
+    async (a, b, world) => {
+      await a.create("t", 1, policies.retention)
+      await addJobs(a)
+      await startMirror(a, b, { "mirror.groups.exclude": "q" })
+      await world.sleep(10_000)
+      assert.match(
+        JSON.stringify((await b.admin.mirrors.describe("m")).skipped),
+        /ottla.keeps.jobs of t.*unfinished jobs/,
+      )
+    },
+    { settings },
   )
 })

@@ -2,15 +2,47 @@
 import { groupFilter } from "../../client/admin/mirror-rules.js"
 import type { ClientError } from "../../client/errors.js"
 import { mirrorText } from "../../config/mirror-configs.js"
-import { copiedQueueKey, copiedQueues, keptTopics } from "../../metadata/copied-queues.js"
+import { type CopiedQueue, copiedQueueKey, copiedQueues, copiedTopicsSetting } from "../../metadata/copied-queues.js"
+import { queueTopics } from "../../metadata/queues.js"
 import { keepsJobsSetting } from "../../protocol/not-before.js"
 import { type Groups, isShareGroup, listGroups } from "../group-offsets.js"
 import { configuredGroups } from "../group-settings.js"
-import { describeAll } from "../setting-changes.js"
+import { describeAll, inRequests } from "../setting-changes.js"
 import { type LinkRun, remember, remembered } from "./link-run.js"
 
 /** The id is a part of the name of a value. */
 const groupIdLengthMax = 10_000
+
+const unknownQueue =
+  "retention here can delete the unfinished jobs of its queue. The mirror needs Describe and DescribeConfigs on that " +
+  "group, and must not exclude it"
+
+async function topicsWithJobs({ source }: LinkRun, names: readonly string[]): Promise<Set<string>> {
+  const described = await describeAll(source.admin, "topic", names)
+  const withJobs = described.filter((each) => !each.error && each.configs.some(({ name }) => name === keepsJobsSetting))
+  return new Set(withJobs.map(({ name }) => name))
+}
+
+/**
+ * The source shows a queue that it has copied until its own mirror is deleted. After the stop of that mirror, it keeps
+ * the jobs only while the group has start offsets.
+ */
+async function stillKept(
+  { source }: LinkRun,
+  copied: readonly CopiedQueue[],
+  keeping: ReadonlySet<string>,
+  failed: (groupId: string, error: ClientError) => void,
+): Promise<CopiedQueue[]> {
+  const groupIds = new Set(copied.flatMap(({ topic, groupId }) => (keeping.has(topic) ? [] : [groupId])))
+  const started = new Set<string>()
+  for (const found of await inRequests([...groupIds], (part) => source.admin.listOffsetsOfShareGroups(part))) {
+    const { groupId } = found
+    if (found.error === undefined) {
+      for (const { topic, offset } of found.offsets) if (offset >= 0n) started.add(copiedQueueKey({ topic, groupId }))
+    } else if (found.error.code !== "GROUP_ID_NOT_FOUND") failed(groupId, found.error)
+  }
+  return copied.filter((each) => keeping.has(each.topic) || started.has(copiedQueueKey(each)))
+}
 
 /** `listed`: the groups of the source. Returns the errors that a later run may not have. */
 export async function noteQueues(run: LinkRun, listed: Groups, names: readonly string[]): Promise<ClientError[]> {
@@ -26,18 +58,30 @@ export async function noteQueues(run: LinkRun, listed: Groups, names: readonly s
   const groupIds = [...new Set([...known, ...unlisted])].filter(isSelected)
   const errors: ClientError[] = []
   const unread = new Set<string>()
-  const wanted = new Set<string>()
+  const failed = (groupId: string, error: ClientError): void => {
+    unread.add(groupId)
+    if (error.retriable) errors.push(error)
+  }
+  const queues: CopiedQueue[] = []
+  const copied: CopiedQueue[] = []
   for (const found of await describeAll(run.source.admin, "group", groupIds)) {
     const groupId = found.name
-    if (found.error !== undefined) {
-      unread.add(groupId)
-      // The copying of settings reports a missing permission.
-      if (found.error.retriable) errors.push(found.error)
-    } else if (groupId.length > groupIdLengthMax) run.skip("group", groupId, "its id is too long to keep its jobs here")
-    else
-      for (const topic of keptTopics(new Map(found.configs.map(({ name, value }) => [name, value ?? ""]))))
-        if (topics.has(topic)) wanted.add(copiedQueueKey({ topic, groupId }))
+    if (found.error !== undefined) failed(groupId, found.error)
+    else if (groupId.length > groupIdLengthMax) run.skip("group", groupId, "its id is too long to keep its jobs here")
+    else {
+      const settings = new Map(found.configs.map(({ name, value }) => [name, value ?? ""]))
+      const among = (all: readonly string[]): CopiedQueue[] =>
+        all.flatMap((topic) => (topics.has(topic) ? [{ topic, groupId }] : []))
+      queues.push(...among(queueTopics(settings)))
+      copied.push(...among(settings.get(copiedTopicsSetting)?.split(",") ?? []))
+    }
   }
+  const keeping = await topicsWithJobs(run, names)
+  for (const each of await stillKept(run, copied, keeping, failed)) queues.push(each)
+  const wanted = new Set(queues.map(copiedQueueKey))
+  const covered = new Set([...queues, ...noted.filter(({ groupId }) => unread.has(groupId))].map(({ topic }) => topic))
+  for (const topic of keeping)
+    if (!covered.has(topic)) run.skip("setting", `${keepsJobsSetting} of ${topic}`, unknownQueue)
   const before = noted.filter(({ groupId }) => !unread.has(groupId))
   await remember(run, [
     ...before.map(copiedQueueKey).flatMap((key) => (wanted.has(key) ? [] : [[key, null] as const])),
