@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { sql } from "../index.js"
+import { bytes, sql, topic } from "../index.js"
 import { type Input, rowsOf, runSql } from "./fixtures/run-sql.js"
 
 const [one, other] = [1234567890123456789n, 1234567890123456790n]
@@ -121,3 +121,15 @@ test("without a registry, the result of a source with a schema can only be JSON"
   sql(text(""), options)
   sql(text("WITH (VALUE_FORMAT = 'JSON')"), options)
 })
+
+for (const columns of ["", "(name STRING)", "(other STRING)"])
+  test(`JSON that is not UTF-8 fails its record, declared as "${columns}"`, async () => {
+    const { driver, rows } = await runSql(`CREATE STREAM t ${columns}; SELECT * FROM t EMIT CHANGES`, [])
+    const send = (name: string, encoding: BufferEncoding) =>
+      driver.send(topic("t", { key: bytes, value: bytes }), {
+        value: Buffer.from(JSON.stringify({ name, other: "" }), encoding),
+      })
+    await send("M\ufffdller", "utf8")
+    await assert.rejects(send("Müller", "latin1"), /not UTF-8/)
+    assert.equal(rows.length, 1)
+  })

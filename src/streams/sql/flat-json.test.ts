@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import fc from "fast-check"
 import { FlatJsonReader } from "./flat-json.js"
-import { parseJson } from "./json.js"
+import { readJson } from "./json.js"
 
 const names = ["a", "né"]
 
@@ -28,7 +28,7 @@ test("whatever is read directly has the values that the parser finds, also with 
     const values = reader.read(bytes)
     if (values === undefined) return
     count++
-    assert.deepEqual({ a: values[0], né: values[1] }, parseJson(bytes.toString()))
+    assert.deepEqual({ a: values[0], né: values[1] }, readJson(bytes))
   })
   fc.assert(isSame, { seed: 1, numRuns: 20_000 })
   assert.ok(count > 1000, `only ${count} records were read directly`)

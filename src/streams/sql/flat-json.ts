@@ -1,9 +1,10 @@
 /**
  * Reads chosen fields directly from the bytes of a JSON object, without a text or an object for the whole record.
  *
- * It takes only objects with the expected names in the expected order, and only simple scalars. `parseJson` reads the
+ * It takes only objects with the expected names in the expected order, and only simple scalars. `readJson` reads the
  * others, and has the same results.
  */
+import { isUtf8 } from "node:buffer"
 import type { Value } from "./values.js"
 
 const [space, quote, minus, point, zero, nine, backslash, closingBrace] = [32, 34, 45, 46, 48, 57, 92, 125]
@@ -56,10 +57,13 @@ export class FlatJsonReader {
 
   #text(bytes: Buffer, isWanted: boolean): Value | undefined {
     const start = this.#at + 1
+    let bits = 0
     for (let at = start; at < bytes.length; at++) {
       const byte = bytes[at]!
       if (byte < space || byte === backslash) break
+      bits |= byte
       if (byte !== quote) continue
+      if (bits > 0x7f && !isUtf8(bytes.subarray(start, at))) break
       this.#at = at + 1
       return isWanted ? bytes.toString(undefined, start, at) : null
     }

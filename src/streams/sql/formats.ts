@@ -4,7 +4,7 @@ import { double, int } from "../codecs.js"
 import { canonical } from "./comparisons.js"
 import { columnIn, textOf, typed } from "./conversions.js"
 import { FlatJsonReader } from "./flat-json.js"
-import { jsonScalar, jsonText, parseJson } from "./json.js"
+import { jsonScalar, jsonText, readJson } from "./json.js"
 import { unitsOf } from "./times.js"
 import { type Column, digitsOf, isContainer, structOf, type Type, types } from "./types.js"
 import { type Fields, isFields, isTime, type Value } from "./values.js"
@@ -90,7 +90,7 @@ export function decode(
   const isSingle = isUnwrapped || (part === "key" && columns.length === 1)
   const direct = isSingle ? undefined : directValues(bytes, columns)
   if (direct !== undefined) return direct
-  const json = parseJson(bytes.toString())
+  const json = readJson(bytes)
   if (json === null) return null
   return isSingle ? [typed(json, first, "read")] : columnValues(json, columns, types.any)
 }

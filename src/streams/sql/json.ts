@@ -1,4 +1,5 @@
 /** Reads and writes the values of SQL as JSON, with all digits. */
+import { isUtf8 } from "node:buffer"
 import { isPlain } from "../../schema/json/exact-json.js"
 import { parseJson as parseExactly, printJson } from "../../schema/typed/json.js"
 import { numberOfJson } from "./numbers.js"
@@ -43,6 +44,14 @@ export function parseJson(text: string): Value {
   const json = roundedJson(text)
   if (text.length > 2 * depthMax) checkDepth(json)
   return mayLoseDigits.test(text) ? (parseExactly(text, numberOfJson) as Value) : json
+}
+
+/** Different invalid bytes would become the same character, and so one group. */
+export function readJson(bytes: Buffer): Value {
+  const text = bytes.toString()
+  const json = parseJson(text)
+  if (text.includes("\ufffd") && !isUtf8(bytes)) throw new Error("it is not UTF-8")
+  return json
 }
 
 /** As in ksqlDB, a DATE is days, and a time is milliseconds. A finer time, or one without a type, is ISO 8601. */

@@ -14,7 +14,7 @@ import { typed } from "./conversions.js"
 import { type Definition, isRowKey } from "./definitions.js"
 import type { Row } from "./expressions.js"
 import { columnValues, decode, decodeKey } from "./formats.js"
-import { parseJson, BinaryDataError } from "./json.js"
+import { readJson, BinaryDataError } from "./json.js"
 import { recordTime } from "./record-times.js"
 import { keyOfSchema, type Registry, valueOfSchema } from "./schema-sources.js"
 import { types } from "./types.js"
@@ -58,7 +58,7 @@ type Payload = Buffer | { readonly decoded: Value }
 function valuesOf({ value }: Definition, payload: Payload | null): Value[] | null {
   if (payload === null) return null
   if (Buffer.isBuffer(payload) && value.columns.length > 0) return decode(value, payload, "value")
-  const record = Buffer.isBuffer(payload) ? parseJson(payload.toString()) : payload.decoded
+  const record = Buffer.isBuffer(payload) ? readJson(payload) : payload.decoded
   if (record === null) return null
   if (value.isUnwrapped) return [typed(record, value.columns[0]!, "read", types.anyOfSchema)]
   const values = columnValues(record, value.columns, types.anyOfSchema)
