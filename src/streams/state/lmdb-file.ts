@@ -33,6 +33,7 @@ export type Batch = readonly (Page | EntryInPage)[]
 interface Database {
   getBinaryFast(key: Key): Buffer | undefined
   getRange(options: { start: Key; end: Key | undefined; reverse: boolean }): Iterable<{ key: Key; value: Buffer }>
+  getKeys(options: { start: Key; end: undefined; reverse: boolean }): Iterable<Key>
   put(key: Key | EntryInPage, value: Uint8Array): unknown
   remove(key: Key | EntryInPage): unknown
   batch(write: () => void): Promise<unknown>
@@ -83,10 +84,14 @@ const lastKey = "\xff".repeat(diskKeyBytesMax)
 const partEntriesMin = 4
 const partEntriesMax = 256
 const partBytesMax = 1 << 20
+const largeValueBytes = 8 << 10
+const checkedLargeMax = 4096
 
 export class LmdbFile {
   readonly #database: Database
   readonly #hasChecksums: boolean
+  /** Intact keys with large values, so that lookups beside them do not read these again. */
+  readonly #checkedLarge = new Set<Binary>()
   #hasLongKeys: boolean
 
   /** Errors: UnusableFile, DiskError and those of lmdb. */
@@ -149,17 +154,26 @@ export class LmdbFile {
   }
 
   /**
-   * Checks the first entry from the key on, in one direction, and returns whether it has this key. A damaged key misleads
-   * the search for others. Such a search ends beside it, or beside a key that is on the wrong side.
+   * Checks the first entry from the key on, in one direction, and returns whether it has this key. A damaged key
+   * misleads the search for others. Such a search ends beside it, or beside a key that is on the wrong side.
    */
   #reaches(key: Key, reverse: boolean): boolean {
     if (!this.#hasChecksums) return false
-    for (const { key: found, value } of this.#database.getRange({ start: key, end: undefined, reverse })) {
+    for (const found of this.#database.getKeys({ start: key, end: undefined, reverse })) {
       const [place, wanted] = [placeOf(found), placeOf(key)]
-      if (!isIntact(binaryOfKey(found), value) || (reverse ? place > wanted : place < wanted)) throw this.#damaged()
+      if (reverse ? place > wanted : place < wanted) throw this.#damaged()
+      if (!this.#checkedLarge.has(place)) this.#checkKey(found)
       return place === wanted
     }
     return false
+  }
+
+  #checkKey(key: Key): void {
+    const stored = this.#database.getBinaryFast(key)
+    if (stored === undefined || !isIntact(binaryOfKey(key), stored)) throw this.#damaged()
+    if (stored.length < largeValueBytes) return
+    if (this.#checkedLarge.size >= checkedLargeMax) this.#checkedLarge.clear()
+    this.#checkedLarge.add(placeOf(key))
   }
 
   /** The buffer is shared, and only its property `length` says where it ends. */
