@@ -104,6 +104,19 @@ test("a single node and a separate gateway accept passwords and tokens over TLS"
   assert.match(await curl(`${(await start(t, [...gateway, "--shared-login"])).url}/topics/t`), / 200$/)
 })
 
+test("ottla query reaches a server with TLS and a login, and checks its certificate", async (t) => {
+  const { url, broker } = await start(t, node("query"))
+  const query = (...trust: string[]) => {
+    const login = ["sasl.mechanism=SCRAM-SHA-512", "sasl.username=admin", "sasl.password=secret"]
+    const properties = file("query.properties", ["security.protocol=SASL_SSL", ...login, ...trust].join("\n"))
+    const flags = ["-b", broker, "--server", url, "--command-config", properties]
+    return runProgram(process.execPath, ["dist/ottla.js", "query", ...flags, "SHOW PROPERTIES"])
+  }
+  const { code, out, err } = await query(`ssl.truststore.location=${ca}`)
+  assert.deepEqual([code, out.includes("ottla.cluster.id")], [0, true], err)
+  assert.match((await query()).err, /certificate.*Give its CA/)
+})
+
 test("with two brokers, a consumer continues after the renewal of its token and of the certificate", {
   timeout: hangMs,
 }, async (t) => {

@@ -104,7 +104,7 @@ async function release(run: Run, name: Token): Promise<void> {
     .filter(({ result, definitions }) => [result, ...definitions].some((each) => each.name === name.name))
   const others = users.filter((query) => query.name !== name.name || !/^C[ST]AS_/.test(query.id))
   if (others.length > 0)
-    throw new SqlError(name, `queries read or write it. First TERMINATE ${others.map(({ id }) => id).join(", ")}`)
+    throw new SqlError(name, `queries use ${name.text}. First TERMINATE ${others.map(({ id }) => id).join(", ")}`)
   for (const { id } of users) await service.terminate(id)
 }
 

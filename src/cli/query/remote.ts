@@ -2,6 +2,7 @@
 import { request as http, type IncomingMessage } from "node:http"
 import { request as https, type RequestOptions } from "node:https"
 import { authorizationOf, registryAddresses } from "../../client/schema/transport.js"
+import { requestOptionsOf } from "../../env/node/web-tls.js"
 import type { QueryEvent, QuerySettings } from "../../query/contract.js"
 import { parseJson } from "../../schema/typed/json.js"
 import { numberOfJson } from "../../streams/sql/numbers.js"
@@ -54,6 +55,11 @@ async function refusalOf(response: IncomingMessage): Promise<Error> {
   return new CommandError(detail, exitCodeByStatus[status])
 }
 
+function advice(code: string): string {
+  if (code === "ECONNRESET") return ". The connection was lost, so the result is incomplete"
+  return /SELF_SIGNED|UNABLE_TO_(GET|VERIFY)/.test(code) ? ". Give its CA with --profile or --command-config" : ""
+}
+
 /** Errors: CommandError. */
 async function* eventsOf(
   { base, options }: Server,
@@ -76,7 +82,9 @@ async function* eventsOf(
     }
     throw new Error("the response has ended before the statement")
   } catch (error) {
-    throw error instanceof CommandError ? error : new CommandError(`the server at ${base}: ${(error as Error).message}`)
+    if (error instanceof CommandError) throw error
+    const { code = "", message } = error as NodeJS.ErrnoException
+    throw new CommandError(`the server at ${base}: ${message}${advice(code)}`)
   } finally {
     request.destroy()
   }
@@ -114,7 +122,7 @@ export async function remoteRunner(session: Session, flags: QueryFlags): Promise
   const options = async (): Promise<RequestOptions> => {
     const authorization = own ?? (await authorizationOf({ url, ...security }))
     const headers = { "content-type": "application/json", ...(authorization && { authorization }) }
-    return { ...(security.tls as RequestOptions | undefined), headers }
+    return { ...(security.tls && requestOptionsOf(security.tls)), headers }
   }
   const server: Server = { base, options }
   const objection = named === undefined ? await objectionTo(server, session) : undefined

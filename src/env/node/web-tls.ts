@@ -12,6 +12,19 @@ export interface Sent {
   readonly signal: AbortSignal
 }
 
+/** Node.js refuses some of these options if they are undefined. */
+export function requestOptionsOf(tls: WebTls): RequestOptions {
+  const { servername, rejectUnauthorized = true, checkServerIdentity } = tls
+  return {
+    ...secureContextOptions(tls),
+    ...(servername && { servername }),
+    ...(checkServerIdentity && { checkServerIdentity }),
+    rejectUnauthorized,
+    // A shared connection may have been verified in another way.
+    agent: false,
+  }
+}
+
 export async function fetchWithTls(
   url: string,
   { body, ...sent }: Sent,
@@ -21,17 +34,7 @@ export async function fetchWithTls(
   readonly body: AsyncIterable<Uint8Array>
   readonly location: string | undefined
 }> {
-  const { servername, rejectUnauthorized = true, checkServerIdentity } = tls
-  const options: RequestOptions = {
-    ...sent,
-    ...secureContextOptions(tls),
-    ...(servername && { servername }),
-    ...(checkServerIdentity && { checkServerIdentity }),
-    rejectUnauthorized,
-    // A shared connection may have been verified in another way.
-    agent: false,
-  }
-  const outgoing = request(url, options)
+  const outgoing = request(url, { ...sent, ...requestOptionsOf(tls) })
   // After the response has begun, reading it reports the error.
   outgoing.on("error", () => {})
   outgoing.end(body ?? undefined)
