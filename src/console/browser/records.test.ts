@@ -302,3 +302,16 @@ test(
   },
   { browser: { viewport: { width: 1360, height: 820 } } },
 )
+
+test("a narrow screen shows the top of a long record, and the lines of a header", async (c) => {
+  const headers = Array.from({ length: 20 }, (_, index) => ({ key: `h${index}`, value: "first\nsecond" }))
+  const topic = await topicWith(c, [{ key: "long", value: "v", headers }])
+  await c.page.setViewportSize({ width: 390, height: 844 })
+  await c.open(`topics/${topic}`)
+  await c.page.locator(".record-list a").first().click()
+  const last = c.page.locator(".record-headers .content").nth(headers.length - 1)
+  assert.equal(await last.innerText(), "first\nsecond")
+  await c.page.evaluate("new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))")
+  const { y } = (await button(c, "Close").boundingBox())!
+  assert.ok(y >= 0 && y < 400, `Close is at ${y}`)
+})

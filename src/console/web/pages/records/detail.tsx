@@ -90,7 +90,7 @@ function Detail({ query: { topic, keyFormat, valueFormat, columns }, record, may
               <div key={index}>
                 <dt class="mono">{visibleLine(name)}</dt>
                 <dd>
-                  <ContentLine content={content} />
+                  <ContentLine content={content} visible={visibleLines} />
                 </dd>
               </div>
             ))}

@@ -10,7 +10,12 @@ import { spacedHex, visibleLine } from "./text.js"
 import { recordId } from "./view.js"
 
 /** Null and empty look different from all data. */
-export function ContentLine({ content }: { readonly content: Content | null }) {
+interface ContentLineProps {
+  readonly content: Content | null
+  readonly visible?: (text: string) => string
+}
+
+export function ContentLine({ content, visible = visibleLine }: ContentLineProps) {
   if (content === null) return <Badge>null</Badge>
   const { form, text, isCut, error, binary } = content
   return (
@@ -18,7 +23,7 @@ export function ContentLine({ content }: { readonly content: Content | null }) {
       {error !== undefined && <Badge tone="warn">not decoded</Badge>}
       {text === "" ? <Badge>empty</Badge> : form === "hex" && <Badge>hex</Badge>}
       {binary === "integer" && <Badge>integer</Badge>}{" "}
-      <bdi class="mono content">{(form === "hex" ? spacedHex(text) : visibleLine(text)) + (isCut ? " …" : "")}</bdi>
+      <bdi class="mono content">{(form === "hex" ? spacedHex(text) : visible(text)) + (isCut ? " …" : "")}</bdi>
     </>
   )
 }
