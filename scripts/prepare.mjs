@@ -37,8 +37,8 @@ export function sourceFiles(extension = ".ts", folders = sourceRoots) {
 }
 
 function install() {
-  // npm runs this script after it has installed all dependencies, also for installations from a git URL.
-  if (process.env.npm_lifecycle_event === "prepare") return
+  // npm runs this script after it has installed all dependencies, also from a git URL. `npm pack` installs none.
+  if (process.env.npm_lifecycle_event === "prepare" && existsSync(join(root, "node_modules", "esbuild"))) return
   const lock = join(root, "package-lock.json")
   const installed = join(root, "node_modules", ".ottla-lock")
   const wanted = readFileSync(lock, "utf8")
