@@ -105,27 +105,30 @@ test("a copy waits for the jobs of a queue whose coordinator is down when the mi
   )
 })
 
-test("after a fail-over, jobs are kept there and in a further copy until their queue is deleted", async () => {
-  await loadMirrorLinks()
-  await withTwoClusters(
-    async (a, b, world) => {
-      const c = new Place(world, "c", 1, settings)
-      await c.cluster.start()
-      await a.create("t", 1, policies.retention)
-      await addJobs(a)
-      await startMirror(a, b)
-      await world.sleep(10_000)
-      await startMirror(b, c)
-      await b.admin.mirrors.stop("m")
-      await world.sleep(20_000)
-      assert.deepEqual(await c.values("t"), jobs.slice(0, -1))
-      all(await b.admin.deleteGroups(["q"]))
-      await c.has("t", [])
-      await assert.rejects(b.client.producer().send({ topic: "t", value: "v", delay: "1h" }), /before its time/)
-    },
-    { settings },
-  )
-})
+for (const hasOther of [false, true])
+  test(`after a fail-over, a further copy keeps jobs until their queue is deleted, ${hasOther ? "beside" : "without"} another queue`, async () => {
+    await loadMirrorLinks()
+    await withTwoClusters(
+      async (a, b, world) => {
+        const c = new Place(world, "c", 1, settings)
+        await c.cluster.start()
+        await a.create("t", 1, policies.retention)
+        await addJobs(a)
+        await startMirror(a, b)
+        await world.sleep(10_000)
+        await startMirror(b, c)
+        await b.admin.mirrors.stop("m")
+        await world.sleep(20_000)
+        assert.deepEqual(await c.values("t"), jobs.slice(0, -1))
+        if (hasOther) await b.client.queue({ group: "other", topics: ["t"] }).receive({ wait: 10_000 })
+        all(await b.admin.deleteGroups(["q"]))
+        await c.has("t", [])
+        if (!hasOther)
+          await assert.rejects(b.client.producer().send({ topic: "t", value: "v", delay: "1h" }), /before its time/)
+      },
+      { settings },
+    )
+  })
 
 test("a mirror reports a topic whose queue it cannot see", async () => {
   await loadMirrorLinks()

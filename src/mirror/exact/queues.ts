@@ -17,11 +17,12 @@ const unknownQueue =
   "retention here can delete the unfinished jobs of its queue. The mirror needs Describe and DescribeConfigs on that " +
   "group, and must not exclude it"
 
-async function topicsWithJobs({ source }: LinkRun, names: readonly string[]): Promise<Set<string>> {
-  const described = await describeAll(source.admin, "topic", names)
-  const withJobs = described.filter((each) => !each.error && each.configs.some(({ name }) => name === keepsJobsSetting))
-  return new Set(withJobs.map(({ name }) => name))
-}
+type Described = Awaited<ReturnType<typeof describeAll>>
+
+const showing = (described: Described, setting: string): Set<string> =>
+  new Set(
+    described.flatMap((each) => (!each.error && each.configs.some(({ name }) => name === setting) ? each.name : [])),
+  )
 
 /**
  * The source shows a queue that it has copied until its own mirror is deleted. After the stop of that mirror, it keeps
@@ -30,10 +31,10 @@ async function topicsWithJobs({ source }: LinkRun, names: readonly string[]): Pr
 async function stillKept(
   { source }: LinkRun,
   copied: readonly CopiedQueue[],
-  keeping: ReadonlySet<string>,
+  mirrored: ReadonlySet<string>,
   failed: (groupId: string, error: ClientError) => void,
 ): Promise<CopiedQueue[]> {
-  const groupIds = new Set(copied.flatMap(({ topic, groupId }) => (keeping.has(topic) ? [] : [groupId])))
+  const groupIds = new Set(copied.flatMap(({ topic, groupId }) => (mirrored.has(topic) ? [] : [groupId])))
   const started = new Set<string>()
   for (const found of await inRequests([...groupIds], (part) => source.admin.listOffsetsOfShareGroups(part))) {
     const { groupId } = found
@@ -41,7 +42,7 @@ async function stillKept(
       for (const { topic, offset } of found.offsets) if (offset >= 0n) started.add(copiedQueueKey({ topic, groupId }))
     } else if (found.error.code !== "GROUP_ID_NOT_FOUND") failed(groupId, found.error)
   }
-  return copied.filter((each) => keeping.has(each.topic) || started.has(copiedQueueKey(each)))
+  return copied.filter((each) => mirrored.has(each.topic) || started.has(copiedQueueKey(each)))
 }
 
 /** `listed`: the groups of the source. Returns the errors that a later run may not have. */
@@ -76,11 +77,11 @@ export async function noteQueues(run: LinkRun, listed: Groups, names: readonly s
       copied.push(...among(settings.get(copiedTopicsSetting)?.split(",") ?? []))
     }
   }
-  const keeping = await topicsWithJobs(run, names)
-  for (const each of await stillKept(run, copied, keeping, failed)) queues.push(each)
+  const described = await describeAll(run.source.admin, "topic", names)
+  for (const each of await stillKept(run, copied, showing(described, "mirror.name"), failed)) queues.push(each)
   const wanted = new Set(queues.map(copiedQueueKey))
   const covered = new Set([...queues, ...noted.filter(({ groupId }) => unread.has(groupId))].map(({ topic }) => topic))
-  for (const topic of keeping)
+  for (const topic of showing(described, keepsJobsSetting))
     if (!covered.has(topic)) run.skip("setting", `${keepsJobsSetting} of ${topic}`, unknownQueue)
   const before = noted.filter(({ groupId }) => !unread.has(groupId))
   await remember(run, [
