@@ -175,7 +175,9 @@ function tableCells(results: Results, list: readonly Row[]): string[][] {
 
 const round = (_key: string, value: unknown) => (typeof value === "number" ? Number(value.toPrecision(6)) : value)
 
-export const encodeResults = (results: Results): string => `${JSON.stringify(results, round, 2)}\n`
+/** A spread is in one line, as the formatter writes it. */
+export const encodeResults = (results: Results): string =>
+  `${JSON.stringify(results, round, 2).replace(/"spread": \[\s+(\S+,)\s+(\S+)\s+\]/g, '"spread": [$1 $2]')}\n`
 
 const ordinaryText: readonly string[] = [
   `The groups ordinary and cloud send keyed orders in JSON with acks=all. The name of a row is \`${shapeSyntax}\`, and any numbers can be measured. Records have 1,000 bytes by default.`,
