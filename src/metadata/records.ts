@@ -29,8 +29,8 @@ const writtenVersions: Partial<Record<MetadataRecordType, number>> = {
 }
 
 /** The value of a log record. */
-export function encodeRecord(record: MetadataRecord): Buffer {
-  return encodeMetadataRecord({ ...record, version: writtenVersions[record.type] ?? 0 } as MetadataRecordInput)
+export function encodeRecord({ type, value }: MetadataRecord): Buffer {
+  return encodeMetadataRecord({ type, value, version: writtenVersions[type] ?? 0 } as MetadataRecordInput)
 }
 
 /** Errors: MalformedError if the bytes are no metadata record, or have a type that this version does not know. */
