@@ -25,6 +25,7 @@ import { dataDirectoryChecks } from "./clients/data-directory.js"
 import { dataDirectoryTransactionChecks } from "./clients/data-directory-transactions.js"
 import { examples } from "./clients/examples.js"
 import { franzGo } from "./clients/franz-go.js"
+import { gatewayKeys } from "./clients/gateway-keys.js"
 import { groupToolChecks } from "./clients/group-tools.js"
 import { kafkaPython } from "./clients/kafka-python.js"
 import { kafkaToolChecks } from "./clients/kafka-tools.js"
@@ -120,6 +121,7 @@ const checks: readonly Check[] = [
   schemathesis,
   dashboardBrowser,
   consoleKafka,
+  gatewayKeys,
   kafkajs,
   kafkajsFacade,
   kafkajsAttached,

@@ -9,6 +9,7 @@ import { type HttpAllowed, nothingAllowed } from "../config/http-allowed.js"
 import { ConsoleMount } from "../console/mount.js"
 import type { ConsoleSettings } from "../console/options.js"
 import { KeyTable } from "../coordinator/keys/key-table.js"
+import { KeyLog } from "./keys/key-log.js"
 import type { Env } from "../env/env.js"
 import { resultWithin } from "../env/waiting.js"
 import { HttpApi } from "../http/api.js"
@@ -94,7 +95,7 @@ export class Gateway {
     this.#shared = {
       env,
       occupancy,
-      localKeys: new KeyTable(env.clock),
+      gatewayKeys: { log: new KeyLog(), local: new KeyTable(env.clock) },
       idleProducerIds: [],
       groupConsumers: { count: 0 },
       sqlRuns: { count: 0 },

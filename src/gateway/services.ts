@@ -4,7 +4,6 @@ import type { Consumer } from "../client/consumer/consumer.js"
 import type { ClientCore } from "../client/core.js"
 import type { Producer } from "../client/producer/producer.js"
 import type { ProducerIdentity } from "../client/producer/partition-queue.js"
-import type { KeyTable } from "../coordinator/keys/key-table.js"
 import type { Env } from "../env/env.js"
 import type { Series } from "../observe/exposition.js"
 import type { Check } from "../observe/health.js"
@@ -14,7 +13,7 @@ import type { LazyStore, RegistryMount } from "../registry/mount.js"
 import type { AtomicRecords } from "./atomic-records.js"
 import type { GroupSessions } from "./group-sessions.js"
 import type { BatchSender } from "./keys/batch-sender.js"
-import type { KeyStore } from "./keys/key-store.js"
+import type { GatewayKeys, KeyStore } from "./keys/key-store.js"
 import type { Occupancy } from "../http/occupancy.js"
 import type { Isolation, Lookup } from "../client/lookup.js"
 import type { Decisions } from "./queue-job.js"
@@ -44,7 +43,7 @@ export interface ReaderOptions {
 export interface SharedServices {
   readonly env: Env
   readonly occupancy: Occupancy
-  readonly localKeys: KeyTable
+  readonly gatewayKeys: GatewayKeys
   readonly idleProducerIds: ProducerIdentity[]
   readonly groupConsumers: { count: number }
   readonly sqlRuns: { count: number }

@@ -41,10 +41,15 @@ export class KeyTable {
   /** Oldest first. Entries are Latin-1 strings, which need much less memory than buffers. */
   readonly #keys = new Map<string, { readonly entries: string[]; readonly usedMs: number }>()
 
-  constructor(private readonly clock: Clock) {}
+  constructor(private readonly clock: Pick<Clock, "monotonicMs">) {}
 
   has(key: string): boolean {
     return this.#keys.has(key)
+  }
+
+  first(key: string): Buffer | undefined {
+    const entry = this.#keys.get(key)?.entries[0]
+    return entry === undefined ? undefined : Buffer.from(entry, "latin1")
   }
 
   /** `usedShare`: of the budget. */

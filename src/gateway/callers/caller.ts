@@ -5,7 +5,7 @@ import { parseBootstrap } from "../../client/options.js"
 import type { Route } from "../../http/route.js"
 import { LazyStore, RegistryMount } from "../../registry/mount.js"
 import type { ConnectionSecurity } from "../../security/connection-security.js"
-import { excludesWaiting, isolatesRecords } from "../../client/options.js"
+import { excludesWaiting, isolatesRecords, untraced } from "../../client/options.js"
 import { adminRoutes } from "../admin-routes.js"
 import { AtomicRecords } from "../atomic-records.js"
 import { ConsumerIds } from "../consumer-ids.js"
@@ -13,6 +13,7 @@ import { groupRoutes } from "../group-routes.js"
 import { GroupSessions, type OpenGroupConsumer } from "../group-sessions.js"
 import { BatchSender } from "../keys/batch-sender.js"
 import { KeyStore } from "../keys/key-store.js"
+import { keyRecordBytesMax, KeyTopic } from "../keys/key-topic.js"
 import { groupConsumersMax } from "../limits.js"
 import { MissingTopics } from "../missing-topics.js"
 import { NamedMembers } from "../named-members.js"
@@ -94,10 +95,13 @@ export class Caller {
     const store = schemas.store ?? (this.#ownStore = new LazyStore(env, { topic: schemas.topic, bootstrap, security }))
     const audit = auditOf?.(lookup)
     const registry = new RegistryMount(env, { ...schemas, store, caller: security && lookup, audit })
+    const keyTopic = new KeyTopic(lookup, admin, () =>
+      client.producer(untraced({ ...producing, maxRequestBytes: keyRecordBytesMax })),
+    )
     this.services = {
       ...shared,
       occupancy,
-      keys: new KeyStore(lookup.cluster, shared.localKeys, credentials?.owner ?? ""),
+      keys: new KeyStore(lookup.cluster, keyTopic, shared.gatewayKeys, credentials?.identity ?? ""),
       keyedBatches: new BatchSender(lookup, shared.idleProducerIds, client.tracing),
       hasSecurity: security !== undefined,
       audit,

@@ -3,6 +3,7 @@ import { test } from "node:test"
 import { byTier } from "../../../verify/harness/series.js"
 import { ClientCore } from "../../client/core.js"
 import { type ClusterWorld, clientPort, inClusterWorld } from "../../node/fixtures/cluster-world.js"
+import { withoutSyncKey } from "../fixtures/tapped-env.js"
 import { Gateway } from "../gateway.js"
 
 const ids = [1, 2, 3]
@@ -53,7 +54,7 @@ async function post(gateway: Gateway, way: Way, key: string): Promise<string[] |
   )
 }
 
-async function story(t: ClusterWorld): Promise<void> {
+async function story(t: ClusterWorld, hasSyncKey: boolean): Promise<void> {
   const { random } = t.clients.env
   const bootstrap = ids.map((id) => `${t.addressOf(id)}:${clientPort}`)
   const gateways = new Map<number, Gateway>()
@@ -63,7 +64,11 @@ async function story(t: ClusterWorld): Promise<void> {
       "min.insync.replicas": "2",
       "transaction.state.log.num.partitions": "3",
     })
-    gateways.set(id, new Gateway(t.of(id).machine.env, { bootstrap, version: "0", isOnLoopback: true }))
+    const { env } = t.of(id).machine
+    gateways.set(
+      id,
+      new Gateway(hasSyncKey ? env : withoutSyncKey(env), { bootstrap, version: "0", isOnLoopback: true }),
+    )
   }
   await Promise.all(ids.map(start))
   const client = new ClientCore(t.clients.env, { bootstrap })
@@ -113,6 +118,7 @@ async function story(t: ClusterWorld): Promise<void> {
   await client.close()
 }
 
-test("a key stores its records once at any node, through crashes, concurrent calls and added partitions", async () => {
-  for (let seed = 1; seed <= byTier(1, 8); seed++) await inClusterWorld(ids, story, { seed })
-})
+for (const hasSyncKey of [true, false])
+  test(`${hasSyncKey ? "with" : "without"} SyncKey, a key stores its records once at any node, through crashes, concurrent calls and added partitions`, async () => {
+    for (let seed = 1; seed <= byTier(1, 8); seed++) await inClusterWorld(ids, (t) => story(t, hasSyncKey), { seed })
+  })

@@ -1,6 +1,6 @@
 /**
  * Brings the entries of a caller's idempotency keys to their coordinators. While a broker of the cluster has no
- * SyncKey, they stay in the memory of this gateway.
+ * SyncKey, they go to a topic. If the caller may not use that, they stay in the memory of this gateway.
  */
 import { createHash } from "node:crypto"
 import type { Cluster, Lane } from "../../client/cluster.js"
@@ -12,28 +12,38 @@ import { Errors } from "../../protocol/errors.js"
 import { describeCluster } from "../../protocol/messages/describe-cluster.js"
 import { syncKey } from "../../protocol/messages/sync-key.js"
 import { inDoubt, KeyHistory } from "./key-history.js"
+import { gatewayKeyBytesMax, type KeyLog, keyLogTopic } from "./key-log.js"
+import type { KeyTopic } from "./key-topic.js"
 import { askBroker, stepMsMax, withRetries } from "./retries.js"
 
-/** For the keys of all callers in the memory of a gateway. */
-const localBytesMax = 256 << 20
 /** Brokers without SyncKey are asked again after this time, because they may have been upgraded. */
 const unsupportedMs = 10_000
 const supportTimeoutMs = 2_000
 const localWarning =
-  "the brokers cannot store idempotency keys, so a key holds only at this gateway and until its restart. Send a " +
-  "repeated request to the same gateway"
+  `the topic ${keyLogTopic} cannot be used, so an idempotency key holds only at this gateway and until its ` +
+  "restart. Send a repeated request to the same gateway"
+
+/** The keys of all callers, for brokers without SyncKey. */
+export interface GatewayKeys {
+  readonly log: KeyLog
+  readonly local: KeyTable
+}
+
+type Sync = ConstructorParameters<typeof KeyHistory>[0]
 
 export class KeyStore {
   readonly #lane: Lane
   #leaders: readonly number[] = []
   #isSupported: Promise<boolean> | undefined
   #supportKnownUntilMs = 0
+  #hasWarned = false
 
   constructor(
     private readonly cluster: Cluster,
-    private readonly local: KeyTable,
-    /** Separates the callers in `local`. Brokers use the principal. */
-    private readonly owner: string,
+    private readonly topic: KeyTopic,
+    private readonly shared: GatewayKeys,
+    /** Separates the callers in `shared`. Brokers use the principal. */
+    private readonly identity: string,
   ) {
     this.#lane = cluster.ownLane()
   }
@@ -41,17 +51,8 @@ export class KeyStore {
   /** Reads what earlier requests with the key have done. Errors: Problem. */
   async open(path: string, given: string): Promise<KeyHistory> {
     checkKey(given)
-    const key = digestOf(`${path} ${given}`)
-    const localKey = digestOf(`${this.owner} ${key}`)
-    for (const record of this.local.expired()) this.local.replay(record)
     try {
-      const isLocal = this.local.has(localKey) || !(await withRetries(this.cluster, () => this.#support()))
-      if (isLocal && this.local.bytes === 0) this.cluster.env.log.log("warn", localWarning, {})
-      const history = new KeyHistory((request) =>
-        isLocal
-          ? this.#syncHere({ ...request, key: localKey })
-          : withRetries(this.cluster, () => this.#sync({ ...request, key })),
-      )
+      const history = new KeyHistory(await this.#syncFor(digestOf(`${path} ${given}`)))
       await history.read()
       return history
     } catch (error) {
@@ -60,10 +61,30 @@ export class KeyStore {
     }
   }
 
+  /** A key stays where it has begun. */
+  async #syncFor(key: string): Promise<Sync> {
+    const { cluster, topic } = this
+    const { local, log } = this.shared
+    const ownKey = digestOf(`${this.identity} ${key}`)
+    const here: Sync = (request) => this.#syncHere({ ...request, key: ownKey })
+    const inTopic: Sync = (request) => log.sync(topic, { ...request, key: ownKey })
+    for (const record of local.expired()) local.replay(record)
+    if (local.has(ownKey)) return here
+    if (log.has(ownKey)) return inTopic
+    if (await withRetries(cluster, () => this.#support()))
+      return (request) => withRetries(cluster, () => this.#sync({ ...request, key }))
+    const reason = await withRetries(cluster, () => topic.refusal())
+    if (reason === undefined) return inTopic
+    if (!this.#hasWarned) cluster.env.log.log("warn", localWarning, { reason })
+    this.#hasWarned = true
+    return here
+  }
+
   async #syncHere(request: KeyRequest): Promise<KeyResponse> {
-    const { records, response } = this.local.decide(request, this.local.bytes / localBytesMax)
+    const { local } = this.shared
+    const { records, response } = local.decide(request, local.bytes / gatewayKeyBytesMax)
     if (response.errorCode !== Errors.NONE) throw tooManyKeys("this gateway")
-    for (const record of records) this.local.replay(record)
+    for (const record of records) local.replay(record)
     return response
   }
 

@@ -1,15 +1,17 @@
 import assert from "node:assert/strict"
 import { Buffer } from "node:buffer"
 import { test } from "node:test"
+import { ClientCore } from "../../client/core.js"
 import { keyLifeMs } from "../../coordinator/keys/key-table.js"
-import type { Env, Payload } from "../../env/env.js"
+import type { Env } from "../../env/env.js"
 import { type BrokerWorld, brokerPort } from "../../node/fixtures/broker-world.js"
 import type { Api } from "../../protocol/message.js"
-import { describeCluster } from "../../protocol/messages/describe-cluster.js"
 import { endTxn } from "../../protocol/messages/end-txn.js"
 import { produce } from "../../protocol/messages/produce.js"
 import { GatewayWorld, inGatewayWorld } from "../fixtures/gateway-world.js"
+import { tappedEnv, withoutSyncKey } from "../fixtures/tapped-env.js"
 import { Gateway } from "../gateway.js"
+import { keyLogTopic } from "./key-log.js"
 import { KeyedLines, keyedLinesMax } from "./keyed-lines.js"
 import type { KeyedSend } from "./keyed-send.js"
 
@@ -24,19 +26,14 @@ function tapped(t: BrokerWorld, api: Api, tap: (request: Buffer, crash: () => vo
   const machine = t.world.addNode("gateway")
   const { env } = machine
   const crash = (): void => void env.timers.soon(() => machine.crash("kill"))
-  const connect: Env["network"]["connect"] = async (address) => {
-    const connection = await env.network.connect(address)
-    const send = connection.send.bind(connection)
-    return Object.assign(connection, {
-      send(payloads: readonly Payload[], sent?: () => void): void {
-        const request = Buffer.concat(payloads as Buffer[])
-        if (request.readInt16BE(4) !== api.key || tap(request, crash)) send([request], sent)
-      },
-    })
-  }
-  const network = Object.assign(Object.create(env.network), { connect })
   const options = { bootstrap: `${t.node.address}:${brokerPort}`, version: "0", isOnLoopback: true }
-  return new GatewayWorld(t, new Gateway({ ...env, network }, options))
+  return new GatewayWorld(
+    t,
+    new Gateway(
+      tappedEnv(env, api, (request) => tap(request, crash)),
+      options,
+    ),
+  )
 }
 
 const crashingAt = (t: BrokerWorld, api: Api, isSent: boolean): GatewayWorld =>
@@ -129,20 +126,70 @@ test("a key changes nothing in its records, and its response outlives the topic"
     assert.equal((await g.post(one, record, keyed("k"))).text, first.text)
   }))
 
-test("a gateway keeps the keys itself if the brokers cannot", () =>
+/** For this gateway, the broker has no SyncKey. */
+function asWithKafka(t: BrokerWorld, name: string): GatewayWorld {
+  const { env } = t.world.addNode(name)
+  const options = { bootstrap: `${t.node.address}:${brokerPort}`, version: "0", isOnLoopback: true }
+  return new GatewayWorld(t, new Gateway(withoutSyncKey(env), options))
+}
+
+const statusOf = async (g: GatewayWorld, key: string, valueText = key): Promise<string> => {
+  const { status, headers } = await g.post(one, { valueText }, keyed(key))
+  return `${status < 300 ? "ok" : status}${headers.has("idempotency-replayed") ? " replayed" : ""}`
+}
+
+test("without SyncKey, a key holds at all gateways, also at new ones, until it expires", () =>
   inGatewayWorld(async ({ t }) => {
     await t.createTopic()
-    const g = tapped(t, describeCluster, (request) => {
-      // The last byte is `asksForLoad`, which other brokers ignore.
-      request[request.length - 1] = 0
-      return true
-    })
-    await Promise.all([1, 2].map(() => g.post(one, { valueText: "a" }, keyed("k"))))
-    assert.equal((await g.post(one, { valueText: "a" }, keyed("k"))).json.offset, 0)
-    assert.deepEqual(await t.readAll(), ["a"])
-    assert.equal((await g.get("/topics/__idempotency_keys")).status, 404)
-    await g.gateway.close()
+    const [a, b, c] = ["a", "b", "c"].map((name) => asWithKafka(t, name))
+    await Promise.all([a!, b!, a!].map((g) => statusOf(g, "k")))
+    await t.passTime(keyLifeMs - 10_000)
+    assert.deepEqual([await statusOf(c!, "k"), await statusOf(b!, "k", "other")], ["ok replayed", "422"])
+    await t.passTime(20_000)
+    assert.deepEqual([await statusOf(b!, "k", "new"), await statusOf(a!, "k", "new")], ["ok", "ok replayed"])
+    assert.equal((await a!.get("/topics/t/partitions/0/records?offset=0")).json.next_offset, 2)
+    assert.equal((await a!.get("/topics/__idempotency_keys")).status, 404)
+    for (const g of [a!, b!, c!]) await g.gateway.close()
   }))
+
+test("without SyncKey, a gateway refuses a key whose start is deleted, and continues in a new topic", () =>
+  inGatewayWorld(async ({ t }) => {
+    await t.createTopic()
+    const [a, b] = ["a", "b"].map((name) => asWithKafka(t, name))
+    await using client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:${brokerPort}` })
+    await statusOf(a!, "k")
+    await client.producer().send({ topic: keyLogTopic, value: "\0 no request" })
+    // One request has read the key, and one has begun it.
+    await client.admin().deleteRecords([{ topic: keyLogTopic, partition: 0, before: 2n }])
+    const refused = await b!.post(one, { valueText: "k" }, keyed("k"))
+    assert.deepEqual([refused.json.stored, await statusOf(a!, "k")], ["maybe", "ok replayed"])
+    await client.admin().deleteTopics([keyLogTopic])
+    await t.passTime(11_000)
+    for (const key of "lmno") await statusOf(b!, key)
+    assert.deepEqual([await statusOf(a!, "l"), await t.readAll()], ["ok replayed", [..."klmno"]])
+    for (const g of [a!, b!]) await g.gateway.close()
+  }))
+
+test("a gateway keeps the keys itself and warns if it may not use their topic", () =>
+  inGatewayWorld(
+    async ({ t }) => {
+      await t.createTopic()
+      await using client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:${brokerPort}` })
+      const acl = { principal: "User:*", resourceType: "topic", resourceName: keyLogTopic, operation: "write" } as const
+      await client.admin().createAcls([acl])
+      const g = asWithKafka(t, "a")
+      await Promise.all([1, 2].map(() => statusOf(g, "k")))
+      assert.deepEqual([await statusOf(g, "k"), await t.readAll()], ["ok replayed", ["k"]])
+      assert.match(JSON.stringify(t.world.logLines), /holds only at this gateway and until its restart/)
+      await g.gateway.close()
+    },
+    {
+      settings: {
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found": "true",
+      },
+    },
+  ))
 
 test("a delay past retention is refused also with a key, but a stored record is replayed", () =>
   inGatewayWorld(async (g) => {
