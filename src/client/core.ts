@@ -219,7 +219,7 @@ export class ClientCore implements AsyncDisposable {
   /** The records that a group has set aside: shows them and sends them back. Errors: ConfigError. */
   deadLetters(options: DeadLetterOptions): DeadLetters {
     if (this.#isClosed) throw new ClosedError("the client")
-    return new DeadLetters(this, () => this.#deadLetterProducer(), options)
+    return new DeadLetters(this, (deliveryTimeoutMs) => this.#deadLetterProducer({ deliveryTimeoutMs }), options)
   }
 
   #clusterWithoutCreation(): Cluster {
@@ -231,8 +231,9 @@ export class ClientCore implements AsyncDisposable {
    * Its consumer closes it, after the last handler. Only the topic limits the size of a dead letter. It is compressed,
    * because the record may have fitted into its own topic only in that form.
    */
-  #deadLetterProducer(): Producer {
+  #deadLetterProducer(limits: { readonly deliveryTimeoutMs?: number } = {}): Producer {
     const options = this.#producerOptions("producer", {
+      ...limits,
       lingerMs: 0,
       maxRequestBytes: answerBytesMax,
       compression: "gzip",

@@ -1,4 +1,5 @@
 /** `ottla queue peek`, `redrive` and `drop`. */
+import { unreadableHeader } from "../../client/queue/dead-letters.js"
 import { isUtf8 } from "node:buffer"
 import type { DeadLetter, DeadLetters } from "../../client/index.js"
 import { findLetters } from "../../client/queue/find-letters.js"
@@ -101,7 +102,9 @@ export const redrive = (
     const plan = async () => {
       const found = await letters.peek({ ids, max: Math.min(max ?? dryRunLettersMax, dryRunLettersMax) })
       if (found.length === dryRunLettersMax) say(`a dry run counts only the first ${dryRunLettersMax} letters`)
-      const unreadable = found.filter(({ isUnreadable }) => isUnreadable).length
+      // A value in the header shows that the record can be read at its offset.
+      const isLost = ({ key, value }: { key: string; value: unknown }) => key === unreadableHeader && value === null
+      const unreadable = found.filter(({ record }) => record.headers.some(isLost)).length
       return { sent: found.length - unreadable, unreadable }
     }
     const { sent, unreadable } = await (dryRun ? plan() : letters.redrive({ max, ids }))

@@ -6,6 +6,7 @@ import { ConfigError } from "../errors.js"
 import { refuseUnknownOptions } from "../option-names.js"
 import { limitOption } from "../options.js"
 import type { Producer } from "../producer/producer.js"
+import { deliveryMsMax } from "./redrive/appends.js"
 import { groupOption } from "./options.js"
 import {
   type DeadLetter,
@@ -39,7 +40,7 @@ export interface RedriveOptions {
 export interface Redriven {
   /** Number of records that the group gets again. */
   readonly sent: number
-  /** Number of letters that were passed because they have no content. */
+  /** Number of letters that were passed because their records are damaged, or were too large and are deleted. */
   readonly unreadable: number
   /** Number of letters that were passed because they would replace newer values in a compacted topic, if any. */
   readonly outdated?: number
@@ -58,7 +59,7 @@ export class DeadLetters {
   /** Errors: ConfigError. */
   constructor(
     private readonly client: ClientCore,
-    private readonly producer: () => Producer,
+    private readonly producer: (deliveryTimeoutMs: number) => Producer,
     options: DeadLetterOptions,
   ) {
     refuseUnknownOptions("call of deadLetters", options)
@@ -105,12 +106,12 @@ export class DeadLetters {
 
   /**
    * Gives the records of the open letters to the group again, with new attempts. A queue gets each once, through
-   * its retry topic. For other groups they are appended to their own topics, at least once and with a warning.
+   * its retry topic. For other groups they are appended to their own topics, with a warning.
    * Errors: those of `peek` and of a producer. The next call continues with the letters that are still open.
    */
   async redrive(options: RedriveOptions = {}): Promise<Redriven> {
     const selection = selectionOf(options)
-    await using producer = this.producer()
+    await using producer = this.producer(deliveryMsMax)
     const redrive = new Redrive(await this.#describe(), selection, producer)
     await redrive.run()
     const { sent, unreadable, outdated } = redrive.counts

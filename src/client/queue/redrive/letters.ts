@@ -22,7 +22,7 @@ export interface DeadLetter {
   readonly stack?: string
   /** The `cause` of that error and the causes behind it, one in each line. */
   readonly cause?: string
-  /** The record was damaged or too large, so the letter has no content and is not sent back. */
+  /** The record was damaged or too large, so the letter has no content. A redrive reads a large one at `origin`. */
   readonly isUnreadable: boolean
 }
 

@@ -1,4 +1,4 @@
-/** Creates the topics of a redrive, as durable as the dead-letter topic. */
+/** Creates the topics of a redrive, as durable as the dead-letter topic and `sources`. */
 import { isNotFound } from "../../admin/routing.js"
 import { ClientError } from "../../errors.js"
 import { createTopicFor } from "../letter-topic.js"
@@ -10,11 +10,17 @@ export async function ensureOwnTopic(
   { client, admin, topic }: LetterTopic,
   name: string,
   configs: Readonly<Record<string, string>> = {},
+  sources: readonly string[] = [],
 ): Promise<void> {
   if ((await permitted(client.cluster, [name], mayRead | mayWrite)).length === 0)
     throw new ClientError("TOPIC_AUTHORIZATION_FAILED", `the user needs Read and Write on the topic ${name}`, false)
   let { error } = (await admin.describeTopics([name]))[0]!
   if (isNotFound(error))
-    error = await createTopicFor(admin, { name, partitions: 1, configs }, [topic], new AbortController().signal)
+    error = await createTopicFor(
+      admin,
+      { name, partitions: 1, configs },
+      [topic, ...sources],
+      new AbortController().signal,
+    )
   if (error !== undefined) throw error
 }

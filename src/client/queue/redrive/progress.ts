@@ -9,6 +9,7 @@ import { isNotFound } from "../../admin/routing.js"
 import { ClientError } from "../../errors.js"
 import type { ProducerRecord } from "../../producer/producer.js"
 import { mayRead, permitted, topicNameFor } from "../retry-topics.js"
+import type { Appends } from "./appends.js"
 import { type LetterTopic, resultOf } from "./letters.js"
 import { type OffsetRange, OffsetSet } from "./offset-set.js"
 import { untraced } from "../../options.js"
@@ -19,6 +20,7 @@ interface Stored {
   readonly newestMs: number
   readonly closed: readonly (readonly OffsetRange[])[]
   readonly examined: readonly (readonly [string, number])[]
+  readonly appends?: Appends | undefined
 }
 
 const version = 1
@@ -33,6 +35,8 @@ export class Progress {
   readonly closed: OffsetSet[]
   /** By retry topic: the records before this offset are known to `closed`, or are never delivered. */
   readonly examined: Map<string, number>
+  /** Records that may be in their own topics although their letters are open. */
+  appends: Appends | undefined
   /** Some of it is only in offsets that expire. */
   isUnsaved = false
   /** No closed letter has a later timestamp. */
@@ -44,6 +48,8 @@ export class Progress {
   ) {
     this.closed = letters.ends.map((_, partition) => new OffsetSet(stored?.closed[partition]))
     this.examined = new Map(stored?.examined)
+    // A copy of the topics can have other offsets.
+    this.appends = stored?.topicId === letters.topicId ? stored.appends : undefined
     this.#newestMs = stored?.newestMs ?? 0
   }
 
@@ -78,7 +84,14 @@ export class Progress {
       const what = `more than ${rangesMax} single letters of ${topic} are closed between other records`
       throw new ClientError("TOO_MANY_SINGLE_LETTERS", `${what}. Send the older letters back without ids`, false)
     }
-    const stored: Stored = { version, topicId, newestMs: this.#newestMs, closed, examined: [...this.examined] }
+    const stored: Stored = {
+      version,
+      topicId,
+      newestMs: this.#newestMs,
+      closed,
+      examined: [...this.examined],
+      appends: this.appends,
+    }
     return { topic: progressTopicOf(group), partition: 0, key: topic, value: JSON.stringify(stored) }
   }
 }

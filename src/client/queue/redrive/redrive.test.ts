@@ -3,7 +3,7 @@ import type { SimulatedWorld } from "../../../testing/index.js"
 import { json, string } from "../../codecs.js"
 import { topic } from "../../topic.js"
 import { type QueueWorld, receiveAll, seen, sleep, until } from "../fixtures/scenarios.js"
-import { cutOff, fails, noise, story } from "../fixtures/story.js"
+import { cutOff, fails, noise, plainStory, story } from "../fixtures/story.js"
 
 type Broker = SimulatedWorld["broker"]
 
@@ -302,3 +302,88 @@ story("a letter that was sent back is not sent again from a copy with other offs
   ])
   assert.deepEqual([await open(world), (await world.deadLetters.redrive()).sent], ["a", 0])
 })
+
+for (const api of ["Produce", "EndTxn"])
+  for (const drop of ["request", "answer"] as const)
+    story(
+      `a consumer gets each letter once if a redrive crashes at any ${drop} of ${api}`,
+      async (world, simulated) => {
+        await world.create({}, 2)
+        const expected: string[] = []
+        for (let nth = 1, isDone = false; !isDone; nth++) {
+          const values = ["a", "b", "c"].map((value) => value + nth)
+          await world.send(...values.map((value, at) => ({ value, partition: at % 2 })))
+          await using consumer = world.client.consumer({ groupId: "q", topics: ["q"], until: "latest" })
+          const handler = ({ value }: { value: unknown }) => (values.includes(String(value)) ? fails() : undefined)
+          await consumer.run(handler, { deadLetterTopic: "q.dead-letters" })
+          const crashing = simulated.client({ clientId: "crashing" })
+          const fault = simulated.broker.faults.on({ api, nth, clientId: "crashing" }, { drop })
+          const calling = crashing.deadLetters({ group: "q" }).redrive()
+          calling.then(
+            () => (isDone = true),
+            () => {},
+          )
+          await until(() => isDone || fault.count === 1)
+          await sleep(100)
+          cutOff(crashing)
+          fault.off()
+          await world.deadLetters.redrive()
+          expected.push(...[...values, ...values].map((value) => `null=${value}`))
+          assert.deepEqual(
+            [(await stored(simulated.broker)).sort(), await open(world)],
+            [expected.sort(), ""],
+            `${nth}`,
+          )
+        }
+      },
+    )
+
+for (const delayMs of [0, 300, 8_000])
+  story(`two calls append each letter once if the records of one take ${delayMs} ms`, async (world, simulated) => {
+    await world.create()
+    await world.send("a", "b", "c")
+    await failInConsumer(world)
+    const where = ({ transactionalId }: Record<string, unknown>) => transactionalId === null
+    const fault = simulated.broker.faults.on({ api: "Produce", clientId: "slow", where }, { delayMs })
+    await using slow = simulated.client({ clientId: "slow" })
+    const first = slow.deadLetters({ group: "q" }).redrive()
+    if (delayMs > 0) await until(() => fault.count === 1)
+    await Promise.all([first, world.deadLetters.redrive()])
+    assert.deepEqual([(await stored(simulated.broker)).length, await open(world)], [6, ""])
+  })
+
+story("a record that is stored without a response is not appended again", async (world, { broker }) => {
+  await world.create()
+  await world.send("a", "b")
+  await failInConsumer(world)
+  const where = ({ transactionalId }: Record<string, unknown>) => transactionalId === null
+  const fault = broker.faults.on({ api: "Produce", where }, { close: "answer" })
+  await assert.rejects(world.deadLetters.redrive())
+  fault.off()
+  await world.deadLetters.redrive()
+  assert.deepEqual([(await stored(broker)).length, await open(world)], [4, ""])
+})
+
+for (const fate of ["kept", "deleted", "replaced"])
+  plainStory(
+    `the letter of a job that was too large for it is sent back only if the job is kept: ${fate}`,
+    async (world) => {
+      const admin = world.client.admin()
+      await world.create()
+      await admin.createTopics([{ name: "q.dead-letters", configs: { "max.message.bytes": "2000" } }])
+      const job = { key: "k", value: noise(5_000), headers: [{ key: "h", value: "1" }] }
+      await world.fail([job])
+      if (fate === "deleted") await admin.deleteRecords([{ topic: "q", partition: 0, before: 1n }])
+      if (fate === "replaced") {
+        await admin.deleteTopics(["q"])
+        await world.create()
+        await world.send("other")
+      }
+      const sent = fate === "kept" ? 1 : 0
+      assert.deepEqual(await world.deadLetters.redrive(), { sent, unreadable: 1 - sent })
+      if (sent === 0) return
+      await using queue = world.queue()
+      const { key, value, headers } = (await receiveAll(queue, 1))[0]!.record
+      assert.deepEqual([String(key), value, headers[0]!.key], ["k", job.value, "h"])
+    },
+  )

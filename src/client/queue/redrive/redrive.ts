@@ -2,7 +2,7 @@
  * One call that sends dead letters back or drops them.
  *
  * A job goes to the retry topic of its group, once. If the group does not read such a topic, the record is appended to
- * its own topic, at least once. Invariant: a letter is closed only with or after its job.
+ * its own topic, and `appends.ts` finds it after a crash. Invariant: a letter is closed only with or after its job.
  */
 import { groupBy } from "../../../base/group-by.js"
 import { backoffMs, pause } from "../../../env/waiting.js"
@@ -10,6 +10,7 @@ import { headerPrefix, isTooLarge } from "../../consumer/group/failed-records.js
 import { ClientError, TransactionError } from "../../errors.js"
 import type { Producer, ProducerRecord } from "../../producer/producer.js"
 import { redrivenHeader, redrivenText } from "../retry-topics.js"
+import { appendedHeader, appendedHeaderOf, appendedLetters, appendsOf, beginMsMax } from "./appends.js"
 import {
   type DeadLetter,
   isForbidden,
@@ -20,6 +21,7 @@ import {
   type Selection,
 } from "./letters.js"
 import type { OffsetRange } from "./offset-set.js"
+import { withContents } from "./omitted-content.js"
 import { outdatedOf } from "./outdated.js"
 import { Progress, progressTopicOf, redriveGroupOf } from "./progress.js"
 import { ProgressWriter } from "./progress-writer.js"
@@ -44,6 +46,7 @@ const fencedCodes: ReadonlySet<string> = new Set(["PRODUCER_FENCED", "INVALID_PR
 /** A job does not need these headers of its letter, and could be too large with them. */
 const omittedHeaders: ReadonlySet<string> = new Set([
   redrivenHeader,
+  appendedHeader,
   ...["stack", "cause", "retry.topic"].map((name) => headerPrefix + name),
 ])
 
@@ -52,6 +55,8 @@ export class Redrive {
   readonly #warned = new Set<string>()
   readonly #sent = new SentJobs()
   #closedCount = 0
+  /** The last `Appends` of a progress, as JSON, and when it was first read. */
+  #seen: { readonly text: string; readonly ms: number } | undefined
 
   constructor(
     private readonly letters: LetterTopic,
@@ -104,9 +109,34 @@ export class Redrive {
     const progress = await Progress.load(letters, writer.refusal === undefined)
     if (progress.isUnsaved) await writer.store(progress, 0)
     const turn: Turn = { writer, progress, retryTopics: new Map() }
+    if (this.producer !== undefined && !(await this.#closeAppended(turn))) return
     const max = selection.max - this.#closedCount
-    for await (const batch of openLetters(letters, [...progress.closed], { ...selection, max }))
-      if (batch.letters.length > 0 || selection.ids === undefined) await this.#close(turn, batch)
+    for await (const batch of openLetters(letters, [...progress.closed], { ...selection, max })) {
+      if (batch.letters.length === 0 && selection.ids !== undefined) continue
+      const parts = this.producer === undefined ? [batch] : withContents(letters, batch)
+      for await (const part of parts) await this.#close(turn, part)
+    }
+  }
+
+  /** Closes the letters whose records another call has appended. False: this call was aborted. */
+  async #closeAppended({ writer, progress }: Turn): Promise<boolean> {
+    const { appends } = progress
+    if (appends === undefined) return true
+    const text = JSON.stringify(appends)
+    if (this.#seen?.text !== text) this.#seen = { text, ms: this.letters.client.cluster.env.clock.monotonicMs() }
+    const offsets = await appendedLetters(this.letters, appends, this.#seen.ms, this.selection.signal).catch(
+      (error: unknown) => {
+        if (!isForbidden(error)) throw error
+        this.#warn(`an earlier call was interrupted, so records can be appended twice: ${error.message}`)
+        return []
+      },
+    )
+    if (offsets === undefined) return false
+    const ranges = offsets.map((offset): OffsetRange => [offset, offset + 1])
+    progress.close(appends.partition, ranges, appends.timeMs)
+    progress.appends = undefined
+    await writer.store(progress, appends.partition)
+    return true
   }
 
   async #close(turn: Turn, { letters, last }: LetterBatch): Promise<void> {
@@ -134,10 +164,7 @@ export class Redrive {
           jobs.push(this.#jobOf(letter, jobId, retry.topic))
       }
     }
-    // A caller that cannot store the progress must fail before it has appended records.
-    if (open().length > 0) await writer.store(progress, partition)
-    // The first letter may be one that was refused before. With only an offset, each call would repeat later ones.
-    const failure = (await this.#append(open().slice(0, 1), endings)) ?? (await this.#append(open(), endings))
+    const failure = await this.#appendAll(turn, open(), endings)
     const ranges = [...endings.keys()].map(
       ({ record }): OffsetRange => [Number(record.offset), Number(record.offset) + 1],
     )
@@ -165,8 +192,9 @@ export class Redrive {
     }
     retryTopics.set(topic, retryTopic === undefined ? undefined : new EarlierJobs(this.letters, retryTopic))
     const why = refusal?.message ?? "the group does not read a retry topic"
+    const how = writer.refusal === undefined ? "" : ", at least once"
     if (retryTopic === undefined)
-      this.#warn(`letters are appended to ${topic}, where all groups get them again, at least once: ${why}`)
+      this.#warn(`letters are appended to ${topic}, where all groups get them again${how}: ${why}`)
     return retryTopics.get(topic)
   }
 
@@ -191,20 +219,53 @@ export class Redrive {
   }
 
   /** Appends the records to their own topics. Returns the first error. */
-  async #append(letters: readonly DeadLetter[], endings: Map<DeadLetter, Ending>): Promise<unknown> {
+  async #appendAll(
+    { writer, progress }: Turn,
+    letters: readonly DeadLetter[],
+    endings: Map<DeadLetter, Ending>,
+  ): Promise<unknown> {
     if (letters.length === 0) return undefined
+    const { clock } = this.letters.client.cluster.env
+    const appends = await appendsOf(this.letters, letters)
+    let storedMs = Number.NEGATIVE_INFINITY
+    // The first letter may be one that was refused before. With only an offset, each call would repeat later ones.
+    for (const part of [letters.slice(0, 1), letters.slice(1)].filter(({ length }) => length > 0)) {
+      // A caller that cannot store the progress, or is fenced, must fail before it appends records.
+      if (clock.monotonicMs() - storedMs > beginMsMax) {
+        progress.appends = { ...appends, timeMs: clock.wallMs() }
+        await writer.store(progress, appends.partition)
+        storedMs = clock.monotonicMs()
+      }
+      const failure = await this.#append(part, endings)
+      if (failure === undefined) continue
+      if (!failure.isInDoubt) progress.appends = undefined
+      return failure.error
+    }
+    progress.appends = undefined
+    return undefined
+  }
+
+  /** `isInDoubt`: a record with an error may be stored. */
+  async #append(
+    letters: readonly DeadLetter[],
+    endings: Map<DeadLetter, Ending>,
+  ): Promise<{ error: unknown; isInDoubt: boolean } | undefined> {
     const { failed } = await this.producer!.sendAllSettled(
-      letters.map((letter) => ({
-        ...contentOf(letter),
-        topic: letter.origin.topic,
-        partition: letter.origin.partition,
-      })),
+      letters.map((letter) => {
+        const { key, value, headers } = contentOf(letter)
+        const { topic, partition } = letter.origin
+        return { topic, partition, key, value, headers: [...headers, appendedHeaderOf(letter, this.letters)] }
+      }),
     )
     for (const [index, letter] of letters.entries()) if (!failed.has(index)) endings.set(letter, "sent")
     const index = letters.findIndex((_, each) => failed.has(each))
-    const error = failed.get(index)
+    if (index < 0) return undefined
+    const isInDoubt = [...failed.values()].some((error) => !(error instanceof ClientError) || error.stored !== "no")
+    return { error: this.#withAdvice(failed.get(index), letters[index]!), isInDoubt }
+  }
+
+  #withAdvice(error: unknown, { id, record }: DeadLetter): unknown {
     if (!(error instanceof ClientError) || error.retriable || error.code.endsWith("AUTHORIZATION_FAILED")) return error
-    const { id, record } = letters[index]!
     const what = `the letter at offset ${record.offset} of ${record.topic}-${record.partition} cannot be sent back`
     const advice = `Drop the letter ${id}, or set the offset of the group ${redriveGroupOf(this.letters.group)} to ${record.offset + 1n}`
     return new ClientError(error.code, `${what}: ${error.message.replace(/\.$/, "")}. ${advice}`, false, error)

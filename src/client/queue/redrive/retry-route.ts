@@ -39,7 +39,7 @@ export async function openRetryTopic(
   const wasRead = isDefined || found.some(({ record }) => letterHeader(record, "retry.topic") === name)
   // Present members know best: the group may have gone back to an earlier version.
   if (!(subscribedTopics.includes(source) ? subscribedTopics.includes(name) : wasRead)) return undefined
-  await ensureOwnTopic(letters, name)
+  await ensureOwnTopic(letters, name, {}, [source])
   if (!isDefined && setting("share.auto.offset.reset") !== "earliest") await fixStart(letters, name)
   if (setting("share.isolation.level") !== "read_committed") await closeAborted(letters, name, progress)
   return name
