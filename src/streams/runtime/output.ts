@@ -185,7 +185,9 @@ export class Output {
     if (output.followsResults === true && this.transactionalId === undefined) this.#deferred.add(output)
     else if (origin !== undefined) this.#sendChecked(output, origin)
     else if (this.topics.changelogs.has(output.topic)) this.#send(output)
-    else this.#sendChecked(fittedLetter(output, this.limits, this.env.clock.wallMs()), undefined)
+    else
+      for (const record of fittedLetter(output, this.limits, this.env.clock.wallMs()))
+        this.#sendChecked(record, undefined)
   }
 
   #sendChecked(output: OutputRecord, origin: Origin | undefined): void {

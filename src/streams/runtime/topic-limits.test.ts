@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { createHash } from "node:crypto"
 import { test } from "node:test"
 import { string } from "../../client/codecs.js"
+import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { topic } from "../../client/topic.js"
 import { topology } from "../dsl/topology.js"
 import { session } from "../dsl/windows.js"
@@ -14,6 +15,18 @@ const texts = (name: string) => topic(name, { key: string, value: string })
 const line = (value: string) => ({ topic: "lines", key: "k", value })
 const endsWith = (t: AppWorld, last: string): Promise<void> =>
   t.until("the last record is processed", async () => (await t.values("copies")).at(-1) === last)
+
+const headerOf = ({ headers }: ConsumerRecord, name: string): string | undefined =>
+  headers.find(({ key }) => key === `__streams.errors.${name}`)?.value?.toString()
+const isLetter = (record: ConsumerRecord): boolean => headerOf(record, "part") === undefined
+
+/** The value of the only letter, from its parts. */
+async function joinedParts(t: AppWorld): Promise<string> {
+  const parts = (await t.read("dead")).filter((record) => !isLetter(record))
+  const value = Buffer.alloc(Number(parts[0] ? headerOf(parts[0], "part")!.split("/")[1] : 0))
+  for (const part of parts) part.value!.copy(value, Number.parseInt(headerOf(part, "part")!, 10))
+  return value.toString()
+}
 
 const limits = [
   [{ "max.message.bytes": "1000" }, { value: "x".repeat(5_000) }, /the key "k"/],
@@ -38,14 +51,16 @@ for (const processingGuarantee of ["exactly_once", "at_least_once"] as const)
           await restrict()
           await t.send(line("first"), { ...line("bad"), ...change }, line("last"))
           await endsWith(t, "last")
-          await t.until("there is a dead letter", async () => (await t.read("dead")).length === 1)
+          await t.until("there is a dead letter", async () => (await t.read("dead")).some(isLetter))
+          if ("value" in change) await t.until("it is whole", async () => (await joinedParts(t)) === change.value)
+          assert.equal((await t.read("dead")).filter(isLetter).length, 1)
           assert.deepEqual(await t.values("copies"), ["first", "last"])
           assert.match(text, /offset 1 of lines-0/)
           assert.match(text, named)
           if (isKnown) assert.doesNotMatch(warnings.join(), /since the last commit/)
         }))
 
-test("the dead letter of a large compressed record has its place", () =>
+test("the dead letter of a large compressed record has its place, and its value follows in parts", () =>
   inAppWorld({ topics, options: { onError: "deadLetter", deadLetterTopic: "dead" } }, async (t) => {
     await t.client.producer({ compression: "gzip", maxRequestBytes: 2 << 20 }).send(line("x".repeat(1_200_000)))
     await t.send(line("last"))
@@ -57,6 +72,15 @@ test("the dead letter of a large compressed record has its place", () =>
     const [letter] = await t.read("dead")
     const header = (name: string) => String(letter!.headers.find(({ key }) => key.endsWith(name))?.value)
     assert.deepEqual([String(letter!.key), header("offset"), header("omitted")], ["k", "0", "value"])
+    assert.ok((await joinedParts(t)) === "x".repeat(1_200_000))
+  }))
+
+test("the application stops if the key of a dead letter does not fit its topic", () =>
+  inAppWorld({ topics, options: { onError: "deadLetter", deadLetterTopic: "dead" } }, async (t) => {
+    await t.broker.alterTopic("dead", { "max.message.bytes": "2000" })
+    await t.send({ ...line("v"), key: "k".repeat(3_000) })
+    const failing = copy(() => assert.fail("no"))
+    await assert.rejects(t.create("a", failing).app.run(), /a dead letter cannot be written to dead/)
   }))
 
 for (const kind of ["table", "session"])

@@ -49,7 +49,7 @@ const bytesOf = ({ key, value, headers }: OutputRecord): number => ProducerBatch
 
 const identityOf = ({ topic, key, value, timestamp, headers }: OutputRecord): string =>
   createHash("sha256")
-    .update(`${topic} ${timestamp} ${key?.length} ${value?.length} ${headers.length} `)
+    .update(`${topic} ${timestamp} ${key?.length} ${value?.length} ${headers.map((each) => each.value?.length)} `)
     .update(key ?? "")
     .update(value ?? "")
     .digest("base64")
