@@ -289,21 +289,54 @@ test("a changed byte in a key hides no entry from a lookup or a range", async (t
     }
 })
 
-test("a file without checksums is continued", async (t) => {
+for (const isOnlyCopy of [false, true])
+  test(`a file without checksums is continued, and gets them ${isOnlyCopy ? "only with" : "with"} a changelog`, async (t) => {
+    const folder = newFolder(t)
+    const path = join(folder, "s.lmdb")
+    const options = { path, noSubdir: true, encoding: "binary", keyEncoding: "binary", overlappingSync: false }
+    const database = requireLmdb(loadLmdb, "s").open(options)
+    const header = JSON.stringify({ formatVersion: 1, identity: "test", checkpoint: checkpointAt(1) })
+    const rows = Array.from({ length: 5_000 }, (_, row) => [`b${row}`, row === 7 ? "large".repeat(9_000) : `${row}`])
+    const entries = [["\0", header], ["\x01a", "1"], ...rows.map(([key, value]) => [`\x01${key}`, value])]
+    await database.batch(() => {
+      for (const [key, value] of entries) database.put(Buffer.from(key!) as never, Buffer.from(value!))
+    })
+    await database.close()
+    writeFileSync(`${path}.tmp`, "from a crash")
+    for (const round of [1, 2]) {
+      const { store, offset, commit, problems } = await openDiskStore(folder, undefined, isOnlyCopy)
+      assert.deepEqual([offset, store.bytes.get("a"), problems], [round, `${round}`, []])
+      assert.deepEqual(new Map(store.bytes.range("b", undefined)), new Map(rows as [string, string][]))
+      store.bytes.put("a", "2")
+      commit(2)
+      await store.close(true)
+    }
+    assert.equal(readFileSync(path, "latin1").includes('\x02{"formatVersion"'), !isOnlyCopy)
+  })
+
+test("a changed bit in the header or a pointer of a page hides no entry", async (t) => {
   const folder = newFolder(t)
-  const options = { path: join(folder, "s.lmdb"), noSubdir: true, encoding: "binary", keyEncoding: "binary" }
-  const database = requireLmdb(loadLmdb, "s").open({ ...options, overlappingSync: false })
-  const header = JSON.stringify({ formatVersion: 1, identity: "test", checkpoint: checkpointAt(1) })
-  for (const [key, value] of Object.entries({ "\0": header, "\x01a": "1" }))
-    await database.put(Buffer.from(key) as never, Buffer.from(value))
-  await database.close()
-  for (const round of [1, 2]) {
-    const { store, offset, commit } = await openDiskStore(folder)
-    assert.deepEqual([offset, store.bytes.get("a")], [round, `${round}`])
-    store.bytes.put("a", "2")
-    commit(2)
-    await store.close(true)
-  }
+  const path = join(folder, "s.lmdb")
+  const rows = Array.from({ length: 60 }, (_, index): [string, string] => [`key-${100 + index}`, "v".repeat(242)])
+  const before = await openDiskStore(folder)
+  for (const row of rows) before.store.bytes.put(...row)
+  before.commit(1)
+  await before.store.close(true)
+  const intact = readFileSync(path)
+  const pageBytes = intact.readUInt32LE(48)
+  const pages = Array.from({ length: intact.length / pageBytes - 2 }, (_, index) => (index + 2) * pageBytes)
+  // The first leaf, and the branch with its last child.
+  const [leaf, branch] = [2, 1].map((flags) => pages.find((at) => intact[at + 18] === flags)!)
+  const lastChild = branch! + 24 + intact.readUInt16LE(branch! + 22 + intact.readUInt16LE(branch! + 20))
+  const places = [leaf!, branch!].flatMap((at) => [0, 18, 20, 22, 26, 27].map((each) => at + each))
+  for (const at of [...places, lastChild])
+    for (const bit of [0, 1]) {
+      writeFileSync(path, Buffer.from(intact).fill(intact[at]! ^ (1 << bit), at, at + 1))
+      await assert.rejects(openDiskStore(folder, undefined, true), { code: "UNREADABLE_STATE" }, `${at} ${bit}`)
+      const { store, offset, problems } = await openDiskStore(folder)
+      assert.deepEqual([offset, problems.length], [undefined, 1])
+      await store.close(false)
+    }
 })
 
 test("a store without a changelog is emptied with a warning if it gets other windows", async (t) => {

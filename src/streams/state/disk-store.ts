@@ -12,7 +12,7 @@ import type { Env } from "../../env/env.js"
 import { DraftBuffer } from "./draft-buffer.js"
 import type { Checkpoint, KeptStore, StoreFiles } from "./kept-store.js"
 import { LayeredStore } from "./layered-store.js"
-import { type Batch, type Lmdb, LmdbFile } from "./lmdb-file.js"
+import { type Batch, checkLmdbFile, type Lmdb, LmdbFile } from "./lmdb-file.js"
 import type { MemoryStore } from "./memory-store.js"
 import { type EntryInPage, Page } from "./page.js"
 import { headerText, parseHeader, readSnapshot, removeFile, UnusableFile, writeSnapshot } from "./snapshot-file.js"
@@ -22,6 +22,7 @@ import type { WriteBuffers } from "./write-buffers.js"
 
 const journal = ".journal"
 const draftMark = ".draft"
+const newFile = ".lmdb.tmp"
 /** Each entry can change a page of 4 KiB, which lmdb keeps in memory until the transaction ends. */
 export const batchEntriesMax = 16_384
 const batchBytesMax = 16 << 20
@@ -77,8 +78,11 @@ export class DiskStore implements KeptStore {
     try {
       if ((await this.env.disk.stat(files.path + draftMark)) !== undefined)
         throw new UnusableFile("its first restore was interrupted")
-      const file = await this.#open()
+      await checkLmdbFile(this.env.disk, `${files.path}.lmdb`, files.isOnlyCopy === true)
+      let file = await this.#open()
       if (file.header !== undefined) parseHeader(files, file.header)
+      // Earlier releases refuse a file with checksums, so they would lose the only copy.
+      if (!file.hasChecksums && files.isOnlyCopy !== true) file = await this.#addChecksums(file)
       const pages: Page[] = []
       const pending = await readSnapshot(this.env.disk, files, journal, (page) => pages.push(page))
       if (pending !== undefined) await this.#apply(batchesOf(pages), pending)
@@ -92,6 +96,30 @@ export class DiskStore implements KeptStore {
       await this.clear()
       return undefined
     }
+  }
+
+  /** Replaces a file of an earlier release by a copy. */
+  async #addChecksums(old: LmdbFile): Promise<LmdbFile> {
+    const { disk } = this.env
+    const { folder, path } = this.files
+    const removeCopy = async (): Promise<void> => {
+      for (const extension of [newFile, `${newFile}-lock`]) await removeFile(disk, folder, path + extension)
+    }
+    await removeCopy()
+    try {
+      const { size } = (await disk.stat(`${path}.lmdb`))!
+      if ((await disk.freeBytes(folder)).free < 2 * size) throw new UnusableFile("there is no room to add checksums")
+      const copy = await LmdbFile.open(this.lmdb, disk, path + newFile, false)
+      await old.copyTo(copy).finally(() => copy.close())
+      const file = await disk.open(path + newFile)
+      await file.sync().finally(() => file.close())
+      await this.#closeFile()
+      await disk.rename(path + newFile, `${path}.lmdb`)
+      await disk.syncDirectory(folder)
+    } finally {
+      await removeCopy()
+    }
+    return this.#open()
   }
 
   async clear(): Promise<void> {
@@ -208,7 +236,7 @@ export class DiskStore implements KeptStore {
     this.bytes.setLayers(this.#older, undefined)
     await previous?.close()
     await this.env.disk.makeDirectory(folder)
-    this.#file = await LmdbFile.open(this.lmdb, this.env.disk, `${path}.lmdb`, !this.isDraft, this.files.isOnlyCopy)
+    this.#file = await LmdbFile.open(this.lmdb, this.env.disk, `${path}.lmdb`, !this.isDraft)
     this.bytes.setLayers(this.#older, this.#file)
     return this.#file
   }

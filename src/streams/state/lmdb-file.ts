@@ -10,7 +10,8 @@ import { type Binary, bytesOf, copyBinary } from "../binary.js"
 import { StreamsError } from "../errors.js"
 import type { Entry } from "./byte-store.js"
 import { checksumBytes, isIntact, keyChecksum, withChecksum } from "./entry-checksum.js"
-import { hasUsedPages, neededBytes } from "./lmdb-size.js"
+import { hasIntactPages } from "./lmdb-pages.js"
+import { neededBytes } from "./lmdb-size.js"
 import { diskKeyBytesMax, longEntryOf, longRange, merged, shortKeyOf, withRestOfKey } from "./long-keys.js"
 import { type EntryInPage, Page } from "./page.js"
 import { UnusableFile } from "./snapshot-file.js"
@@ -84,30 +85,47 @@ const lastKey = "\xff".repeat(diskKeyBytesMax)
 const partEntriesMin = 4
 const partEntriesMax = 256
 const partBytesMax = 1 << 20
+const copiedEntriesMax = 4096
 const largeValueBytes = 8 << 10
 const checkedLargeMax = 4096
 
+const damaged = (path: string, reason: string): StreamsError =>
+  new StreamsError(
+    "UNREADABLE_STATE",
+    `${path} is damaged: ${reason}. Stop the application and delete the folder of this file. Its stores are then ` +
+      "restored from their changelogs; those without one start empty",
+  )
+
+/** Reads the whole file, if there is one. Errors: UnusableFile, DiskError; StreamsError if it is the only copy. */
+export async function checkLmdbFile(disk: Disk, path: string, isOnlyCopy: boolean): Promise<void> {
+  const size = (await disk.stat(path))?.size ?? 0
+  if (size === 0) return
+  const file = await disk.open(path)
+  try {
+    // A healthy file is short too if `#extend` has not run, so this does not prove that entries are lost.
+    if (size < (await neededBytes(file))) {
+      if (!isOnlyCopy || (await hasIntactPages(file)) !== true) throw new UnusableFile("its end is missing")
+    } else if ((await hasIntactPages(file)) === false)
+      throw isOnlyCopy ? damaged(path, "a page is not intact") : new UnusableFile("a page is damaged")
+  } finally {
+    await file.close()
+  }
+}
+
 export class LmdbFile {
   readonly #database: Database
-  readonly #hasChecksums: boolean
+  readonly hasChecksums: boolean
   /** Intact keys with large values, so that lookups beside them do not read these again. */
   readonly #checkedLarge = new Set<Binary>()
   #hasLongKeys: boolean
 
-  /** Errors: UnusableFile, DiskError and those of lmdb. */
-  static async open(lmdb: Lmdb, disk: Disk, path: string, syncs: boolean, isOnlyCopy = false): Promise<LmdbFile> {
-    // lmdb ends the process if it cannot open a file. So its permissions and its start are checked first.
+  /** An existing file must have passed `checkLmdbFile`. Errors: DiskError and those of lmdb. */
+  static async open(lmdb: Lmdb, disk: Disk, path: string, syncs: boolean): Promise<LmdbFile> {
+    // lmdb ends the process if it cannot open a file. So its permissions and the free space are checked first.
     await (await disk.open(`${path}-lock`, { create: true })).close()
     const file = await disk.open(path, { create: true })
-    try {
-      const size = await file.size()
-      // A healthy file is short too if `#extend` has not run, so this does not prove that entries are lost.
-      const isShort = size > 0 && size < (await neededBytes(file))
-      if (isShort && !(isOnlyCopy && (await hasUsedPages(file)))) throw new UnusableFile("its end is missing")
-      if (size === 0 && (await disk.freeBytes(path)).free < freeBytesMin) throw new DiskError("ENOSPC", "create", path)
-    } finally {
-      await file.close()
-    }
+    const size = await file.size().finally(() => file.close())
+    if (size === 0 && (await disk.freeBytes(path)).free < freeBytesMin) throw new DiskError("ENOSPC", "create", path)
     return new LmdbFile(lmdb, disk, path, syncs)
   }
 
@@ -126,7 +144,7 @@ export class LmdbFile {
     })
     const header = this.#database.getBinaryFast(headerKey)
     // Without a header, the file has only entries that its journal writes again.
-    this.#hasChecksums = header === undefined || header.toString("latin1", 0, 1) === checksumsMark
+    this.hasChecksums = header === undefined || header.toString("latin1", 0, 1) === checksumsMark
     const [first] = this.#database.getRange({ start: { short: "\0" }, end: undefined, reverse: false })
     this.#hasLongKeys = typeof first?.key === "object"
   }
@@ -134,7 +152,7 @@ export class LmdbFile {
   /** Errors: UnusableFile. */
   get header(): string | undefined {
     const stored = this.#database.getBinaryFast(headerKey)
-    if (stored === undefined || !this.#hasChecksums) return stored?.toString("utf8", 0, stored.length)
+    if (stored === undefined || !this.hasChecksums) return stored?.toString("utf8", 0, stored.length)
     if (!isIntact("", stored)) throw new UnusableFile("its header is damaged")
     return stored.toString("utf8", checksumsMark.length, stored.length - checksumBytes)
   }
@@ -158,7 +176,7 @@ export class LmdbFile {
    * misleads the search for others. Such a search ends beside it, or beside a key that is on the wrong side.
    */
   #reaches(key: Key, reverse: boolean): boolean {
-    if (!this.#hasChecksums) return false
+    if (!this.hasChecksums) return false
     for (const found of this.#database.getKeys({ start: key, end: undefined, reverse })) {
       const [place, wanted] = [placeOf(found), placeOf(key)]
       if (reverse ? place > wanted : place < wanted) throw this.#damaged()
@@ -178,17 +196,13 @@ export class LmdbFile {
 
   /** The buffer is shared, and only its property `length` says where it ends. */
   #valueIn(stored: Buffer, key: Binary): Binary {
-    if (!this.#hasChecksums) return stored.toString("latin1", 0, stored.length)
+    if (!this.hasChecksums) return stored.toString("latin1", 0, stored.length)
     if (isIntact(key, stored)) return stored.toString("latin1", 0, stored.length - checksumBytes)
     throw this.#damaged()
   }
 
   #damaged(): StreamsError {
-    return new StreamsError(
-      "UNREADABLE_STATE",
-      `${this.path} is damaged: an entry has a wrong checksum or place. Stop the application and delete the folder ` +
-        "of this file. Its stores are then restored from their changelogs; those without one start empty",
-    )
+    return damaged(this.path, "an entry has a wrong checksum or place")
   }
 
   /** Like `ByteStore.range`, but it may miss later writes. */
@@ -231,26 +245,50 @@ export class LmdbFile {
 
   /** Applies a part of a write buffer, and the header if there is one: all of it or nothing. */
   async write(batch: Batch, header: string | undefined): Promise<void> {
-    const database = this.#database
+    await this.#transaction(() => {
+      for (const part of batch)
+        if (!(part instanceof Page)) this.#writeEntry(part)
+        else for (let index = 0; index < part.count; index++) this.#writeEntry({ page: part, index })
+      if (header !== undefined)
+        this.#put(headerKey, keyChecksum(""), Buffer.from(this.hasChecksums ? checksumsMark + header : header))
+    })
+    if (header !== undefined) await this.#extend()
+  }
+
+  async #transaction(write: () => void): Promise<void> {
     try {
-      await database.batch(() => {
-        for (const part of batch)
-          if (!(part instanceof Page)) this.#writeEntry(part)
-          else for (let index = 0; index < part.count; index++) this.#writeEntry({ page: part, index })
-        if (header !== undefined)
-          this.#put(headerKey, keyChecksum(""), Buffer.from(this.#hasChecksums ? checksumsMark + header : header))
-      })
+      await this.#database.batch(write)
     } catch (error) {
       // This promise rejects with the error of the system.
       await (error as { commitError?: Promise<never> }).commitError
       throw error
     }
-    database.resetReadTxn()
-    if (header !== undefined) await this.#extend()
+    this.#database.resetReadTxn()
+  }
+
+  /** Writes all entries and the header to an empty file, which gives them checksums. */
+  async copyTo(target: LmdbFile): Promise<void> {
+    let last: Key = headerKey
+    for (let isDone = false; !isDone; ) {
+      const part: [Key, Buffer][] = []
+      let bytes = 0
+      for (const { key, value } of this.#database.getRange({ start: last, end: undefined, reverse: false })) {
+        if (placeOf(key) === placeOf(last)) continue
+        part.push([key, withChecksum(keyChecksum(binaryOfKey(key)), value)])
+        bytes += value.length
+        if (part.length === copiedEntriesMax || bytes >= partBytesMax) break
+      }
+      last = part.at(-1)?.[0] ?? last
+      isDone = part.length === 0
+      await target.#transaction(() => {
+        for (const entry of part) target.#database.put(...entry)
+      })
+    }
+    await target.write([], this.header)
   }
 
   #put(key: Key | EntryInPage, checksumOfKey: number, value: Uint8Array): void {
-    this.#database.put(key, this.#hasChecksums ? withChecksum(checksumOfKey, value) : value)
+    this.#database.put(key, this.hasChecksums ? withChecksum(checksumOfKey, value) : value)
   }
 
   #writeEntry(entry: EntryInPage): void {
