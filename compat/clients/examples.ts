@@ -32,7 +32,7 @@ async function installExamples(): Promise<void> {
   cpSync(join(packed, "package", "examples"), project, { recursive: true })
   const manifest = join(project, "package.json")
   writeFileSync(manifest, readFileSync(manifest, "utf8").replaceAll("file:..", `file:${join(packed, file)}`))
-  const install = ["install", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund", "--loglevel=error"]
+  const install = ["install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"]
   const { code, stderr } = await run("npm", install, { cwd: project, timeoutMs })
   if (code !== 0 && /ENOTFOUND|ECONNREFUSED|EAI_AGAIN|ETIMEDOUT/.test(stderr))
     throw new Skip(`npm could not reach its registry: ${tail(stderr, 2)}`)

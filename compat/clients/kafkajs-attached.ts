@@ -40,7 +40,7 @@ async function outcomeOf(context: CheckContext, cwd: string, program: string, ki
 }
 
 async function compare(context: CheckContext, cwd: string): Promise<string> {
-  const env = { npm_config_ignore_scripts: "true", npm_config_audit: "false", npm_config_prefer_offline: "true" }
+  const env = { npm_config_ignore_scripts: "true", npm_config_audit: "false" }
   const shell = (lines: string): Promise<string> => runOk("sh", ["-ec", lines], { cwd, env, timeoutMs: 300_000 })
   const expected = new Map<string, Outcome>()
   for (const program of programs) expected.set(program, await outcomeOf(context, cwd, program, "kafkajs"))

@@ -29,7 +29,7 @@ const packed = installer(async (): Promise<string> => {
 const project = installer(async (...others: string[]): Promise<string> => {
   const cwd = temporaryDirectory("platform")
   writeFileSync(join(cwd, "package.json"), "{}")
-  const flags = ["--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline"]
+  const flags = ["--no-audit", "--no-fund", "--ignore-scripts"]
   await runOk("npm", ["install", ...flags, await packed(), ...others], { cwd, timeoutMs })
   return cwd
 })
