@@ -95,7 +95,7 @@ export class Gateway {
     this.#shared = {
       env,
       occupancy,
-      gatewayKeys: { log: new KeyLog(), local: new KeyTable(env.clock) },
+      gatewayKeys: { log: new KeyLog(), local: new KeyTable(env.clock), topicUsedUntilMs: Number.POSITIVE_INFINITY },
       idleProducerIds: [],
       groupConsumers: { count: 0 },
       sqlRuns: { count: 0 },

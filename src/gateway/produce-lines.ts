@@ -25,8 +25,8 @@ export const linesInFlightMax = 2_000
 export const linesIdleMs = 900_000
 
 export interface LineStore {
-  /** An earlier request has stored lines of this body. */
-  readonly isReplay?: boolean
+  /** For the response, before any line is stored. */
+  readonly headers?: Readonly<Record<string, string>>
   /** No line is read until one has its result. */
   readonly isFull?: boolean
   store(record: RecordInput, index: number, line: Buffer): Promise<Place>
@@ -44,7 +44,7 @@ export function storeLines(services: Services, request: Request, store: LineStor
   const { occupancy } = services
   const answers = new LineAnswers((lines) => occupancy.addUnreadLines(lines))
   const leaving = new AbortController()
-  const { isReplay } = store
+  const { headers } = store
   void storeAll(services, request, { store, answers, leaving }).finally(services.hold())
   return new Response(
     streamOf(textsOf(answers), () => {
@@ -56,7 +56,7 @@ export function storeLines(services: Services, request: Request, store: LineStor
       headers: {
         "content-type": "application/x-ndjson",
         ...streamHeaders,
-        ...(isReplay && { "idempotency-replayed": "true" }),
+        ...headers,
       },
     },
   )

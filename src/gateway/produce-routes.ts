@@ -113,7 +113,7 @@ const headers = {
   "Idempotency-Key": v.pipe(
     idempotencyKeySchema,
     v.description(
-      "Chosen by the client. A request with the same key and body stores its records once and gets the same offsets for ten minutes, at any node and after restarts. With Apache Kafka, only this gateway knows the key, until its next start. A repeated response has the header Idempotency-Replayed: true.",
+      "Chosen by the client. A request with the same key and body stores its records once and gets the same offsets for ten minutes, at any node and after restarts. If the response has the header Idempotency-Scope: gateway, only this gateway knows the key, until its next start. A repeated response has the header Idempotency-Replayed: true.",
     ),
   ),
 }
@@ -299,7 +299,9 @@ export function produceRoutes(services: Services): Route[] {
     const history = await historyOf(context, "json")
     const trace = traceIn(context)
     const answered = await work(trace, history && new KeyedRequest(services, history, bytes, trace))
-    return responseOf(history?.isReplay === true ? { ...answered, headers: replayHeaders } : answered)
+    return responseOf(
+      history === undefined ? answered : { ...answered, headers: { ...answered.headers, ...history.headers } },
+    )
   }
 
   const lineStore = async (context: Context, topic: string, query: TypesQuery): Promise<LineStore> => {
@@ -382,7 +384,6 @@ const storedText = (topic: string, { partition, offset, timestamp }: Place): str
   `{"topic":"${topic}","partition":${partition},"offset":${offset},"timestamp":${timestamp}}`
 
 const plainHeaders = { "content-type": "application/json" }
-const replayHeaders = { ...plainHeaders, "idempotency-replayed": "true" }
 
 const done = (status: number, body: string): SimpleAnswer => ({ status, headers: plainHeaders, body })
 

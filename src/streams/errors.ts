@@ -19,8 +19,8 @@ export interface Failure {
   readonly kind: "decode" | "timestamp" | "process" | "produce"
   readonly operator: string
   /**
-   * The record of the source topic. Undefined for the work of a timer. Without key and value behind a buffer, and
-   * behind a cache if there is no dead-letter topic.
+   * The record of the source topic. Undefined for the work of a timer. Without key and value behind a buffer or a
+   * cache if there is no dead-letter topic, and if a buffer was restored from its changelog.
    */
   readonly record: ConsumerRecord | undefined
   readonly error: unknown

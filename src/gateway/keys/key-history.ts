@@ -44,17 +44,25 @@ export class KeyHistory {
   readonly #ownEntries = new WeakSet<KeyEntry>()
   #known = 0
 
-  constructor(private readonly sync: (request: Omit<KeyRequest, "key">) => Promise<KeyResponse>) {}
+  constructor(
+    private readonly sync: (request: Omit<KeyRequest, "key">) => Promise<KeyResponse>,
+    /** Only this gateway knows the key. */
+    private readonly isLocal: boolean,
+  ) {}
 
   /** Nothing is stored, and nothing can be. The key is free for any body. */
   get isEmpty(): boolean {
     return this.#records.size === 0
   }
 
-  /** Another request has begun to store the records. */
-  get isReplay(): boolean {
+  /** For the response. It is a replay if another request has begun to store the records. */
+  get headers(): Readonly<Record<string, string>> {
     const [first] = this.#records.values()
-    return first !== undefined && !this.#ownEntries.has(first.batch.entry)
+    const isReplay = first !== undefined && !this.#ownEntries.has(first.batch.entry)
+    return {
+      ...(isReplay && { "idempotency-replayed": "true" }),
+      ...(this.isLocal && { "idempotency-scope": "gateway" }),
+    }
   }
 
   /** Errors: Problem if the key belongs to another body. */

@@ -9,13 +9,13 @@ import { crc32c } from "../../base/crc32c.js"
 import { Reader } from "../../base/reader.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { ClientError, TimeoutError } from "../../client/errors.js"
-import type { Lookup } from "../../client/lookup.js"
 import { type KeyRequest, type KeyResponse, KeyTable, newKeysShare } from "../../coordinator/keys/key-table.js"
 import { pause } from "../../env/waiting.js"
 import { tooManyKeys } from "../../http/idempotency.js"
-import { bool, bytes, int32, string, uint32 } from "../../protocol/field.js"
+import { Problem } from "../../http/problem.js"
+import { bool, bytes, int32, int64, string, uint32 } from "../../protocol/field.js"
 import { message, type MessageValue } from "../../protocol/message.js"
-import { earliestTimestamp } from "../../client/lookup.js"
+import { earliestTimestamp, latestTimestamp, type Lookup } from "../../client/lookup.js"
 import { noBytes } from "./key-history.js"
 import { stepMsMax, withRetries } from "./retries.js"
 
@@ -24,18 +24,31 @@ export const keyLogTopic = "__ottla-idempotency-keys"
 export const gatewayKeyBytesMax = 256 << 20
 
 const version = 0
-/** `first`: the CRC-32C of the key's first entry, if `known` is not 0. */
+/** `first`: the CRC-32C of the key's first entry, if `known` is not 0. `wallMs`: the time of the gateway. */
 const keyChange = message({
   name: "KeyChange",
   versions: "0",
   flexible: "0+",
-  fields: { key: string(), known: int32(), entry: bytes(), renews: bool(), first: uint32() },
+  fields: { key: string(), known: int32(), entry: bytes(), renews: bool(), first: uint32(), wallMs: int64() },
 })
 const readOptions = { limit: Number.POSITIVE_INFINITY, maxBytes: 1 << 20 }
 const emptyReadPauseMs = 20
+/** Between two records, the broker's clock may advance by this much more than that of the gateways. */
+const clockSlackMs = 1_000
 
 /** The table has this key beside one whose first entry was missed. */
 const markOf = (key: string): string => `!${key}`
+
+export const wrongSetting = (needed: string): Problem =>
+  new Problem({
+    status: 503,
+    slug: "not-now",
+    title: "The topic of idempotency keys has a wrong setting",
+    field: "header Idempotency-Key",
+    detail: `the topic ${keyLogTopic} needs ${needed}`,
+    remedy: "change this setting of the topic, and send the request again with the same key",
+    kafka: "INVALID_CONFIG",
+  })
 
 /** The rights of one caller. */
 export interface KeyLogAccess {
@@ -45,16 +58,23 @@ export interface KeyLogAccess {
 }
 
 export class KeyLog {
-  /** Advances with the timestamps of the records, and ignores their steps back. */
+  /** Advances as far as the clocks of both broker and gateways, so that no single wrong clock ends keys early. */
   #timeMs = 0
-  #lastTimestamp: number | undefined
+  #last: { readonly timestamp: number; readonly wallMs: number } | undefined
   #table = this.#newTable()
   #topicId = ""
   #nextOffset = 0
+  /** Of the last record without the time of the broker. Such records are ignored. */
+  #untimedOffset = -1
   #reading: Promise<void> | undefined
 
   has(key: string): boolean {
     return this.#table.has(key)
+  }
+
+  /** Reads the present records without writing. Errors: as `Lookup.offsetAt`. */
+  async catchUp(lookup: Lookup): Promise<void> {
+    await this.#readPast(lookup, (await lookup.offsetAt(keyLogTopic, 0, latestTimestamp)) - 1)
   }
 
   /** Like SyncKey. A request that only reads is appended too, because that shows the end and the time of the topic. */
@@ -62,11 +82,13 @@ export class KeyLog {
     const { key, known, entry } = request
     if (entry.length > 0 && this.#table.bytes >= gatewayKeyBytesMax * (known === 0 ? newKeysShare : 1))
       throw tooManyKeys("this gateway")
-    const change = keyChange.encodeToBuffer({ ...request, first: this.#firstOf(key) }, version)
+    const wallMs = access.lookup.env.clock.wallMs()
+    const change = keyChange.encodeToBuffer({ ...request, first: this.#firstOf(key), wallMs }, version)
     const [table, readBefore] = [this.#table, this.#nextOffset]
     const offset = await access.append(Buffer.concat([Buffer.of(version), change]))
     if (table === this.#table && offset < readBefore) this.#restart(0)
     await this.#readPast(access.lookup, offset)
+    if (this.#untimedOffset >= offset) throw wrongSetting("message.timestamp.type=LogAppendTime")
     if (this.#table.has(markOf(key))) {
       const what = `the start of the Idempotency-Key is no longer in ${keyLogTopic}, so only an older gateway knows it`
       throw new ClientError("OFFSET_OUT_OF_RANGE", what, false)
@@ -105,22 +127,24 @@ export class KeyLog {
     this.#nextOffset = nextOffset
   }
 
-  #apply({ value, timestamp, timestampType }: ConsumerRecord): void {
-    if (timestampType !== "LogAppendTime")
-      throw new ClientError(
-        "INVALID_CONFIG",
-        `${keyLogTopic} needs message.timestamp.type=LogAppendTime: delete it`,
-        false,
-      )
+  #apply({ offset, value, timestamp, timestampType }: ConsumerRecord): void {
+    const change = decoded(value)
+    if (change === undefined) return
+    if (timestampType !== "LogAppendTime") {
+      this.#untimedOffset = Number(offset)
+      return
+    }
     const table = this.#table
-    if (timestamp !== this.#lastTimestamp) {
-      this.#timeMs += Math.max(0, timestamp - (this.#lastTimestamp ?? timestamp))
-      this.#lastTimestamp = timestamp
+    const now = { timestamp, wallMs: Number(change.wallMs) }
+    const last = this.#last ?? now
+    this.#last = now
+    const passedMs = Math.min(timestamp - last.timestamp, Math.abs(now.wallMs - last.wallMs) + clockSlackMs)
+    if (passedMs > 0) {
+      this.#timeMs += passedMs
       for (let expired = table.expired(); expired.length > 0; expired = table.expired())
         for (const record of expired) table.replay(record)
     }
-    const change = decoded(value)
-    if (change === undefined || (change.entry.length === 0 && !change.renews)) return
+    if (change.entry.length === 0 && !change.renews) return
     const { key, known, first } = change
     if (table.has(markOf(key)) || (known > 0 && first !== this.#firstOf(key)))
       table.replay({ key: markOf(key), index: 0, value: noBytes })
@@ -134,8 +158,9 @@ export class KeyLog {
 
   #restart(offset: number): void {
     this.#table = this.#newTable()
-    this.#lastTimestamp = undefined
+    this.#last = undefined
     this.#nextOffset = offset
+    this.#untimedOffset = -1
   }
 
   #newTable(): KeyTable {

@@ -6,8 +6,9 @@ import { createHash } from "node:crypto"
 import type { Cluster, Lane } from "../../client/cluster.js"
 import { BrokerError } from "../../client/errors.js"
 import { coordinatorPartition } from "../../coordinator/coordinator-key.js"
-import type { KeyRequest, KeyResponse, KeyTable } from "../../coordinator/keys/key-table.js"
+import { keyLifeMs, type KeyRequest, type KeyResponse, type KeyTable } from "../../coordinator/keys/key-table.js"
 import { checkKey, tooManyKeys } from "../../http/idempotency.js"
+import { Problem } from "../../http/problem.js"
 import { Errors } from "../../protocol/errors.js"
 import { describeCluster } from "../../protocol/messages/describe-cluster.js"
 import { syncKey } from "../../protocol/messages/sync-key.js"
@@ -27,9 +28,17 @@ const localWarning =
 export interface GatewayKeys {
   readonly log: KeyLog
   readonly local: KeyTable
+  /** The monotonic time until which `log` may have keys. Infinite until the brokers are known to have SyncKey. */
+  topicUsedUntilMs: number
 }
 
 type Sync = ConstructorParameters<typeof KeyHistory>[0]
+
+async function historyOf(sync: Sync, isLocal = false): Promise<KeyHistory> {
+  const history = new KeyHistory(sync, isLocal)
+  await history.read()
+  return history
+}
 
 export class KeyStore {
   readonly #lane: Lane
@@ -52,32 +61,43 @@ export class KeyStore {
   async open(path: string, given: string): Promise<KeyHistory> {
     checkKey(given)
     try {
-      const history = new KeyHistory(await this.#syncFor(digestOf(`${path} ${given}`)))
-      await history.read()
-      return history
+      return await this.#open(digestOf(`${path} ${given}`))
     } catch (error) {
-      const isRefused = error instanceof BrokerError
+      const isRefused = error instanceof BrokerError || error instanceof Problem
       throw isRefused ? error : inDoubt(error)
     }
   }
 
   /** A key stays where it has begun. */
-  async #syncFor(key: string): Promise<Sync> {
+  async #open(key: string): Promise<KeyHistory> {
     const { cluster, topic } = this
     const { local, log } = this.shared
     const ownKey = digestOf(`${this.identity} ${key}`)
     const here: Sync = (request) => this.#syncHere({ ...request, key: ownKey })
     const inTopic: Sync = (request) => log.sync(topic, { ...request, key: ownKey })
     for (const record of local.expired()) local.replay(record)
-    if (local.has(ownKey)) return here
-    if (log.has(ownKey)) return inTopic
-    if (await withRetries(cluster, () => this.#support()))
-      return (request) => withRetries(cluster, () => this.#sync({ ...request, key }))
-    const reason = await withRetries(cluster, () => topic.refusal())
-    if (reason === undefined) return inTopic
-    if (!this.#hasWarned) cluster.env.log.log("warn", localWarning, { reason })
+    if (local.has(ownKey)) return historyOf(here, true)
+    if (await withRetries(cluster, () => this.#support())) {
+      const earlier = (await this.#mayBeInTopic(ownKey)) ? await historyOf(inTopic) : undefined
+      if (earlier?.isEmpty === false) return earlier
+      return historyOf((request) => withRetries(cluster, () => this.#sync({ ...request, key })))
+    }
+    this.shared.topicUsedUntilMs = Number.POSITIVE_INFINITY
+    const reason = log.has(ownKey) ? undefined : await withRetries(cluster, () => topic.refusal())
+    if (reason === undefined) return historyOf(inTopic)
+    if (!this.#hasWarned) cluster.env.log.log("warn", localWarning, { reason, caller: this.identity })
     this.#hasWarned = true
-    return here
+    return historyOf(here, true)
+  }
+
+  /** After the brokers have got SyncKey, the topic has keys until they expire. */
+  async #mayBeInTopic(key: string): Promise<boolean> {
+    const { shared, cluster, topic } = this
+    const nowMs = cluster.env.clock.monotonicMs()
+    shared.topicUsedUntilMs = Math.min(shared.topicUsedUntilMs, nowMs + unsupportedMs + keyLifeMs)
+    if (nowMs >= shared.topicUsedUntilMs) return false
+    if (await withRetries(cluster, () => topic.isReadable())) await shared.log.catchUp(topic.lookup)
+    return shared.log.has(key)
   }
 
   async #syncHere(request: KeyRequest): Promise<KeyResponse> {

@@ -46,8 +46,8 @@ export class KeyedLines implements LineStore {
     this.#renewal = this.#renewAfter(0)
   }
 
-  get isReplay(): boolean {
-    return this.send.history.isReplay
+  get headers(): Readonly<Record<string, string>> {
+    return this.send.history.headers
   }
 
   get isFull(): boolean {

@@ -170,6 +170,37 @@ test("without SyncKey, a gateway refuses a key whose start is deleted, and conti
     for (const g of [a!, b!]) await g.gateway.close()
   }))
 
+test("without SyncKey, a step of the broker's clock ends no key, and keys hold when the brokers get SyncKey", () =>
+  inGatewayWorld(async (upgraded) => {
+    const { t } = upgraded
+    await t.createTopic()
+    const g = asWithKafka(t, "a")
+    await statusOf(g, "k")
+    t.node.clock.jump(2 * keyLifeMs)
+    assert.deepEqual([await statusOf(g, "k"), await statusOf(upgraded, "k")], ["ok replayed", "ok replayed"])
+    await g.gateway.close()
+  }))
+
+for (const wrong of [
+  { "message.timestamp.type": "CreateTime" },
+  { "cleanup.policy": "compact" },
+  { "retention.ms": "60000" },
+])
+  test(`without SyncKey, keys are refused while their topic has a wrong ${Object.keys(wrong)}`, () =>
+    inGatewayWorld(async ({ t }) => {
+      await t.createTopic()
+      await using client = new ClientCore(t.clients.env, { bootstrap: `${t.node.address}:${brokerPort}` })
+      const right = { "message.timestamp.type": "LogAppendTime", "cleanup.policy": "delete", "retention.ms": "-1" }
+      await client.admin().createTopics([{ name: keyLogTopic, configs: { ...right, ...wrong } }])
+      const g = asWithKafka(t, "a")
+      const { text } = await g.refused(g.post(one, { valueText: "k" }, keyed("k")), 503, /Key/)
+      assert.ok(text.includes(Object.keys(wrong)[0]!))
+      const changes = Object.entries(right).map(([name, value]) => ({ name, value }))
+      await client.admin().incrementalAlterConfigs([{ type: "topic", name: keyLogTopic, changes }])
+      assert.equal(await statusOf(g, "k"), "ok")
+      await g.gateway.close()
+    }))
+
 test("a gateway keeps the keys itself and warns if it may not use their topic", () =>
   inGatewayWorld(
     async ({ t }) => {
@@ -180,6 +211,7 @@ test("a gateway keeps the keys itself and warns if it may not use their topic", 
       const g = asWithKafka(t, "a")
       await Promise.all([1, 2].map(() => statusOf(g, "k")))
       assert.deepEqual([await statusOf(g, "k"), await t.readAll()], ["ok replayed", ["k"]])
+      assert.equal((await g.post(one, { valueText: "k" }, keyed("k"))).headers.get("idempotency-scope"), "gateway")
       assert.match(JSON.stringify(t.world.logLines), /holds only at this gateway and until its restart/)
       await g.gateway.close()
     },

@@ -4,7 +4,7 @@ import type { BinaryCodec } from "../codecs.js"
 import { type Message, message, type Step } from "../engine/step.js"
 import type { StoreSpec } from "../plan/graph.js"
 import { type BufferStore, bufferTimeOf } from "../stores/buffer-store.js"
-import { decodeHeld, encodeHeld } from "../stores/held-record.js"
+import { decodeHeld, encodeHeld, withoutSource, withSource } from "../stores/held-record.js"
 
 export interface BufferSettings {
   readonly store: StoreSpec<BufferStore>
@@ -29,7 +29,8 @@ export class HeldUpdates {
     this.store = step.task.store(settings.store)
     step.task.caches.push(() => {
       for (const [key, timestamp] of this.#changed) {
-        const held = this.store.get(key)
+        const stored = this.store.get(key)
+        const held = stored !== undefined && step.task.hasDeadLetters ? withoutSource(stored) : stored
         this.store.log(this.store.idOf(key), held ?? null, timestamp, held === undefined ? [] : changelogHeaders)
       }
       this.#changed.clear()
@@ -61,9 +62,10 @@ export class HeldUpdates {
       value: this.#encoded(update.value),
     }
     const bufferTime = earlier !== undefined && keepsPlace ? bufferTimeOf(earlier) : time
-    const held = encodeHeld(update, this.step.task.record, values, bufferTime)
+    const { record, hasDeadLetters } = this.step.task
+    const held = encodeHeld(update, record, values, bufferTime)
     this.store.check(this.store.idOf(key), held, update.timestamp)
-    this.#write(key, held, update.timestamp)
+    this.#write(key, hasDeadLetters ? withSource(held, record) : held, update.timestamp)
   }
 
   /**

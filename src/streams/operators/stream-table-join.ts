@@ -3,7 +3,7 @@ import { int32, int64, int64At } from "../binary.js"
 import type { BinaryCodec } from "../codecs.js"
 import { type Message, message, type Processor, type Step } from "../engine/step.js"
 import type { StoreSpec } from "../plan/graph.js"
-import { decodeHeld, encodeHeld } from "../stores/held-record.js"
+import { decodeHeld, encodeHeld, withSource } from "../stores/held-record.js"
 import type { RawStore } from "../stores/key-value-store.js"
 import type { Row } from "../stores/logged-store.js"
 import type { Joiner, Mapper } from "./functions.js"
@@ -70,6 +70,7 @@ function delay(step: Step, { ms, store: spec, keys, values }: NonNullable<TableJ
       id = store.idOf(`\0${int64(record.timestamp)}${keys.encode(record.key)}${int32(sequence)}`)
     } while (store.read(id) !== undefined)
     store.store(id, held, record.timestamp)
+    if (task.hasDeadLetters) store.write(id, withSource(held, task.record), record.timestamp)
     releaseDue()
   }
   task.idleListeners.push({

@@ -24,6 +24,8 @@ function partOf(letter: OutputRecord, value: Uint8Array, first: number, all: num
   // With its own key, compaction keeps each part.
   return {
     ...letter,
+    // One reader gets all parts.
+    partition: 0,
     key: `${placeOf(letter)} ${range}`,
     value,
     headers: [...place, { key: partHeader, value: range }],

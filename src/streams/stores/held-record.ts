@@ -1,4 +1,9 @@
-/** Encodes a record that an operator holds back, in the format of the buffers of Kafka Streams. */
+/**
+ * Encodes a record that an operator holds back, in the format of the buffers of Kafka Streams.
+ *
+ * In the local store, the key and value of the source record can stand before the time at the end. They are for a dead
+ * letter. As in Kafka Streams, the changelog lacks them.
+ */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { type Binary, BinaryReader, binaryOf, bytesOf, int32, int64, sized, textOf } from "../binary.js"
 import type { Message } from "../engine/step.js"
@@ -11,11 +16,14 @@ export interface HeldValues {
 }
 
 export interface HeldRecord extends HeldValues {
-  /** Where the record came from, without key and value. Timestamp and headers are those of the held record. */
+  /** The source record, if the store has its content. Timestamp and headers are those of the held record. */
   readonly origin: ConsumerRecord
+  /** Of the content of the source record. */
+  readonly sourceBytes: number
 }
 
 const sameAsPrior = -2
+const timeBytes = 8
 
 export function encodeHeld(
   { timestamp, headers }: Message,
@@ -30,6 +38,15 @@ export function encodeHeld(
   held += sized(prior) + (old !== null && old === prior ? int32(sameAsPrior) : sized(old))
   return held + sized(value) + int64(bufferTime)
 }
+
+export function withSource(held: Binary, source: ConsumerRecord | undefined): Binary {
+  if (source === undefined) return held
+  const [key, value] = [source.key, source.value].map((bytes) => sized(bytes && binaryOf(bytes)))
+  return held.slice(0, -timeBytes) + key + value + held.slice(-timeBytes)
+}
+
+export const withoutSource = (held: Binary): Binary =>
+  held.slice(0, -timeBytes - decodeHeld(held).sourceBytes) + held.slice(-timeBytes)
 
 export function decodeHeld(held: Binary): HeldRecord {
   const reader = new BinaryReader(held)
@@ -46,8 +63,14 @@ export function decodeHeld(held: Binary): HeldRecord {
   const prior = reader.sized()
   const oldBytes = reader.int32()
   const old = oldBytes === sameAsPrior ? prior : oldBytes === -1 ? null : reader.take(oldBytes)
-  const origin = { topic, partition, offset, timestamp, key: null, value: null, headers }
-  return { origin, prior, old, value: reader.sized() }
+  const value = reader.sized()
+  const sourceBytes = Math.max(0, reader.remaining - timeBytes)
+  const content = (): Buffer | null => {
+    const binary = sourceBytes === 0 ? null : reader.sized()
+    return binary === null ? null : bytesOf(binary)
+  }
+  const origin = { topic, partition, offset, timestamp, key: content(), value: content(), headers }
+  return { origin, sourceBytes, prior, old, value }
 }
 
 /** The held value in a record of a buffer's changelog. */

@@ -45,8 +45,12 @@ export const appendedHeaderOf = ({ record }: DeadLetter, { topicId }: LetterTopi
 })
 
 /** 0 for a partition that does not exist. */
-async function endsOf({ admin }: LetterTopic, places: readonly Place[]): Promise<number[]> {
-  const found = await admin.listOffsets(places.map(({ topic, partition }) => ({ topic, partition })))
+async function offsetsOf(
+  { admin }: LetterTopic,
+  places: readonly Place[],
+  at: "earliest" | "latest",
+): Promise<number[]> {
+  const found = await admin.listOffsets(places.map(({ topic, partition }) => ({ topic, partition, at })))
   return found.map((each) => (isNotFound(each.error) ? 0 : Number(resultOf(each).offset)))
 }
 
@@ -55,13 +59,18 @@ export async function appendsOf(letters: LetterTopic, found: readonly DeadLetter
   const places = [...groupBy(found, ({ origin }) => `${origin.topic} ${origin.partition}`).values()].map(
     ([first]) => first!.origin,
   )
-  const ends = await endsOf(letters, places)
+  const ends = await offsetsOf(letters, places, "latest")
   return {
     timeMs: letters.client.cluster.env.clock.wallMs(),
     partition: found[0]!.record.partition,
     count: found.length,
     starts: places.map(({ topic, partition }, index) => ({ topic, partition, offset: ends[index]! })),
   }
+}
+
+/** Whether records after the starts are deleted. Errors: those of the admin client. */
+export async function isTrimmed(letters: LetterTopic, { starts }: Appends): Promise<boolean> {
+  return (await offsetsOf(letters, starts, "earliest")).some((first, index) => first > starts[index]!.offset)
 }
 
 /**
@@ -73,6 +82,7 @@ export async function appendedLetters(
   { timeMs, partition, count, starts }: Appends,
   seenMs: number,
   signal: AbortSignal | undefined,
+  warn: (line: string) => void,
 ): Promise<number[] | undefined> {
   const { client, group, topicId } = letters
   const { clock, timers } = client.cluster.env
@@ -80,7 +90,7 @@ export async function appendedLetters(
   const found = new Set<number>()
   for (let next = starts.map(({ offset }) => offset); ; await pause(timers, readPauseMs, signal)) {
     const isOver = clock.monotonicMs() >= seenMs + appendMsMax || clock.wallMs() >= timeMs + appendMsMax + skewMsMax
-    const ends = await endsOf(letters, starts)
+    const ends = await offsetsOf(letters, starts, "latest")
     const unread = starts.map((start, at) => ({ ...start, offset: next[at]! })).filter((_, at) => next[at]! < ends[at]!)
     next = ends
     if (unread.length > 0) {
@@ -97,5 +107,6 @@ export async function appendedLetters(
     }
     if (signal?.aborted === true) return undefined
     if (isOver || found.size >= count) return [...found]
+    warn(`another redrive has not finished. To send nothing twice, this one waits up to ${appendMsMax / 1000} s for it`)
   }
 }

@@ -387,3 +387,16 @@ for (const fate of ["kept", "deleted", "replaced"])
       assert.deepEqual([String(key), value, headers[0]!.key], ["k", job.value, "h"])
     },
   )
+
+story("a redrive warns if it cannot see what an interrupted call has appended", async (world, { broker }, warnings) => {
+  await world.create()
+  await world.send("a")
+  await failInConsumer(world)
+  const where = ({ transactionalId }: Record<string, unknown>) => transactionalId === null
+  const fault = broker.faults.on({ api: "Produce", where }, { close: "answer" })
+  await assert.rejects(world.deadLetters.redrive())
+  fault.off()
+  await world.client.admin().deleteRecords([{ topic: "q", partition: 0, before: 2n }])
+  await world.deadLetters.redrive()
+  assert.match(warnings.join(), /appended twice: the topic no longer has all records/)
+})

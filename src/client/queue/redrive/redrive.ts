@@ -10,7 +10,7 @@ import { headerPrefix, isTooLarge } from "../../consumer/group/failed-records.js
 import { ClientError, TransactionError } from "../../errors.js"
 import type { Producer, ProducerRecord } from "../../producer/producer.js"
 import { redrivenHeader, redrivenText } from "../retry-topics.js"
-import { appendedHeader, appendedHeaderOf, appendedLetters, appendsOf, beginMsMax } from "./appends.js"
+import { appendedHeader, appendedHeaderOf, appendedLetters, appendsOf, beginMsMax, isTrimmed } from "./appends.js"
 import {
   type DeadLetter,
   isForbidden,
@@ -43,6 +43,7 @@ interface Turn {
 const idleTurnsMax = 20
 const turnPause = { firstMs: 1_000, maxMs: 10_000 }
 const fencedCodes: ReadonlySet<string> = new Set(["PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH", "INVALID_TXN_STATE"])
+const interrupted = "an earlier call was interrupted, so records can be appended twice"
 /** A job does not need these headers of its letter, and could be too large with them. */
 const omittedHeaders: ReadonlySet<string> = new Set([
   redrivenHeader,
@@ -124,14 +125,16 @@ export class Redrive {
     if (appends === undefined) return true
     const text = JSON.stringify(appends)
     if (this.#seen?.text !== text) this.#seen = { text, ms: this.letters.client.cluster.env.clock.monotonicMs() }
-    const offsets = await appendedLetters(this.letters, appends, this.#seen.ms, this.selection.signal).catch(
-      (error: unknown) => {
-        if (!isForbidden(error)) throw error
-        this.#warn(`an earlier call was interrupted, so records can be appended twice: ${error.message}`)
-        return []
-      },
-    )
+    const offsets = await appendedLetters(this.letters, appends, this.#seen.ms, this.selection.signal, (line) =>
+      this.#warn(line),
+    ).catch((error: unknown) => {
+      if (!isForbidden(error)) throw error
+      this.#warn(`${interrupted}: ${error.message}`)
+      return []
+    })
     if (offsets === undefined) return false
+    if (offsets.length < appends.count && (await isTrimmed(this.letters, appends)))
+      this.#warn(`${interrupted}: the topic no longer has all records since then`)
     const ranges = offsets.map((offset): OffsetRange => [offset, offset + 1])
     progress.close(appends.partition, ranges, appends.timeMs)
     progress.appends = undefined
