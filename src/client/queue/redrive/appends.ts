@@ -10,6 +10,7 @@ import { isNotFound } from "../../admin/routing.js"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
 import { untraced } from "../../options.js"
 import { type DeadLetter, letterHeader, type LetterTopic, resultOf } from "./letters.js"
+import { skewMsMax } from "./sent-jobs.js"
 
 interface Place {
   readonly topic: string
@@ -33,8 +34,6 @@ export const beginMsMax = 5_000
 export const deliveryMsMax = 30_000
 /** With time for the response to the commit, and for the last request. */
 const appendMsMax = beginMsMax + deliveryMsMax + 10_000
-/** The clock of the other call may differ by this much. */
-const skewMsMax = 600_000
 const readPauseMs = 200
 
 export const appendedHeader = `${headerPrefix}letter`

@@ -1,19 +1,17 @@
 /** Reads the record of a letter that has no content because the record is too large for the dead-letter topic. */
-import { createHash } from "node:crypto"
 import { isNotFound } from "../../admin/routing.js"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
 import type { ConsumerRecord } from "../../consumer/record.js"
 import { untraced } from "../../options.js"
 import { type DeadLetter, type LetterBatch, type LetterTopic, resultOf, unreadableHeader } from "./letters.js"
+import { digestOf } from "./sent-jobs.js"
 
 /** Of the records that are read for one batch. */
 const bytesMax = 16 << 20
 
 /** The value of the header `ottla-unreadable`. A topic that was created again has other records at the same offsets. */
 export function contentDigestOf({ key, value }: Pick<ConsumerRecord, "key" | "value">): string {
-  const hash = createHash("sha256")
-  for (const part of [key, value]) hash.update(` ${part?.length ?? -1} `).update(part ?? "")
-  return hash.digest().toString("base64url", 0, 16)
+  return digestOf("", [key, value])
 }
 
 /** Returns the same letter if its record is damaged or deleted. Errors: those of the admin client and of a consumer. */

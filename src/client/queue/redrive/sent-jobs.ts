@@ -14,8 +14,8 @@ import { type DeadLetter, letterHeader, type LetterTopic, resultOf } from "./let
 const jobsMax = 1_000_000
 /** The newest offsets of a retry topic in which the jobs of other calls are found. */
 const recalledMax = 100_000n
-/** The search begins so long before the oldest letter, because its writer has another clock. */
-const skewMsMax = 600_000
+/** The clock of another worker or call may differ by this much. */
+export const skewMsMax = 600_000
 const digestBytes = 16
 
 /** For a job in a retry topic: its id, and the end offset of each partition of the letters. */
@@ -26,10 +26,14 @@ export const jobHeaderOf = (id: string, { ends }: LetterTopic): { key: string; v
 
 /** With the content, because a topic that was created again has the same offsets. */
 export function jobIdOf({ origin, record: { key, value, headers } }: DeadLetter): string {
-  const hash = createHash("sha256").update(`${origin.topic} ${origin.partition} ${origin.offset}`)
   const own = headers.filter((header) => !header.key.startsWith(headerPrefix))
-  for (const part of [key, value, ...own.flatMap((header) => [header.key, header.value])])
-    hash.update(` ${part?.length ?? -1} `).update(part ?? "")
+  const parts = [key, value, ...own.flatMap((header) => [header.key, header.value])]
+  return digestOf(`${origin.topic} ${origin.partition} ${origin.offset}`, parts)
+}
+
+export function digestOf(prefix: string, parts: readonly (string | Uint8Array | null)[]): string {
+  const hash = createHash("sha256").update(prefix)
+  for (const part of parts) hash.update(` ${part?.length ?? -1} `).update(part ?? "")
   return hash.digest().toString("base64url", 0, digestBytes)
 }
 
