@@ -13,6 +13,7 @@ import { Errors, type ErrorCode } from "../protocol/errors.js"
 import type { Partition } from "../replication/partition.js"
 import type { ReplicaManager } from "../replication/replica-manager.js"
 import { coordinatorPartition } from "./coordinator-key.js"
+import { listInTurns } from "./list-in-turns.js"
 import { type Now, Shard, type ShardCodec, type ShardOutcome, type ShardRecord, type ShardState } from "./shard.js"
 
 /** Delay before a shard is loaded again after it was unloaded, for example because a write failed. */
@@ -223,17 +224,10 @@ export class Shards<S extends ShardState<R>, R extends ShardRecord> {
     )
   }
 
-  /**
-   * Collects items of all shards, after all of them are loaded. Returns an error if one of them is unloaded before.
-   */
-  async list<Item>(itemsOf: (state: S, now: Now) => readonly Item[]): Promise<readonly Item[] | ErrorCode> {
-    const items: Item[] = []
-    for (const shard of [...this.#shards.values()]) {
-      const error = await shard.loaded
-      if (error !== Errors.NONE) return error
-      if (shard.isActive) for (const item of itemsOf(shard.state, shard.now())) items.push(item)
-    }
-    return items
+  /** Collects items of all shards. Errors: those of `listInTurns`. */
+  list<Item>(itemsOf: (state: S, now: Now) => readonly Item[]): Promise<readonly Item[] | ErrorCode> {
+    const { timers } = this.options.env
+    return listInTurns(timers, [...this.#shards.values()], (shard) => itemsOf(shard.state, shard.now()))
   }
 
   /** Answers all waiting requests and unloads all shards. */
