@@ -38,6 +38,7 @@ export const arrayElementsMax = 250_000
 const nameBytesMax = 48
 /** By the hash of their bytes. Its length is a power of two. */
 const recentNames = new Array<string>(256).fill("")
+const recentHashes = new Int32Array(recentNames.length)
 
 export class Reader {
   position: number
@@ -186,11 +187,15 @@ export class Reader {
       hash = (Math.imul(hash, 31) + bytes[index]!) | 0
       seen |= bytes[index]!
     }
+    if (seen >= 0x80) return bytes.toString("utf8", at, at + count)
     const slot = hash & (recentNames.length - 1)
-    const recent = recentNames[slot]!
-    let same = 0
-    if (seen < 0x80 && recent.length === count)
-      while (same < count && recent.charCodeAt(same) === bytes[at + same]) same++
-    return same === count ? recent : (recentNames[slot] = bytes.toString("utf8", at, at + count))
+    if (recentHashes[slot] === hash) {
+      const recent = recentNames[slot]!
+      let same = 0
+      if (recent.length === count) while (same < count && recent.charCodeAt(same) === bytes[at + same]) same++
+      if (same === count) return recent
+    }
+    recentHashes[slot] = hash
+    return (recentNames[slot] = bytes.toString("latin1", at, at + count))
   }
 }
