@@ -1,8 +1,8 @@
 /**
  * Runs the broker for the fuzz tests in its own process, which reports event-loop stalls and memory use.
  *
- * The broker uses a free loopback port and a temporary directory. A stall is measured in CPU time, so that other
- * processes on a busy machine do not count.
+ * The broker uses a free loopback port and a temporary directory. A stall is measured in CPU time of the main
+ * thread, so that other processes and threads on a busy machine do not count.
  */
 import { type ChildProcess, fork } from "node:child_process"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -12,6 +12,7 @@ import { Node } from "../../src/node/node.js"
 import { loadServerConfig } from "../../src/config/server-config.js"
 import { createNodeEnv } from "../../src/env/node/index.js"
 import { freePort } from "../harness/free-port.js"
+import { threadCpuMs } from "../harness/thread-cpu.js"
 
 export interface BrokerReport {
   /** Longest time without a turn of the event loop since the last report. */
@@ -48,13 +49,13 @@ export async function serveFuzzedBroker(): Promise<void> {
   })
   let stallMs = 0
   let lastMs = performance.now()
-  let lastCpu = process.cpuUsage()
+  let lastCpuMs = threadCpuMs()
   setInterval(() => {
     const nowMs = performance.now()
-    const cpu = process.cpuUsage(lastCpu)
-    stallMs = Math.max(stallMs, Math.min(nowMs - lastMs - probeMs, (cpu.user + cpu.system) / 1000))
+    const cpuMs = threadCpuMs()
+    stallMs = Math.max(stallMs, Math.min(nowMs - lastMs - probeMs, cpuMs - lastCpuMs))
     lastMs = nowMs
-    lastCpu = process.cpuUsage()
+    lastCpuMs = cpuMs
   }, probeMs)
   process.on("message", () => {
     process.send!({ stallMs, residentBytes: process.memoryUsage.rss() } satisfies BrokerReport)

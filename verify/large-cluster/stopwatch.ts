@@ -5,22 +5,8 @@
  * Most of it runs on other threads, which the CPU time of the process includes. Only Linux reports the time of one
  * thread; elsewhere the result is exact only if the machine has a free core for this thread.
  */
-import { existsSync, openSync, readSync } from "node:fs"
 import { GCProfiler } from "node:v8"
-import { cpuMs } from "../simulate/seeds.js"
-
-/** Its first number is the CPU time of the thread in nanoseconds, or 0 if the kernel does not count it. */
-const threadFile = "/proc/thread-self/schedstat"
-const threadFd = existsSync(threadFile) ? openSync(threadFile, "r") : undefined
-const text = Buffer.alloc(64)
-
-function threadCpuMs(): number {
-  // This call also makes the kernel update the file, which is otherwise as old as the last tick.
-  const ofProcessMs = cpuMs()
-  if (threadFd === undefined) return ofProcessMs
-  const length = readSync(threadFd, text, 0, text.length, 0)
-  return Number.parseInt(text.toString("latin1", 0, length), 10) / 1e6 || ofProcessMs
-}
+import { threadCpuMs } from "../harness/thread-cpu.js"
 
 /** Returns a function that ends the measurement and returns its milliseconds. It must be called exactly once. */
 export function startStopwatch(): () => number {
