@@ -1,18 +1,52 @@
 import assert from "node:assert/strict"
-import { readFileSync } from "node:fs"
+import { existsSync } from "node:fs"
 import { test } from "node:test"
-import { mutated } from "../simulate/mutants.js"
+import { runMutants } from "../simulate/mutants.js"
+import { foundByTests } from "./found-by-tests.js"
 import { mutants } from "./mutants.js"
+import { withFault } from "./mutated-code.js"
 
 test("every mutant still fits its place in the built program", () => {
   for (const mutant of mutants) {
-    for (const file of new Set(mutant.edits.map((edit) => edit.file))) {
-      const text = readFileSync(new URL(`../../src/${file}`, import.meta.url), "utf8")
-      assert.notEqual(mutated(mutant, file, text), text, mutant.name)
-    }
+    assert.ok(mutant.edits.length > 0 && mutant.edits.every(({ find, replace }) => find !== replace), mutant.name)
+    withFault(mutant)
   }
 })
 
 test("mutants have names of their own", () => {
   assert.equal(new Set(mutants.map(({ name }) => name)).size, mutants.length)
+})
+
+test("the list of tests names only mutants and files that exist", () => {
+  const names = new Set(mutants.map(({ name }) => name))
+  for (const [file, found] of Object.entries(foundByTests)) {
+    assert.ok(existsSync(new URL(`../../../${file}`, import.meta.url)), file)
+    for (const name of found) assert.ok(names.has(name), name)
+  }
+})
+
+test("a fault is found by a seed or by a test, and a harmless change after it is not", async () => {
+  const changing = (name: string, file: string, find: string, replace: string) => ({
+    name,
+    workload: "log" as const,
+    edits: [{ file, find, replace }],
+  })
+  const inLog = ["storage/flusher.js", "this.#sync(jobs, count).then("] as const
+  const inReader = ["base/reader.js", "return high * two32 + (this.int32() >>> 0);"] as const
+  const test = "src/base/reader.test.ts"
+  const lines: string[] = []
+  const found = await runMutants(
+    [
+      changing("seed", ...inLog, "new Promise(() => {}).then("),
+      changing("harmless", ...inLog, "this.#sync(jobs, count + 0).then("),
+      { ...changing("test", ...inReader, "return this.int32();"), test },
+      { ...changing("harmless", ...inReader, "return (this.int32() >>> 0) + high * two32;"), test },
+    ],
+    { seconds: 0.001, jobs: 1, say: (line) => lines.push(line) },
+  )
+  assert.deepEqual(
+    lines.map((line) => /^(found|NOT FOUND) +\w+/.exec(line)?.[0].replace(/ +/g, " ")),
+    ["found seed", "NOT FOUND harmless", "found test", "NOT FOUND harmless"],
+  )
+  assert.equal(found, 2)
 })

@@ -1,11 +1,11 @@
 /**
  * Lists deliberate faults, which prove that the simulator finds faults of this kind.
  *
- * Each replaces text in a copy of the built program, in several places if one has no effect alone. The program itself
- * contains none of them. `simulate/mutants.ts` makes the copy. The text in `find` must occur exactly once: otherwise
- * the mutant is reported as an error.
+ * Each replaces text in the built program while it is loaded (`mutated-code.ts`), in several places if one has no
+ * effect alone. The text in `find` must occur exactly once: otherwise the mutant is reported as an error.
  */
 import { clusterMutants } from "./cluster-mutants.js"
+import { foundByTests } from "./found-by-tests.js"
 import { groupMutants } from "./group-mutants.js"
 import { journalMutants } from "./journal-mutants.js"
 import { lastingMutants } from "./lasting-mutants.js"
@@ -52,6 +52,8 @@ export interface Mutant {
     | "restore"
   /** Runs only seeds whose options contain these words, such as a story of the operations workload. */
   readonly story?: string
+  /** The test file that finds the fault, from `found-by-tests.ts`. */
+  readonly test?: string | undefined
 }
 
 const one = (name: string, file: string, find: string, replace: string): Mutant => ({
@@ -291,6 +293,8 @@ const logAndBrokerMutants: readonly Mutant[] = [
   },
 ]
 
+const testOf = new Map(Object.entries(foundByTests).flatMap(([file, names]) => names.map((name) => [name, file])))
+
 export const mutants: readonly Mutant[] = [
   ...logAndBrokerMutants,
   ...journalMutants,
@@ -308,4 +312,4 @@ export const mutants: readonly Mutant[] = [
   ...restoreMutants,
   ...clusterMutants,
   ...operationsMutants,
-]
+].map((mutant) => ({ ...mutant, test: testOf.get(mutant.name) }))

@@ -74,9 +74,10 @@ export class SeedProcess {
   readonly #child: ChildProcess
   #settle: ((answer: JobAnswer) => void) | undefined
 
-  constructor() {
+  /** `flags`: further options of Node. */
+  constructor(flags: readonly string[] = []) {
     this.#child = fork(fileURLToPath(new URL("./worker.js", import.meta.url)), {
-      execArgv: [...process.execArgv, ...worldFlags],
+      execArgv: [...process.execArgv, ...worldFlags, ...flags],
     })
     this.#child.on("message", (answer) => this.#answered(answer as JobAnswer))
     this.#child.on("exit", (code, signal) =>

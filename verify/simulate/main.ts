@@ -11,8 +11,7 @@ import { loadMirrorLinks } from "../../src/mirror/exact/links.js"
 import { type LargeArguments, largeUsage, planOf, runLarge } from "../large-cluster/command.js"
 import { mutants } from "../mutants/mutants.js"
 import { inOrder, type JobAnswer, SeedProcess } from "./jobs.js"
-import { describeMutant, runMutant } from "./mutants.js"
-import { cpuMs, optionsOf, replay, runTask, type SeedReport, type SeedTask, workloads } from "./seeds.js"
+import { cpuMs, replay, runTask, type SeedReport, type SeedTask, seedWith, workloads } from "./seeds.js"
 
 /** Shares of the time of `--seconds` if no workload is named. Faults of clusters take the longest to find. */
 const shares: Readonly<Record<string, number>> = {
@@ -36,8 +35,6 @@ const shares: Readonly<Record<string, number>> = {
 const failuresMaxDefault = 5
 const batchStackFrames = 3
 const jobsMax = 256
-/** Maximum number of consecutive seeds that `--with` skips. */
-const passedOverMax = 10_000
 
 const usage = `usage: npm run simulate -- [options]\n  --seed N          run one seed and print its options and trace hash\n  --seeds A-B       run all seeds from A to B\n  --seconds S       run seeds for S seconds of real time (default 10)\n  --from N          first seed of --seconds (default 1)\n  --cpu             measure --seconds in CPU time instead of real time\n  --double N        run N seeds twice and compare their traces\n  --workload NAME   one of: ${workloads.map(({ name }) => name).join(", ")} (default: all, in turn; with --seconds each for its share of the time)\n  --with WORDS      only seeds whose options contain the words, such as the name of a story\n  --mutants         check that deliberate faults are found, each within --seconds (default 120); with --workload only its faults\n  --mutant WORDS    only mutants whose name contains the words\n  --failures N      stop after N failed seeds (default ${failuresMaxDefault})\n  --jobs N          number of seeds (or mutants) to run at the same time, each in its own process (default: number of cores)\n  --trace FILE      with --seed: write all events to a file\n${largeUsage}`
 
@@ -95,19 +92,11 @@ async function proveMutants(words: string, workload: string | undefined, seconds
     (mutant) => mutant.name.includes(words) && (workload === undefined || (mutant.workload ?? "broker") === workload),
   )
   if (chosen.length === 0) fail(`--mutant: no mutant ${workload ?? ""} has "${words}" in its name`)
-  let missed = 0
-  const left = [...chosen]
-  await inOrder(
-    () => left.shift(),
-    Array.from({ length: jobs }, () => (mutant: (typeof mutants)[number]) => runMutant(mutant, seconds)),
-    (result) => {
-      if (!result.found) missed += 1
-      say(describeMutant(result))
-      return true
-    },
-  )
-  say(`${chosen.length - missed} of ${chosen.length} mutants found`)
-  if (missed > 0) process.exitCode = 1
+  // This module loads the TypeScript compiler, which takes seconds.
+  const { runMutants } = await import("./mutants.js")
+  const found = await runMutants(chosen, { seconds, jobs, say })
+  say(`${found} of ${chosen.length} mutants found`)
+  if (found < chosen.length) process.exitCode = 1
 }
 
 async function runsHere(): Promise<(task: SeedTask) => Promise<JobAnswer>> {
@@ -190,12 +179,12 @@ async function main(): Promise<void> {
       `--workload: there is no workload "${text("workload")}"; use one of: ${workloads.map(({ name }) => name).join(", ")}`,
     )
   const words = text("with") ?? ""
-  /** Returns the first seed from `from` on whose options contain the words. */
   const nextSeed = (workload: string, from: number): number => {
-    if (words === "") return from
-    for (let seed = from; seed < from + passedOverMax; seed++)
-      if (optionsOf({ workload, seed }).includes(words)) return seed
-    fail(`--with: none of the ${passedOverMax} seeds of ${workload} from ${from} on has "${words}" in its options`)
+    try {
+      return seedWith(words, workload, from)
+    } catch (error) {
+      fail(`--with: ${(error as Error).message}`)
+    }
   }
   const workloadOf = (seed: number) => chosen[seed % chosen.length]!.name
   const failuresMax = integer(text("failures") ?? String(failuresMaxDefault), "failures")

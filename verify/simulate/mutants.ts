@@ -1,83 +1,127 @@
 /**
- * Runs one mutant: a copy of the built program with one deliberate fault, which the simulation must find.
+ * Runs mutants: the built program with one deliberate fault, which the simulation or a test must find.
  *
- * Copies the program, inserts the fault, and runs the simulation of the copy in a child process for a limited CPU time.
- * A mutant is found if a seed fails in this time. Otherwise the simulator has missed a fault. `verify/mutants/` has the
- * list of mutants.
+ * The simulation runs for a limited CPU time, and has found the fault if a seed fails with it and passes without it. If
+ * the mutant names a test file, that file runs instead, and one of its tests must fail. `verify/mutants/` has the list
+ * of mutants.
  */
 import { spawn } from "node:child_process"
-import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { dirname, join } from "node:path"
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import type { Mutant } from "../mutants/mutants.js"
-import { worldFlags } from "./jobs.js"
+import { type Sources, withFault, withSwitches } from "../mutants/mutated-code.js"
+import { replacingOption } from "../mutants/replace-modules.js"
+import { inOrder, type JobAnswer, SeedProcess, worldFlags } from "./jobs.js"
+import { type SeedTask, seedWith } from "./seeds.js"
 
-/** The folder `build`, relative to this file. */
-const builtRoot = dirname(dirname(dirname(fileURLToPath(import.meta.url))))
+/** A fault can make a test hang. That does not count as found. */
+const testMsMax = 600_000
 
-export interface MutantResult {
-  readonly name: string
-  readonly found: boolean
-  readonly seconds: number
-  /** The first violation that the simulation reported. */
+interface Result {
+  readonly isFound: boolean
+  /** The seed and the time, or the test file. */
+  readonly where: string
+  /** The first violation that the simulation reported, or the name of the first test that failed. */
   readonly by: string
-  readonly seed: string
 }
 
-/** Returns the built file with the mutant's edits. Throws if the text of an edit does not occur exactly once. */
-export function mutated(mutant: Mutant, file: string, text: string): string {
-  let result = text
-  for (const edit of mutant.edits) {
-    if (edit.file !== file) continue
-    const places = result.split(edit.find).length - 1
-    if (places !== 1)
-      throw new Error(
-        `mutant "${mutant.name}": expected this text once in ${file}, found it ${places} times: ${edit.find}`,
-      )
-    result = result.replace(edit.find, () => edit.replace)
+type RunSeed = (task: SeedTask) => Promise<JobAnswer>
+
+const problemOf = (answer: JobAnswer): string | undefined =>
+  "uncaught" in answer ? answer.uncaught.split("\n")[0] : answer.report.failure?.split("\n")[1]
+
+/** `seconds` is CPU time, so that mutants are also found on a busy machine. */
+async function simulate(mutant: Mutant, seconds: number, faulty: RunSeed, correct: RunSeed): Promise<Result> {
+  const { workload = "broker", story = "" } = mutant
+  let cpuMs = 0
+  const time = () => `${(cpuMs / 1000).toFixed(1)} s`
+  for (let seed = seedWith(story, workload, 1); cpuMs < seconds * 1000; seed = seedWith(story, workload, seed + 1)) {
+    const answer = await faulty({ workload, seed })
+    if ("report" in answer) cpuMs += answer.report.cpuMs
+    const problem = problemOf(answer)
+    if (problem === undefined) continue
+    const anyway = problemOf(await correct({ workload, seed }))
+    const by = anyway === undefined ? problem.replace(/^ViolationError: /, "") : `fails without the fault: ${anyway}`
+    return { isFound: anyway === undefined, where: `seed ${seed}, ${time()}`, by }
   }
-  return result
+  return { isFound: false, where: time(), by: "" }
 }
 
-export async function runMutant(mutant: Mutant, seconds: number): Promise<MutantResult> {
-  const folder = join(builtRoot, "mutants", mutant.name.replaceAll(/[^a-z]+/g, "-"))
-  rmSync(folder, { recursive: true, force: true })
-  for (const name of ["src", "verify", "bench"])
-    cpSync(join(builtRoot, name), join(folder, name), { recursive: true, filter: (path) => !/\.(test|map)/.test(path) })
-  for (const file of new Set(mutant.edits.map((edit) => edit.file))) {
-    const path = join(folder, "src", file)
-    writeFileSync(path, mutated(mutant, file, readFileSync(path, "utf8")))
-  }
-  const { status, output } = await outputOf(join(folder, "verify/simulate/main.js"), [
-    // CPU time, so that mutants are also found on a busy machine.
-    ...["--workload", mutant.workload ?? "broker", "--seconds", String(seconds), "--cpu", "--failures", "1"],
-    ...["--jobs", "1", "--with", mutant.story ?? ""],
-  ])
-  const elapsed = Number(/ s, ([0-9.]+) s of the processor/.exec(output)?.[1] ?? 0)
-  rmSync(folder, { recursive: true, force: true })
-  const failure = /seed (\d+) FAILED.*\n(.*)/.exec(output) ?? /--seed (\d+): uncaught: (.*)/.exec(output)
-  const by = (failure?.[2] ?? "").replace(/^ViolationError: /, "")
-  return {
-    name: mutant.name,
-    found: status === 1 && failure !== null,
-    seconds: elapsed,
-    by,
-    seed: failure?.[1] ?? "",
-  }
-}
-
-function outputOf(program: string, args: readonly string[]): Promise<{ status: number | null; output: string }> {
+function runTests(file: string, flags: readonly string[]): Promise<Result> {
+  const built = fileURLToPath(new URL(`../../${file.replace(/\.ts$/, ".js")}`, import.meta.url))
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [...worldFlags, program, ...args], { stdio: ["ignore", "pipe", "inherit"] })
-    const parts: Buffer[] = []
-    child.stdout.on("data", (part: Buffer) => parts.push(part))
+    const child = spawn(process.execPath, [...worldFlags, ...flags, "--test-reporter=tap", built], {
+      stdio: ["ignore", "pipe", "inherit"],
+      timeout: testMsMax,
+    })
+    let output = ""
+    let failed: string | undefined
+    child.stdout.setEncoding("utf8").on("data", (part: string) => {
+      output += part
+      // A file that cannot be loaded prints no such line.
+      failed ??= /^ *not ok \d+ - (.*)\n/m.exec(output)?.[1]
+      if (failed !== undefined) child.kill()
+    })
     child.on("error", reject)
-    child.on("close", (status) => resolve({ status, output: Buffer.concat(parts).toString("utf8") }))
+    child.on("close", () => resolve({ isFound: failed !== undefined, where: file, by: failed ?? "" }))
   })
 }
 
-/** Returns one line about the result. */
-export function describeMutant({ name, found, seconds, by, seed }: MutantResult): string {
-  const verdict = found ? `seed ${seed}, ${seconds.toFixed(1)} s` : `NOT FOUND in ${seconds.toFixed(0)} s`
-  return `${found ? "found    " : "NOT FOUND"} ${name.padEnd(68)} ${verdict.padEnd(20)} ${by.slice(0, 140)}`
+/** Starts a process for the first seed, and a new one after an uncaught error has ended it. */
+function seedRunner(flags: readonly string[]): { readonly run: RunSeed; close(): void } {
+  let running: SeedProcess | undefined
+  return {
+    async run(task) {
+      const answer = await (running ??= new SeedProcess(flags)).run(task)
+      if ("uncaught" in answer) running = undefined
+      return answer
+    },
+    close: () => running?.close(),
+  }
+}
+
+/** Says one line for each mutant. Resolves with the number of mutants that were found. */
+export async function runMutants(
+  mutants: readonly Mutant[],
+  { seconds, jobs, say }: { readonly seconds: number; readonly jobs: number; readonly say: (line: string) => void },
+): Promise<number> {
+  const directory = mkdtempSync(join(tmpdir(), "ottla-mutants-"))
+  const flagsFor = (name: string | number, sources: Sources): string[] => {
+    const path = join(directory, `${name}.json`)
+    writeFileSync(path, JSON.stringify(sources))
+    // Mutants run on all cores, where more threads for the garbage collection only cost CPU time.
+    return ["--single-threaded-gc", replacingOption(path)]
+  }
+  const { sources, switched } = withSwitches(mutants)
+  const sharedFlags = flagsFor("switches", sources)
+  const runners = Array.from({ length: jobs }, () => seedRunner(sharedFlags))
+  const attempt = async (index: number, shared: RunSeed): Promise<Result> => {
+    const mutant = mutants[index]!
+    if (mutant.test !== undefined) return runTests(mutant.test, flagsFor(index, withFault(mutant)))
+    if (switched.has(mutant)) return simulate(mutant, seconds, (task) => shared({ ...task, mutant: index }), shared)
+    const own = seedRunner(flagsFor(index, withFault(mutant)))
+    return simulate(mutant, seconds, own.run, shared).finally(own.close)
+  }
+  const left = [...mutants.keys()]
+  let found = 0
+  try {
+    await inOrder(
+      () => left.shift(),
+      runners.map(({ run }) => async (index: number) => ({
+        name: mutants[index]!.name,
+        ...(await attempt(index, run)),
+      })),
+      ({ name, isFound, where, by }) => {
+        if (isFound) found += 1
+        say(`${isFound ? "found    " : "NOT FOUND"} ${name.padEnd(68)} ${where.padEnd(20)} ${by.slice(0, 140)}`)
+        return true
+      },
+    )
+  } finally {
+    for (const runner of runners) runner.close()
+    rmSync(directory, { recursive: true, force: true })
+  }
+  return found
 }

@@ -62,6 +62,8 @@ export interface SeedTask {
   /** Runs the seed a second time to compare the traces. */
   readonly isDouble?: boolean
   readonly wantsTrace?: boolean
+  /** The fault to switch on, in a process with the switches of `mutants/mutated-code.ts`. */
+  readonly mutant?: number
 }
 
 export interface SeedReport {
@@ -83,8 +85,19 @@ export interface SeedReport {
 }
 
 /** Returns the options that a seed draws, as text. */
-export const optionsOf = ({ workload, seed }: SeedTask): string =>
+const optionsOf = ({ workload, seed }: SeedTask): string =>
   JSON.stringify(workloads.find(({ name }) => name === workload)!.prepare(String(seed)).options)
+
+/** Number of seeds that `seedWith` tries. */
+const passedOverMax = 10_000
+
+/** Returns the first seed from `from` on whose options contain the words. Throws if there is none. */
+export function seedWith(words: string, workload: string, from: number): number {
+  if (words === "") return from
+  for (let seed = from; seed < from + passedOverMax; seed++)
+    if (optionsOf({ workload, seed }).includes(words)) return seed
+  throw new Error(`none of the ${passedOverMax} seeds of ${workload} from ${from} on has "${words}" in its options`)
+}
 
 export const replay = ({ workload, seed }: SeedTask): string =>
   `npm run simulate -- --workload ${workload} --seed ${seed}`

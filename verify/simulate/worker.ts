@@ -13,6 +13,7 @@ function answer(message: JobAnswer, then: () => void = () => {}): void {
 Error.stackTraceLimit = batchStackFrames
 const ready = loadMirrorLinks()
 process.on("message", (task: SeedTask) => {
+  Object.assign(globalThis, { ottlaMutant: task.mutant })
   void ready.then(() => runTask(task)).then((report) => answer({ report }))
 })
 process.on("uncaughtException", (error) => {
