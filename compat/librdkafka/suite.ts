@@ -38,7 +38,7 @@ interface Group {
 const words = (text: string): readonly string[] => text.trim().split(/\s+/)
 
 const groupTests = words(`
-  0018 0019 0020 0026 0030 0033 0040 0045 0045:do_test_subscribe_many_updates 0050 0051 0056 0061 0061:without 0089 0091 0099 0102 0118 0122 0130 0132 0140`)
+  0018 0019 0020 0026 0030 0033 0040 0045 0045:do_test_subscribe_many_updates 0050 0051 0056 0061 0061:without 0091 0099 0102 0122 0130 0132 0140`)
 
 /** Without an authorizer, the suite's tests of access control skip themselves. */
 const withAcls = {
@@ -76,10 +76,10 @@ const groups: readonly Group[] = [
   { name: "groups-classic", tests: groupTests, groupProtocol: "classic" },
   { name: "groups-consumer", tests: groupTests, groupProtocol: "consumer" },
   ...(["classic", "consumer"] as const).map((groupProtocol) => ({
-    name: `cooperative-${groupProtocol}`,
-    tests: ["0113"],
+    name: `together-${groupProtocol}`,
+    tests: words("0089 0113 0118"),
     groupProtocol,
-    // The test counts assignments, so members that join together must be in the same rebalance.
+    // These tests expect that members which join together are in the same rebalance.
     settings: { "group.initial.rebalance.delay.ms": "300" },
   })),
   {
