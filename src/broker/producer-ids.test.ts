@@ -34,6 +34,16 @@ function restoreMetadata(t: BrokerWorld, older: Names): void {
   t.disk.replaceWith(disk)
 }
 
+test("no producer id is assigned twice after a crash, even if its producer has not written a record yet", () =>
+  inBrokerWorld(async (t) => {
+    const ids = new Set<number>()
+    for (let start = 0; start < 3; start++) {
+      ids.add((await t.client.send(initProducerId, 5, { transactionalId: null, transactionTimeoutMs: 0 })).producerId)
+      await t.crash("power")
+    }
+    assert.equal(ids.size, 3)
+  }))
+
 test("no producer id is assigned twice after the metadata was restored from an older copy", () =>
   inBrokerWorld(async (t) => {
     await t.createTopic()

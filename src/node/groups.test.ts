@@ -70,6 +70,16 @@ for (const how of ["kill", "power"] as const)
       }
     }))
 
+test("a member gets its assignment only after it is on the disk", () =>
+  inGroupWorld(async (t) => {
+    const member = new GroupMember(await t.connect(), "g")
+    await member.join()
+    const fromMs = t.world.nowMs
+    t.disk.hang(1000)
+    await member.sync({ [member.memberId]: "all" })
+    assert.ok(t.world.nowMs - fromMs >= 1000)
+  }))
+
 test("members that do not return after a restart are removed when their session ends", () =>
   inGroupWorld(async (t) => {
     const [a] = await sharedGroup(t)

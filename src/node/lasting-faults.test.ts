@@ -1,5 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { readHealth } from "../client/admin/placement/read-state.js"
+import { ClientCore } from "../client/core.js"
 import { WireClient } from "../net/wire-client.js"
 import { Errors } from "../protocol/errors.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
@@ -132,6 +134,19 @@ test("with two full disks of three, producers are refused before their records a
     await t.passTime(6000)
     for (const pulse of pulses) pulse.stop()
     for (const partition of [0, 1, 2]) assert.equal(await send(t, 1, partition), Errors.NOT_ENOUGH_REPLICAS)
+  }))
+
+test("a full disk is a problem in the health of the cluster, not only a warning", () =>
+  underLoad(1, async (t) => {
+    fill(t, 2)
+    await t.passTime(3000)
+    const client = new ClientCore(t.clients.env, { bootstrap: [`${t.addressOf(1)}:${clientPort}`] })
+    const { problems } = await readHealth(client.admin())
+    await client.close()
+    assert.ok(
+      problems.some(({ kind }) => kind === "disk-space"),
+      JSON.stringify(problems),
+    )
   }))
 
 test("a broker without descriptors sends its readers away, although it cannot ask other brokers", () =>

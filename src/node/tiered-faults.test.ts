@@ -200,6 +200,34 @@ tiered(
   { settings: { "remote.storage.enable": "TRUE" } },
 )
 
+tiered("an object is deleted only after the delay, in which reads end and late writes arrive", async (t) => {
+  await t.write(1, 100)
+  await t.allRemote()
+  await alter(t, { "retention.ms": "2000" })
+  await t.site.until("the segment has expired", async () => (await t.describe()).logStartOffset === 1)
+  await t.world.sleep(1200)
+  assert.equal(t.bucket.segments.length, 1)
+  await t.site.until("the object is deleted", () => t.bucket.segments.length === 0)
+})
+
+tiered("the parts of an upload that a restart has interrupted are removed", async (t) => {
+  await t.write(1, 100)
+  await t.allRemote()
+  await changeStore(t, () => ({
+    put(key, _source, signal) {
+      t.bucket.uploads.add({ key })
+      return new Promise((_, reject) =>
+        signal?.addEventListener("abort", () => reject(new ObjectStoreError("closed", key))),
+      )
+    },
+  }))
+  await t.write(1, 100)
+  await t.site.until("an upload has parts", () => t.bucket.uploads.size > 0)
+  await changeStore(t, () => ({}))
+  await t.allRemote()
+  await t.site.until("no parts are left", () => t.bucket.uploads.size === 0)
+})
+
 tiered("objects are deleted although the store refuses to list uploads", async (t) => {
   await t.write(10, 100)
   await t.allRemote()

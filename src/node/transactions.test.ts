@@ -227,6 +227,21 @@ test("the first batch of a transaction in a partition cannot be missing, so that
     { settings },
   ))
 
+test("a marker is acknowledged only when it is committed", () =>
+  inBrokerWorld(
+    async (t) => {
+      await t.createTopic()
+      const producer = await begin(t)
+      assert.equal(await producer.produce(["a"]), Errors.NONE)
+      const fromMs = t.world.nowMs
+      t.disk.hang(1000)
+      producer.producerEpoch += 1
+      assert.equal(await writeMarker(t, producer), Errors.NONE)
+      assert.ok(t.world.nowMs - fromMs >= 1000)
+    },
+    { settings },
+  ))
+
 test("markers for partitions that this broker does not have are refused so that their sender looks for the leader", () =>
   inBrokerWorld(
     async (t) => {

@@ -52,3 +52,17 @@ test("a leader whose log cannot be read reports this to its followers and stops 
     assert.match(leader.failed ?? "", /EIO/)
   })
 })
+
+for (const voters of [1, 3])
+  test(`a record is committed only after it is synced, with ${voters} voters`, async () => {
+    await inQuorumWorld({ voters }, async (quorum) => {
+      await quorum.start()
+      const leader = await quorum.elected()
+      await quorum.replicate()
+      for (const { node } of quorum.nodes) node.disk.options.syncLatencyNs = { least: 200_000_000, spread: 1 }
+      const endOffset = leader.append(quorum.nextValue())!
+      await quorum.sleep(150)
+      assert.ok(leader.committedOffset < endOffset)
+      await quorum.until("the commit", () => leader.committedOffset >= endOffset)
+    })
+  })

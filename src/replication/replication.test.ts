@@ -307,6 +307,19 @@ test("records that wait when the in-sync set becomes too small are refused", asy
   })
 })
 
+test("records that wait when the leadership ends are refused", async () => {
+  await inReplicationWorld(async (t) => {
+    await t.createTopic()
+    await t.produceAll(1)
+    t.cut(0, 1)
+    t.cut(0, 2)
+    const waiting = t.produce("x", { timeoutMs: 10_000 })
+    await t.pass(100)
+    t.controller.elect("t", 0, 2)
+    assert.equal((await waiting).errorCode, Errors.NOT_LEADER_OR_FOLLOWER)
+  })
+})
+
 // KAFKA-7897, KAFKA-7959.
 test("a leader below min ISR refuses requests with acks=all before it appends", async () => {
   await inReplicationWorld(async (t) => {
@@ -506,6 +519,7 @@ test("deleted records stay deleted, whichever replica comes back from a power cu
     await t.createTopic()
     await t.produceAll(6)
     await t.converged()
+    t.nodes[1]!.disk.options.syncLatencyNs = { least: 300e6, spread: 0 }
     assert.deepEqual(await deleteBefore(t, 3), { errorCode: Errors.NONE, lowWatermark: 3 })
     // The broker starts alone: the leader cannot report the deletion again.
     t.cut(0, 1)

@@ -4,6 +4,7 @@ import { isFileRegion } from "../env/env.js"
 import { Errors } from "../protocol/errors.js"
 import { anyReason } from "./fixtures/any-reason.js"
 import { inLogWorld, type LogWorld, records, startMs } from "./fixtures/log-world.js"
+import { ProducerState } from "./producer-state.js"
 
 const cold = { manager: { hotCacheBytes: 0 } }
 
@@ -288,6 +289,30 @@ test("truncation keeps the batches below the offset, with their producers and ep
     assert.equal(t.log.producers.get(7)?.batches.at(-1)?.lastSequence, 13)
   }))
 
+test("truncated records are not read from memory in the place of new ones", () =>
+  inLogWorld(
+    async (t) => {
+      for (let i = 0; i < 5; i++) t.append(2)
+      await t.log.flush()
+      assert.ok((await t.read(4)).fromMemory)
+      await t.log.truncateTo(4, anyReason)
+      for (let i = 0; i < 3; i++) t.append(1, {}, { leaderEpoch: 1 })
+      await t.log.flush()
+      assert.deepEqual((await t.read(0)).offsets, [0, 2, 4, 5, 6])
+      assert.deepEqual(await t.readAll(), t.disk.peek(`${t.path}/00000000000000000000.log`))
+    },
+    { config: { segmentBytes: 100_000 } },
+  ))
+
+test("truncated records do not return with a power cut", () =>
+  inLogWorld(async (t) => {
+    for (let i = 0; i < 3; i++) t.append(2)
+    await t.log.flush()
+    await t.log.truncateTo(2, anyReason)
+    await t.crash("power", { keep: 0, tear: 0, garbage: 0, keepNames: 0 })
+    assert.equal(t.log.logEndOffset, 2)
+  }))
+
 test("a flush that is requested during a truncation ends with it, and restores no records", () =>
   inLogWorld(async (t) => {
     for (let i = 0; i < 20; i++) t.append(2)
@@ -335,6 +360,19 @@ test("a log that is truncated fully continues at the given offset", () =>
     await t.log.flush()
     await t.crash("power", { keep: 0, keepNames: 0 })
     assert.deepEqual([t.log.logStartOffset, t.log.logEndOffset], [500, 501])
+  }))
+
+test("a log that continues after its remote records knows their producers, also after a power cut", () =>
+  inLogWorld(async (t) => {
+    const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
+    const remote = new ProducerState()
+    remote.record(records(2, { ...producer, baseOffset: 8 }))
+    const state = { logStartOffset: 0, offset: 10, epochs: [], producers: remote.encodeSnapshot() }
+    await t.log.restartAfterRemote(state, anyReason)
+    const duplicate = { ok: true, baseOffset: 8, lastOffset: 9, logAppendTimeMs: -1, duplicate: true }
+    assert.deepEqual(t.append(2, producer), duplicate)
+    await t.crash("power", { keep: 0, keepNames: 0 })
+    assert.deepEqual(t.append(2, producer), duplicate)
   }))
 
 test("retention deletes only whole old segments below the high watermark", () =>

@@ -55,6 +55,22 @@ test("an incomplete batch above the recovery point is removed", () =>
     assert.equal(t.disk.peek(`${t.path}/00000000000000000000.log`)?.length, bytes.length)
   }))
 
+test("a damaged batch above the recovery point is found, even if the index file has entries behind it", () =>
+  inLogWorld(
+    async (t) => {
+      const intact = await fill(t, 3)
+      await t.manager.checkpoint()
+      for (let i = 0; i < 10; i++) t.append(2)
+      t.log.roll(t.node.env.clock.wallMs())
+      await t.log.flush()
+      t.disk.flipBit(`${t.path}/00000000000000000000.log`, intact.length + records(2).length - 1)
+      await t.crash("kill")
+      assert.equal(t.log.logEndOffset, 6)
+      assert.deepEqual(await t.readAll(), intact)
+    },
+    { config: { segmentBytes: 100_000, indexIntervalBytes: 1 } },
+  ))
+
 test("segments above a truncated one are removed, with their snapshots", () =>
   inLogWorld(async (t) => {
     await fill(t)

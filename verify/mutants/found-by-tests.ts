@@ -1,6 +1,95 @@
 /**
- * Lists the mutants that the simulation finds rarely or never, by the test file that finds them.
+ * Lists the mutants that the simulation finds only after many seeds or never, by the test file that finds them.
  *
- * Their faults show only after a certain order of several events, which a test can arrange.
+ * Most of these faults show only after a certain order of several events, which a test can arrange.
  */
-export const foundByTests: Readonly<Record<string, readonly string[]>> = {}
+export const foundByTests: Readonly<Record<string, readonly string[]>> = {
+  "src/broker/api/fetch.test.ts": ["replication: serves readers that know another epoch"],
+  "src/broker/api/produce.test.ts": ["replication: a retry is answered before what it repeats is safe"],
+  "src/broker/producer-ids.test.ts": ["gives out producer ids without writing it down"],
+  "src/controller/rules/alter-partition.test.ts": [
+    "controller: takes in an earlier life of a follower (KIP-903)",
+    "controller: takes in a replica that was made anew elsewhere",
+  ],
+  "src/controller/rules/directories.test.ts": ["controller: an empty disk keeps its places"],
+  "src/controller/rules/heartbeat.test.ts": ["controller: a failed directory keeps its places"],
+  "src/controller/rules/returning-replicas.test.ts": [
+    "controller: a broker that lost unsynced records stays an eligible leader",
+  ],
+  "src/coordinator/group/classic/classic-protocol.test.ts": [
+    "never ends the session of a classic member",
+    "starts no sessions when it loads a classic group",
+  ],
+  "src/coordinator/group/classic/traces.test.ts": ["does not fence the former process of an instance"],
+  "src/coordinator/share/state-shard.test.ts": ["share: does not fence a replaced leader"],
+  "src/coordinator/transaction/marker-sender.test.ts": ["a transaction has ended with its first marker"],
+  "src/mirror/translated/copying.test.ts": ["translated mirror: gives up a task after an error"],
+  "src/net/lateness.test.ts": ["quorum: a node that is late itself judges the silence of others as usual"],
+  "src/node/groups.test.ts": ["returns assignments before they are written"],
+  "src/node/lasting-faults.test.ts": [
+    "lasting: a broker without metadata keeps its clients",
+    "lasting: health ignores the nodes",
+  ],
+  "src/node/share-fetch.test.ts": ["share: does not renew a lock"],
+  "src/node/tiered-faults.test.ts": [
+    "tiered: leaves the parts of unfinished uploads",
+    "tiered: deletes an object before a late write arrives",
+  ],
+  "src/node/transactions.test.ts": [
+    "gives a new producer the id without ending the open transaction",
+    "acknowledges a marker before it is committed",
+  ],
+  "src/raft/core.test.ts": ["quorum: votes for a log that is behind"],
+  "src/raft/metadata-log.test.ts": ["commits metadata before the sync"],
+  "src/replication/follower-state.test.ts": [
+    "replication: a follower is cut to its high watermark (KIP-101)",
+    "replication: records of an epoch that the leader does not know stay (KIP-279)",
+  ],
+  "src/replication/leader-state.test.ts": [
+    "replication: a follower that has not fetched in this leadership does not count",
+    "replication: positions of the last leadership count",
+    "replication: a proposal to leave the in-sync set counts before it is decided",
+    "replication: a follower joins before it has what is committed",
+    "replication: a follower that lost records is counted as before",
+    "replication: a deletion waits for no follower",
+  ],
+  "src/replication/replica-logs.test.ts": ["replication: what was moved away or deleted while a broker was down stays"],
+  "src/replication/replication.test.ts": [
+    "replication: a leader does not notice that a follower's log diverges",
+    "replication: a follower goes on without cutting where its log diverges",
+    "replication: an answer of another epoch is heard",
+    "replication: a leader that does not know what was committed says where the log ends",
+    "replication: what waits while a leadership ends is acknowledged",
+  ],
+  "src/storage/compaction/log-compaction.test.ts": ["restore: compacts beyond a cut"],
+  "src/storage/journal/journal.test.ts": [
+    "journal: accepts a torn round",
+    "journal: uses a new file before its name is synced",
+    "journal: a checkpoint gives up files that filled during it",
+    "journal: replay trusts the page cache",
+  ],
+  "src/storage/log.test.ts": [
+    "swallows a sync error",
+    "tries a failed sync again",
+    "takes back an append but not the log's end when the disk is full",
+    "takes back an append but not its producer's state when the disk is full",
+    "does not notify clients that wait for an append that was removed",
+    "tiered: starts a new replica without the state of the producers",
+    "replication: a cut leaves producers as they were",
+    "replication: a cut leaves epochs as they were (H05)",
+    "replication: a cut leaves a hole in what is in memory",
+    "replication: a cut leaves what is in memory",
+    "replication: a cut is not on the medium before what follows",
+  ],
+  "src/storage/open-log.test.ts": [
+    "writes down a recovery point ahead of the sync",
+    "trusts an index above the recovery point",
+  ],
+  "src/storage/producer-state.test.ts": ["does not check sequences", "remembers one batch of a producer in a snapshot"],
+  "src/storage/recovery.test.ts": ["trusts what the page cache shows after a failed sync and a restart"],
+  "src/storage/refused-batches.test.ts": [
+    "replication: who was refused need not come first",
+    "replication: who came before the partition need not come first",
+  ],
+  "src/storage/retention.test.ts": ["retention passes the high watermark", "retention deletes after half its time"],
+}

@@ -348,3 +348,18 @@ test("only the compressed size of a batch is limited: larger records are stored 
     assert.match(refused.errorMessage!, /incremental offsets, expected 40, found 50/)
   })
 })
+
+test("a retry of a batch is acknowledged only when the first copy is safe", () =>
+  inBrokerWorld(async (t) => {
+    await t.createTopic()
+    const request = () => produceRequest(batchOf(["a"], { producerId: 7, producerEpoch: 0, baseSequence: 0 }))
+    const other = await t.connect()
+    const fromMs = t.world.nowMs
+    t.disk.hang(500)
+    const first = t.client.send(produce, 9, request())
+    await t.passTime(10)
+    const { errorCode, baseOffset } = (await other.send(produce, 9, request())).responses[0]!.partitionResponses[0]!
+    assert.deepEqual([errorCode, baseOffset], [Errors.NONE, 0])
+    assert.ok(t.world.nowMs - fromMs >= 500)
+    await first
+  }))

@@ -41,6 +41,23 @@ test("committed records keep partition, key, headers and time; new topics, parti
     })
   }))
 
+test("new topics follow again after the source was down for so long that tasks have failed", () =>
+  withTwoClusters(async (a, b) => {
+    await a.create("t")
+    await b.mirror("m", a)
+    await a.cluster.stop(1)
+    await b.eventually(async () =>
+      assert.ok((await b.mirrors.describe("m")).tasks.some(({ problem }) => problem !== null)),
+    )
+    await a.cluster.start([1])
+    await a.create("later")
+    await a.send("later", ["new"])
+    await b.has("later", ["new"])
+    await b.eventually(async () =>
+      assert.ok((await b.mirrors.describe("m")).tasks.every(({ problem }) => problem === null)),
+    )
+  }))
+
 test("a group continues at the same record, is clamped, and is not moved back or while it has members", () =>
   withTwoClusters(async (a, b) => {
     await a.create("t", 2)

@@ -56,6 +56,22 @@ test("compaction makes few files of many, and reads in gaps return the next reco
     await log.check()
   }, compactedWorld))
 
+test("records behind the end that a backup has set replace no records before it", () =>
+  inLogWorld(async (t) => {
+    const log = new KeyedLog(t, t.world.random.fork("records"), 4)
+    await log.appendMany(40)
+    const endOffset = t.log.logEndOffset
+    const newestBeforeEnd = async () =>
+      new Map(
+        (await log.found()).filter(({ offset }) => offset < endOffset).map(({ key, offset }) => [String(key), offset]),
+      )
+    const before = await newestBeforeEnd()
+    t.log.compaction.endOffsetMax = endOffset
+    await log.appendMany(80)
+    await log.compact()
+    assert.deepEqual(await newestBeforeEnd(), before)
+  }, compactedWorld))
+
 test("tombstones are removed after their retention time, and the log stays small", () =>
   inLogWorld(async (t) => {
     const log = new KeyedLog(t, t.world.random.fork("records"))

@@ -159,6 +159,39 @@ test("the journal reuses its files under load, and a quiet one keeps a small fil
     assert.equal(t.log.logEndOffset, 300_001)
   }, largeSegments))
 
+test("a file that fills during a checkpoint is kept, because its records are not in synced segments", () =>
+  withJournal(async (t) => {
+    const startedMs = t.world.nowMs
+    for (let count = 0; count < 5; count++) await acknowledged(t, 1000)
+    // The checkpoint syncs these logs one after the other, and after the log that gets the appends.
+    for (let index = 0; index < 30; index++)
+      await acknowledged(t, 1, await t.manager.create("u", index, { topicId, config: t.config }))
+    await t.world.sleep(startedMs + journalLimits.checkpointIntervalMs - t.world.nowMs)
+    t.disk.options.syncLatencyNs = { least: 10_000_000, spread: 1 }
+    const before = journalFiles(t)
+    while (before.every((path) => journalFiles(t).includes(path))) await acknowledged(t, 400)
+    for (let count = 0; count < 8; count++) await acknowledged(t)
+    const { logEndOffset } = t.log
+    await t.crash("power", nothingKept)
+    assert.equal(t.log.offlineReason, undefined)
+    assert.equal(t.log.logEndOffset, logEndOffset)
+  }, largeSegments))
+
+test("the name of a new file is synced before the file is counted, so that a power cut does not look like a loss", () =>
+  withJournal(async (t) => {
+    let [unsynced, counted, countedEarly] = [0, 0, 0]
+    t.disk.intercept = ({ kind, path }) => {
+      if (kind === "open" && path.endsWith(".journal")) unsynced++
+      if (kind === "syncDirectory" && path === "/data") unsynced = 0
+      if (path.includes("journal-files.") && kind !== "close")
+        [counted, countedEarly] = [counted + 1, countedEarly + unsynced]
+      return undefined
+    }
+    for (let count = 0; count < 10; count++) await acknowledged(t, 1000)
+    assert.ok(counted > 0)
+    assert.equal(countedEarly, 0)
+  }, largeSegments))
+
 test("acknowledged records stay readable on a disk that fills at once, also after a crash", () =>
   withJournal(
     async (t) => {
@@ -331,7 +364,11 @@ test("a replay writes records to a new file if the disk has refused their blocks
     t.node.crash("kill")
     t.node.restart()
     await replayJournal(t.node.env, "/data", assert.fail)
-    await t.crash("power", nothingKept)
+    const replayed = Buffer.from(t.disk.peek(segment)!)
+    t.node.crash("power", nothingKept)
+    assert.ok(t.disk.peek(segment)!.equals(replayed), "the disk has what the replay wrote")
+    t.node.restart()
+    await t.open()
     assert.equal(t.log.logEndOffset, 200)
   }, largeSegments))
 
