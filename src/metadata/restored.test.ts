@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { emptyImage } from "./image.js"
+import { replay } from "./replay.js"
 import { type Continuation, continuation, restoredRecords } from "./restored.js"
 
 const backup = { endOffset: 100, epoch: 3 }
@@ -27,7 +28,20 @@ test("epochs fit into 31 bits and offsets into exact numbers for decades", () =>
 
 test("restored partitions have no leader, and none of their numbers is used again", () => {
   const from = at("2026-12-21T10:00:00Z")
-  const records = [...restoredRecords({ ...emptyImage, nextProducerId: 5000 }, from)]
+  const topicId = "AAAAAAAAAAAAAAAAAAAAAQ"
+  const partition = {
+    ...{ topicId, partitionId: 0, replicas: [1, 2, 3], isr: [1], eligibleLeaderReplicas: [2], lastKnownElr: [3] },
+    ...{ leader: 1, leaderEpoch: 4, partitionEpoch: 9, leaderRecoveryState: 0 },
+    ...{ addingReplicas: [], removingReplicas: [], directories: [] },
+  }
+  const withTopic = replay(emptyImage, { type: "TopicRecord", value: { name: "t", topicId } }, 1, 1)
+  const image = replay(withTopic, { type: "PartitionRecord", value: partition }, 2, 1)
+  const records = [...restoredRecords({ ...image, nextProducerId: 5000 }, from)]
+  const { leader, isr, eligibleLeaderReplicas, lastKnownElr, leaderEpoch, partitionEpoch } = records.find(
+    (record) => record.type === "PartitionRecord",
+  )!.value
+  assert.deepEqual([leader, isr, eligibleLeaderReplicas, lastKnownElr], [-1, [], null, null])
+  assert.deepEqual([leaderEpoch, partitionEpoch], [from.leaderEpoch, from.leaderEpoch])
   assert.deepEqual(records.slice(-1), [
     { type: "ProducerIdsRecord", value: { brokerId: -1, brokerEpoch: -1, nextProducerId: from.producerId } },
   ])

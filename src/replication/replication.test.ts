@@ -519,8 +519,16 @@ test("deleted records stay deleted, whichever replica comes back from a power cu
     await t.createTopic()
     await t.produceAll(6)
     await t.converged()
-    t.nodes[1]!.disk.options.syncLatencyNs = { least: 300e6, spread: 0 }
-    assert.deepEqual(await deleteBefore(t, 3), { errorCode: Errors.NONE, lowWatermark: 3 })
+    const { options } = t.nodes[1]!.disk
+    const { syncLatencyNs } = options
+    options.syncLatencyNs = { least: 3000e6, spread: 0 }
+    const deleting = deleteBefore(t, 3, 10_000)
+    await t.pass(600)
+    // The follower reports a new position while it still stores the deletion.
+    options.syncLatencyNs = syncLatencyNs
+    assert.ok(t.replica(0).appendAsLeader(batchOf(["x"]), { origin: "client", requiredAcks: 1, nowMs: 0 }).ok)
+    assert.deepEqual(await deleting, { errorCode: Errors.NONE, lowWatermark: 3 })
+    assert.equal(t.log(1).durableStartOffset, 3)
     // The broker starts alone: the leader cannot report the deletion again.
     t.cut(0, 1)
     await t.restart(1, "power")

@@ -6,7 +6,11 @@
 export const foundByTests: Readonly<Record<string, readonly string[]>> = {
   "src/broker/api/fetch.test.ts": ["replication: serves readers that know another epoch"],
   "src/broker/api/produce.test.ts": ["replication: a retry is answered before what it repeats is safe"],
-  "src/broker/producer-ids.test.ts": ["gives out producer ids without writing it down"],
+  "src/broker/producer-ids.test.ts": [
+    "gives out producer ids without writing it down",
+    "restore: producer ids continue from the old metadata",
+  ],
+  "src/cli/cluster/recover.test.ts": ["recover: the first replica that answers leads"],
   "src/controller/rules/alter-partition.test.ts": [
     "controller: takes in an earlier life of a follower (KIP-903)",
     "controller: takes in a replica that was made anew elsewhere",
@@ -15,6 +19,7 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
   "src/controller/rules/heartbeat.test.ts": ["controller: a failed directory keeps its places"],
   "src/controller/rules/returning-replicas.test.ts": [
     "controller: a broker that lost unsynced records stays an eligible leader",
+    "disks: a deleted folder is replaced by an empty log",
   ],
   "src/coordinator/group/classic/classic-protocol.test.ts": [
     "never ends the session of a classic member",
@@ -23,13 +28,16 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
   "src/coordinator/group/classic/traces.test.ts": ["does not fence the former process of an instance"],
   "src/coordinator/share/state-shard.test.ts": ["share: does not fence a replaced leader"],
   "src/coordinator/transaction/marker-sender.test.ts": ["a transaction has ended with its first marker"],
+  "src/metadata/restored.test.ts": ["restore: the old leaders and in-sync sets count"],
   "src/mirror/translated/copying.test.ts": ["translated mirror: gives up a task after an error"],
   "src/net/lateness.test.ts": ["quorum: a node that is late itself judges the silence of others as usual"],
+  "src/node/directory-lives.test.ts": ["disks: a life of the broker is not written down"],
   "src/node/groups.test.ts": ["returns assignments before they are written"],
   "src/node/lasting-faults.test.ts": [
     "lasting: a broker without metadata keeps its clients",
     "lasting: health ignores the nodes",
   ],
+  "src/node/producer-age.test.ts": ["clock: a producer's age is counted from the timestamps of its records"],
   "src/node/share-fetch.test.ts": ["share: does not renew a lock"],
   "src/node/tiered-faults.test.ts": [
     "tiered: leaves the parts of unfinished uploads",
@@ -41,10 +49,12 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
   ],
   "src/raft/core.test.ts": ["quorum: votes for a log that is behind"],
   "src/raft/metadata-log.test.ts": ["commits metadata before the sync"],
+  "src/replication/flush-promises.test.ts": ["settings: records are not synced before flush counts"],
   "src/replication/follower-state.test.ts": [
     "replication: a follower is cut to its high watermark (KIP-101)",
     "replication: records of an epoch that the leader does not know stay (KIP-279)",
   ],
+  "src/replication/later-epochs.test.ts": ["restore: partitions continue in the old leader epochs"],
   "src/replication/leader-state.test.ts": [
     "replication: a follower that has not fetched in this leadership does not count",
     "replication: positions of the last leadership count",
@@ -60,6 +70,7 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "replication: an answer of another epoch is heard",
     "replication: a leader that does not know what was committed says where the log ends",
     "replication: what waits while a leadership ends is acknowledged",
+    "replication: a follower tells where its log starts before that is on the medium",
   ],
   "src/storage/compaction/log-compaction.test.ts": ["restore: compacts beyond a cut"],
   "src/storage/journal/journal.test.ts": [
@@ -68,6 +79,7 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "journal: a checkpoint gives up files that filled during it",
     "journal: replay trusts the page cache",
   ],
+  "src/storage/life-record.test.ts": ["disks: nobody looks for folders that the checkpoints name"],
   "src/storage/log.test.ts": [
     "swallows a sync error",
     "tries a failed sync again",
@@ -81,10 +93,7 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "replication: a cut leaves what is in memory",
     "replication: a cut is not on the medium before what follows",
   ],
-  "src/storage/open-log.test.ts": [
-    "writes down a recovery point ahead of the sync",
-    "trusts an index above the recovery point",
-  ],
+  "src/storage/open-log.test.ts": ["trusts an index above the recovery point"],
   "src/storage/producer-state.test.ts": ["does not check sequences", "remembers one batch of a producer in a snapshot"],
   "src/storage/recovery.test.ts": ["trusts what the page cache shows after a failed sync and a restart"],
   "src/storage/refused-batches.test.ts": [
@@ -92,4 +101,8 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "replication: who came before the partition need not come first",
   ],
   "src/storage/retention.test.ts": ["retention passes the high watermark", "retention deletes after half its time"],
+  "src/storage/trusted-clock.test.ts": [
+    "clock: what a wall clock says counts at once",
+    "clock: a start believes the wall clock",
+  ],
 }

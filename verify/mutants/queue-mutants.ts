@@ -33,7 +33,7 @@ export const queueMutants: readonly Mutant[] = [
     "accepts before the handler",
     "queue-run.js",
     "let result;",
-    "let result; delivery.lock.acknowledge(Ack.accept);",
+    "let result; job.delivery.lock.acknowledge(Ack.accept);",
   ),
   one(
     "rejects before the dead letter is stored",

@@ -42,6 +42,8 @@ async function simulate(mutant: Mutant, seconds: number, faulty: RunSeed, correc
     if ("report" in answer) cpuMs += answer.report.cpuMs
     const problem = problemOf(answer)
     if (problem === undefined) continue
+    // The replacement names something that the code no longer has.
+    if (problem.includes("ReferenceError")) return { isFound: false, where: "outdated", by: problem }
     const anyway = problemOf(await correct({ workload, seed }))
     const by = anyway === undefined ? problem.replace(/^ViolationError: /, "") : `fails without the fault: ${anyway}`
     return { isFound: anyway === undefined, where: `seed ${seed}, ${time()}`, by }
@@ -72,14 +74,15 @@ function runTests(file: string, flags: readonly string[]): Promise<Result> {
 /** Starts a process for the first seed, and a new one after an uncaught error has ended it. */
 function seedRunner(flags: readonly string[]): { readonly run: RunSeed; close(): void } {
   let running: SeedProcess | undefined
-  return {
-    async run(task) {
-      const answer = await (running ??= new SeedProcess(flags)).run(task)
-      if ("uncaught" in answer) running = undefined
-      return answer
-    },
-    close: () => running?.close(),
+  const run: RunSeed = async (task) => {
+    const isNew = running === undefined
+    const answer = await (running ??= new SeedProcess(flags)).run(task)
+    if ("report" in answer) return answer
+    running = undefined
+    // The error may come from the remains of an earlier seed that has failed.
+    return isNew ? answer : run(task)
   }
+  return { run, close: () => running?.close() }
 }
 
 /** Says one line for each mutant. Resolves with the number of mutants that were found. */
