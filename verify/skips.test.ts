@@ -10,7 +10,7 @@ test("a skip is allowed only with the listed name and the listed reason", () => 
 })
 
 test("a check or command that is called by its name fails if it cannot run", () => {
-  for (const name of ["librdkafka-suite", "kcat"]) {
+  for (const name of ["power-cut", "kcat"]) {
     const { status, stdout } = spawnSync(process.execPath, ["build/compat/main.js", name], { env: { PATH: "" } })
     assert.match(String(stdout), /FAIL .*it cannot run/)
     assert.equal(status, 1)
