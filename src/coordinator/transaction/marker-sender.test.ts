@@ -5,8 +5,8 @@ import { Errors } from "../../protocol/errors.js"
 import { simulate } from "../../sim/world.js"
 import { MarkerSender } from "./marker-sender.js"
 
-test("a transaction has ended only when all its partitions have their markers", () =>
-  simulate(1, async (world) => {
+test("a transaction has ended only when all its partitions have their markers", async () => {
+  await simulate(1, async (world) => {
     const partitions = [{ leader: 1 }, { leader: -1 }]
     const written: number[] = []
     const sender = new MarkerSender({
@@ -40,4 +40,5 @@ test("a transaction has ended only when all its partitions have their markers", 
     partitions[1]!.leader = 1
     await world.sleep(1000)
     assert.deepEqual(writtenAtEnd, [[0, 1]])
-  }))
+  })
+})
