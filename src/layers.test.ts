@@ -160,9 +160,11 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
   { path: "../verify/simulate/worker.ts", names: ["process"], reason: "it receives seeds from the main process" },
   { path: "../verify/simulate/jobs.ts", names: ["node: modules"], reason: "it starts the worker processes" },
   { path: "../verify/simulate/mutants.ts", names: ["node: modules"], reason: "it builds and runs changed programs" },
+  { path: "../verify/mutants/mutated-code.ts", names: ["node: modules"], reason: "it reads the built program" },
+  { path: "../verify/mutants/replace-modules.ts", names: ["node: modules"], reason: "it loads the changed modules" },
   {
     path: "../verify/large-cluster/stopwatch.ts",
-    names: ["performance.now", "node: modules"],
+    names: ["performance.now"],
     reason: "it measures the CPU time of the controller",
   },
   {
