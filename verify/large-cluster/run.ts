@@ -4,7 +4,7 @@
  * After the last scenario all records are read back. Seed and code determine every figure except the CPU times.
  */
 import { World } from "../../src/sim/world.js"
-import { cpuMs } from "../simulate/seeds.js"
+import { cpuMs } from "../harness/thread-cpu.js"
 import { Administrator } from "./administrator.js"
 import { worldWithCosts } from "./costs.js"
 import { Leaderships, type Takeover } from "./leaderships.js"

@@ -1,5 +1,5 @@
 /**
- * Lists deliberate faults, which prove that the simulator finds faults of this kind.
+ * Lists deliberate faults, which prove that the simulator or a test finds faults of this kind.
  *
  * Each replaces text in the built program while it is loaded (`mutated-code.ts`), in several places if one has no
  * effect alone. The text in `find` must occur exactly once: otherwise the mutant is reported as an error.

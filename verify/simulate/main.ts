@@ -8,10 +8,11 @@ import { writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
 import { loadMirrorLinks } from "../../src/mirror/exact/links.js"
+import { cpuMs } from "../harness/thread-cpu.js"
 import { type LargeArguments, largeUsage, planOf, runLarge } from "../large-cluster/command.js"
 import { mutants } from "../mutants/mutants.js"
 import { inOrder, type JobAnswer, SeedProcess } from "./jobs.js"
-import { cpuMs, replay, runTask, type SeedReport, type SeedTask, seedWith, workloads } from "./seeds.js"
+import { replay, runTask, type SeedReport, type SeedTask, seedWith, workloads } from "./seeds.js"
 
 /** Shares of the time of `--seconds` if no workload is named. Faults of clusters take the longest to find. */
 const shares: Readonly<Record<string, number>> = {

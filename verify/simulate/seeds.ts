@@ -4,6 +4,7 @@
  * The task and the report are plain data that can be sent between processes. The same task always gives the same
  * report, except for times. Also lists the workloads, and describes a failed seed with the command that repeats it.
  */
+import { cpuMs } from "../harness/thread-cpu.js"
 import { brokerWorkload } from "../workloads/broker-workload.js"
 import { clusterWorkload, lastingWorkload } from "../workloads/cluster-workload.js"
 import { groupWorkload } from "../workloads/group-workload.js"
@@ -101,12 +102,6 @@ export function seedWith(words: string, workload: string, from: number): number 
 
 export const replay = ({ workload, seed }: SeedTask): string =>
   `npm run simulate -- --workload ${workload} --seed ${seed}`
-
-/** Returns the CPU time that this process has used. */
-export function cpuMs(): number {
-  const { user, system } = process.cpuUsage()
-  return (user + system) / 1000
-}
 
 let reportedCpuMs = 0
 
