@@ -118,8 +118,13 @@ export async function expectSameLogs(source: Site, copy: Site, topics: Record<st
   let bytes = 0
   for (const [topic, partitions] of Object.entries(topics))
     for (let partition = 0; partition < partitions; partition++) {
-      const [original, copied] = await Promise.all([source.log(topic, partition), copy.log(topic, partition)])
       const what = `${topic}-${partition}`
+      const original = await source.log(topic, partition)
+      // The copy follows the start after it has committed the records, which `catchUp` does not wait for.
+      const copied = await until(`${what} starts at offset ${original.start}`, async () => {
+        const log = await copy.log(topic, partition)
+        return log.start >= original.start && log
+      })
       expectEqual(
         [copied.start, copied.bytes.length],
         [original.start, original.bytes.length],

@@ -233,6 +233,23 @@ test("records from a transaction on that is open at a gap are saved and removed,
     assert.match(b.mirrored(0)!.remark!, /deleted the offsets 1 to 2 .* has saved them in .*\.diverged/)
   }))
 
+test("records that the copy has deleted with the source do not return after a kill while the source is down", () =>
+  mirrored(async (a, b) => {
+    await write(a, "second")
+    await b.catchUp(a, 0)
+    await a.askAny(deleteRecords, {
+      topics: [{ name: topic, partitions: [{ partitionIndex: 0, offset: 1 }] }],
+      timeoutMs: 1000,
+    })
+    await b.until("the copy follows the start", async () => (await b.offset(0, -2)) === 1)
+    await b.world.sleep(1000)
+    a.crash(a.partition(0).leader)
+    const { leader } = b.partition(0)
+    b.crash(leader)
+    await b.start(leader)
+    assert.equal(await b.offset(0, -2), 1)
+  }))
+
 test("300 partitions stop within a second", () =>
   mirrored(
     async (a, b) => {

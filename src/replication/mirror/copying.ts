@@ -225,12 +225,14 @@ export class PartitionCopy implements Fetched {
 
   /** Records before a gap stay until the retention here deletes them. */
   #followStart(): void {
-    const { partition, topic, mirror, source } = this.step
+    const { home, partition, topic, mirror, source } = this.step
     if (!source.decidesRetention || topic.isFailBack) return
     if (partition.logStartOffset < mirror.gapEndOffset || partition.appendsResumed !== undefined) return
     const start = Math.min(this.#sourceStartOffset, partition.highWatermark, partition.log.local.keptFrom)
-    if (start > partition.logStartOffset)
-      partition.offsets.deleteBefore(start, reasons.sourceStart(this.#sourceStartOffset))
+    if (start <= partition.logStartOffset) return
+    partition.offsets.deleteBefore(start, reasons.sourceStart(this.#sourceStartOffset))
+    // Otherwise the records would return after a crash, and stay if the source is gone then.
+    home.checkpoint(partition).catch(home.onBroken)
   }
 
   async #beginAt(offset: Offset): Promise<undefined> {
