@@ -31,7 +31,7 @@ function uuidText(bytes: Uint8Array, at: number): Uuid {
 
 /**
  * Default limit for the total number of array elements in a message. An element can be two bytes in a message and needs
- * an object in memory. This number of elements takes about 30 ms and 25 MB.
+ * an object in memory. This number of elements takes about 25 MB.
  */
 export const arrayElementsMax = 250_000
 

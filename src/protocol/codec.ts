@@ -27,6 +27,12 @@ export class EncodeError extends Error {
   override name = "EncodeError"
 }
 
+/** The message has more array elements than `Reader.elementsLeft` allows. */
+export class TooManyElementsError extends MalformedError {}
+
+/** A decoder that pauses after each array element. */
+export type StepDecoder = (reader: Reader) => Iterator<void, unknown>
+
 export const stringBytesMax = 0x7fff
 
 /**
@@ -34,17 +40,24 @@ export const stringBytesMax = 0x7fff
  * takes some hundred microseconds, so callers keep the result.
  */
 export function compileCodec(name: string, fields: Fields, version: number, flexible: boolean): Codec {
-  const generator = new Generator(name, version, flexible)
-  const decode = generator.decoder(fields)
-  const encode = generator.encoder(fields)
+  const generator = new Generator(name, version, flexible, false)
+  return compile(generator, `{ decode: ${generator.decoder(fields)}, encode: ${generator.encoder(fields)} }`) as Codec
+}
+
+export function compileStepDecoder(name: string, fields: Fields, version: number, flexible: boolean): StepDecoder {
+  const generator = new Generator(name, version, flexible, true)
+  return compile(generator, generator.decoder(fields)) as StepDecoder
+}
+
+function compile({ name, version, functions }: Generator, result: string): unknown {
   const source = [
     '"use strict"',
     `const { ${Object.keys(runtime).join(", ")} } = runtime`,
-    ...generator.functions,
-    `return { decode: ${decode}, encode: ${encode} }`,
+    ...functions,
+    `return ${result}`,
     `//# sourceURL=ottla-codec/${name}-v${version}.js`,
   ].join("\n")
-  return new Function("runtime", source)(runtime) as Codec
+  return new Function("runtime", source)(runtime)
 }
 
 const malformed = (reader: Reader, meaning: string): never => {
@@ -79,7 +92,8 @@ function tagEnd(reader: Reader): number {
 
 function checkCount(reader: Reader, count: number, elementBytesMin: number): number {
   if (count * elementBytesMin > reader.remaining) malformed(reader, `${count} elements of at least ${elementBytesMin}`)
-  if ((reader.elementsLeft -= count) < 0) malformed(reader, `${count} elements, too many in one message`)
+  if ((reader.elementsLeft -= count) < 0)
+    throw new TooManyElementsError(`${count} elements, too many in one message before ${reader.position}`)
   return count
 }
 
@@ -247,6 +261,8 @@ class Generator {
     readonly name: string,
     readonly version: number,
     readonly flexible: boolean,
+    /** True: all functions are generator functions. Only for decoders. */
+    readonly pauses: boolean,
   ) {}
 
   #isTagged(field: Field): boolean {
@@ -281,7 +297,8 @@ class Generator {
 
   #define(prefix: string, parameters: string, body: string[]): string {
     const name = `${prefix}${this.functions.length}`
-    this.functions.push(`function ${name}(${parameters}) {\n${body.map((line) => `  ${line}`).join("\n")}\n}`)
+    const keyword = this.pauses ? "function*" : "function"
+    this.functions.push(`${keyword} ${name}(${parameters}) {\n${body.map((line) => `  ${line}`).join("\n")}\n}`)
     return name
   }
 
@@ -343,11 +360,9 @@ class Generator {
       const counter = `${this.#isCompact(field) ? "compactN" : "n"}ullableCount`
       const plain = this.#isCompact(field) ? "compactCount" : "count"
       const one = this.#readOne(element, false)
+      const each = `for (${target} = []; ${target}.length < c; ${this.pauses ? "yield" : ""}) ${target}.push(${one})`
       // Most arrays have one element, and the first `push` allocates space for 17.
-      const loop = [
-        `if (c === 1) ${target} = [${one}]`,
-        `else for (${target} = []; ${target}.length < c; ) ${target}.push(${one})`,
-      ]
+      const loop = this.pauses ? [each] : [`if (c === 1) ${target} = [${one}]`, `else ${each}`]
       if (!nullable) return [`{ const c = ${plain}(r, ${elementBytesMin})`, ...loop, "}"]
       return [`{ const c = ${counter}(r, ${elementBytesMin})`, `if (c < 0) ${target} = null`, "else {", ...loop, "} }"]
     }
@@ -357,7 +372,7 @@ class Generator {
   #readOne(field: Field, nullable: boolean): string {
     if (fixedBytes[field.type] !== undefined) return `r.${field.type}()`
     if (field.type === "struct") {
-      const call = `${this.decoder(field.fields!)}(r)`
+      const call = `${this.pauses ? "yield* " : ""}${this.decoder(field.fields!)}(r)`
       const isNull = this.#isTagged(field) ? "r.uvarint() === 0" : "r.int8() < 0"
       return nullable ? `${isNull} ? null : ${call}` : call
     }

@@ -57,6 +57,35 @@ test("an encoded value is decoded to the same value in every version", () => {
   })
 })
 
+test("decoding in steps gives the same value or error, with one step for each array element", () => {
+  const outcome = (read: (reader: Reader) => unknown, bytes: Buffer) => {
+    const reader = new Reader(bytes)
+    try {
+      return { value: read(reader), position: reader.position }
+    } catch (error) {
+      return { error: String(error) }
+    }
+  }
+  forAll(4, (message, version, encoded, nextInt) => {
+    const inSteps = (reader: Reader) => {
+      const { elementsLeft } = reader
+      const steps = message.readInSteps(reader, version)
+      for (let count = 0; ; count++) {
+        const { done, value } = steps.next()
+        if (!done) continue
+        assert.equal(count, elementsLeft - reader.elementsLeft)
+        return value
+      }
+    }
+    for (const bytes of [encoded, mutate(encoded, nextInt)])
+      assert.deepStrictEqual(
+        outcome(inSteps, bytes),
+        outcome((reader) => message.read(reader, version), bytes),
+        `${message.name} v${version}: ${bytes.toString("hex")}`,
+      )
+  })
+})
+
 test("a message that ends too early is malformed", () => {
   forAll(4, (message, version, encoded) => {
     for (let length = 0; length < encoded.length; length++) {

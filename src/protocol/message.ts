@@ -8,12 +8,13 @@ import { invariant } from "../base/assert.js"
 import { MalformedError, type Reader } from "../base/reader.js"
 import { Writer } from "../base/writer.js"
 import type { FileRegion } from "../env/env.js"
-import { type Codec, compileCodec, type MessageWriter } from "./codec.js"
+import { type Codec, compileCodec, compileStepDecoder, type MessageWriter, type StepDecoder } from "./codec.js"
 import { checkFieldName, emptyDefault, type Field, type Fields, type InputOf, type ValueOf } from "./field.js"
 import { includesVersion, parseVersions, type VersionRange } from "./versions.js"
 
 export class Message<F extends Fields = Fields> {
   readonly #codecs: (Codec | undefined)[] = []
+  readonly #stepDecoders: (StepDecoder | undefined)[] = []
 
   constructor(
     readonly name: string,
@@ -42,6 +43,12 @@ export class Message<F extends Fields = Fields> {
   /** Like `decode`, but bytes after the message are allowed and not read. */
   read(reader: Reader, version: number): ValueOf<F> {
     return (this.#codecs[version] ?? this.#compile(version)).decode(reader) as ValueOf<F>
+  }
+
+  /** Like `read`, but each step decodes one array element. The last step returns the value. */
+  readInSteps(reader: Reader, version: number): Iterator<void, ValueOf<F>> {
+    this.#stepDecoders[version] ??= compileStepDecoder(this.name, this.fields, version, this.isFlexible(version))
+    return this.#stepDecoders[version](reader) as Iterator<void, ValueOf<F>>
   }
 
   /** Errors: EncodeError if `version` cannot contain the value. The writer then contains a part of the message. */
