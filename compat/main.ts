@@ -234,6 +234,8 @@ npm run compat -- librdkafka-suite [--against kafka] [--groups core,admin,cluste
 checks: ${checks.map(({ name }) => name).join(", ")}
 `
 
+const checkOptions = ["tier", "jobs", "cluster", "against", "bootstrap", "data-directory"]
+
 const { words, options } = parseOptions(process.argv.slice(2))
 if (options.help !== undefined) {
   process.stdout.write(usage)
@@ -293,6 +295,11 @@ async function inLanes(wanted: readonly Check[], lanes: number, run: (check: Che
 }
 
 async function runChecks(): Promise<boolean> {
+  const unknownOption = Object.keys(options).find((name) => !checkOptions.includes(name))
+  if (unknownOption !== undefined) {
+    process.stderr.write(`compat: there is no option --${unknownOption}; use --${checkOptions.join(" --")}\n`)
+    return false
+  }
   const wanted = chosenChecks()
   const unknown = words.filter((word) => !wanted.some(({ name }) => name.includes(word)))
   if (unknown.length > 0) {

@@ -1,6 +1,7 @@
 /**
  * `npm run simulate`: runs seeds of the simulated world, and prints which fail and how to repeat them. With
- * `--mutants`, it checks that the simulation finds deliberate faults. With `--large`, it measures a large cluster.
+ * `--mutants`, it checks that the simulation or a named test finds each deliberate fault. With `--large`, it measures
+ * a large cluster.
  *
  * Seed and code determine a run: the same command shows the same run on any number of cores.
  */
@@ -37,7 +38,7 @@ const failuresMaxDefault = 5
 const batchStackFrames = 3
 const jobsMax = 256
 
-const usage = `usage: npm run simulate -- [options]\n  --seed N          run one seed and print its options and trace hash\n  --seeds A-B       run all seeds from A to B\n  --seconds S       run seeds for S seconds of real time (default 10)\n  --from N          first seed of --seconds (default 1)\n  --cpu             measure --seconds in CPU time instead of real time\n  --double N        run N seeds twice and compare their traces\n  --workload NAME   one of: ${workloads.map(({ name }) => name).join(", ")} (default: all, in turn; with --seconds each for its share of the time)\n  --with WORDS      only seeds whose options contain the words, such as the name of a story\n  --mutants         check that deliberate faults are found, each within --seconds (default 120); with --workload only its faults\n  --mutant WORDS    only mutants whose name contains the words\n  --failures N      stop after N failed seeds (default ${failuresMaxDefault})\n  --jobs N          number of seeds (or mutants) to run at the same time, each in its own process (default: number of cores)\n  --trace FILE      with --seed: write all events to a file\n${largeUsage}`
+const usage = `usage: npm run simulate -- [options]\n  --seed N          run one seed and print its options and trace hash\n  --seeds A-B       run all seeds from A to B\n  --seconds S       run seeds for S seconds of real time (default 10)\n  --from N          first seed of --seconds (default 1)\n  --cpu             measure --seconds in CPU time instead of real time\n  --double N        run N seeds twice and compare their traces\n  --workload NAME   one of: ${workloads.map(({ name }) => name).join(", ")} (default: all, in turn; with --seconds each for its share of the time)\n  --with WORDS      only seeds whose options contain the words, such as the name of a story\n  --mutants         check that each deliberate fault is found, by its named test or by a seed within --seconds (default 120); with --workload only its faults\n  --mutant WORDS    only mutants whose name contains the words\n  --failures N      stop after N failed seeds (default ${failuresMaxDefault})\n  --jobs N          number of seeds (or mutants) to run at the same time, each in its own process (default: number of cores)\n  --trace FILE      with --seed: write all events to a file\n${largeUsage}`
 
 interface Totals {
   seeds: number
@@ -102,9 +103,9 @@ async function proveMutants(words: string, workload: string | undefined, seconds
 
 async function runsHere(): Promise<(task: SeedTask) => Promise<JobAnswer>> {
   let running: SeedTask | undefined
-  process.on("uncaughtException", (error) => uncaught(running!, error.stack ?? String(error)))
   // Load the modules now: the simulated world cannot wait for real files.
   await loadMirrorLinks()
+  process.on("uncaughtException", (error) => uncaught(running!, error.stack ?? String(error)))
   return async (task) => {
     running = task
     return { report: await runTask(task) }
