@@ -12,7 +12,6 @@ import type { Clock } from "../env/env.js"
 import type { HandledRequest, InboundFrame, Reply } from "../net/server-connection.js"
 import { apiVersions } from "../protocol/messages/api-versions.js"
 import { produce } from "../protocol/messages/produce.js"
-import { TooManyElementsError } from "../protocol/codec.js"
 import { errorByCode, Errors } from "../protocol/errors.js"
 import type { Api } from "../protocol/message.js"
 import {
@@ -24,7 +23,6 @@ import {
 import type { Identity } from "../security/identity.js"
 import { ClosingLog } from "./closing-log.js"
 import { earlierAppends } from "./connection-order.js"
-import { type Decoded, elementsPerTurn, LargeRequests } from "./large-requests.js"
 import { isExempt } from "./quotas/exemptions.js"
 import { RequestMeter } from "./quotas/request-meter.js"
 import { type ApiCounts, payloadBytes, RequestCounts } from "./request-counts.js"
@@ -66,7 +64,6 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
   const forwarded = new Map(options.forwarding?.apis.map((api) => [api.key, api]))
   const { env, quotas } = services
   const allCounts = options.counts ?? new RequestCounts()
-  const largeRequests = new LargeRequests(env)
 
   const refusals = new ClosingLog(env, "a connection was closed because of its request", "warn")
   const defects = new ClosingLog(env, "a request failed; the connection is closed", "error")
@@ -78,7 +75,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     return "close"
   }
 
-  function handle(frame: InboundFrame, connection: RequestConnection, innerId?: Uuid, large?: Decoded): HandledRequest {
+  const handle = (frame: InboundFrame, connection: RequestConnection, innerId?: Uuid): HandledRequest => {
     let header: RequestHeader
     const reader = new Reader(frame.bytes)
     try {
@@ -100,44 +97,25 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     const counts = innerId !== undefined ? undefined : allCounts.of(entry.api)
     const listenerName = options.listenerName(connection)
     const context = new Exchange(entry.api, header, connection, listenerName, frame, counts, env.clock, innerId)
-    let request = large?.request
     try {
-      reader.elementsLeft = elementsPerTurn
       // Bytes after the last field are ignored, as in Kafka: librdkafka 2.15 sends some.
-      request ??= entry.api.request.read(reader, apiVersion)
+      const request = entry.api.request.read(reader, apiVersion)
       if (!quotas.isEmpty && !isExempt(services, context, request)) {
         context.meter = new RequestMeter(quotas, header, connection, innerId !== undefined)
         context.admitPartitions = context.meter.admitPartitions
       }
       const handled: Handled<Api> =
         context.meter?.begin(request, frame.bytes.length) ?? entry.handle(services, request, context)
-      context.meter?.worked(context.beganMs - (large?.workedMs ?? 0))
+      context.meter?.worked(context.beganMs)
       if (handled instanceof Promise) return { reply: encodeLater(context, handled) }
       if (typeof handled === "object" && "accepted" in handled)
         return { accepted: true, reply: encodeLater(context, handled.reply as Promise<ResponseOrEnd<Api>>) }
       return { reply: encode(context, handled) }
     } catch (error) {
-      if (request === undefined && error instanceof TooManyElementsError) return { reply: handleLarge(context) }
-      return { reply: malformedOrFailed(context, error) }
-    }
-  }
-
-  async function handleLarge(context: Exchange): Promise<Reply> {
-    const { api, frame, connection, requestId } = context
-    try {
-      const decoded = await largeRequests.decode(api, frame.bytes, connection)
-      if (decoded !== undefined) return handle(frame, connection, requestId, decoded).reply
+      if (!(error instanceof MalformedError)) return { reply: failed(context, error) }
       context.releaseFrame()
-      return "close"
-    } catch (error) {
-      return malformedOrFailed(context, error)
+      return refuse(`the request is malformed: ${error.message}`, connection, header)
     }
-  }
-
-  function malformedOrFailed(context: Exchange, error: unknown): Reply | Promise<Reply> {
-    if (!(error instanceof MalformedError)) return failed(context, error)
-    context.releaseFrame()
-    return refuse(`the request is malformed: ${error.message}`, context.connection, context.header).reply
   }
 
   function encodeLater(context: Exchange, response: Promise<ResponseOrEnd<Api>>): Promise<Reply> {

@@ -180,7 +180,7 @@ export interface Limits {
 
 /** The part of a connection that a handler can use. */
 export type RequestConnection = Pick<ServerConnection, "state" | "onClosed" | "identity"> &
-  Partial<Pick<ServerConnection, "listenerName" | "mute" | "isClosed">>
+  Partial<Pick<ServerConnection, "listenerName" | "mute">>
 
 export interface RequestContext {
   readonly api: Api

@@ -25,7 +25,7 @@ test("the list of tests names only mutants and files that exist", () => {
   }
 })
 
-test("a fault is found by a seed or by a test, and a harmless change after it is not", async () => {
+test("a fault is found by a seed or by a test, and a harmless or outdated change is not", async () => {
   const changing = (name: string, file: string, find: string, replace: string) => ({
     name,
     workload: "log" as const,
@@ -41,12 +41,21 @@ test("a fault is found by a seed or by a test, and a harmless change after it is
       changing("harmless", ...inLog, "this.#sync(jobs, count + 0).then("),
       { ...changing("test", ...inReader, "return this.int32();"), test },
       { ...changing("harmless", ...inReader, "return (this.int32() >>> 0) + high * two32;"), test },
+      changing("outdated", ...inLog, "this.renamed(jobs, count).then("),
+      { ...changing("outdated", ...inReader, "return renamed;"), test },
     ],
     { seconds: 0.001, jobs: 1, say: (line) => lines.push(line) },
   )
   assert.deepEqual(
     lines.map((line) => /^(found|NOT FOUND) +\w+/.exec(line)?.[0].replace(/ +/g, " ")),
-    ["found seed", "NOT FOUND harmless", "found test", "NOT FOUND harmless"],
+    [
+      "found seed",
+      "NOT FOUND harmless",
+      "found test",
+      "NOT FOUND harmless",
+      "NOT FOUND outdated",
+      "NOT FOUND outdated",
+    ],
   )
   assert.equal(found, 2)
 })

@@ -2,8 +2,8 @@
  * Runs mutants: the built program with one deliberate fault, which the simulation or a test must find.
  *
  * The simulation runs for a limited CPU time, and has found the fault if a seed fails with it and passes without it. If
- * the mutant names a test file, that file runs instead, and one of its tests must fail. `verify/mutants/` has the list
- * of mutants.
+ * the mutant names a test file, that file runs instead, and one of its tests must fail with the fault and pass without
+ * it. `verify/mutants/` has the list of mutants.
  */
 import { spawn } from "node:child_process"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
@@ -27,6 +27,9 @@ interface Result {
   readonly by: string
 }
 
+/** The replacement names something that the code no longer has. */
+const outdated = /ReferenceError|is not defined|is not a function/
+
 type RunSeed = (task: SeedTask) => Promise<JobAnswer>
 
 const problemOf = (answer: JobAnswer): string | undefined =>
@@ -42,8 +45,7 @@ async function simulate(mutant: Mutant, seconds: number, faulty: RunSeed, correc
     if ("report" in answer) cpuMs += answer.report.cpuMs
     const problem = problemOf(answer)
     if (problem === undefined) continue
-    // The replacement names something that the code no longer has.
-    if (problem.includes("ReferenceError")) return { isFound: false, where: "outdated", by: problem }
+    if (outdated.test(problem)) return { isFound: false, where: "outdated", by: problem }
     const anyway = problemOf(await correct({ workload, seed }))
     const by = anyway === undefined ? problem.replace(/^ViolationError: /, "") : `fails without the fault: ${anyway}`
     return { isFound: anyway === undefined, where: `seed ${seed}, ${time()}`, by }
@@ -51,7 +53,8 @@ async function simulate(mutant: Mutant, seconds: number, faulty: RunSeed, correc
   return { isFound: false, where: time(), by: "" }
 }
 
-function runTests(file: string, flags: readonly string[]): Promise<Result> {
+/** Resolves with the first test that fails. */
+function firstFailure(file: string, flags: readonly string[]): Promise<{ name: string; error: string } | undefined> {
   const built = fileURLToPath(new URL(`../../${file.replace(/\.ts$/, ".js")}`, import.meta.url))
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [...worldFlags, ...flags, "--test-reporter=tap", built], {
@@ -59,16 +62,27 @@ function runTests(file: string, flags: readonly string[]): Promise<Result> {
       timeout: testMsMax,
     })
     let output = ""
-    let failed: string | undefined
+    let failed: RegExpExecArray | null = null
     child.stdout.setEncoding("utf8").on("data", (part: string) => {
       output += part
       // A file that cannot be loaded prints no such line.
-      failed ??= /^ *not ok \d+ - (.*)\n/m.exec(output)?.[1]
-      if (failed !== undefined) child.kill()
+      failed ??= /^ *not ok \d+ - ([^\n]*)\n(.*?)^ *\.\.\.$/ms.exec(output)
+      if (failed !== null) child.kill()
     })
     child.on("error", reject)
-    child.on("close", () => resolve({ isFound: failed !== undefined, where: file, by: failed ?? "" }))
+    child.on("close", () => resolve(failed === null ? undefined : { name: failed[1]!, error: failed[2]! }))
   })
+}
+
+async function runTests(file: string, flags: readonly string[]): Promise<Result> {
+  const failure = await firstFailure(file, flags)
+  if (failure === undefined) return { isFound: false, where: file, by: "" }
+  const { name, error } = failure
+  if (outdated.test(error)) return { isFound: false, where: "outdated", by: name }
+  // The report escapes `#` and `\`.
+  const pattern = name.replace(/\\(.)/g, "$1").replace(/[^\w ]/g, ".")
+  const isFound = (await firstFailure(file, [`--test-name-pattern=^${pattern}$`])) === undefined
+  return { isFound, where: file, by: isFound ? name : `fails without the fault: ${name}` }
 }
 
 /** Starts a process for the first seed, and a new one after an uncaught error has ended it. */
