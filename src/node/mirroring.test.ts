@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { changeMirroredPartitions } from "../controller/rules/mirrors-partitions.js"
+import { HeldFileError } from "../env/windows/held-files.js"
 import { emptyImage } from "../metadata/image.js"
 import { mirrorRecords, mirrorStates } from "../metadata/mirrors.js"
 import { decodeRecord, encodeRecord } from "../metadata/records.js"
@@ -248,6 +249,27 @@ test("records that the copy has deleted with the source do not return after a ki
     b.crash(leader)
     await b.start(leader)
     assert.equal(await b.offset(0, -2), 1)
+  }))
+
+test("a checkpoint file that another program holds does not stop a copy that deletes records", () =>
+  mirrored(async (a, b) => {
+    await b.world.sleep(10_000)
+    const { disk } = b.machines.get(1)!.env
+    const rename = disk.rename.bind(disk)
+    let refused = 0
+    disk.rename = async (from, to) => {
+      if (!to.endsWith("-offset-checkpoint")) return rename(from, to)
+      refused++
+      throw new HeldFileError("EBUSY", "rename", to)
+    }
+    await a.askAny(deleteRecords, {
+      topics: [{ name: topic, partitions: [{ partitionIndex: 0, offset: 1 }] }],
+      timeoutMs: 1000,
+    })
+    await b.until("the copy stores its start", () => refused > 0)
+    await write(a, "second")
+    await b.catchUp(a, 0)
+    assert.deepEqual(b.fatal, [])
   }))
 
 test("300 partitions stop within a second", () =>

@@ -334,3 +334,14 @@ tiered("the object of an interrupted upload is used only if all its records are 
   await t.expectAllRecords()
   await t.site.until("the damaged object is deleted", async () => !t.bucket.objects.has(damaged!))
 })
+
+tiered("remote records that were deleted with the end of tiering do not return after a kill", async (t) => {
+  await t.write(10, 600)
+  await t.allRemote()
+  const off = { "remote.storage.enable": "false", "remote.log.delete.on.disable": "true" }
+  assert.equal(await alter(t, off), Errors.NONE)
+  const start = await t.site.until("the records are deleted", async () => (await t.site.offset(0, -2)) || undefined)
+  await t.world.sleep(1000)
+  const stored = await t.disk.readFile("/data/log-start-offset-checkpoint", 4096)
+  assert.ok(stored.includes(`${topic} 0 ${start}\n`), String(stored))
+})

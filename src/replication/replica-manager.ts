@@ -465,15 +465,8 @@ export class ReplicaManager implements PartitionHome {
   }
 
   /** Resolves with true when the partition's current log start offset is on the disk. */
-  async checkpointLogStartOffset(partition: Partition): Promise<boolean> {
-    const directory = this.options.logs.directoryOf(partition.log)
-    try {
-      await directory.checkpoint()
-    } catch (error) {
-      directory.reportFailure(error)
-      return false
-    }
-    return directory.failureReason === undefined
+  checkpointLogStartOffset(partition: Partition): Promise<boolean> {
+    return this.options.logs.checkpointOf(partition.log)
   }
 
   describeDirectories(wanted: (topic: string, partition: number) => boolean): Promise<DescribedDirectory[]> {

@@ -522,6 +522,12 @@ export class LogManager {
     await Promise.all(unnamed.map((directory) => this.#guard(directory, () => directory.checkpoint())))
   }
 
+  /** Resolves with true when the checkpoints of the log's directory are on the disk. */
+  async checkpointOf(log: Log): Promise<boolean> {
+    const directory = this.directoryOf(log)
+    return (await this.#guard(directory, () => directory.checkpoint())) && directory.failureReason === undefined
+  }
+
   async checkpointHighWatermarks(): Promise<void> {
     const roomy = this.#online().filter(({ space }) => !space.isUsingReserve)
     await Promise.all(roomy.map((directory) => this.#guard(directory, () => directory.checkpointHighWatermarks())))
@@ -536,12 +542,14 @@ export class LogManager {
     return [...this.allDirectories].filter((directory) => directory.failureReason === undefined)
   }
 
-  async #guard(directory: LogDirectory, task: () => Promise<void>): Promise<void> {
+  async #guard(directory: LogDirectory, task: () => Promise<void>): Promise<boolean> {
     try {
       await task()
+      return true
     } catch (error) {
       // The former checkpoint is intact, and the next one tries again.
       if (!(error instanceof HeldFileError)) directory.reportFailure(error)
+      return false
     }
   }
 

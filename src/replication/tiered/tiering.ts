@@ -98,9 +98,15 @@ export class Tiering {
     this.#roundWithin(Math.max(1, this.#lastFullRoundMs + intervalMs() - nowMs))
     for (const replica of this.replicas()) {
       const { partition, log, version, isInformedLeader } = replica
-      if (!log.config.remoteStorage && isSwitchedOff(partition.topic))
+      if (!log.config.remoteStorage && isSwitchedOff(partition.topic)) {
         partition.offsets.deleteBefore(log.localStartOffset, reasons.tieringOff())
-      else if (isFull || version < 0 || (partition.isLeader && !isInformedLeader))
+        if (log.durableStartOffset < log.logStartOffset)
+          void this.#alone(
+            this.#maintaining,
+            replica,
+            async () => void (await this.options.checkpointLogStart(partition)),
+          )
+      } else if (isFull || version < 0 || (partition.isLeader && !isInformedLeader))
         void this.#alone(this.#maintaining, replica, () => this.#maintain(replica))
     }
   }
