@@ -13,7 +13,7 @@ import { Errors } from "../protocol/errors.js"
 import type { Api, RequestOf, ResponseOf } from "../protocol/message.js"
 import { alterConfigs } from "../protocol/messages/alter-configs.js"
 import { incrementalAlterConfigs } from "../protocol/messages/incremental-alter-configs.js"
-import { decodeResponseHeader, encodeRequest, encodeResponse } from "../protocol/request-header.js"
+import { encodeRequest, encodeResponse, responseBody } from "../protocol/request-header.js"
 import type { ForwardedRequest } from "./request-dispatch.js"
 
 type AlterApi = typeof alterConfigs | typeof incrementalAlterConfigs
@@ -78,8 +78,7 @@ function refusal(resource: Resource, nodeId: BrokerId): [[Resource, Answer]] | u
 }
 
 function answersIn(answer: Buffer, api: AlterApi, version: number): readonly Answer[] {
-  const reader = new Reader(answer)
-  decodeResponseHeader(reader, api as Api, version)
+  const reader = responseBody(answer, api as Api, version)
   return (api.response.read(reader, version) as ResponseOf<AlterApi>).responses
 }
 

@@ -3,9 +3,11 @@ import { test } from "node:test"
 import { arrayElementsMax } from "../base/reader.js"
 import { type BrokerWorld, inBrokerWorld, produceRequest } from "../node/fixtures/broker-world.js"
 import { Errors } from "../protocol/errors.js"
+import { alterClientQuotas } from "../protocol/messages/alter-client-quotas.js"
+import { createTopics } from "../protocol/messages/create-topics.js"
 import { produce } from "../protocol/messages/produce.js"
 import type { SimulatedConnection } from "../sim/connection.js"
-import { elementsPerTurn } from "./large-requests.js"
+import { elementsPerTurn, pausedRequestsMax } from "./large-requests.js"
 
 /** A request for the topic "t", followed by topics without partitions. It has this number of array elements. */
 function padded(value: string, elements: number) {
@@ -41,30 +43,65 @@ test("a request with too many elements closes its connection, and the next large
     assert.deepEqual(await t.readAll(), ["largest"])
   }))
 
-test("large requests are decoded one after the other", () =>
+test("a large request does not wait for other large requests", () =>
   inBrokerWorld(async (t) => {
     await t.createTopic()
-    const other = await t.connect()
-    let second: Promise<unknown> | undefined
-    atPauses(t, (resume) => {
-      second ??= other.send(produce, 12, padded("shorter", elementsPerTurn + 1))
-      t.world.sleep(1000).then(resume)
-    })
-    await t.client.send(produce, 12, padded("longer", 6 * elementsPerTurn))
-    await second
-    assert.deepEqual(await t.readAll(), ["longer", "shorter"])
+    const paused: (() => void)[] = []
+    atPauses(t, (resume) => paused.push(resume))
+    for (let count = 0; count < pausedRequestsMax; count++)
+      (await t.connect()).post(produce, 12, padded("paused", elementsPerTurn + 1))
+    await t.passTime(1000)
+    await t.client.send(produce, 12, padded("at once", elementsPerTurn + 1))
+    await assert.rejects((await t.connect()).send(produce, 12, padded("refused", arrayElementsMax + 1)))
+    assert.deepEqual([paused.length, await t.readAll()], [pausedRequestsMax, ["at once"]])
   }))
 
-test("the large request of a broken connection is not decoded further", () =>
+test("the records of a large request are appended although the producer has closed its connection", () =>
   inBrokerWorld(async (t) => {
     await t.createTopic()
-    const broken = await t.connect()
-    let pauses = 0
+    const producer = await t.connect()
     atPauses(t, (resume) => {
-      if (++pauses === 1) (broken.connection as SimulatedConnection).reset()
-      t.world.sleep(1000).then(resume)
+      ;(producer.connection as SimulatedConnection).reset()
+      t.world.sleep(100).then(resume)
     })
-    await assert.rejects(broken.send(produce, 12, padded("dropped", 4 * elementsPerTurn)))
-    await t.passTime(10_000)
-    assert.deepEqual([pauses, await t.readAll()], [1, []])
+    producer.post(produce, 12, { ...padded("large", 2 * elementsPerTurn), acks: 0 })
+    await t.passTime(1000)
+    assert.deepEqual(await t.readAll(), ["large"])
+  }))
+
+test("a large request that is decoded after the node has stopped changes nothing", () =>
+  inBrokerWorld(async (t) => {
+    await t.createTopic()
+    let pauses = 0
+    let stopped: Promise<void> | undefined
+    atPauses(t, (resume) => {
+      pauses++
+      ;(stopped ??= t.broker.stop()).then(resume)
+    })
+    await assert.rejects(t.client.send(produce, 12, padded("late", elementsPerTurn + 1)))
+    await t.passTime(1000)
+    await t.start()
+    assert.deepEqual([pauses, t.fatal, await t.readAll()], [3, [], []])
+  }))
+
+test("the pauses of a large request do not count for the quota of its client", () =>
+  inBrokerWorld(async (t) => {
+    await t.createTopic()
+    const entries = [
+      {
+        entity: [{ entityType: "client-id", entityName: null }],
+        ops: [{ key: "request_percentage", value: 1, remove: false }],
+      },
+    ]
+    assert.equal((await t.client.send(alterClientQuotas, 1, { entries, validateOnly: false })).entries[0]!.errorCode, 0)
+    atPauses(t, (resume) => t.world.sleep(1000).then(resume))
+    assert.equal((await t.client.send(produce, 12, padded("large", elementsPerTurn + 1))).throttleTimeMs, 0)
+  }))
+
+test("a response of the controller may have more elements than a request", () =>
+  inBrokerWorld(async (t) => {
+    const topic = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
+    const topics = Array.from({ length: 8000 }, (_, index) => ({ name: `topic-${index}`, ...topic }))
+    const response = await t.client.send(createTopics, 7, { topics, timeoutMs: 30_000, validateOnly: true })
+    assert.ok(response.topics.flatMap(({ configs }) => configs).length > arrayElementsMax)
   }))

@@ -12,17 +12,14 @@ import type { Clock } from "../env/env.js"
 import type { HandledRequest, InboundFrame, Reply } from "../net/server-connection.js"
 import { apiVersions } from "../protocol/messages/api-versions.js"
 import { produce } from "../protocol/messages/produce.js"
+import { TooManyElementsError } from "../protocol/codec.js"
 import { errorByCode, Errors } from "../protocol/errors.js"
 import type { Api } from "../protocol/message.js"
-import {
-  decodeRequestHeader,
-  decodeResponseHeader,
-  encodeResponse,
-  type RequestHeader,
-} from "../protocol/request-header.js"
+import { decodeRequestHeader, encodeResponse, type RequestHeader, responseBody } from "../protocol/request-header.js"
 import type { Identity } from "../security/identity.js"
 import { ClosingLog } from "./closing-log.js"
 import { earlierAppends } from "./connection-order.js"
+import { type Decoded, elementsPerTurn, LargeRequests } from "./large-requests.js"
 import { isExempt } from "./quotas/exemptions.js"
 import { RequestMeter } from "./quotas/request-meter.js"
 import { type ApiCounts, payloadBytes, RequestCounts } from "./request-counts.js"
@@ -64,6 +61,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
   const forwarded = new Map(options.forwarding?.apis.map((api) => [api.key, api]))
   const { env, quotas } = services
   const allCounts = options.counts ?? new RequestCounts()
+  const largeRequests = new LargeRequests(env)
 
   const refusals = new ClosingLog(env, "a connection was closed because of its request", "warn")
   const defects = new ClosingLog(env, "a request failed; the connection is closed", "error")
@@ -97,25 +95,48 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     const counts = innerId !== undefined ? undefined : allCounts.of(entry.api)
     const listenerName = options.listenerName(connection)
     const context = new Exchange(entry.api, header, connection, listenerName, frame, counts, env.clock, innerId)
+    const mayPause = largeRequests.hasRoom
+    if (mayPause) reader.elementsLeft = elementsPerTurn
     try {
       // Bytes after the last field are ignored, as in Kafka: librdkafka 2.15 sends some.
-      const request = entry.api.request.read(reader, apiVersion)
+      return run(entry, context, entry.api.request.read(reader, apiVersion), 0)
+    } catch (error) {
+      if (!mayPause || !(error instanceof TooManyElementsError)) return malformedOrFailed(context, error)
+      const reply = largeRequests.decode(entry.api, frame.bytes).then(
+        ({ request, pausedMs }) => run(entry, context, request, pausedMs).reply,
+        (error: unknown) => malformedOrFailed(context, error).reply,
+      )
+      return { reply }
+    }
+  }
+
+  function run(
+    entry: ApiHandler<Api, S>,
+    context: Exchange,
+    request: Decoded["request"],
+    pausedMs: number,
+  ): HandledRequest {
+    try {
       if (!quotas.isEmpty && !isExempt(services, context, request)) {
-        context.meter = new RequestMeter(quotas, header, connection, innerId !== undefined)
+        context.meter = new RequestMeter(quotas, context.header, context.connection, context.requestId !== undefined)
         context.admitPartitions = context.meter.admitPartitions
       }
       const handled: Handled<Api> =
-        context.meter?.begin(request, frame.bytes.length) ?? entry.handle(services, request, context)
-      context.meter?.worked(context.beganMs)
+        context.meter?.begin(request, context.frame.bytes.length) ?? entry.handle(services, request, context)
+      context.meter?.worked(context.beganMs + pausedMs)
       if (handled instanceof Promise) return { reply: encodeLater(context, handled) }
       if (typeof handled === "object" && "accepted" in handled)
         return { accepted: true, reply: encodeLater(context, handled.reply as Promise<ResponseOrEnd<Api>>) }
       return { reply: encode(context, handled) }
     } catch (error) {
-      if (!(error instanceof MalformedError)) return { reply: failed(context, error) }
-      context.releaseFrame()
-      return refuse(`the request is malformed: ${error.message}`, connection, header)
+      return malformedOrFailed(context, error)
     }
+  }
+
+  function malformedOrFailed(context: Exchange, error: unknown): HandledRequest {
+    if (!(error instanceof MalformedError)) return { reply: failed(context, error) }
+    context.releaseFrame()
+    return refuse(`the request is malformed: ${error.message}`, context.connection, context.header)
   }
 
   function encodeLater(context: Exchange, response: Promise<ResponseOrEnd<Api>>): Promise<Reply> {
@@ -179,8 +200,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
       if (answer === undefined)
         return refuse("no controller has answered the request", connection, request.header).reply
       const { apiVersion } = request.header
-      const reader = new Reader(answer)
-      decodeResponseHeader(reader, counts.api, apiVersion)
+      const reader = responseBody(answer, counts.api, apiVersion)
       counts.countErrorsIn(counts.api.response.read(reader, apiVersion), apiVersion)
       if (!quotas.isEmpty && connection.identity.isNode !== true)
         answer = new RequestMeter(quotas, request.header, connection).endForwarded(answer)

@@ -4,14 +4,13 @@
  * Waits until this broker has the result, so that its next response about these topics is correct. Source: Kafka's
  * AutoTopicCreationManager.
  */
-import { Reader } from "../base/reader.js"
 import type { Env } from "../env/env.js"
 import { PeerError } from "../net/peer.js"
 import { Errors, type ErrorCode } from "../protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../protocol/message.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
 import { envelope } from "../protocol/messages/envelope.js"
-import { decodeResponseHeader, encodeRequest } from "../protocol/request-header.js"
+import { encodeRequest, responseBody } from "../protocol/request-header.js"
 import type { ControllerChannel } from "./controller-channel.js"
 import { encodeSender } from "./envelope-sender.js"
 import type { PublishedMetadata } from "./published-metadata.js"
@@ -87,8 +86,7 @@ export class TopicCreation {
     const { errorCode, responseData } = await channel.request(envelope, forwarded, limit)
     if (responseData === null)
       throw new PeerError("unreachable", `the controller has responded with error ${errorCode}`)
-    const reader = new Reader(responseData)
-    decodeResponseHeader(reader, createTopics, version)
+    const reader = responseBody(responseData, createTopics, version)
     return createTopics.response.read(reader, version)
   }
 }

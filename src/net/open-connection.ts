@@ -7,14 +7,13 @@
  * time is over (KIP-219).
  * Invariant: every request ends once, with a response or a PeerError.
  */
-import { Reader } from "../base/reader.js"
 import { type Connection, type Env, NetworkError, type Payload, type Receiver, type Timer } from "../env/env.js"
 import { tlsErrorCode } from "../env/tls.js"
 import { EncodeError } from "../protocol/codec.js"
 import { Errors } from "../protocol/errors.js"
 import type { Api, RequestInputOf } from "../protocol/message.js"
 import { apiVersions } from "../protocol/messages/api-versions.js"
-import { decodeResponseHeader, encodeRequest } from "../protocol/request-header.js"
+import { encodeRequest, responseBody } from "../protocol/request-header.js"
 import { waitsAfterAnswer } from "../protocol/throttling.js"
 import type { FramePool } from "./frame-pool.js"
 import { type FrameConsumer, FrameReader, type SharedReceiveBuffer } from "./frame-reader.js"
@@ -268,8 +267,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
       sentBefore: this.progress.sentBytes,
       take: ({ bytes, release }) => {
         timer.cancel()
-        const reader = new Reader(bytes)
-        decodeResponseHeader(reader, api, version)
+        const reader = responseBody(bytes, api, version)
         const isRefusedVersion =
           api.key === apiVersions.key && bytes[4] === 0 && bytes[5] === Errors.UNSUPPORTED_VERSION
         // KIP-511: such a response has version 0.

@@ -7,7 +7,7 @@
 import { Reader } from "../base/reader.js"
 import type { Connection, Network, Payload } from "../env/env.js"
 import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
-import { decodeResponseHeader, encodeRequest } from "../protocol/request-header.js"
+import { decodeResponseHeader, encodeRequest, responseElementsMax } from "../protocol/request-header.js"
 
 /** The connection was closed before the response arrived. */
 export class ConnectionClosed extends Error {
@@ -65,6 +65,7 @@ export class WireClient {
   ): Promise<ResponseOf<A>> {
     const correlationId = this.post(api, version, request, clientId)
     return this.expect(correlationId, (reader) => {
+      reader.elementsLeft = responseElementsMax
       const header = decodeResponseHeader(reader, api, version)
       if (header.correlationId !== correlationId)
         throw new Error(`received response ${header.correlationId} instead of ${correlationId}`)

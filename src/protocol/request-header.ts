@@ -3,7 +3,7 @@
  *
  * The version of the header depends on the version of the API. `net/` divides a stream into frames.
  */
-import { MalformedError, type Reader } from "../base/reader.js"
+import { arrayElementsMax, MalformedError, Reader } from "../base/reader.js"
 import { Writer } from "../base/writer.js"
 import type { FileRegion } from "../env/env.js"
 import type { Fields, InputOf } from "./field.js"
@@ -42,6 +42,21 @@ export function decodeResponseHeader<Q extends Fields, S extends Fields>(
   version: number,
 ): { correlationId: number } {
   return responseHeader.read(reader, api.responseHeaderVersion(version))
+}
+
+/** A response is larger than its request: a partition has lists of replicas, and a topic has dozens of settings. */
+export const responseElementsMax = 10 * arrayElementsMax
+
+/** Returns a reader for the body of a response, which has header and body. Errors: MalformedError. */
+export function responseBody<Q extends Fields, S extends Fields>(
+  response: Buffer,
+  api: Api<Q, S>,
+  version: number,
+): Reader {
+  const reader = new Reader(response)
+  reader.elementsLeft = responseElementsMax
+  decodeResponseHeader(reader, api, version)
+  return reader
 }
 
 /** Encodes a complete request frame including its size. Errors: EncodeError if the version cannot contain the value. */

@@ -4,14 +4,13 @@
  * A Produce request is charged before it is handled, because the next request starts before its response. A Fetch
  * response is never discarded, so its session stays correct: its size is limited, and it is charged afterwards.
  */
-import { Reader } from "../../base/reader.js"
 import { Errors } from "../../protocol/errors.js"
 import type { Api, RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { fetch } from "../../protocol/messages/fetch.js"
 import { shareFetch } from "../../protocol/messages/share-fetch.js"
 import { produce } from "../../protocol/messages/produce.js"
 import type { QuotaEntity, QuotaName } from "../../protocol/quotas.js"
-import { decodeResponseHeader, type RequestHeader } from "../../protocol/request-header.js"
+import { type RequestHeader, responseBody } from "../../protocol/request-header.js"
 import { splitPrincipal } from "../../security/identity.js"
 import type { RequestConnection } from "../services.js"
 import type { Account, ClientQuotas } from "./client-quotas.js"
@@ -108,8 +107,7 @@ export class RequestMeter {
     const api = this.header.api!
     const version = this.header.apiVersion
     const beganMs = this.quotas.clock.monotonicMs()
-    const reader = new Reader(answer)
-    decodeResponseHeader(reader, api, version)
+    const reader = responseBody(answer, api, version)
     const head = answer.subarray(0, reader.position)
     const response = api.response.read(reader, version)
     const controllerMs = Number(response.throttleTimeMs ?? 0)
