@@ -1,11 +1,20 @@
 import assert from "node:assert/strict"
-import { test } from "node:test"
+import { mock, test } from "node:test"
 import { arrayElementsMax } from "../base/reader.js"
+import { itemsPerTurn } from "../coordinator/list-in-turns.js"
 import { type BrokerWorld, inBrokerWorld, produceRequest } from "../node/fixtures/broker-world.js"
 import { Errors } from "../protocol/errors.js"
+import type { Api } from "../protocol/message.js"
 import { alterClientQuotas } from "../protocol/messages/alter-client-quotas.js"
+import { consumerGroupDescribe } from "../protocol/messages/consumer-group-describe.js"
 import { createTopics } from "../protocol/messages/create-topics.js"
+import { deleteGroups } from "../protocol/messages/delete-groups.js"
+import { describeGroups } from "../protocol/messages/describe-groups.js"
+import { describeTransactions } from "../protocol/messages/describe-transactions.js"
+import { offsetFetch } from "../protocol/messages/offset-fetch.js"
 import { produce } from "../protocol/messages/produce.js"
+import { shareGroupDescribe } from "../protocol/messages/share-group-describe.js"
+import { streamsGroupDescribe } from "../protocol/messages/streams-group-describe.js"
 import type { SimulatedConnection } from "../sim/connection.js"
 import { elementsPerTurn, pausedRequestsMax } from "./large-requests.js"
 
@@ -96,6 +105,28 @@ test("the pauses of a large request do not count for the quota of its client", (
     assert.equal((await t.client.send(alterClientQuotas, 1, { entries, validateOnly: false })).entries[0]!.errorCode, 0)
     atPauses(t, (resume) => t.world.sleep(1000).then(resume))
     assert.equal((await t.client.send(produce, 12, padded("large", elementsPerTurn + 1))).throttleTimeMs, 0)
+  }))
+
+test("other work runs while a request for many groups or transactions is answered, in the order of the request", () =>
+  inBrokerWorld(async (t) => {
+    const ids = Array.from({ length: 2 * itemsPerTurn + 1 }, (_, index) => `id-${index}`)
+    const groupIds = { groupIds: ids, includeAuthorizedOperations: false }
+    const requests: [Api, object][] = [
+      [describeGroups, { groups: ids, includeAuthorizedOperations: false }],
+      [consumerGroupDescribe, groupIds],
+      [shareGroupDescribe, groupIds],
+      [streamsGroupDescribe, groupIds],
+      [describeTransactions, { transactionalIds: ids }],
+      [deleteGroups, { groupsNames: ids }],
+      [offsetFetch, { groups: ids.map((groupId) => ({ groupId, topics: null })) }],
+    ]
+    const soon = mock.method(t.node.env.timers, "soon")
+    for (const [api, request] of requests) {
+      soon.mock.resetCalls()
+      const response = await t.client.send(api, api.maxVersion, api.request.create(request as never) as never)
+      assert.deepEqual(JSON.stringify(response).match(/(?<=")id-\d+/g), ids, api.name)
+      assert.equal(soon.mock.calls.filter(({ stack }) => stack.stack!.includes("mapInTurns")).length, 2, api.name)
+    }
   }))
 
 test("a response of the controller may have more elements than a request", () =>

@@ -7,7 +7,7 @@
  */
 import { InvariantError } from "../base/assert.js"
 import type { Uuid } from "../base/ids.js"
-import { MalformedError, Reader } from "../base/reader.js"
+import { arrayElementsMax, MalformedError, Reader } from "../base/reader.js"
 import type { Clock } from "../env/env.js"
 import type { HandledRequest, InboundFrame, Reply } from "../net/server-connection.js"
 import { apiVersions } from "../protocol/messages/api-versions.js"
@@ -136,7 +136,9 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
   function malformedOrFailed(context: Exchange, error: unknown): HandledRequest {
     if (!(error instanceof MalformedError)) return { reply: failed(context, error) }
     context.releaseFrame()
-    return refuse(`the request is malformed: ${error.message}`, context.connection, context.header)
+    const isLarge = error instanceof TooManyElementsError
+    const problem = isLarge ? `has more than ${arrayElementsMax} array elements` : `is malformed: ${error.message}`
+    return refuse(`the request ${problem}`, context.connection, context.header)
   }
 
   function encodeLater(context: Exchange, response: Promise<ResponseOrEnd<Api>>): Promise<Reply> {

@@ -8,6 +8,7 @@ import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
 import { consumerGroupDescribe } from "../../protocol/messages/consumer-group-describe.js"
 import { type Access, accessOf } from "../access/access.js"
+import { mapInTurns } from "../map-in-turns.js"
 import { handler, type Services } from "../services.js"
 
 type Answer = ResponseInputOf<typeof consumerGroupDescribe>["groups"][number]
@@ -15,20 +16,18 @@ type Answer = ResponseInputOf<typeof consumerGroupDescribe>["groups"][number]
 export const consumerGroupDescribeHandler = handler(consumerGroupDescribe, async (services, request, context) => {
   const access = accessOf(services, context)
   return {
-    groups: await Promise.all(
-      [...new Set(request.groupIds)].map(async (groupId): Promise<Answer> => {
-        if (!access.may("describe", "group", groupId))
-          return notDescribed(groupId, Errors.GROUP_AUTHORIZATION_FAILED, null)
-        if (groupId === "") return notDescribed(groupId, Errors.INVALID_GROUP_ID, null)
-        const found = await services.groups.describeConsumerGroup(groupId)
-        if (typeof found === "number")
-          return notDescribed(groupId, found, await whyNotDescribed(services, groupId, found, "consumer"))
-        if (hasHiddenTopic(access, found))
-          return notDescribed(groupId, Errors.TOPIC_AUTHORIZATION_FAILED, hiddenTopicMessage)
-        if (!request.includeAuthorizedOperations) return found
-        return { ...found, authorizedOperations: access.authorizedOperations("group", groupId) }
-      }),
-    ),
+    groups: await mapInTurns(services.env.timers, [...new Set(request.groupIds)], async (groupId): Promise<Answer> => {
+      if (!access.may("describe", "group", groupId))
+        return notDescribed(groupId, Errors.GROUP_AUTHORIZATION_FAILED, null)
+      if (groupId === "") return notDescribed(groupId, Errors.INVALID_GROUP_ID, null)
+      const found = await services.groups.describeConsumerGroup(groupId)
+      if (typeof found === "number")
+        return notDescribed(groupId, found, await whyNotDescribed(services, groupId, found, "consumer"))
+      if (hasHiddenTopic(access, found))
+        return notDescribed(groupId, Errors.TOPIC_AUTHORIZATION_FAILED, hiddenTopicMessage)
+      if (!request.includeAuthorizedOperations) return found
+      return { ...found, authorizedOperations: access.authorizedOperations("group", groupId) }
+    }),
   }
 })
 

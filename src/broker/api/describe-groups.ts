@@ -9,6 +9,7 @@ import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
 import { describeGroups } from "../../protocol/messages/describe-groups.js"
 import { accessOf } from "../access/access.js"
+import { mapInTurns } from "../map-in-turns.js"
 import { handler, type Services } from "../services.js"
 
 type Answer = ResponseInputOf<typeof describeGroups>["groups"][number]
@@ -16,12 +17,10 @@ type Answer = ResponseInputOf<typeof describeGroups>["groups"][number]
 export const describeGroupsHandler = handler(describeGroups, async (services, request, context) => {
   const { version } = context
   const access = accessOf(services, context)
-  const groups = await Promise.all(
-    [...new Set(request.groups)].map((groupId) =>
-      access.may("describe", "group", groupId)
-        ? describe(services, groupId, version)
-        : without(groupId, Errors.GROUP_AUTHORIZATION_FAILED, ""),
-    ),
+  const groups = await mapInTurns(services.env.timers, [...new Set(request.groups)], (groupId) =>
+    access.may("describe", "group", groupId)
+      ? describe(services, groupId, version)
+      : without(groupId, Errors.GROUP_AUTHORIZATION_FAILED, ""),
   )
   return {
     groups: request.includeAuthorizedOperations

@@ -3,12 +3,15 @@ import { statusNames } from "../../coordinator/transaction/transaction.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import { describeTransactions } from "../../protocol/messages/describe-transactions.js"
 import { type Access, accessOf } from "../access/access.js"
+import { mapInTurns } from "../map-in-turns.js"
 import { handler, type Services } from "../services.js"
 
 export const describeTransactionsHandler = handler(describeTransactions, async (services, request, context) => {
   const access = accessOf(services, context)
   return {
-    transactionStates: await Promise.all(request.transactionalIds.map((id) => describe(services, access, id))),
+    transactionStates: await mapInTurns(services.env.timers, request.transactionalIds, (id) =>
+      describe(services, access, id),
+    ),
   }
 })
 

@@ -13,6 +13,7 @@ import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../protocol/message.js"
 import { offsetFetch } from "../../protocol/messages/offset-fetch.js"
 import { type Access, accessOf } from "../access/access.js"
+import { mapInTurns } from "../map-in-turns.js"
 import { handler, type Services } from "../services.js"
 
 type Group = RequestOf<typeof offsetFetch>["groups"][number]
@@ -26,8 +27,8 @@ export const offsetFetchHandler = handler(offsetFetch, async (services, request,
   const { version } = context
   const access = accessOf(services, context)
   if (version >= 8) {
-    const groups = await Promise.all(
-      request.groups.map((group) => fetchGroup(services, access, group, version, request.requireStable)),
+    const groups = await mapInTurns(services.env.timers, request.groups, (group) =>
+      fetchGroup(services, access, group, version, request.requireStable),
     )
     return { topics: [], groups }
   }

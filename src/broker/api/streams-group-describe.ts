@@ -9,6 +9,7 @@ import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
 import { streamsGroupDescribe } from "../../protocol/messages/streams-group-describe.js"
 import { accessOf } from "../access/access.js"
+import { mapInTurns } from "../map-in-turns.js"
 import { handler } from "../services.js"
 import { whyNotDescribed } from "./consumer-group-describe.js"
 
@@ -17,20 +18,18 @@ type Answer = ResponseInputOf<typeof streamsGroupDescribe>["groups"][number]
 export const streamsGroupDescribeHandler = handler(streamsGroupDescribe, async (services, request, context) => {
   const access = accessOf(services, context)
   return {
-    groups: await Promise.all(
-      [...new Set(request.groupIds)].map(async (groupId): Promise<Answer> => {
-        if (!access.may("describe", "group", groupId)) return failed(groupId, Errors.GROUP_AUTHORIZATION_FAILED, null)
-        if (groupId === "") return failed(groupId, Errors.INVALID_GROUP_ID, null)
-        const found = await services.groups.describeStreamsGroup(groupId)
-        if (typeof found === "number")
-          return failed(groupId, found, await whyNotDescribed(services, groupId, found, "streams"))
-        const topics = topicsOfTopology(found.topology?.subtopologies ?? [])
-        if (topics.some((name) => !access.may("describe", "topic", name)))
-          return failed(groupId, Errors.TOPIC_AUTHORIZATION_FAILED, hiddenTopicMessage)
-        if (!request.includeAuthorizedOperations) return found
-        return { ...found, authorizedOperations: access.authorizedOperations("group", groupId) }
-      }),
-    ),
+    groups: await mapInTurns(services.env.timers, [...new Set(request.groupIds)], async (groupId): Promise<Answer> => {
+      if (!access.may("describe", "group", groupId)) return failed(groupId, Errors.GROUP_AUTHORIZATION_FAILED, null)
+      if (groupId === "") return failed(groupId, Errors.INVALID_GROUP_ID, null)
+      const found = await services.groups.describeStreamsGroup(groupId)
+      if (typeof found === "number")
+        return failed(groupId, found, await whyNotDescribed(services, groupId, found, "streams"))
+      const topics = topicsOfTopology(found.topology?.subtopologies ?? [])
+      if (topics.some((name) => !access.may("describe", "topic", name)))
+        return failed(groupId, Errors.TOPIC_AUTHORIZATION_FAILED, hiddenTopicMessage)
+      if (!request.includeAuthorizedOperations) return found
+      return { ...found, authorizedOperations: access.authorizedOperations("group", groupId) }
+    }),
   }
 })
 
