@@ -40,6 +40,9 @@ const words = (text: string): readonly string[] => text.trim().split(/\s+/)
 const groupTests = words(`
   0018 0019 0020 0026 0030 0033 0040 0045 0045:do_test_subscribe_many_updates 0050 0051 0056 0061 0061:without 0091 0099 0102 0122 0130 0132 0140`)
 
+/** Tests such as 0089, 0102 and 0118 expect that members which join together are in the same rebalance. */
+const joinTogether = { "group.initial.rebalance.delay.ms": "300" }
+
 /** Without an authorizer, the suite's tests of access control skip themselves. */
 const withAcls = {
   "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -73,14 +76,13 @@ const groups: readonly Group[] = [
     settings: { "auto.create.topics.enable": "false" },
     scenario: "noautocreate",
   },
-  { name: "groups-classic", tests: groupTests, groupProtocol: "classic" },
+  { name: "groups-classic", tests: groupTests, groupProtocol: "classic", settings: joinTogether },
   { name: "groups-consumer", tests: groupTests, groupProtocol: "consumer" },
   ...(["classic", "consumer"] as const).map((groupProtocol) => ({
     name: `together-${groupProtocol}`,
     tests: words("0089 0113 0118"),
     groupProtocol,
-    // These tests expect that members which join together are in the same rebalance.
-    settings: { "group.initial.rebalance.delay.ms": "300" },
+    settings: joinTogether,
   })),
   {
     name: "share",
@@ -120,7 +122,7 @@ const clusterGroups: readonly Group[] = [
   {
     name: "cluster",
     tests: words("0001 0002 0005 0008 0012 0014 0017 0021 0038 0040 0064 0081:do_test_CreateTopics 0101 0102 0112"),
-    settings: { "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector" },
+    settings: { ...joinTogether, "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector" },
     place: "cluster",
   },
   {
