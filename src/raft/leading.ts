@@ -160,7 +160,7 @@ export class Leading {
     )
       return refused(Errors.INVALID_REQUEST)
     const comparison = comparePosition(this.node.log, request.fetchOffset, request.lastFetchedEpoch)
-    return { ...this.node.answer(Errors.NONE), comparison, highWatermark: this.node.highWatermark }
+    return { comparison, highWatermark: this.node.highWatermark, ...this.node.answer(Errors.NONE) }
   }
 
   /** NONE if this node leads in exactly this epoch. */

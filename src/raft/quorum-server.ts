@@ -195,7 +195,7 @@ export class QuorumServer {
     const replicaId = request.replicaState.replicaId >= 0 ? request.replicaState.replicaId : request.replicaId
     const replica: ReplicaKey = { id: replicaId, directoryId: partition!.replicaDirectoryId }
     const position = { replica, epoch, fetchOffset, lastFetchedEpoch }
-    let answer = core.onFetch({ ...position, processId: request.processId }, this.#nowMs)
+    let answer = core.onFetch({ processId: request.processId, ...position }, this.#nowMs)
     await this.#settled()
     if (answer.errorCode === Errors.NONE && answer.comparison.kind === "valid") {
       await waiters.wait(
