@@ -49,6 +49,23 @@ process.once("SIGTERM", () => {
   }, lastAnswersMs)
 })
 
+let reconnecting: Promise<void> | undefined
+
+/**
+ * If ApiVersions times out, kafkajs keeps the connection but fails each request on it with "Broker not connected". A
+ * new connection keeps the producer id and the sequence numbers.
+ */
+function reconnect(): Promise<void> {
+  reconnecting ??= producer
+    .disconnect()
+    .then(() => producer.connect())
+    .catch((error: Error) => sayError(error.message))
+    .finally(() => {
+      reconnecting = undefined
+    })
+  return reconnecting
+}
+
 async function drive(partition: number): Promise<void> {
   for (let count = 1; !isEnding; count = (count % recordsPerSendMax) + 1) {
     const first = number
@@ -70,6 +87,7 @@ async function drive(partition: number): Promise<void> {
           for (const one of numbers) say("failed", one, partition, message)
           process.exit(1)
         }
+        if (/Broker not connected|producer is disconnected/.test(message)) await reconnect()
         await new Promise((resolve) => setTimeout(resolve, tryAgainMs))
       }
     }
