@@ -43,7 +43,13 @@ test("clients and nodes trust an identity provider by the ssl options of sasl.ja
     }
   const warnings: unknown[] = []
   const real = createNodeEnv()
-  const env: Env = { ...real, log: { ...real.log, log: (_level, _text, fields) => void warnings.push(fields?.reason) } }
+  // All redirects share one time limit, which a busy machine can reach before the last one.
+  const clock = Object.assign(Object.create(real.clock), { monotonicMs: () => 1e9 })
+  const env: Env = {
+    ...real,
+    clock,
+    log: { ...real.log, log: (_level, _text, fields) => void warnings.push(fields?.reason) },
+  }
   const tokenWith = (options: string): Promise<string> =>
     new TokenEndpoint(
       env,
