@@ -7,7 +7,6 @@ import { dirname, join, relative } from "node:path"
 import { fileURLToPath } from "node:url"
 import { gzipSync } from "node:zlib"
 import { buildConsole } from "./build-console.mjs"
-import { precompile } from "./precompile.mjs"
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const buildDir = join(root, "build")
@@ -58,7 +57,7 @@ function install() {
 }
 
 function stamp() {
-  const scripts = ["prepare.mjs", "precompile.mjs", "build-console.mjs"].map((name) => join(root, "scripts", name))
+  const scripts = ["prepare.mjs", "build-console.mjs"].map((name) => join(root, "scripts", name))
   const others = [
     ...sourceFiles(".cts"),
     ...sourceFiles(".wasm", ["src/protocol"]),
@@ -102,7 +101,6 @@ function build() {
   const bundle = (options) => {
     const { outputFiles } = buildSync({ ...bundled, ...options, write: false })
     for (const { path, text } of outputFiles) writeFileSync(path, asAscii(text))
-    return outputFiles
   }
   bundle({
     entryPoints: {
@@ -119,12 +117,11 @@ function build() {
   })
   // A server has its own bundle. esbuild writes a file for each set of entry points that share code. Here all of them
   // import the code of the start, so that code is one file and not dozens.
-  const serverFiles = bundle({
+  bundle({
     entryPoints: ["server-main", "server-worker"].map((name) => join(root, `src/cli/${name}.ts`)),
     inject: [join(root, "src/cli/server-start.ts")],
     chunkNames: "server-[hash]",
   })
-  precompile(serverFiles.find(({ text }) => text.includes("/node/node.ts\n")).path)
   buildSync({
     ...common,
     format: "cjs",

@@ -80,11 +80,11 @@ const check = (name: string, about: string, test: () => Promise<string>): Check 
 })
 
 export const platformChecks: readonly Check[] = [
-  ...[20, 22, 24, 26].map((major) =>
-    check(`node-${major}`, `Node ${major}`, async () => {
-      const isRunning = process.versions.node.startsWith(`${major}.`)
-      return smokeWith(isRunning ? process.execPath : await condaNode(`node-${major}`, "bin/node", `nodejs=${major}`))
-    }),
+  // The package is built by the running Node. Another patch release of it must be able to run the result.
+  ...[process.versions.node.startsWith("20.19.") ? "20.20" : "20.19", "22", "24", "26"].map((version) =>
+    check(`node-${version.split(".")[0]}`, `Node ${version}`, async () =>
+      smokeWith(await condaNode(`node-${version}`, "bin/node", `nodejs=${version}`)),
+    ),
   ),
   check("bun", "Bun 1.5.0", async () => {
     const folder = await npmPackages("platforms/bun", ["@oven/bun-linux-x64@1.5.0"])

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict"
-import { execFileSync } from "node:child_process"
 import { readdirSync, readFileSync } from "node:fs"
 import { basename } from "node:path"
 import { test } from "node:test"
@@ -17,13 +16,11 @@ const features = [
 const bundle = readdirSync("dist").filter((name) => name.includes("."))
 const textOf = (file: string): string => readFileSync(`dist/${file}`, "utf8")
 const sourcesOf = (file: string): string[] => textOf(file).match(/(?<=^\/\/ src\/).*/gm) ?? []
-const cache = bundle.find((file) => file.endsWith(".cache"))!
-const precompiled = cache.replace(".cache", ".js")
 
 test("a start loads few files, and no feature that can wait for its first use", async (t) => {
   const { startScripts } = await (await watchedServer(t)).order("report")
   const files = startScripts.map((url) => basename(url)).filter((file) => bundle.includes(file))
-  assert.ok(files.includes(precompiled) && files.length <= startFilesMax, files.join())
+  assert.ok(files.flatMap(sourcesOf).includes("node/node.ts") && files.length <= startFilesMax, files.join())
   assert.deepEqual(
     files.flatMap(sourcesOf).filter((source) => features.some((feature) => feature.test(source))),
     [],
@@ -34,15 +31,9 @@ test("a start loads few files, and no feature that can wait for its first use", 
   )
 })
 
-test("V8 accepts the cached code of the start", () => {
-  assert.ok(sourcesOf(precompiled).includes("node/node.ts"))
-  // V8 refuses the code in a process with other options, such as this one.
-  const options = `{ cachedData: fs.readFileSync("dist/${cache}") }`
-  const isRejected = `new vm.Script(fs.readFileSync("dist/${precompiled}", "utf8"), ${options}).cachedDataRejected`
-  assert.match(execFileSync(process.execPath, ["-p", isRejected], { encoding: "utf8" }), /false/)
-})
-
-test("the code of the start exports no variable that changes, because other files get copies", () => {
-  for (const source of new Set(sourcesOf(precompiled)))
-    assert.ok(!/^export (let|var) /m.test(readFileSync(`src/${source}`, "utf8")), source)
+test("the build has only text, and so nothing that is compiled for one version of Node or one processor", () => {
+  assert.deepEqual(
+    bundle.filter((file) => !/\.([cm]?js|json)$/.test(file)),
+    [],
+  )
 })
