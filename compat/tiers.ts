@@ -33,8 +33,10 @@ export const ciChecks: readonly string[] = [
   "mirror-from-kafka",
   "tiered-storage-minio",
   "deploy-workflow",
+  "smoke-node-20",
   "upgrade-ebdbab7",
   "upgrade-67cfb06",
+  "upgrade-59bd54e",
 ]
 
 /** They measure times or rates, or use the one set of network namespaces that a process has. */

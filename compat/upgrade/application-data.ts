@@ -4,13 +4,11 @@ import { fileURLToPath } from "node:url"
 import type { NewSchema, SchemaRegistry } from "ottla/client"
 import { eventually } from "../../verify/harness/until.js"
 import { expect, expectEqual } from "../work.js"
-import { type DataKind, numbered, type Stage, succeeded, waitFor } from "./stage.js"
+import { type DataKind, numbered, rootLogin, type Stage, succeeded, waitFor } from "./stage.js"
 
 const schemas: DataKind = async (old) => {
-  const login = { username: "root", password: "the password of root" }
-  await old.admin.setUser({ name: login.username, password: login.password })
   const registryOf = ({ library, cluster }: Stage): SchemaRegistry =>
-    new library.SchemaRegistry({ url: `http://${cluster.address(1, "http")}`, ...login })
+    new library.SchemaRegistry({ url: `http://${cluster.address(1, "http")}`, ...rootLogin })
   await eventually("the registry knows the user", () => registryOf(old).subjects(), { everyMs: 1_000 })
   const bySubject: Record<string, NewSchema> = {
     avro: { schemaType: "AVRO", schema: '{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}' },

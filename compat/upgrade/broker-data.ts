@@ -99,7 +99,7 @@ const security: DataKind = async (old) => {
   }
 }
 
-async function receive(queue: Queue, count: number): Promise<Delivery[]> {
+export async function receive(queue: Queue, count: number): Promise<Delivery[]> {
   const deliveries: Delivery[] = []
   await waitFor(`the queue delivers ${count} records`, async () => {
     deliveries.push(...(await queue.receive({ max: count - deliveries.length, wait: "1s" })))

@@ -14,9 +14,13 @@ import { brokerData } from "./broker-data.js"
 import { nodeIds, UpgradedCluster } from "./cluster.js"
 import { firstData } from "./first-data.js"
 import { Load } from "./load.js"
-import { Stage, waitFor } from "./stage.js"
+import { serviceData } from "./service-data.js"
+import { type DataKind, rootLogin, Stage, waitFor } from "./stage.js"
 
 const buildTimeoutMs = 600_000
+
+/** The kinds of data that each release has added, in the order of `releases`. */
+const newKinds = [firstData, { ...brokerData, ...applicationData }, serviceData]
 
 export const runner: Parameters<typeof buildRelease>[0] = {
   run: (command, args, options) =>
@@ -55,14 +59,16 @@ async function isInSync({ admin, cluster }: Stage): Promise<boolean> {
 async function upgradeFrom(release: string): Promise<string> {
   const root = await buildRelease(runner, release)
   await compareTypes(release, root)
-  const hasLaterFeatures = release !== releases[0]
-  const kinds = hasLaterFeatures ? { ...firstData, ...brokerData, ...applicationData } : firstData
+  const index = releases.indexOf(release)
+  const hasLaterFeatures = index > 0
+  const kinds: Record<string, DataKind> = Object.assign({}, ...newKinds.slice(0, index + 1))
   await using cluster = await UpgradedCluster.create(hasLaterFeatures)
   await Promise.all(nodeIds.map((id) => cluster.start(id, root)))
   if (hasLaterFeatures) await cluster.startSource(root)
   const old = new Stage(root, await importFrom(root, "dist/client.mjs"), cluster)
   const now = new Stage(checkout, await importFrom(checkout, "dist/client.mjs"), cluster)
   try {
+    if (hasLaterFeatures) await old.admin.setUser({ name: rootLogin.username, password: rootLogin.password })
     const verifiers = await runAll(kinds, old, "before the upgrade")
     const load = await Load.start(old)
     await load.advance()

@@ -1,4 +1,4 @@
-/** Runs three nodes, each of any version, and one more broker as the source of mirrors. */
+/** Runs three nodes, each of any version, one broker as the source of mirrors, and one from a backup. */
 import { join } from "node:path"
 import { BrokerProcess, type Settings } from "../../verify/harness/broker-process.js"
 import { freePort } from "../../verify/harness/free-port.js"
@@ -9,6 +9,7 @@ type Ports = Readonly<Record<"plain" | "controller" | "sasl" | "http", number>>
 export const nodeIds: readonly number[] = [1, 2, 3]
 
 const sourceId = 4
+const restoredId = 5
 
 const firstSettings: Settings = {
   "auto.create.topics.enable": "false",
@@ -35,10 +36,12 @@ const laterSettings: Settings = {
   "log.initial.task.delay.ms": "500",
   "group.streams.initial.rebalance.delay.ms": "0",
   "log.cleaner.backoff.ms": "500",
+  "ottla.query.secret": "the secret of the upgrade check",
 }
 
 export class UpgradedCluster {
   readonly folder: string = temporaryDirectory("upgrade")
+  readonly store: string = join(this.folder, "objects")
   readonly #nodes = new Map<number, BrokerProcess>()
   readonly #ended = new AbortController()
 
@@ -49,7 +52,7 @@ export class UpgradedCluster {
 
   static async create(hasLaterFeatures: boolean): Promise<UpgradedCluster> {
     const ports = new Map<number, Ports>()
-    for (const id of [...nodeIds, sourceId])
+    for (const id of [...nodeIds, sourceId, restoredId])
       ports.set(id, {
         plain: await freePort(),
         controller: await freePort(),
@@ -73,19 +76,36 @@ export class UpgradedCluster {
 
   /** All versions of a node get the same settings. */
   start(id: number, root: string): Promise<void> {
+    return this.#run(id, root, this.#settingsOf(id))
+  }
+
+  #settingsOf(id: number): Settings {
     const listeners = `PLAINTEXT://${this.address(id, "plain")},CONTROLLER://${this.address(id, "controller")}`
     const later: Settings = {
       ...laterSettings,
       listeners: `${listeners},SASL_PLAINTEXT://${this.address(id, "sasl")}`,
-      "rsm.config.storage.root": join(this.folder, "objects"),
+      "rsm.config.storage.root": this.store,
     }
-    return this.#run(id, root, {
+    return {
       ...firstSettings,
       listeners,
       "node.id": String(id),
       "controller.quorum.voters": nodeIds.map((each) => `${each}@${this.address(each, "controller")}`).join(","),
       ...(this.hasLaterFeatures ? later : {}),
-    })
+    }
+  }
+
+  /** Starts node 1 again as a cluster of its own, after `restore` has filled its empty disk. Returns its address. */
+  async startRestored(root: string, restore: (flags: string[]) => Promise<unknown>): Promise<string> {
+    const settings: Settings = {
+      ...this.#settingsOf(restoredId),
+      "node.id": "1",
+      "controller.quorum.voters": `1@${this.address(restoredId, "controller")}`,
+      "log.dirs": join(this.folder, `node-${restoredId}`),
+    }
+    await restore(Object.entries(settings).flatMap(([name, value]) => ["--set", `${name}=${value}`]))
+    await this.#run(restoredId, root, settings)
+    return this.address(restoredId, "plain")
   }
 
   startSource(root: string): Promise<void> {

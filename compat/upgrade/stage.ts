@@ -13,6 +13,9 @@ export type DataKind = (old: Stage) => Promise<(now: Stage) => Promise<void>>
 
 export const waitMsMax = 90_000
 
+/** A super user, for the HTTP port. */
+export const rootLogin = { username: "root", password: "the password of root" }
+
 export const numbered = (count: number, prefix = "v"): string[] =>
   Array.from({ length: count }, (_, index) => `${prefix}${index}`)
 
@@ -76,6 +79,18 @@ export class Stage {
   async expectValues(topic: string, values: readonly string[]): Promise<void> {
     await waitFor(`${topic} has ${values.length} records`, async () => (await this.read(topic)).length >= values.length)
     expectEqual(valuesOf(await this.read(topic)), values, `records of ${topic}`)
+  }
+
+  /** Sends JSON to the HTTP API of node 1. Rejects if the status is an error. */
+  async post(path: string, body: object, headers: Record<string, string> = {}): Promise<Response> {
+    const authorization = `Basic ${btoa(`${rootLogin.username}:${rootLogin.password}`)}`
+    const response = await fetch(`http://${this.cluster.address(1, "http")}${path}`, {
+      method: "POST",
+      headers: { ...headers, authorization, "content-type": "application/json" },
+      body: JSON.stringify(body),
+    })
+    if (!response.ok) throw new Error(`POST ${path}: ${await response.text()}`)
+    return response
   }
 
   commandLine(...words: string[]): string[] {
