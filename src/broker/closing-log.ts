@@ -6,24 +6,26 @@ import type { RequestHeader } from "../protocol/request-header.js"
 
 const clientIdLengthMax = 200
 
+/** Describes a request in a log line. */
+export const requestFields = (address: string, header: RequestHeader | undefined): Record<string, unknown> => ({
+  address,
+  ...(header && {
+    clientId: header.clientId?.slice(0, clientIdLengthMax) ?? "",
+    api: header.api?.name ?? header.apiKey,
+    version: header.apiVersion,
+  }),
+})
+
 export class ClosingLog {
   /** Each API has its own rate limit, so that one old client does not hide all others. */
   readonly #warnings = new Map<Api | undefined, RareWarning>()
 
-  constructor(
-    private readonly env: Env,
-    private readonly message: string,
-    private readonly level: "warn" | "error",
-  ) {}
+  constructor(private readonly env: Env) {}
 
-  closed(address: string, header: RequestHeader | undefined, why: Readonly<Record<string, string>>): void {
-    const warning = this.#warnings.get(header?.api) ?? new RareWarning(this.env, this.message, this.level)
+  closed(address: string, header: RequestHeader | undefined, reason: string): void {
+    const warning =
+      this.#warnings.get(header?.api) ?? new RareWarning(this.env, "a connection was closed because of its request")
     this.#warnings.set(header?.api, warning)
-    const request = header && {
-      clientId: header.clientId?.slice(0, clientIdLengthMax) ?? "",
-      api: header.api?.name ?? header.apiKey,
-      version: header.apiVersion,
-    }
-    warning.log({ address, ...request, ...why })
+    warning.log({ ...requestFields(address, header), reason })
   }
 }

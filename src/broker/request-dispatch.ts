@@ -5,7 +5,6 @@
  * An error closes only the connection of the request. There is one exception: if an invariant is violated, the node
  * stops. Source: Kafka's SocketServer and KafkaApis; KIP-511 for ApiVersions.
  */
-import { InvariantError } from "../base/assert.js"
 import type { Uuid } from "../base/ids.js"
 import { arrayElementsMax, MalformedError, Reader } from "../base/reader.js"
 import type { Clock } from "../env/env.js"
@@ -17,7 +16,7 @@ import { errorByCode, Errors } from "../protocol/errors.js"
 import type { Api } from "../protocol/message.js"
 import { decodeRequestHeader, encodeResponse, type RequestHeader, responseBody } from "../protocol/request-header.js"
 import type { Identity } from "../security/identity.js"
-import { ClosingLog } from "./closing-log.js"
+import { ClosingLog, requestFields } from "./closing-log.js"
 import { earlierAppends } from "./connection-order.js"
 import { type Decoded, elementsPerTurn, LargeRequests } from "./large-requests.js"
 import { isExempt } from "./quotas/exemptions.js"
@@ -32,8 +31,6 @@ export interface DispatchOptions<S extends NodeServices> {
   readonly listenerName: (connection: RequestConnection) => string
   /** Absent: requests are not counted. */
   readonly counts?: RequestCounts
-  /** An invariant is violated, and the node must stop. */
-  readonly onInvariantBroken: (error: InvariantError) => void
 }
 
 export interface Forwarding {
@@ -63,13 +60,10 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
   const allCounts = options.counts ?? new RequestCounts()
   const largeRequests = new LargeRequests(env)
 
-  const refusals = new ClosingLog(env, "a connection was closed because of its request", "warn")
-  const defects = new ClosingLog(env, "a request failed; the connection is closed", "error")
+  const refusals = new ClosingLog(env)
 
   const fail = (error: unknown, { identity }: RequestConnection, header?: RequestHeader): Reply => {
-    if (error instanceof InvariantError) options.onInvariantBroken(error)
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
-    defects.closed(identity.address, header, { error: text })
+    services.internalErrors.report(error, requestFields(identity.address, header))
     return "close"
   }
 
@@ -227,7 +221,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
 
   /** As in Kafka, a malformed or unsupported request closes the connection without a response. */
   function refuse(reason: string, { identity }: RequestConnection, header?: RequestHeader): HandledRequest {
-    refusals.closed(identity.address, header, { reason })
+    refusals.closed(identity.address, header, reason)
     return { reply: "close" }
   }
 

@@ -45,6 +45,7 @@ import type { TopicCreation } from "./topic-creation.js"
 import type { TransactionConfirmations } from "./transaction-confirmations.js"
 import type { ConnectPeer, PeerAddress } from "../net/peer.js"
 import type { Condition } from "../observe/conditions.js"
+import type { InternalErrors } from "../observe/internal-errors.js"
 import type { Audit } from "../security/audit.js"
 import type { Identity } from "../security/identity.js"
 import type { TokenRules } from "../controller/rules/delegation-tokens.js"
@@ -62,6 +63,7 @@ export interface NodeServices {
   /** Undefined: delegation tokens are disabled. */
   readonly tokens: TokenRules | undefined
   readonly audit: Audit
+  readonly internalErrors: InternalErrors
   readonly quotas: ClientQuotas
   readonly authorizer: Authorizer
   /** The committed metadata. */

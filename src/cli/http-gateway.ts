@@ -14,6 +14,7 @@ import { type HttpListenerFunction, HttpServer, refuseForNow, whenLoaded } from 
 import type { HttpTls } from "../http/sockets/tls-server.js"
 import { Budget } from "../observe/budget.js"
 import { Samples, type Series } from "../observe/exposition.js"
+import { InternalErrors } from "../observe/internal-errors.js"
 import type { Settings } from "../security/settings.js"
 import type { CertificateStore } from "../security/tls/certificate-store.js"
 import { remoteDanger } from "./http-access.js"
@@ -35,6 +36,8 @@ export interface HttpSettings {
   readonly bodyBytesMax: number
   /** Of all listeners together. */
   readonly connectionsMax?: number
+  /** Lets the gateways of a process share one counter. */
+  readonly internalErrors?: InternalErrors
   /** The `ssl.*` settings of listeners with TLS. */
   readonly tls: Settings
   /** Why other machines must not reach a listener even with TLS, and a remedy. Undefined: they may. */
@@ -64,6 +67,7 @@ const urlOf = ({ host, port, hasTls }: HttpListener): string =>
 
 export class HttpGateway {
   readonly budget: Budget
+  readonly internalErrors: InternalErrors
   readonly #server: HttpServer
   #service: Promise<HttpService> | undefined
   #urls: string[] = []
@@ -73,9 +77,10 @@ export class HttpGateway {
     private readonly env: Env,
     private readonly settings: HttpSettings,
   ) {
+    this.internalErrors = settings.internalErrors ?? new InternalErrors(env)
     const { connectionsMax = httpConnectionsPerListener * settings.listeners.length } = settings
     const connections = new HttpConnections(connectionsMax, (address) => this.budget.refuse({ address }))
-    this.#server = new HttpServer(undefined, connections)
+    this.#server = new HttpServer(this.internalErrors, undefined, connections)
     this.budget = new Budget(env, {
       name: "http-connections",
       kind: "connections",
@@ -145,7 +150,9 @@ export class HttpGateway {
     const samples = new Samples({ listener: "HTTP" })
     const expiresMs = this.#certificate?.expiresMs
     if (expiresMs !== undefined) samples.add("ottla_certificate_expiry_timestamp_seconds", expiresMs / 1000)
-    return samples.finish()
+    const counts = new Samples()
+    counts.add("ottla_http_internal_errors_total", this.internalErrors.count)
+    return [...samples.finish(), ...counts.finish()]
   }
 
   /** Addresses of the open listeners. */

@@ -45,14 +45,13 @@ export function probeListener(probed: Probed, rules: ProbeRules, others?: HttpLi
   const served = rules.isSecret
     ? "/healthz and /readyz; for /metrics of a secured controller, set ottla.monitoring.listeners"
     : "/healthz, /readyz and /metrics"
-  return (incoming, outgoing) => {
+  return (incoming, outgoing) =>
     answerOf(probed, rules, incoming).then(
       (answer) => {
         if (answer === undefined && others !== undefined) return others(incoming, outgoing)
         const [status, type, body] = answer ?? text(404, `this listener serves only ${served}`)
-        outgoing.writeHead(status, { "content-type": type, "content-length": Buffer.byteLength(body) }).end(body)
+        return outgoing.writeHead(status, { "content-type": type, "content-length": Buffer.byteLength(body) }).end(body)
       },
       () => outgoing.writeHead(500).end(),
     )
-  }
 }

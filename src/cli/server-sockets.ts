@@ -3,6 +3,7 @@ import { type HttpListener, isLoopbackHost } from "../config/http-listeners.js"
 import type { ServerConfig } from "../config/server-config.js"
 import type { Env } from "../env/env.js"
 import { type HttpListenerFunction, refuseForNow, whenLoaded } from "../http/sockets/server.js"
+import { InternalErrors } from "../observe/internal-errors.js"
 import { HttpGateway, type HttpSettings, HttpStartError, httpSettings } from "./http-gateway.js"
 import type { Probed } from "./probes.js"
 
@@ -24,9 +25,10 @@ export async function openServerSockets(
       const loading = import("./probes.js").then(({ probeListener }) => ({
         listener: probeListener(probed, rules, others),
       }))
-      whenLoaded(loading)(incoming, outgoing)
+      return whenLoaded(loading)(incoming, outgoing)
     }
-  const settings: HttpSettings = { ...httpSettings(config, insecure), connectionsMax }
+  const internalErrors = new InternalErrors(env)
+  const settings: HttpSettings = { ...httpSettings(config, insecure), connectionsMax, internalErrors }
   const { monitoringListeners, httpListeners, security } = config
   // A listener with only probes takes no passwords and changes nothing.
   const onlyProbes: HttpSettings = { ...settings, insecure: true, areSet: true }

@@ -187,7 +187,8 @@ function serveHttp(
     const { ServerHttp } = await import("./http-thread/server-http.js")
     const probes = { samples: () => state.samplesWithoutApi(), readiness: () => state.readiness() }
     const directories = brokers.flatMap((broker) => broker.directories)
-    const service = await ServerHttp.open(env, { config, facts, changedSettings, probes, directories })
+    const { internalErrors } = http
+    const service = await ServerHttp.open(env, { config, facts, changedSettings, probes, directories, internalErrors })
     state.api = service
     return service
   })

@@ -326,6 +326,11 @@ export interface Receiver {
   ended(): void
   /** Called once when the connection is closed for any reason. No other method is called afterwards. */
   closed(error?: NetworkError): void
+  /**
+   * Gets an unexpected exception of these methods, of a `sent` callback or of the connection's own code, and must close
+   * the connection. Without this method, and in the simulator, the exception is not caught.
+   */
+  failed?(error: unknown): void
 }
 
 export interface Connection {

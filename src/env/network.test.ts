@@ -7,6 +7,7 @@ import { test } from "node:test"
 import { byTier } from "../../verify/harness/series.js"
 import { HttpServer } from "../http/sockets/server.js"
 import { simulate } from "../sim/world.js"
+import { recordedErrors } from "../observe/fixtures/recorded-errors.js"
 import { networkConformance, type WithNetwork } from "./network.conformance.js"
 import { createNodeEnv, type NodeEnvOptions } from "./node/index.js"
 
@@ -46,7 +47,7 @@ const canListenAt = (host: string) =>
 test("a listener named localhost is reachable at 127.0.0.1 and ::1 if both exist, also with a free port", async () => {
   const { network } = createNodeEnv()
   const listener = await network.listen({ host: "localhost", port: 0 }, (connection) => connection.end())
-  const http = new HttpServer()
+  const http = new HttpServer(recordedErrors().internalErrors)
   const { port } = await http.listen({ host: "localhost", port: 0 }, 0)
   for (const host of ["127.0.0.1", "::1"]) {
     if (!(await canListenAt(host))) continue

@@ -23,6 +23,10 @@ export class ArrivingFrame implements FrameSender {
     this.#progressMs = clock.monotonicMs()
   }
 
+  get receivedBytes(): number {
+    return this.#receivedBytes
+  }
+
   get isQueued(): boolean {
     return this.#state === "queued"
   }

@@ -112,8 +112,10 @@ export class FrameReader {
     }
   }
 
+  /** Discards the incomplete frame and all later bytes. A socket that is half closed still delivers some. */
   stop(): void {
     this.#stopped = true
+    this.#pooled = false
     this.#partial = undefined
   }
 

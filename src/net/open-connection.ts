@@ -7,8 +7,10 @@
  * time is over (KIP-219).
  * Invariant: every request ends once, with a response or a PeerError.
  */
+import { MalformedError } from "../base/reader.js"
 import { type Connection, type Env, NetworkError, type Payload, type Receiver, type Timer } from "../env/env.js"
 import { tlsErrorCode } from "../env/tls.js"
+import { InternalErrors } from "../observe/internal-errors.js"
 import { EncodeError } from "../protocol/codec.js"
 import { Errors } from "../protocol/errors.js"
 import type { Api, RequestInputOf } from "../protocol/message.js"
@@ -25,6 +27,8 @@ import type { ConnectionSecurity, SaslLogin } from "../security/connection-secur
 
 /** A longer response closes the connection. A fetch or snapshot response with one oversize batch fits. */
 export const answerBytesMax = 512 * 1024 * 1024
+/** The shortest response has only its correlation id. */
+const answerBytesMin = 4
 /** Requests in flight on one connection. A further one is refused. */
 export const peerRequestsMax = 1000
 /** The version of ApiVersions requests. Brokers before Apache Kafka 2.4 refuse it, and get version 0. */
@@ -48,6 +52,8 @@ export interface ConnectionOptions {
   /** Absent: no TLS and no login. */
   readonly security?: ConnectionSecurity | undefined
   readonly watcher?: RequestWatcher | undefined
+  /** Absent: internal errors are logged, but not counted. */
+  readonly internalErrors?: InternalErrors
 }
 
 type Versions = ReadonlyMap<number, { readonly min: number; readonly max: number }>
@@ -111,6 +117,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
   ) {
     this.progress = new LinkProgress(options.env, () => this.#undeliveredBytes())
     this.#reader = new FrameReader(options.shared, options.pool, answerBytesMax, this)
+    this.#reader.frameBytesMin = answerBytesMin
     if (options.security?.encrypt === undefined) connection.receive(this)
   }
 
@@ -414,8 +421,11 @@ export class OpenConnection implements Receiver, FrameConsumer {
 
   #endWith(error: PeerError): void {
     if (this.isClosed) return
-    this.#gone(error)
-    this.connection.destroy()
+    try {
+      this.#gone(error)
+    } finally {
+      this.connection.destroy()
+    }
   }
 
   #gone({ code, message, denial }: PeerError): void {
@@ -482,12 +492,20 @@ export class OpenConnection implements Receiver, FrameConsumer {
     } catch (error) {
       release()
       waiting.fail(new PeerError("malformed", `${this.name} sent an invalid response: ${(error as Error).message}`))
-      this.end("malformed", "sent an invalid response")
+      if (error instanceof MalformedError) this.end("malformed", "sent an invalid response")
+      else this.failed(error)
     }
   }
 
   invalid(length: number): void {
-    this.end("malformed", `announced a response of ${length} bytes, more than ${answerBytesMax}`)
+    const limit = length > answerBytesMax ? `more than ${answerBytesMax}` : `fewer than ${answerBytesMin}`
+    this.end("malformed", `announced a response of ${length} bytes, ${limit}`)
+  }
+
+  failed(error: unknown): void {
+    const { env, internalErrors = new InternalErrors(env) } = this.options
+    internalErrors.report(error, { peer: this.name })
+    this.end("closed", "was closed because of an internal error")
   }
 }
 

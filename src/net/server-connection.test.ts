@@ -92,6 +92,7 @@ function connected(
       queuedReplyBytesMax: 100_000,
     },
     { clock: { monotonicMs: () => 0, wallMs: () => 0 }, timers: { after: () => ({ cancel() {} }), soon() {} } },
+    { report: (error: unknown) => assert.ifError(error) } as never,
     handle,
     () => {},
   )

@@ -2,11 +2,12 @@
  * A connection of a client to a server: passes complete request frames to the handler and sends the replies.
  *
  * Limits the requests in flight and their size. Invariant: replies are sent in the order of the requests, in whatever
- * order they are ready.
+ * order they are ready. An unexpected exception closes only this connection.
  */
 import { Bag } from "../base/bag.js"
 import type { Connection, Env, NetworkError, Payload, Receiver, Timer } from "../env/env.js"
 import type { BudgetClient } from "../observe/budget.js"
+import type { InternalErrors } from "../observe/internal-errors.js"
 import { ArrivingFrame } from "./arriving-frame.js"
 import type { FramePool } from "./frame-pool.js"
 import { type FrameConsumer, FrameReader, headerBytesMin, type SharedReceiveBuffer } from "./frame-reader.js"
@@ -119,6 +120,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
     private memory: RequestMemory,
     private readonly limits: ConnectionLimits,
     private readonly env: Pick<Env, "clock" | "timers">,
+    private readonly internalErrors: InternalErrors,
     private readonly handle: (frame: InboundFrame, connection: ServerConnection) => HandledRequest,
     private readonly gone: (connection: ServerConnection) => void,
     /** The port does not determine it: an IPv4 and an IPv6 listener may have the same port. */
@@ -180,8 +182,10 @@ export class ServerConnection implements Receiver, FrameConsumer {
       this.#muted = undefined
       // The client could not send in this time, so its time limits start again.
       this.lastActiveMs = clock.monotonicMs()
-      this.#advance()
-      this.#regulate()
+      this.#guarded(() => {
+        this.#advance()
+        this.#regulate()
+      })
     })
     this.#muted = { untilMs, timer }
     this.#regulate()
@@ -196,6 +200,20 @@ export class ServerConnection implements Receiver, FrameConsumer {
   destroy(): void {
     this.#connection.destroy()
     this.closed()
+  }
+
+  failed(error: unknown): void {
+    this.internalErrors.report(error, { address: this.identity.address, clientId: this.clientId })
+    this.destroy()
+  }
+
+  /** Runs code of this connection whose caller must not get its exceptions: a timer, or another connection. */
+  #guarded(run: () => void): void {
+    try {
+      run()
+    } catch (error) {
+      this.failed(error)
+    }
   }
 
   evict(): void {
@@ -241,10 +259,13 @@ export class ServerConnection implements Receiver, FrameConsumer {
     this.clientId ??= clientIdIn(frame)
     this.#waitingBytes += frame.length
     this.#frames.push(new Request(this.#released, memory, frame, pooled))
-    this.identify?.(this)
-    this.#advance()
-    // Only now the request is counted. Before, the next frame would get the same memory.
-    arrived?.end()
+    try {
+      this.identify?.(this)
+      this.#advance()
+    } finally {
+      // Only now the request is counted. Before, the next frame would get the same memory.
+      arrived?.end()
+    }
   }
 
   /** Most received bytes are in Produce requests, and the log soon releases them. */
@@ -273,15 +294,15 @@ export class ServerConnection implements Receiver, FrameConsumer {
     this.#inFlightBytes = 0
     this.#reader.stop()
     this.#frames.length = 0
-    for (const { reply } of this.#replies.splice(0)) if (reply !== undefined) discard(reply)
-    this.gone(this)
-    this.#onClosed.each((run) => run())
+    for (const { reply } of this.#replies.splice(0)) if (reply !== undefined) this.#guarded(() => discard(reply))
+    this.#guarded(() => this.gone(this))
+    this.#onClosed.each((run) => this.#guarded(run))
     this.#onClosed.clear()
   }
 
   /** The broker has free memory for requests again, so the connection may be able to read. */
   memoryAvailable(): void {
-    this.#regulate()
+    this.#guarded(this.#regulateAgain)
   }
 
   /** Starts waiting requests in order, as far as the requests before them allow it. */
@@ -298,21 +319,32 @@ export class ServerConnection implements Receiver, FrameConsumer {
       if (handled.reply instanceof Promise) {
         const serial = handled.accepted !== true
         if (serial) this.#busy = true
-        handled.reply.then((reply) => {
-          slot.reply = reply
-          if (this.#isClosed) return discard(reply)
-          if (serial) this.#busy = false
-          this.#flush()
-          if (!serial) return
-          this.#advance()
-          this.#regulate()
-        })
+        handled.reply.then((reply) => this.#answered(slot, reply, serial), this.#rejected)
       } else {
         slot.reply = handled.reply
         this.#flush()
       }
     }
   }
+
+  #answered(slot: Request, reply: Reply, serial: boolean): void {
+    try {
+      slot.reply = reply
+      if (this.#isClosed) {
+        discard(reply)
+        return
+      }
+      if (serial) this.#busy = false
+      this.#flush()
+      if (!serial) return
+      this.#advance()
+      this.#regulate()
+    } catch (error) {
+      this.failed(error)
+    }
+  }
+
+  readonly #rejected = (error: unknown): void => this.failed(error)
 
   readonly #released = (request: Request): void => {
     this.#uncount(request)

@@ -5,6 +5,7 @@
 import { groupBy } from "../base/group-by.js"
 import type { Connection, Env, Listener, Timer } from "../env/env.js"
 import type { BudgetClient } from "../observe/budget.js"
+import { InternalErrors } from "../observe/internal-errors.js"
 import { RareWarning } from "../observe/rare-warning.js"
 import type { FramePool } from "./frame-pool.js"
 import { SharedReceiveBuffer } from "./frame-reader.js"
@@ -63,6 +64,7 @@ export class Server {
     private readonly limits: ServerLimits,
     private readonly handle: (frame: InboundFrame, connection: ServerConnection) => HandledRequest,
     private readonly hooks: ServerHooks = {},
+    private readonly internalErrors: InternalErrors = new InternalErrors(env),
   ) {
     this.#stalled = new RareWarning(env, "a connection was closed because its request made no progress")
     this.#invalid = new RareWarning(
@@ -100,10 +102,12 @@ export class Server {
     listenerName = "",
     memory = this.memory,
   ): Promise<{ host: string; port: number }> {
-    const listener = await this.env.network.listen(
-      address,
-      (connection) => void this.#accept(connection, listenerName, memory),
-    )
+    const listener = await this.env.network.listen(address, (connection) => {
+      this.#accept(connection, listenerName, memory).catch((error: unknown) => {
+        this.internalErrors.report(error, { address: connection.remoteAddress })
+        connection.destroy()
+      })
+    })
     this.#listeners.push(listener)
     if (this.#sweep === undefined) this.#sweepLater()
     return { host: listener.host, port: listener.port }
@@ -120,16 +124,19 @@ export class Server {
     const leave = (): void => (spare === undefined ? this.#count(address, listenerName, -1) : spare.gone())
     if (spare === undefined) this.#count(address, listenerName, 1)
     this.#opening.add(plain)
-    const isAdmitted = admission instanceof Promise ? await admission : admission !== false
-    const handshake = isAdmitted && !this.#closed ? hooks.encrypt?.(plain, listenerName) : undefined
-    const secure = handshake && (await handshake)
-    this.#opening.delete(plain)
-    // A failed handshake closes its connection itself, after it has sent the reason.
-    if (handshake !== undefined && secure === undefined) return leave()
-    if (!isAdmitted || this.#closed) {
-      leave()
-      return (secure ?? plain).destroy()
+    let admitted: Connection | SecureConnection | undefined
+    try {
+      const isAdmitted = admission instanceof Promise ? await admission : admission !== false
+      const handshake = isAdmitted && !this.#closed ? hooks.encrypt?.(plain, listenerName) : undefined
+      const opened = handshake === undefined ? plain : await handshake
+      // A failed handshake closes its connection itself, after it has sent the reason.
+      if (!isAdmitted || this.#closed) opened?.destroy()
+      else admitted = opened
+    } finally {
+      this.#opening.delete(plain)
+      if (admitted === undefined) leave()
     }
+    if (admitted === undefined) return
     const gone = (connection: ServerConnection) => {
       this.#connections.delete(connection)
       leave()
@@ -138,20 +145,25 @@ export class Server {
       if (connection.isEvicted) hooks.evicted?.(connection)
     }
     const connection = new ServerConnection(
-      secure ?? plain,
+      admitted,
       this.#shared,
       pool,
       memory,
       limits,
       env,
+      this.internalErrors,
       handle,
       gone,
       listenerName,
     )
     this.#connections.add(connection)
-    spare?.opened(connection)
-    hooks.opened?.(connection, secure?.peerCertificate)
-    connection.start()
+    try {
+      spare?.opened(connection)
+      hooks.opened?.(connection, "peerCertificate" in admitted ? admitted.peerCertificate : undefined)
+      connection.start()
+    } catch (error) {
+      connection.failed(error)
+    }
   }
 
   #count(address: string, listenerName: string, change: number): void {

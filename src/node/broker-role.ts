@@ -5,6 +5,7 @@
  * The parts ignore metadata that is older than this registration (R9). The broker serves clients only when the
  * controller allows it.
  */
+import { stackOf } from "../base/assert.js"
 import type { BrokerId, ProducerId } from "../base/ids.js"
 import { consumerOffsetsTopic } from "../coordinator/group/group-coordinator.js"
 import { idempotencyKeysTopic } from "../coordinator/keys/key-coordinator.js"
@@ -97,8 +98,6 @@ export const controlledShutdownTimeoutMs = 5000
 /** Time limit for finding a controller. */
 export const controllerRequestTimeoutMs = 10_000
 
-const textOf = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error))
-
 export class BrokerRole {
   readonly channel: ControllerChannel
   readonly replicas: ReplicaManager
@@ -119,7 +118,7 @@ export class BrokerRole {
   constructor(private readonly options: BrokerRoleOptions) {
     const { config, node, logs, connect, local, majoritySilenceMs, listenerName, onFatal } = options
     const { env, nodeId, configs } = node
-    const onBroken = (error: unknown) => onFatal(textOf(error))
+    const onBroken = (error: unknown) => onFatal(stackOf(error))
     this.channel = new ControllerChannel({ env, nodeId, connect: options.connectController, local })
     this.#metadata = new PublishedMetadata(env)
     this.faults = new BrokerFaults({ clock: env.clock, logs, metadataEnd: () => options.metadataLog.highWatermark })
@@ -302,7 +301,6 @@ export class BrokerRole {
         timeoutMs: config.int("controller.socket.timeout.ms"),
         withoutControllerMs: () => this.#lifecycle.withoutMajorityMs,
       }),
-      onInvariantBroken: (error) => onFatal(textOf(error)),
     })
   }
 
@@ -322,7 +320,7 @@ export class BrokerRole {
       if (answer.errorCode !== Errors.NONE) return undefined
       return { firstProducerId: answer.producerIdStart, count: answer.producerIdLen }
     } catch (error) {
-      node.env.log.log("warn", "no producer ids are available", { reason: textOf(error) })
+      node.env.log.log("warn", "no producer ids are available", { reason: stackOf(error) })
       return undefined
     }
   }

@@ -45,7 +45,6 @@ export interface ControllerRoleOptions {
   readonly incarnationId: Uuid | undefined
   /** Resolves when this node has applied all committed metadata. */
   readonly applied: () => Promise<void>
-  readonly onBroken: (error: Error) => void
 }
 
 /** For this time afterwards it leads only partitions without other candidates. */
@@ -61,7 +60,7 @@ export class ControllerRole {
   readonly local: LocalController
 
   constructor(private readonly options: ControllerRoleOptions) {
-    const { config, node, quorum, machine, applied, listenerName, onBroken } = options
+    const { config, node, quorum, machine, applied, listenerName } = options
     const { env } = node
     this.controller = new MetadataController({
       env,
@@ -119,7 +118,6 @@ export class ControllerRole {
       handlers,
       listenerName,
       counts: options.counts,
-      onInvariantBroken: onBroken,
     })
     const byKey = new Map(handlers.map((handler) => [handler.api.key, handler]))
     this.local = async <A extends Api>(api: A, request: RequestInputOf<A>): Promise<ResponseOf<A>> => {

@@ -10,7 +10,7 @@ import type { ServerConfig } from "../config/server-config.js"
 import type { FramePool } from "../net/frame-pool.js"
 import { RequestMemory } from "../net/request-memory.js"
 import type { HandledRequest, InboundFrame, ServerConnection } from "../net/server-connection.js"
-import { Server, type ServerLimits } from "../net/server.js"
+import { Server, type ServerHooks, type ServerLimits } from "../net/server.js"
 import { Budget } from "../observe/budget.js"
 import { apiVersions } from "../protocol/messages/api-versions.js"
 import { anonymous } from "../security/identity.js"
@@ -64,7 +64,7 @@ export class NodeServer {
     this.#spare = new SpareConnections(env, sizes.spareConnections)
     this.quotas = new ConnectionQuotas(node, config, limits, this.#spare, () => this.server.busiestClient())
     this.budgets = [this.quotas.budget, requests]
-    this.server = new Server(env, pool, memory, serverLimits(config), handle, {
+    const hooks: ServerHooks = {
       admit: (...connection) => this.quotas.admit(...connection),
       encrypt: authenticator.encrypt,
       opened: (connection, certificate) => {
@@ -72,7 +72,8 @@ export class NodeServer {
         authenticator.opened(connection, certificate)
       },
       evicted: ({ client }) => requests.refuse(client),
-    })
+    }
+    this.server = new Server(env, pool, memory, serverLimits(config), handle, hooks, node.internalErrors)
   }
 
   listen({ name, host, port }: ListenerEndpoint): Promise<{ host: string; port: number }> {

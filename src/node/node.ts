@@ -6,6 +6,7 @@
  * the controller allows the broker to serve them. The stop has the reverse order, and everything is on the disk at the
  * end. Also writes the metadata snapshots.
  */
+import { stackOf } from "../base/assert.js"
 import type { BrokerId, Uuid } from "../base/ids.js"
 import { Authorizer } from "../broker/access/authorizer.js"
 import { type BudgetSizes, budgetSizes } from "../config/budget-sizes.js"
@@ -27,6 +28,7 @@ import { WorkSlices } from "../observe/work-slices.js"
 import { FramePool } from "../net/frame-pool.js"
 import { SharedReceiveBuffer } from "../net/frame-reader.js"
 import { Lateness } from "../net/lateness.js"
+import { InternalErrors } from "../observe/internal-errors.js"
 import type { Server } from "../net/server.js"
 import type { HandledRequest, InboundFrame, ServerConnection } from "../net/server-connection.js"
 import { MetadataLog } from "../raft/metadata-log.js"
@@ -133,6 +135,7 @@ export class Node {
     private readonly logs: LogManager,
     private readonly metadataLog: MetadataLog,
     private readonly lateness: Lateness,
+    private readonly internalErrors: InternalErrors,
     private readonly security: NodeSecurity,
     peers: Pick<BrokerRoleOptions, "connect" | "connectController" | "connectSource" | "brokerSecurity">,
     framePool: FramePool,
@@ -179,6 +182,7 @@ export class Node {
       authenticator: security.authenticator,
       tokens: security.tokens,
       audit: security.audit,
+      internalErrors,
       image: () => this.#machine.committed,
       kraftVersion: () => metadataLog.kraftVersion,
       conditions: () => this.conditions(),
@@ -207,7 +211,6 @@ export class Node {
           counts: this.#counts,
           incarnationId: config.isBroker ? incarnationId : undefined,
           applied: () => resultWithin(env.timers, appliedWaitMs, this.#broker?.replicas.applied() ?? Promise.resolve()),
-          onBroken: (error) => onFatal(error.stack ?? error.message),
         })
     this.#membership =
       this.#controller &&
@@ -266,12 +269,15 @@ export class Node {
     const shared = new SharedReceiveBuffer()
     const clientId = `node-${config.nodeId}`
     const lateness = new Lateness(env)
+    const internalErrors = new InternalErrors(env, (error) =>
+      node === undefined ? options.onFatal(stackOf(error)) : node.#fatal(stackOf(error)),
+    )
     let security: NodeSecurity | undefined
     try {
       security = new NodeSecurity(env, config)
       const links = await security.open()
       const peersOf = (role: "broker" | "controller") =>
-        peersWith({ env, clientId, shared, pool: framePool, security: links[role] })
+        peersWith({ env, clientId, shared, pool: framePool, internalErrors, security: links[role] })
       const connect = peersOf("controller")
       const formation = { env, config, hostname: options.hostname ?? "localhost", connect, security }
       const metadataDirectory = await findMetadataDirectory(env, config)
@@ -325,7 +331,7 @@ export class Node {
       })
       const bootstrapRecords = (await metadataLog.bootstrapValues(home.path))?.map(decodeRecord)
       const connectSource: BrokerRoleOptions["connectSource"] = (security) =>
-        peersWith({ env, clientId: `mirror-${clientId}`, shared, pool: framePool, security })
+        peersWith({ env, clientId: `mirror-${clientId}`, shared, pool: framePool, internalErrors, security })
       const peers = {
         connect: peersOf("broker"),
         connectController: connect,
@@ -339,6 +345,7 @@ export class Node {
         logs,
         metadataLog,
         lateness,
+        internalErrors,
         security,
         peers,
         framePool,
@@ -396,6 +403,7 @@ export class Node {
     this.#sockets.quotas.collect(samples)
     this.#budgets.collect(samples)
     samples.add("ottla_connections", this.#server.connectionCount)
+    samples.add("ottla_internal_errors_total", this.internalErrors.count)
     samples.add("ottla_active_controller", leaderId === this.nodeId ? 1 : 0)
     samples.add("ottla_raft_epoch", epoch)
     samples.add("ottla_raft_high_watermark", this.metadataLog.highWatermark)

@@ -28,6 +28,11 @@ export const metrics = {
   ottla_request_bytes_total: metric("counter", ["node", "api"], "Bytes of requests."),
   ottla_response_bytes_total: metric("counter", ["node", "api"], "Bytes of responses."),
   ottla_connections: metric("gauge", ["node"], "Open connections of Kafka's protocol."),
+  ottla_internal_errors_total: metric(
+    "counter",
+    ["node"],
+    "Connections of Kafka's protocol that were closed because of a defect in Ottla. The log has the error.",
+  ),
   ottla_logins_total: metric(
     "counter",
     ["node", "result"],
@@ -306,6 +311,11 @@ export const metrics = {
     "histogram",
     ["route"],
     "Time from an HTTP request to its response, including the time that a poll waits for records.",
+  ),
+  ottla_http_internal_errors_total: metric(
+    "counter",
+    [],
+    "HTTP connections that were closed because of a defect in Ottla. The log has the error.",
   ),
   ottla_http_requests_in_flight: metric("gauge", [], "HTTP requests in progress."),
   ottla_http_body_bytes: metric("gauge", [], "Size of the bodies of HTTP requests in progress."),

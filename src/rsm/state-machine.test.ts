@@ -142,3 +142,20 @@ test("many records that are committed at once are reported in steps, and each re
   turns.shift()!()
   assert.equal(state.committed, "abcdef")
 })
+
+test("an exception after the records are appended is a broken invariant, and one before is not", async () => {
+  const defect = (): never => {
+    throw new TypeError("a defect")
+  }
+  const state = new StateMachine<string, string>(new MemoryLog(), {
+    initial: "",
+    replay: defect,
+    onCommitted() {},
+    pendingMax: 3,
+  })
+  await assert.rejects(state.submit(defect, 0), TypeError)
+  await assert.rejects(
+    state.submit(() => ({ records: ["a"], response: 1 }), 0),
+    { name: "InvariantError" },
+  )
+})

@@ -7,6 +7,7 @@
  * leaders, so a new leader has the state already and need not read the log first. If the end of the log is truncated,
  * the image from before the removed records becomes the head again. It still exists, because images are immutable.
  */
+import { interruptedChange } from "../base/assert.js"
 import type { Offset } from "../base/ids.js"
 
 /**
@@ -142,7 +143,11 @@ export class StateMachine<Image, R> {
         settle("not-leader")
         return
       }
-      this.#takeIn(records, appended.baseOffset, appended.nextOffset, appended.epoch)
+      try {
+        this.#takeIn(records, appended.baseOffset, appended.nextOffset, appended.epoch)
+      } catch (error) {
+        throw interruptedChange("a replicated state", error)
+      }
     } else if (this.#pending.length === 0 || isSettled === true) {
       settle(response)
       return

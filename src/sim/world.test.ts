@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { Connection } from "../env/env.js"
+import { InternalErrors } from "../observe/internal-errors.js"
 import { drainWorks } from "./drain.js"
 import { SeededRandom } from "./random.js"
 import { StuckError } from "./scheduler.js"
@@ -226,4 +227,11 @@ test("one hundred thousand events run in a short time", async () => {
   })
   assert.ok(world.eventCount > 100_000)
   assert.ok(world.nowMs > 1000)
+})
+
+test("a run fails if a node has survived an internal error", async () => {
+  const run = simulate(1, async (world) => {
+    new InternalErrors(world.addNode("broker").env).report(new TypeError("a defect"), {})
+  })
+  await assert.rejects(run, /broker: .* internal error: TypeError: a defect/)
 })

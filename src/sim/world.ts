@@ -4,6 +4,7 @@
  * Also collects the log lines of the nodes, and decides for `buggify` whether the code takes a rare branch. Everything
  * random comes from the seed, so that seed and code determine every event: two runs have the same `traceHash`.
  */
+import { internalErrorMessage } from "../base/assert.js"
 import type { LogLevel } from "../env/env.js"
 import { SimulatedNetwork, type NetworkOptions } from "./network.js"
 import { type NodeOptions, SimulatedNode } from "./node.js"
@@ -53,6 +54,7 @@ export class World {
   readonly fired = new Map<string, number>()
   readonly #onLog: ((line: LogLine) => void) | undefined
   readonly #nodeOptions: NodeOptions
+  #internalError: Error | undefined
 
   constructor(
     readonly seed: string | number,
@@ -91,9 +93,14 @@ export class World {
     return this.trace.hash
   }
 
-  /** Runs a scenario to its end. See `Scheduler.run` for the errors. */
+  /**
+   * Runs a scenario to its end. See `Scheduler.run` for the errors. It also fails if a node has survived an internal
+   * error by closing a connection.
+   */
   run<T>(scenario: () => Promise<T>, limits?: RunLimits): Promise<T> {
-    return this.scheduler.run(scenario, limits)
+    return this.scheduler.run(scenario, limits).finally(() => {
+      if (this.#internalError !== undefined) throw this.#internalError
+    })
   }
 
   /** Resolves after this virtual time. For scenarios; nodes use timers. */
@@ -126,6 +133,7 @@ export class World {
     this.logLines.push(line)
     if (this.logLines.length > 2 * logLinesMax) this.logLines.splice(0, logLinesMax)
     this.trace.say(this.scheduler.nowNs, node, `${level} ${message}`)
+    if (message === internalErrorMessage) this.#internalError ??= new Error(`${node}: ${message}: ${fields?.error}`)
     this.#onLog?.(line)
   }
 }

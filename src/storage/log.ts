@@ -4,7 +4,7 @@
  * An append is decided at once, in memory: offsets, segment, producer state and epochs. Other parts write it to the
  * disk later. Replication decides who may append, and sets the high watermark.
  */
-import { invariant } from "../base/assert.js"
+import { interruptedChange, invariant } from "../base/assert.js"
 import type { Uuid } from "../base/ids.js"
 import type { LogConfig } from "../config/log-config.js"
 import {
@@ -359,28 +359,32 @@ export class Log {
 
     const baseOffset = batchBaseOffset(bytes)
     const lastOffset = nextOffset - 1
-    if (this.#common.active.shouldRoll(this.#common.config, bytes.length, lastOffset, maxTimestamp, options.nowMs)) {
-      // A gap belongs to the new segment. If the append is undone, the next one can have an offset in the gap.
-      const { logEndOffset } = this.#common
-      this.#seals.rollTo(lastOffset - logEndOffset > relativeOffsetMax ? baseOffset : logEndOffset, options.nowMs)
+    try {
+      if (this.#common.active.shouldRoll(this.#common.config, bytes.length, lastOffset, maxTimestamp, options.nowMs)) {
+        // A gap belongs to the new segment. If the append is undone, the next one can have an offset in the gap.
+        const { logEndOffset } = this.#common
+        this.#seals.rollTo(lastOffset - logEndOffset > relativeOffsetMax ? baseOffset : logEndOffset, options.nowMs)
+      }
+      const segment = this.#common.active
+      const mark = segment.mark()
+      segment.append(bytes, this.#common.config.indexIntervalBytes)
+      const epochsBefore = this.#takeInEpochs(bytes)
+      const producersBefore = this.#takeInProducers(bytes)
+      const buffer = new HotBuffer(
+        this.#memory,
+        bytes,
+        baseOffset,
+        nextOffset,
+        (options.retainedBytes ?? bytes.length) + bufferOverheadBytes,
+        release,
+        options.isCold,
+      )
+      this.#common.appendedTo(nextOffset)
+      this.#writer.add({ buffer, segment, mark, epochsBefore, producersBefore, usesReserve: rank > ranks.follower })
+      space.accepted(bytes.length)
+    } catch (error) {
+      throw interruptedChange(this.#common.name, error)
     }
-    const segment = this.#common.active
-    const mark = segment.mark()
-    segment.append(bytes, this.#common.config.indexIntervalBytes)
-    const epochsBefore = this.#takeInEpochs(bytes)
-    const producersBefore = this.#takeInProducers(bytes)
-    const buffer = new HotBuffer(
-      this.#memory,
-      bytes,
-      baseOffset,
-      nextOffset,
-      (options.retainedBytes ?? bytes.length) + bufferOverheadBytes,
-      release,
-      options.isCold,
-    )
-    this.#common.appendedTo(nextOffset)
-    this.#writer.add({ buffer, segment, mark, epochsBefore, producersBefore, usesReserve: rank > ranks.follower })
-    space.accepted(bytes.length)
     return {
       ok: true,
       baseOffset,

@@ -15,6 +15,7 @@ import { loadGateway } from "../gateway/load-gateway.js"
 import { version } from "../gateway/version.js"
 import { HttpServer } from "../http/sockets/server.js"
 import { loadRegistryCode } from "../registry/mount.js"
+import { InternalErrors } from "../observe/internal-errors.js"
 import type { HttpApi } from "./broker.js"
 import { configOf, type TestCluster } from "./cluster.js"
 import { gatewayPauseMsMax } from "./short-pauses.js"
@@ -25,7 +26,8 @@ export async function serveHttp(cluster: TestCluster, hasUsers: boolean): Promis
   await Promise.all([loadRegistryCode(), loadConsoleCode()])
   const config = configOf(cluster.member(1).settings)
   const settings = gatewaySettings(config)
-  const server = new HttpServer()
+  const env = cluster.envOf("clients", gatewayPauseMsMax)
+  const server = new HttpServer(new InternalErrors(env))
   const opened: HttpListener[] = []
   try {
     for (const listener of config.httpListeners) opened.push(await server.listen(listener, settings.bodyBytesMax))
@@ -37,7 +39,7 @@ export async function serveHttp(cluster: TestCluster, hasUsers: boolean): Promis
   const bootstrap = cluster.bootstrap.split(",")
   const own = { bootstrap: cluster.internalBootstrap.split(","), security: undefined }
   const gateway = keepingGlobals(() =>
-    loadGateway(cluster.envOf("clients", gatewayPauseMsMax), {
+    loadGateway(env, {
       ...settings,
       bootstrap,
       version,

@@ -8,6 +8,8 @@ import { type ChildProcess, fork } from "node:child_process"
 import { mkdtempSync, rmSync } from "node:fs"
 import { hostname, tmpdir } from "node:os"
 import { join } from "node:path"
+import { internalErrorMessage } from "../../src/base/assert.js"
+import type { Logger } from "../../src/env/env.js"
 import { Node } from "../../src/node/node.js"
 import { loadServerConfig } from "../../src/config/server-config.js"
 import { createNodeEnv } from "../../src/env/node/index.js"
@@ -38,14 +40,19 @@ export async function serveFuzzedBroker(): Promise<void> {
   }
   const { config, errors } = loadServerConfig({ overrides })
   if (config === undefined) throw new Error(errors.join("; "))
-  const env = { ...createNodeEnv(), log: { log: () => {} } }
+  const end = (reason: string): void => {
+    process.stderr.write(`fuzz: the broker ended: ${reason}\n`)
+    process.exit(1)
+  }
+  // A server survives an internal error, but here it is a finding.
+  const log: Logger["log"] = (_level, message, fields) => {
+    if (message === internalErrorMessage) end(`${message}: ${Object.values(fields ?? {}).join(" ")}`)
+  }
+  const env = { ...createNodeEnv(), log: { log } }
   const broker = await Node.start(env, config, {
     hostname: hostname(),
     insecure: false,
-    onFatal: (reason) => {
-      process.stderr.write(`fuzz: the broker ended: ${reason}\n`)
-      process.exit(1)
-    },
+    onFatal: end,
   })
   let stallMs = 0
   let lastMs = performance.now()

@@ -126,6 +126,28 @@ const cutFrame: Attack = async (address, nextInt) => {
   return undefined
 }
 
+/** Makes the broker close the connection while a Produce request is arriving, and then sends the rest of it. */
+const closedInFrame: Attack = (address, nextInt) =>
+  new Promise((resolve) => {
+    // The broker reports an error of acks=0 by closing the connection.
+    const refused = (bytes: number): Buffer => {
+      const partitionData = [{ index: 0, records: Buffer.alloc(bytes) }]
+      const topicData = [{ name: "absent", topicId: zeroUuid, partitionData }]
+      return frameOf(encodeRequest(produce, 9, 1, "fuzz", { acks: 0, timeoutMs: 1000, topicData }))
+    }
+    const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }]
+    const topics = [{ topic: healthyTopic, topicId: zeroUuid, partitions }]
+    const waiting = frameOf(
+      encodeRequest(fetch, 4, 1, "fuzz", { maxWaitMs: 20, minBytes: 1 << 30, topics, forgottenTopicsData: [] }),
+    )
+    const next = refused(nextInt(oneOf([100, 30_000, 200_000], nextInt)))
+    const cut = nextInt(next.length)
+    const socket = connect({ ...address, allowHalfOpen: true })
+    socket.on("error", () => {}).on("close", () => resolve(undefined))
+    socket.on("end", () => socket.end(next.subarray(cut))).resume()
+    socket.write(Buffer.concat([waiting, refused(10), next.subarray(0, cut)]))
+  })
+
 /** Announces a frame of the maximum length, but sends only its beginning. */
 const greedyFrame: Attack = async (address, nextInt) => {
   const start = Buffer.alloc(4 + nextInt(60_000), 1)
@@ -210,6 +232,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   "damaged node request": damagedNodeRequest,
   "wrong version": wrongVersion,
   "cut frame": cutFrame,
+  "closed in a frame": closedInFrame,
   "greedy frame": greedyFrame,
   "many elements": manyElements,
   "compression bomb": compressionBomb,
@@ -225,7 +248,8 @@ const weights: readonly (readonly [string, number])[] = [
   ["garbage", 10],
   ["wrong size", 8],
   ["wrong version", 8],
-  ["cut frame", 6],
+  ["cut frame", 3],
+  ["closed in a frame", 3],
   ["greedy frame", 3],
   ["never reads", 2],
   ["compression bomb", 2],

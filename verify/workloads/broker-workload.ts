@@ -295,8 +295,8 @@ export const brokerWorkload: Workload = {
       world: {
         interleaveChance: options.interleaveChance,
         network: { chunkBytesMax: options.chunkBytesMax },
-        onLog: ({ node, level, message, fields }) => {
-          if (node === "broker") run?.processes.onLog(level, message, fields)
+        onLog: ({ node, level, message }) => {
+          if (node === "broker") run?.processes.onLog(level, message)
         },
       },
       run: (world) => {

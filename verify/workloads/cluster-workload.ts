@@ -276,8 +276,7 @@ const workloadOf = (name: string, drawOptions: (random: SeededRandom) => Cluster
           chunkBytesMax: options.chunkBytesMax,
           latencyNs: { least: 20_000, spread: options.linkSpreadMs * 1e6 },
         },
-        onLog: ({ node, level, message, fields }) =>
-          run?.members.find(({ name }) => name === node)?.onLog(level, message, fields),
+        onLog: ({ node, level, message }) => run?.members.find(({ name }) => name === node)?.onLog(level, message),
       },
       run: (world) => {
         run = new ClusterRun(world, options)

@@ -86,8 +86,6 @@ class ShareRun implements Time {
     )
     await Promise.race([Promise.all(workers), this.#work()])
     expect(this.#site.fatal.length === 0, `a node has stopped: ${this.#site.fatal[0]}`)
-    const failure = this.world.logLines.find(({ message }) => message.endsWith("the connection is closed"))
-    expect(failure?.level !== "error", `${failure?.message}: ${JSON.stringify(failure?.fields)}`)
     return { ...this.#counts, ...this.#faults.counts }
   }
 

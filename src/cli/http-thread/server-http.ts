@@ -4,7 +4,6 @@
  * The main thread answers probes and `/metrics`, so they depend on the broker and not on the HTTP thread. That thread
  * answers all other requests. Until it runs, the main thread also records the charts of the console.
  */
-import type { IncomingMessage, ServerResponse } from "node:http"
 import type { ServerConfig } from "../../config/server-config.js"
 import { ChartRecording } from "../../console/recording.js"
 import type { Env } from "../../env/env.js"
@@ -24,12 +23,14 @@ import { version } from "../version.js"
 import { type ChangedSettings, HttpThread, type ServerFacts } from "./thread.js"
 import { type StartFiles, withStartFiles } from "./start-files.js"
 import { usageSeries } from "../../gateway/usage.js"
+import type { InternalErrors } from "../../observe/internal-errors.js"
 import type { Series } from "../../observe/exposition.js"
 
 export interface ServerHttpOptions {
   readonly config: ServerConfig
   readonly facts: ServerFacts
   readonly probes: ProbeSource
+  readonly internalErrors: InternalErrors
   /** The log directories of the brokers in this process. */
   readonly directories: readonly string[]
   /** The settings of the node that were changed while it runs. */
@@ -89,22 +90,16 @@ export class ServerHttp implements HttpService {
   }
 
   readonly listener: HttpListenerFunction = (incoming, outgoing) => {
-    const refusal = this.#pass(incoming, outgoing)
-    if (refusal !== undefined) refuseForNow(this.options.config.httpAllowed, refusal)(incoming, outgoing)
-  }
-
-  #pass(incoming: IncomingMessage, outgoing: ServerResponse): Refusal | undefined {
+    const refuse = (refusal: Refusal): unknown =>
+      refuseForNow(this.options.config.httpAllowed, refusal)(incoming, outgoing)
     if (probeTarget.test(incoming.url ?? "")) {
-      if (this.#isClosed) return stopping
+      if (this.#isClosed) return refuse(stopping)
       this.#probes ??= this.#loadProbes()
-      whenLoaded(this.#probes)(incoming, outgoing)
-      return undefined
+      return whenLoaded(this.#probes)(incoming, outgoing)
     }
     if (!this.#isClosed) this.#thread ??= this.#startThread()
-    if (this.#thread === undefined) return this.#isClosed ? stopping : starting
-    if (!this.#thread.requests.hasRoom) return busy
-    this.#thread.requests.relay(incoming, outgoing)
-    return undefined
+    if (this.#thread === undefined) return refuse(this.#isClosed ? stopping : starting)
+    return this.#thread.requests.hasRoom ? this.#thread.requests.relay(incoming, outgoing) : refuse(busy)
   }
 
   async #loadProbes(): Promise<LoadedGateway> {
@@ -127,9 +122,10 @@ export class ServerHttp implements HttpService {
 
   /** Undefined: the system has no resources for a thread. */
   #startThread(): HttpThread | undefined {
-    const { env, options } = this
+    const { env, files } = this
+    const { facts, changedSettings, internalErrors } = this.options
     try {
-      const thread = new HttpThread(env, options.facts, options.changedSettings, this.#recording?.state(), this.files)
+      const thread = new HttpThread(env, facts, changedSettings, this.#recording?.state(), files, internalErrors)
       this.#recording?.close()
       void thread.ended.then((reason) => {
         this.#thread = undefined

@@ -7,6 +7,7 @@ import type { LoggerOptions } from "../../env/node/logger.js"
 import type { GatewayUsage } from "../../gateway/usage.js"
 import type { ToReceiver, ToSender } from "../../http/sockets/relay/messages.js"
 import { RelaySender } from "../../http/sockets/relay/sender.js"
+import type { InternalErrors } from "../../observe/internal-errors.js"
 import type { BrokerEndpoint } from "../broker-addresses.js"
 import type { SettingsInput } from "../server-settings.js"
 import type { StartFiles } from "./start-files.js"
@@ -50,7 +51,7 @@ const settingsIntervalMs = 500
 const workerFile = `./http-worker${import.meta.url.endsWith(".mjs") ? ".mjs" : ".js"}`
 
 export class HttpThread {
-  readonly requests: RelaySender = new RelaySender((messages) => this.#send({ kind: "relay", messages }))
+  readonly requests: RelaySender
   /** Resolves with the reason. */
   readonly ended: Promise<unknown>
   readonly #worker: Worker
@@ -65,7 +66,9 @@ export class HttpThread {
     changedSettings: () => ChangedSettings,
     history: HistoryState | undefined,
     files: StartFiles,
+    internalErrors: InternalErrors,
   ) {
+    this.requests = new RelaySender(internalErrors, (messages) => this.#send({ kind: "relay", messages }))
     let changed = changedSettings()
     const clockOriginMs = Number(process.hrtime.bigint()) / 1e6 - env.clock.monotonicMs()
     const workerData: HttpTask = { ...facts, changed, files, history, clockOriginMs }

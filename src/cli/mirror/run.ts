@@ -4,6 +4,8 @@ import { ConfigError } from "../../client/errors.js"
 import { Client } from "../../client/index.js"
 import { thrownText } from "../../client/thrown-text.js"
 import { resolveHttpListeners } from "../../config/http-listeners.js"
+import type { Env } from "../../env/env.js"
+import { InternalErrors } from "../../observe/internal-errors.js"
 import { HttpServer } from "../../http/sockets/server.js"
 import { Runner } from "../../mirror/translated/runner.js"
 import { exposition, Samples } from "../../observe/exposition.js"
@@ -35,12 +37,17 @@ function samplesOf({ name: mirror, topics, counters }: Runner) {
 }
 
 /** Errors: CommandError. */
-async function serveMetrics(address: string, runner: Runner, say: (line: string) => void): Promise<HttpServer> {
+async function serveMetrics(
+  env: Env,
+  address: string,
+  runner: Runner,
+  say: (line: string) => void,
+): Promise<HttpServer> {
   const errors: string[] = []
   const [listener] = resolveHttpListeners([`http://${address}`], errors)
   if (listener === undefined) throw new UsageError(`--metrics: ${address} is not an address such as 127.0.0.1:9404`)
   const ofProcess = new ProcessMetrics()
-  const server = new HttpServer()
+  const server = new HttpServer(new InternalErrors(env))
   server.handle(({ url = "" }, outgoing) => {
     if (url.split("?")[0] !== "/metrics") return void outgoing.writeHead(404).end("only /metrics is served\n")
     outgoing.writeHead(200, { "content-type": "text/plain; version=0.0.4; charset=utf-8" })
@@ -78,7 +85,7 @@ export const run = (flags: RunFlags, name: string): Promise<void> =>
           tracing: false,
         })
       })
-      const server = flags.metrics === undefined ? undefined : await serveMetrics(flags.metrics, runner, say)
+      const server = flags.metrics === undefined ? undefined : await serveMetrics(env, flags.metrics, runner, say)
       whenAskedToStop(() => runner.stop())
       await runner.run().finally(() => server?.close())
       return undefined

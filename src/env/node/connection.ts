@@ -12,6 +12,7 @@ import * as net from "node:net"
 import { getSystemErrorName } from "node:util"
 import { type Connection, isFileRegion, NetworkError, type FileRegion, type Payload, type Receiver } from "../env.js"
 import { NodeFile } from "./file.js"
+import { GuardedReceiver } from "./guarded-receiver.js"
 import { descriptorOf, handleOf, takeHandle } from "./internals.js"
 import { errorNumbers, type Native } from "./native.js"
 import { ensureCached } from "./page-cache.js"
@@ -53,7 +54,7 @@ export class NodeConnection implements Connection {
   readonly remotePort: number
   readonly localPort: number
   #socket: net.Socket
-  #receiver: Receiver | undefined
+  #receiver: GuardedReceiver | undefined
   /** Undefined: the handle reads directly into the memory of the receiver. */
   #reader: StreamReader | undefined
   #queue: Queued[] = []
@@ -109,7 +110,8 @@ export class NodeConnection implements Connection {
     })
   }
 
-  receive(receiver: Receiver): void {
+  receive(given: Receiver): void {
+    const receiver = new GuardedReceiver(given)
     this.#receiver = receiver
     if (this.#closed) {
       process.nextTick(() => receiver.closed(this.#error))
@@ -182,7 +184,7 @@ export class NodeConnection implements Connection {
   send(payloads: readonly Payload[], sent?: () => void): void {
     const last = payloads.length - 1
     if (last < 0 || this.#closed || this.#ending) {
-      if (sent !== undefined) process.nextTick(sent)
+      if (sent !== undefined) process.nextTick(() => this.#call(sent))
       return
     }
     for (let index = 0; index <= last; index++) {
@@ -243,7 +245,7 @@ export class NodeConnection implements Connection {
     const abandoned = this.#queue
     this.#queue = []
     this.#queuedBytes = 0
-    for (const queued of abandoned) queued.sent?.()
+    for (const queued of abandoned) this.#call(queued.sent)
     this.#receiver?.closed(this.#error)
   }
 
@@ -257,11 +259,28 @@ export class NodeConnection implements Connection {
     if (this.#busy || this.#closed || this.#socket.destroyed) return
     if (this.#receiver === undefined && !this.#ending) return
     const head = this.#queue[0]
-    if (head === undefined) {
-      this.#turnBytes = 0
-      if (this.#ending && !this.#endSent) this.#sendEnd()
-    } else if (isFileRegion(head.payload)) this.#sendRegion(head, head.payload)
-    else this.#sendBytes()
+    try {
+      if (head === undefined) {
+        this.#turnBytes = 0
+        if (this.#ending && !this.#endSent) this.#sendEnd()
+      } else if (isFileRegion(head.payload)) this.#sendRegion(head, head.payload)
+      else this.#sendBytes()
+    } catch (error) {
+      this.#failed(error)
+    }
+  }
+
+  #call(sent: (() => void) | undefined): void {
+    try {
+      sent?.()
+    } catch (error) {
+      this.#failed(error)
+    }
+  }
+
+  #failed(error: unknown): void {
+    if (this.#receiver === undefined) throw error
+    this.#receiver.failed(error)
   }
 
   #sendEnd(): void {
@@ -291,7 +310,7 @@ export class NodeConnection implements Connection {
     // The connection was closed in the meantime, and the queue was discarded.
     if (this.#closed) return
     this.#queuedBytes -= bytes
-    for (const queued of this.#queue.splice(0, count)) queued.sent?.()
+    for (const queued of this.#queue.splice(0, count)) this.#call(queued.sent)
     this.#takeTurns(bytes)
   }
 
@@ -394,7 +413,7 @@ export class NodeConnection implements Connection {
   }
 
   #finishRegion(): void {
-    this.#queue.shift()?.sent?.()
+    this.#call(this.#queue.shift()?.sent)
     this.#pump()
   }
 

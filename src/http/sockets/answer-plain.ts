@@ -4,22 +4,21 @@ import type { HttpApi } from "../api.js"
 
 export type PlainApi = Pick<HttpApi, "answerPlain">
 
-/** False: the request must be answered by `fetch`, and its body was not read. */
-export function answerPlain(api: PlainApi, incoming: IncomingMessage, outgoing: ServerResponse): boolean {
+/** Resolves when the response is written. Undefined: `fetch` must answer the request, and its body was not read. */
+export function answerPlain(
+  api: PlainApi,
+  incoming: IncomingMessage,
+  outgoing: ServerResponse,
+): Promise<void> | undefined {
   const { method = "", url = "", rawHeaders, socket } = incoming
   const answer = api.answerPlain({ method, url, rawHeaders, socket }, () => bodyOf(incoming))
-  if (answer === undefined) return false
-  answer.then(
-    ({ status, headers, body }) => {
-      // Alternating names and values are written unchanged, which saves a sixth of Node's time for a request.
-      const rawHeaders = ["content-length", String(Buffer.byteLength(body))]
-      for (const name in headers) rawHeaders.push(name, headers[name]!)
-      outgoing.writeHead(status, rawHeaders)
-      outgoing.end(body)
-    },
-    () => outgoing.destroy(),
-  )
-  return true
+  return answer?.then(({ status, headers, body }) => {
+    // Alternating names and values are written unchanged, which saves a sixth of Node's time for a request.
+    const rawHeaders = ["content-length", String(Buffer.byteLength(body))]
+    for (const name in headers) rawHeaders.push(name, headers[name]!)
+    outgoing.writeHead(status, rawHeaders)
+    outgoing.end(body)
+  })
 }
 
 /** Node guarantees the declared length. Rejects if the connection ends before. */

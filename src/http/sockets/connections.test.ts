@@ -2,11 +2,12 @@ import assert from "node:assert/strict"
 import { once } from "node:events"
 import { connect, type Socket } from "node:net"
 import { test } from "node:test"
+import { recordedErrors } from "../../observe/fixtures/recorded-errors.js"
 import { HttpConnections, spareConnectionsMax } from "./connections.js"
 import { HttpServer } from "./server.js"
 
 test("at the limit of connections probes are answered, other requests get 503, and silent connections are limited", async (t) => {
-  const server = new HttpServer(undefined, new HttpConnections(1))
+  const server = new HttpServer(recordedErrors().internalErrors, undefined, new HttpConnections(1))
   t.after(() => server.close())
   server.handle((_incoming, outgoing) => outgoing.end())
   const { port } = await server.listen({ host: "127.0.0.1", port: 0 }, 1000)

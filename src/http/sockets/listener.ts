@@ -17,7 +17,5 @@ export function httpListener(
     errorHandler: () =>
       new Response(malformed.body, { status: malformed.status, headers: { "content-type": problemType } }),
   })
-  return (incoming, outgoing) => {
-    if (!answerPlain(api, incoming, outgoing)) void listener(incoming, outgoing)
-  }
+  return (incoming, outgoing) => answerPlain(api, incoming, outgoing) ?? listener(incoming, outgoing)
 }

@@ -9,6 +9,7 @@ import type { Duplex } from "node:stream"
 import { type HttpAllowed, nothingAllowed } from "../../config/http-allowed.js"
 import type { HttpListener } from "../../config/http-listeners.js"
 import { listenAtEach } from "../../env/node/listen-addresses.js"
+import type { InternalErrors } from "../../observe/internal-errors.js"
 import { corsOf } from "../cors.js"
 import { HttpConnections } from "./connections.js"
 import {
@@ -25,7 +26,23 @@ import {
 import type { HttpTls } from "./tls-server.js"
 import { tcpKeepAlive } from "../../env/node/keep-alive.js"
 
-export type HttpListenerFunction = (incoming: IncomingMessage, outgoing: ServerResponse) => void
+/** An exception or a rejected promise is an internal error, which closes the connection. */
+export type HttpListenerFunction = (incoming: IncomingMessage, outgoing: ServerResponse) => unknown
+
+/** Calls a listener, and passes its exception or the rejection of its promise to `failed`. */
+export function callListener(
+  listener: HttpListenerFunction,
+  incoming: IncomingMessage,
+  outgoing: ServerResponse,
+  failed: (error: unknown) => void,
+): void {
+  try {
+    const result = listener(incoming, outgoing)
+    if (result instanceof Promise) result.catch(failed)
+  } catch (error) {
+    failed(error)
+  }
+}
 
 /** Time limit for the headers of a request, against slow attacks (slowloris). */
 const headersTimeoutMs = 10_000
@@ -72,9 +89,8 @@ export const refuseForNow =
 /** Lets requests wait for their handler. */
 export const whenLoaded =
   (loading: Promise<{ readonly listener: HttpListenerFunction }>): HttpListenerFunction =>
-  (incoming, outgoing) => {
-    loading.then(({ listener }) => listener(incoming, outgoing)).catch(() => outgoing.destroy())
-  }
+  (incoming, outgoing) =>
+    loading.then(({ listener }) => listener(incoming, outgoing))
 
 /** Responds to malformed or slow requests and closes the connection. */
 function refuse(error: NodeJS.ErrnoException, socket: Duplex): void {
@@ -95,6 +111,7 @@ export class HttpServer {
   #listener = refuseForNow(nothingAllowed)
 
   constructor(
+    private readonly internalErrors: InternalErrors,
     private readonly bodyTimeoutMs = bodyTimeoutMsDefault,
     private readonly connections: HttpConnections = new HttpConnections(),
   ) {}
@@ -143,7 +160,8 @@ export class HttpServer {
     await new Promise<void>((resolve, reject) => {
       server.once("error", reject)
       server.listen(port, address, () => {
-        server.off("error", reject)
+        // The system could not accept a connection, for example without file descriptors. The listener continues.
+        server.off("error", reject).on("error", (error) => this.internalErrors.report(error, { port }))
         resolve()
       })
     })
@@ -151,14 +169,19 @@ export class HttpServer {
   }
 
   #serve(incoming: IncomingMessage, outgoing: ServerResponse): void {
+    const { socket } = incoming
+    callListener(this.#admitAndAnswer, incoming, outgoing, (error) => {
+      this.internalErrors.report(error, { address: socket.remoteAddress })
+      socket.destroy()
+    })
+  }
+
+  readonly #admitAndAnswer: HttpListenerFunction = (incoming, outgoing) => {
     const admission = this.connections.admit(incoming)
     if (admission !== "served") outgoing.shouldKeepAlive = false
-    if (admission === "refused") {
-      answer(outgoing, tooManyConnections, { "retry-after": "1" })
-      return
-    }
+    if (admission === "refused") return answer(outgoing, tooManyConnections, { "retry-after": "1" })
     limitBody(incoming, this.bodyTimeoutMs)
-    this.#listener(incoming, outgoing)
+    return this.#listener(incoming, outgoing)
   }
 
   /** Refuses new connections and closes idle ones. */

@@ -12,6 +12,7 @@ import type { Env } from "../../env/env.js"
 import { emptyImage } from "../../metadata/image.js"
 import { FramePool } from "../../net/frame-pool.js"
 import { RequestMemory } from "../../net/request-memory.js"
+import { InternalErrors } from "../../observe/internal-errors.js"
 import { Server } from "../../net/server.js"
 import { introduceNode } from "../../protocol/messages/introduce-node.js"
 import type { Api } from "../../protocol/message.js"
@@ -42,6 +43,7 @@ export async function serveIntroductions(
   { audit, authenticator, tokens }: NodeSecurity,
   introduction: () => Introduction,
 ): Promise<{ close(): Promise<void> }> {
+  const internalErrors = new InternalErrors(env)
   const services: NodeServices = {
     env,
     authorizer: new Authorizer(config.security.policy, () => emptyImage),
@@ -50,6 +52,7 @@ export async function serveIntroductions(
     limits: { fetchBytesMax: 0, describedPartitionsMax: 0, autoCreateTopicsEnable: false, deleteTopicEnable: false },
     configs: new ConfigView(config.nodeId, config.values, () => emptyImage),
     audit,
+    internalErrors,
     authenticator,
     tokens,
     quotas: new ClientQuotas(env.clock, () => emptyImage, 0),
@@ -65,9 +68,6 @@ export async function serveIntroductions(
   const dispatch = requestDispatch(services, {
     handlers: guarded(handlers, controllerRules),
     listenerName: () => "",
-    onInvariantBroken: (error) => {
-      throw error
-    },
   })
   const server = new Server(
     env,
@@ -76,6 +76,7 @@ export async function serveIntroductions(
     limits,
     (frame, connection) => authenticator.handle(frame, connection) ?? dispatch.handle(frame, connection),
     authenticator,
+    internalErrors,
   )
   try {
     for (const { name, host, port } of config.listeners.listeners)

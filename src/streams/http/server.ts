@@ -11,6 +11,7 @@ import { challenges, Problem } from "../../http/problem.js"
 import { jsonAnswer, type Route, route } from "../../http/route.js"
 import { httpListener } from "../../http/sockets/listener.js"
 import { HttpServer } from "../../http/sockets/server.js"
+import { InternalErrors } from "../../observe/internal-errors.js"
 import { describe } from "../plan/describe.js"
 import { addressOf, type Router } from "../queries/router.js"
 import type { StreamsCore } from "../runtime/core.js"
@@ -117,7 +118,7 @@ export async function serve({ env, app, router, http, advertised }: ServerParts)
       },
     },
   )
-  const server = new HttpServer()
+  const server = new HttpServer(new InternalErrors(env))
   server.handle(httpListener(api, { keepsGlobals: true }))
   const { port } = await server.listen({ host, port: http.port }, bodyBytesMax).catch((error: unknown) => {
     throw new ConfigError(

@@ -60,17 +60,13 @@ export class ClusterMember {
   }
 
   /** Checks the log lines of the node. */
-  onLog(level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
+  onLog(level: string, message: string): void {
     if (level !== "error") return
     if (/^log directory .* failed/.test(message)) {
       this.diskFailed = true
       if (!this.hasDiskFaults)
         this.model.violated(`directories fail only because of disk faults: ${this.name}: ${message}`)
     }
-    if (/; the connection is closed$/.test(message))
-      this.model.violated(
-        `requests are processed without internal errors: ${this.name}: ${message}: ${String(fields?.error)}`,
-      )
   }
 
   /** Starts the process on a machine with power. */

@@ -62,15 +62,13 @@ export class BrokerProcesses {
   }
 
   /** Checks the log lines of the broker. */
-  onLog(level: string, message: string, fields: Readonly<Record<string, unknown>> | undefined): void {
+  onLog(level: string, message: string): void {
     if (level !== "error") return
     if (/^log directory .* failed/.test(message)) {
       this.#diskFailed = true
       if (!hasDiskErrors(this.model.options))
         this.model.violated(`a full disk or a lack of file handles fails no directory: ${message}`)
     }
-    if (/; the connection is closed$/.test(message))
-      this.model.violated(`requests are processed without internal errors: ${message}: ${String(fields?.error)}`)
   }
 
   /** Starts the broker. Resolves when it serves or has failed. */

@@ -31,6 +31,8 @@ export type ToSender =
   | readonly [kind: "read", id: number, bytes: number]
   /** The response is complete; close the connection after it; close it at once. */
   | readonly [kind: "end" | "close" | "destroy", id: number]
+  /** The handler has thrown this error. */
+  | readonly [kind: "failed", id: number, stack: string]
   /** Messages of this size have arrived. */
   | readonly [kind: "received", bytes: number]
 

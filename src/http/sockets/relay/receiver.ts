@@ -2,7 +2,8 @@
 import { once } from "node:events"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import { setTimeout } from "node:timers/promises"
-import type { HttpListenerFunction } from "../server.js"
+import { stackOf } from "../../../base/assert.js"
+import { callListener, type HttpListenerFunction } from "../server.js"
 import { Outbox, sizeOf, type ToReceiver, type ToSender, unpackBytes, unpackHead } from "./messages.js"
 import { RelayedRequest, RelayedResponse } from "./streams.js"
 
@@ -46,7 +47,9 @@ export class RelayReceiver {
       // As in Node, an unread body is discarded, so that the next request can follow.
       if (request.readableFlowing === null) request.resume()
     })
-    this.listener(request as unknown as IncomingMessage, response as unknown as ServerResponse)
+    callListener(this.listener, request as unknown as IncomingMessage, response as unknown as ServerResponse, (error) =>
+      this.#outbox.add(["failed", id, stackOf(error)]),
+    )
   }
 
   #apply([kind, id, bytes]: ToReceiver): void {

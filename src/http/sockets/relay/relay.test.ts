@@ -8,6 +8,7 @@ import { type TestContext, test } from "node:test"
 import { setImmediate } from "node:timers/promises"
 import type { HttpApi } from "../../api.js"
 import { httpListener } from "../listener.js"
+import { recordedErrors } from "../../../observe/fixtures/recorded-errors.js"
 import { Outbox, type ToReceiver, type ToSender, unreadBodyBytesMax } from "./messages.js"
 import { RelayReceiver } from "./receiver.js"
 import { backlogBytesMax, RelaySender } from "./sender.js"
@@ -17,7 +18,7 @@ import { RelayedResponse } from "./streams.js"
 async function relayed(t: TestContext, fetch: HttpApi["fetch"], held?: ToReceiver[]) {
   const listener = httpListener({ fetch, answerPlain: () => undefined })
   const receiver = new RelayReceiver(listener, (messages) => sender.receive(structuredClone(messages)))
-  const sender: RelaySender = new RelaySender((messages) =>
+  const sender: RelaySender = new RelaySender(recordedErrors().internalErrors, (messages) =>
     held === undefined ? receiver.receive(structuredClone(messages)) : held.push(...messages),
   )
   const server = createServer((incoming, outgoing) => sender.relay(incoming, outgoing))

@@ -1,6 +1,7 @@
 /** Sends the requests of an HTTP server to a `RelayReceiver` in another thread, and writes its responses. */
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
+import type { InternalErrors } from "../../../observe/internal-errors.js"
 import {
   Outbox,
   packBytes,
@@ -30,7 +31,10 @@ export class RelaySender {
   #nextId = 0
   #backlogBytes = 0
 
-  constructor(post: (messages: readonly ToReceiver[]) => void) {
+  constructor(
+    private readonly internalErrors: InternalErrors,
+    post: (messages: readonly ToReceiver[]) => void,
+  ) {
     this.#outbox = new Outbox(post)
   }
 
@@ -88,15 +92,21 @@ export class RelaySender {
         continue
       }
       const exchange = this.#exchanges.get(message[1])
+      if (message[0] === "failed") this.#failed(message[2], exchange)
       if (exchange === undefined) continue
       try {
         this.#apply(message, exchange)
         this.#forgetIfComplete(message[1], exchange)
-      } catch {
-        // Node refuses an invalid header. That must not end this thread.
-        exchange.socket.destroy()
+      } catch (error) {
+        // For example, Node refuses an invalid header.
+        this.#failed(error, exchange)
       }
     }
+  }
+
+  #failed(error: unknown, exchange: Exchange | undefined): void {
+    this.internalErrors.report(error, { address: exchange?.socket.remoteAddress })
+    exchange?.socket.destroy()
   }
 
   #apply(message: ToSender, exchange: Exchange): void {
