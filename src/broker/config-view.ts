@@ -22,6 +22,7 @@ import {
 } from "../config/describe.js"
 import { groupOverrideProblem, groupOverridesConflict } from "../config/group-limits.js"
 import { type LogConfig, logConfigOf, topicConfigConflict } from "../config/log-config.js"
+import { cordonProblem } from "../config/ignored-settings.js"
 import { overruledSettings, overruledText } from "../config/overruled.js"
 import { parseConfig } from "../config/parse.js"
 import { tieredTopicConflict } from "../config/tiered-topics.js"
@@ -230,6 +231,7 @@ export function configProblem(resourceType: number, name: string, value: string)
   }
   if (isKeySetting(name))
     return `These security configs can be dynamically updated only per-listener using the listener prefix: [${name}]`
+  if (name === "cordoned.log.dirs" && value.trim() !== "") return cordonProblem
   const parsed = parseConfig(entry, value)
   if (parsed.ok && resourceType === resourceTypes.clientMetrics && name === "interval.ms") {
     const intervalMs = Number(parsed.text)

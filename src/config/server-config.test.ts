@@ -100,7 +100,7 @@ test("an unknown name on the command line is an error with the closest setting",
 test("settings of plugins, scripts and older releases in a file are warnings", () => {
   const properties = [
     "my.plugin.setting=1",
-    "zookeeper.connect=zoo:2181",
+    "zookeeper.session.timeout.ms=18000",
     "inter.broker.protocol.version=3.9",
     "num.partition=3",
     "constructor=3",
@@ -132,7 +132,7 @@ test("an invalid value is an error with the setting, the value and the range", (
 
 test("a setting that a single listener cannot have is a warning", () => {
   const { errors, warnings } = loadServerConfig({
-    properties: "listener.name.external.ssl.keystore.location=/k\nlistener.name.external.num.network.threads=1",
+    properties: "listener.name.ssl.ssl.keystore.location=/k\nlistener.name.ssl.num.network.threads=1",
   })
   assert.deepEqual(errors, [])
   assert.equal(warnings.length, 1)

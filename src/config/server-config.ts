@@ -11,6 +11,7 @@ import { configEntry, configTables, type FixedName, isSupported } from "./config
 import { groupLimitErrors } from "./group-limits.js"
 import { type HttpAllowed, resolveHttpAllowed } from "./http-allowed.js"
 import { type HttpListener, resolveHttpListeners } from "./http-listeners.js"
+import { checkIgnoredSettings } from "./ignored-settings.js"
 import { type Listeners, resolveListeners } from "./listeners.js"
 import { parseConfig } from "./parse.js"
 import { parseProperties } from "./properties.js"
@@ -70,9 +71,9 @@ const refusedByKafka: readonly (readonly [setting: RegExp, effect: string])[] = 
 /**
  * Loads the text of `server.properties` and the settings of the command line, `overrides`, which have priority.
  *
- * Errors: invalid values, contradicting settings, and unknown names in `overrides`. Each is a sentence with the setting
- *         and a remedy. Unknown names in the file are warnings, as in Apache Kafka, because plugins, scripts and older
- *         releases use such files too.
+ * Errors: invalid values, contradicting settings, unknown names in `overrides`, and those of `ignored-settings.ts`.
+ *         Each is a sentence with the setting and a remedy. Other unknown names in the file are warnings, as in Apache
+ *         Kafka, because plugins, scripts and older releases use such files too.
  */
 export function loadServerConfig(input: {
   readonly properties?: string
@@ -126,6 +127,7 @@ export function loadServerConfig(input: {
   if (errors.length === 0) resolveTieredStorage(config, errors, warnings)
   const nodeId = resolveNodeId(values, config, errors)
   const roles = config.list("process.roles")
+  checkIgnoredSettings({ given, values, roles, errors, warnings })
   const listeners = resolveListeners(
     {
       listeners: config.list("listeners"),
