@@ -3,6 +3,8 @@
  *
  * An address is written as `NAME://host:port`. Source: Kafka's SocketServerConfigs, KafkaConfig.
  */
+import { isLoopbackHost } from "./http-listeners.js"
+
 export type SecurityProtocol = "PLAINTEXT" | "SSL" | "SASL_PLAINTEXT" | "SASL_SSL"
 
 export interface ListenerEndpoint {
@@ -71,7 +73,7 @@ export function resolveListeners(settings: ListenerSettings, errors: string[]): 
     }
   }
 
-  const byProtocol = advertised.find(({ protocol }) => protocol === settings.interBrokerProtocol)
+  const byProtocol = listenerWith(settings.interBrokerProtocol, advertised)
   const interBrokerListenerName = (
     settings.interBrokerListenerName ??
     byProtocol?.name ??
@@ -96,6 +98,17 @@ export function resolveListeners(settings: ListenerSettings, errors: string[]): 
     interBrokerListenerName,
     protocols: protocolOf,
   }
+}
+
+/**
+ * Prefers the listener that is named like the protocol, which is the one that Kafka uses. A loopback address does not
+ * replace an address that other machines can reach.
+ */
+function listenerWith(wanted: string, advertised: readonly ListenerEndpoint[]): ListenerEndpoint | undefined {
+  const first = advertised.find(({ protocol }) => protocol === wanted)
+  const named = advertised.find(({ name, protocol }) => protocol === wanted && name === wanted)
+  if (first === undefined || named === undefined) return first
+  return isLoopbackHost(named.host) && !isLoopbackHost(first.host) ? first : named
 }
 
 function readProtocolMap(settings: ListenerSettings, errors: string[]): ReadonlyMap<string, SecurityProtocol> {

@@ -86,9 +86,7 @@ const settingsIn =
 export function resolveSecurity(input: Input): SecurityConfig {
   const { values, listeners, isBroker, hasPeers, errors, warnings } = input
   const own = new Map(listeners.listeners.map(({ name, protocol }) => [name, listenerSecurity(input, name, protocol)]))
-  for (const name of values.keys())
-    if (name.startsWith(listenerPrefix) && name !== name.toLowerCase())
-      warnings.push(`${name} has no effect; write it in lower case`)
+  checkPrefixes(input)
   const links = {
     broker: linkSecurity(
       input,
@@ -103,6 +101,7 @@ export function resolveSecurity(input: Input): SecurityConfig {
       hasPeers,
     ),
   }
+  if (isBroker) checkProtocol(input, links.broker)
   const ownPrincipals = new Set(Object.values(links).flatMap((link) => loginPrincipal(input, link) ?? []))
   const named = (values.get("super.users") ?? "")
     .split(";")
@@ -117,8 +116,11 @@ export function resolveSecurity(input: Input): SecurityConfig {
   const identifies = [...own.values()].some(({ authenticates, clientAuth }) => authenticates || clientAuth !== "none")
   const authorizer = values.get("authorizer.class.name")
   const isStandard = authorizer === standardAuthorizer
+  const allowsWithoutAcl = values.get("allow.everyone.if.no.acl.found") === "true"
+  // A node that is only a controller decides for the users of brokers, whatever its own listeners are.
+  const isOpenAnyway = isBroker && !identifies && (allowsWithoutAcl || named.includes(anonymous))
   if (authorizer && !isStandard)
-    (identifies ? errors : warnings).push(
+    (isOpenAnyway ? warnings : errors).push(
       `authorizer.class.name: ${authorizer} is not available; use ${standardAuthorizer}`,
     )
   const isImplied = authorizer === undefined
@@ -142,10 +144,31 @@ export function resolveSecurity(input: Input): SecurityConfig {
       isEnforced: isStandard || isImplied,
       isConfigured: isStandard || (isImplied && (identifies || named.length > 0)),
       superUsers: new Set(isImplied ? [...named, ...ownPrincipals, anonymous] : named),
-      allowsWithoutAcl: values.get("allow.everyone.if.no.acl.found") === "true",
+      allowsWithoutAcl,
     },
     settingsOf: (listenerName, mechanism) => settingsIn(values, listenerName, mechanism),
   }
+}
+
+/** Warns of settings whose prefix fits no listener. Kafka ignores them too. */
+function checkPrefixes({ values, listeners, warnings }: Input): void {
+  const known = [...new Set([...listeners.protocols.keys(), ...listeners.controllerListenerNames])]
+  for (const name of values.keys()) {
+    if (!name.startsWith(listenerPrefix)) continue
+    if (name !== name.toLowerCase()) warnings.push(`${name} has no effect; write it in lower case`)
+    else if (!known.some((listener) => name.startsWith(listenerSetting(listener, undefined, ""))))
+      warnings.push(`${name} has no effect, because it names none of the listeners ${known.join(", ")}`)
+  }
+}
+
+/** Refuses a listener between brokers that lacks the TLS or the login of `security.inter.broker.protocol`. */
+function checkProtocol({ values, hasPeers, errors, warnings }: Input, link: LinkSecurity): void {
+  const wanted = (values.get("security.inter.broker.protocol") ?? "PLAINTEXT") as SecurityProtocol
+  if ((!hasTls(wanted) || hasTls(link.protocol)) && (!hasSasl(wanted) || hasSasl(link.protocol))) return
+  const problems = hasPeers ? errors : warnings
+  problems.push(
+    `security.inter.broker.protocol is ${wanted}, but the listener between brokers, ${link.listenerName}, has ${link.protocol}; set inter.broker.listener.name to an advertised listener with ${wanted}, or remove the setting`,
+  )
 }
 
 function listenerSecurity(
@@ -162,7 +185,9 @@ function listenerSecurity(
       `sasl.enabled.mechanisms: the listener ${name} needs at least one of ${saslMechanisms.join(", ")}${others && `; ${others} is not available`}`,
     )
   else if (others !== "") warnings.push(`sasl.enabled.mechanisms: ${others} is not available on the listener ${name}`)
-  for (const setting of protocol === "PLAINTEXT" ? [] : classSettings) {
+  // Kafka asks a principal builder also for clients without a login.
+  const withoutLogin = values.get("authorizer.class.name") ? ["principal.builder.class"] : []
+  for (const setting of protocol === "PLAINTEXT" ? withoutLogin : classSettings) {
     const classes = [undefined, ...mechanisms].map((mechanism) => settingsIn(values, name, mechanism)(setting))
     const foreign = classes.find((each) => each && !each.startsWith("org.apache.kafka.common.security."))
     if (foreign)
