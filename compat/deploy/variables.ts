@@ -40,7 +40,8 @@ export const runKafkaVariables = (): Promise<string> =>
       `security.protocol=SASL_SSL\nssl.truststore.location=/ca.pem\nsasl.mechanism=PLAIN\nsasl.jaas.config=${plain} username="ann" password="${password}";`
     const tool = (bootstrap: string, properties: string, line: string): Promise<string> =>
       bare.run(toolCommand({ host: bare, bootstrap, properties }, line))
-    for (const host of hosts) host.addVolume("/tmp")
+    for (const host of hosts) for (const path of ["/tmp", "/var/lib/kafka/data"]) host.addVolume(path)
+    controller.addVolume("/tmp/kafka-logs")
     const openHttp = { KAFKA_OTTLA_HTTP_LISTENERS: "http://0.0.0.0:8082" }
     await assert.rejects(bare.run(imageCommand, openHttp), /--insecure/)
     const noSecret = { KAFKA_ADVERTISED_LISTENERS: "SSL://bare:9092", KAFKA_SSL_KEY_CREDENTIALS: "none" }
@@ -48,6 +49,10 @@ export const runKafkaVariables = (): Promise<string> =>
     const nodes = hosts.map((host) => host.start(imageCommand))
     try {
       for (const node of nodes) await node.printed(readyLine)
+      assert.deepEqual(
+        nodes.map(({ output }) => /data in ([\w/-]+)/.exec(output)?.[1]),
+        ["/var/lib/kafka/data", "/tmp/kafka-logs", "/var/lib/kafka/data"],
+      )
       await tool("localhost:9092", "", "topics --create --topic first")
       await tool("broker:9092", login("secret"), "topics --create --topic first")
       assert.match(await tool("broker:9092", login("secret"), "cluster cluster-id"), new RegExp(clusterId))

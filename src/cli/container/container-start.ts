@@ -1,5 +1,5 @@
 /** `ottla server container`: runs a node with the settings from the variables and files of a container. */
-import { existsSync, readFileSync } from "node:fs"
+import { accessSync, constants, existsSync, readFileSync } from "node:fs"
 import { formatProperties, propertiesText } from "../../config/properties.js"
 import { createNodeEnv } from "../../env/node/index.js"
 import { UsageError } from "../errors.js"
@@ -17,6 +17,15 @@ function read(path: string, source: string): string {
   }
 }
 
+function isWritable(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK)
+    return true
+  } catch {
+    return false
+  }
+}
+
 /** Errors: UsageError. */
 export function startContainer({ config, ...options }: StartOptions): Promise<void> {
   const mounted = config !== undefined || existsSync(mountedFile) ? read(config ?? mountedFile, "the settings") : ""
@@ -25,6 +34,7 @@ export function startContainer({ config, ...options }: StartOptions): Promise<vo
     mounted,
     overrides: Object.fromEntries(parseOverrides(options.set)),
     exists: existsSync,
+    isWritable,
     read,
   })
   for (const warning of warnings) createNodeEnv({ json: options.log === "json" }).log.log("warn", warning)

@@ -14,6 +14,7 @@ const image = (variables: Texts, mounted = "", files: Texts = {}, overrides: Tex
     mounted,
     overrides,
     exists: (path) => path in files,
+    isWritable: (path) => path in files && files[path] !== "read-only",
     read: (path) => files[path] ?? assert.fail(path),
   })
 
@@ -44,11 +45,56 @@ test("without listeners, the advertised ports are opened on all addresses", () =
   assert.equal(settings.listeners, "A://0.0.0.0:1,B://0.0.0.0:2")
 })
 
-test("the data is where Kafka's image has it, with a warning if nobody has chosen the place", () => {
-  assert.deepEqual(configOf({}).logDirs, ["/tmp/kraft-combined-logs"])
-  assert.deepEqual(configOf({ KAFKA_PROCESS_ROLES: "broker,controller" }).logDirs, ["/tmp/kafka-logs"])
+const [volume, withRoles, withoutRoles] = ["/var/lib/kafka/data", "/tmp/kafka-logs", "/tmp/kraft-combined-logs"]
+const roles = { KAFKA_PROCESS_ROLES: "broker,controller" }
+
+/** The directory of a container that has its volume, and folders with data, empty ones and read-only ones. */
+function directoryOf(variables: Texts, folders: Record<string, "data" | "empty" | "read-only">): string | undefined {
+  const files = Object.entries({ [volume]: "empty", ...folders }).flatMap(([path, state]) => [
+    [path, state],
+    ...(state === "data" ? [[`${path}/meta.properties`, ""]] : []),
+  ])
+  return image(variables, "", Object.fromEntries(files)).settings["log.dir"]
+}
+
+test("new data is in the image's volume, unless a setting names a directory", () => {
+  for (const variables of [{}, roles]) assert.equal(directoryOf(variables, {}), volume)
   assert.deepEqual(configOf({ KAFKA_LOG_DIRS: "/a" }).logDirs, ["/a"])
-  assert.deepEqual([image({}).warnings.length, image({ KAFKA_LOG_DIR: "/a" }).warnings.length], [1, 0])
+  assert.deepEqual(configOf({ KAFKA_LOG_DIR: "/a" }).logDirs, ["/a"])
+  assert.equal(directoryOf({ KAFKA_LOG_DIRS: "/a" }, { [volume]: "data", [withRoles]: "data" }), undefined)
+})
+
+test("data is found in the volume and in both folders of Kafka's image, whatever the roles", () => {
+  const empty = { [withRoles]: "empty", [withoutRoles]: "empty" } as const
+  for (const variables of [{}, roles])
+    for (const path of [volume, withRoles, withoutRoles])
+      assert.equal(directoryOf(variables, { ...empty, [path]: "data" }), path)
+})
+
+test("an empty folder of Kafka's image is a mount, and gets the new data", () => {
+  for (const path of [withRoles, withoutRoles]) assert.equal(directoryOf(roles, { [path]: "empty" }), path)
+  assert.equal(directoryOf(roles, { [withRoles]: "read-only" }), withRoles)
+  assert.equal(directoryOf(roles, { [withoutRoles]: "read-only" }), volume)
+})
+
+test("data in the volume and in /tmp is refused, and between the folders in /tmp the roles decide", () => {
+  for (const path of [withRoles, withoutRoles])
+    assert.throws(() => directoryOf(roles, { [volume]: "data", [path]: "data" }), /each have data.*KAFKA_LOG_DIRS/)
+  const both = { [withRoles]: "data", [withoutRoles]: "data" } as const
+  assert.deepEqual([directoryOf(roles, both), directoryOf({}, both)], [withRoles, withoutRoles])
+})
+
+test("a volume that is metadata.log.dir does not compete with the partitions in /tmp", () => {
+  const variables = { ...roles, KAFKA_METADATA_LOG_DIR: `${volume}/` }
+  assert.equal(directoryOf(variables, { [volume]: "data", [withRoles]: "data" }), withRoles)
+  assert.equal(directoryOf(variables, { [volume]: "data" }), volume)
+})
+
+test("without a writable volume the data is where Kafka's image has it, and only a folder in /tmp gives a warning", () => {
+  assert.deepEqual(configOf({}).logDirs, [withoutRoles])
+  assert.equal(directoryOf(roles, { [volume]: "read-only" }), withRoles)
+  assert.match(image({}).warnings.join(), /kraft-combined-logs/)
+  assert.deepEqual([...image({}, "", { [volume]: "" }).warnings, ...image({ KAFKA_LOG_DIR: "/a" }).warnings], [])
 })
 
 test("PLAINTEXT is served with a warning, and the HTTP API stays on loopback", () => {

@@ -6,15 +6,15 @@
 import { ownValue } from "../../base/own-value.js"
 import { parseProperties } from "../../config/properties.js"
 import type { LogLevel } from "../../env/env.js"
+import { dataDirectory, type Folders, imageVolume } from "./data-directory.js"
 import { jaasSettings } from "./jaas-file.js"
 
-export interface Container {
+export interface Container extends Folders {
   readonly variables: Readonly<Record<string, string | undefined>>
   /** The text of the mounted server.properties, or an empty one. */
   readonly mounted: string
   /** The settings of `--set`. */
   readonly overrides: Readonly<Record<string, string>>
-  exists(path: string): boolean
   /** Errors: UsageError that names `variable`. */
   read(path: string, variable: string): string
 }
@@ -53,14 +53,12 @@ const logLevels: Readonly<Record<string, LogLevel>> = {
 /** Kafka's own defaults, where those of `ottla server start` differ. */
 const kafkaDefaults: Readonly<Record<string, string>> = {
   listeners: "PLAINTEXT://:9092",
-  "log.dir": "/tmp/kafka-logs",
   "ottla.insecure.listeners.enable": "true",
 }
 
 /** What Kafka's image does without any settings. */
 const singleNode: Readonly<Record<string, string>> = {
   "advertised.listeners": "PLAINTEXT://localhost:9092",
-  "log.dir": "/tmp/kraft-combined-logs",
 }
 
 const separators: Readonly<Record<string, string>> = { _: ".", __: "_", ___: "-" }
@@ -117,17 +115,21 @@ function fromJaasFile({ variables, read }: Container, given: ReadonlyMap<string,
 export function imageSettings(container: Container): ImageSettings {
   const direct = new Map([...pairsOf(container.mounted), ...fromVariables(container)])
   const given = new Map([...direct, ...fromSecrets(container, direct), ...Object.entries(container.overrides)])
+  const isBare = !given.has("process.roles") && !given.has("listeners")
+  const hasDirectory = given.has("log.dirs") || given.has("log.dir")
+  const chosen = hasDirectory ? undefined : dataDirectory(container, isBare, given.get("metadata.log.dir"))
   const settings: Record<string, string> = {
     ...kafkaDefaults,
-    ...(!given.has("process.roles") && !given.has("listeners") && singleNode),
+    ...(isBare && singleNode),
+    ...(chosen !== undefined && { "log.dir": chosen }),
     // Kafka has no ACLs without an authorizer. Ottla's default would refuse every client that has logged in.
     ...(!given.has("super.users") && { "authorizer.class.name": "" }),
     ...Object.fromEntries([...fromJaasFile(container, given), ...given]),
   }
-  const noDirectory = `the data is in ${settings["log.dir"]}, as with Apache Kafka. To keep it, mount a volume at /var/lib/kafka/data and set KAFKA_LOG_DIRS to that path`
+  const outside = `the data is in ${chosen}, not in the volume ${imageVolume}. Unless that folder is a mount, the data is lost with the container`
   return {
     settings,
     logLevel: ownValue(logLevels, container.variables.KAFKA_LOG4J_ROOT_LOGLEVEL?.toUpperCase() ?? ""),
-    warnings: given.has("log.dirs") || given.has("log.dir") ? [] : [noDirectory],
+    warnings: hasDirectory || chosen === imageVolume ? [] : [outside],
   }
 }
