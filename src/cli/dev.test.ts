@@ -18,3 +18,12 @@ test("ottla dev creates the requested topics and prints only how to use the brok
   )
   assert.equal(await broker.end("SIGINT"), 0)
 })
+
+test("ottla dev refuses log.dir, because its own directory would have priority", async (t) => {
+  const [port, data] = [await freePort(), temporaryDirectory("dev")]
+  const flags = ["--port", `${port}`, "--data", data, "--set", `log.dir=${data}/own`, "--set", "ottla.http.listeners="]
+  const broker = startOttla(["dev", ...flags])
+  t.after(() => broker.kill())
+  await broker.until("it ends or is ready", () => !broker.isAlive || /Ctrl-C/.test(broker.stderr))
+  assert.match(broker.stderr, /write --data \S+own/)
+})

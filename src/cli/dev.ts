@@ -1,9 +1,11 @@
 /**
  * `ottla dev`: runs a broker for development and creates topics. It has short log output and keeps its data in ./data.
  */
+import { resolve } from "node:path"
 import { BrokerError } from "../client/errors.js"
 import { Errors } from "../protocol/errors.js"
 import { UsageError } from "./errors.js"
+import { parseOverrides } from "./server-settings.js"
 import { startServer } from "./server-start.js"
 import { say } from "./text.js"
 
@@ -27,7 +29,12 @@ export function parseSeededTopic(text: string): SeededTopic {
   return { name: match[1]!, partitions: Number(match[2] ?? 1) }
 }
 
+/** Errors: UsageError. */
 export async function dev({ port, data, topic = [], set = [] }: DevFlags): Promise<void> {
+  const given = parseOverrides(set)
+  const ignored = given.has("log.dirs") ? undefined : given.get("log.dir")
+  if (ignored !== undefined && resolve(ignored) !== resolve(data))
+    throw new UsageError(`--set log.dir has no effect, because the data is in ${data}: write --data ${ignored}`)
   const options = {
     brokers: 1,
     insecure: false,

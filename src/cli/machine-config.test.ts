@@ -1,5 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { startOttla } from "../../verify/harness/broker-process.js"
+import { temporaryDirectory } from "../../verify/harness/processes.js"
 import { loadServerConfig } from "../config/server-config.js"
 import { inBrokerWorld } from "../node/fixtures/broker-world.js"
 import { brokersOfMachine, brokersToRun } from "./machine-config.js"
@@ -107,4 +109,13 @@ test("the folder of a broker is found beside log.dirs and inside it, and two of 
 test("the brokers of a single machine find its controller at the port of its listener", async () => {
   const [, second] = await machine("listeners=PLAINTEXT://127.0.0.1:7000,CONTROLLER://:7001", 2)
   assert.deepEqual(second!.quorum.voters, [{ id: 1, host: "127.0.0.1", port: 7001 }])
+})
+
+test("settings that suit one node but not the brokers of a machine are refused with their reason", async (t) => {
+  const settings = ["security.inter.broker.protocol=SSL", "listeners=PLAINTEXT://127.0.0.1:0", "ottla.http.listeners="]
+  const flags = [...settings, `log.dirs=${temporaryDirectory("machine")}`].flatMap((each) => ["--set", each])
+  const server = startOttla(["server", "start", "--brokers", "2", ...flags])
+  t.after(() => server.kill())
+  assert.equal(await server.ended(), 1)
+  assert.match(server.stderr, /ottla: --brokers: security\.inter\.broker\.protocol is SSL/)
 })

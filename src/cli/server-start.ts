@@ -160,7 +160,11 @@ async function startMachine(
 ): Promise<Running> {
   const { properties } = input
   const all = (await brokersOfMachine(env, config, shared.nodes)).map((own) => ({ ...input.overrides, ...own }))
-  const ownAddresses = all.flatMap((overrides) => ownAddressesOf(loadServerConfig({ ...input, overrides }).config!))
+  const ownAddresses = all.flatMap((overrides) => {
+    const loaded = loadServerConfig({ ...input, overrides })
+    if (loaded.config === undefined) throw new StartError(`--brokers: ${loaded.errors.join("\n")}`)
+    return ownAddressesOf(loaded.config)
+  })
   const { Machine } = await import("./server-machine.js")
   const machine = new Machine(
     all.map((overrides) => ({ ...shared, properties, overrides, ownAddresses })),
