@@ -58,6 +58,15 @@ export const installChart = (): Promise<string> =>
     assert.notDeepEqual(renewed, first[2])
     const own = { security: { adminSecret: "own-admin", tlsSecret: "own-tls" }, env: [{ name: "A", value: "b" }] }
     assert.match(JSON.stringify(await install(server, own)), /own-tls.*own-admin/)
+    await server.helm("uninstall", "ottla", "-n", namespace)
+    for (const [values, copies] of [
+      [{ replicas: 1 }, /factor=1\\nmin.insync.replicas=1\\n/],
+      [{ replicas: 3, controllers: 1 }, /factor=3\\nmin.insync.replicas=2\\n/],
+    ] as const) {
+      await install(server, values)
+      const settings = JSON.stringify(await server.call("GET", `${objects}/configmaps/ottla`))
+      assert.match(settings, copies, "the number of replicas follows the brokers")
+    }
     return "accepted with restricted pod security; 3 secrets equal after 2 upgrades and a reinstall; 2 unsafe upgrades refused"
   })
 

@@ -4,7 +4,8 @@
 {{- range until (include "ottla.controllers" . | int) }}
 {{- $voters = append $voters (printf "%d@%s-%d.%s:9093" . $name . $domain) }}
 {{- end }}
-{{- $replicas := min 3 (len $voters) }}
+{{- /* Each pod is a broker. With no pods the cluster is only stopped. */}}
+{{- $replicas := min 3 (.Values.replicas | default (len $voters)) }}
 {{- $settings := .Values.settings }}
 apiVersion: v1
 kind: ConfigMap
