@@ -82,7 +82,7 @@ ${group.used}
 
 ## Accepted without effect
 
-These settings of Apache Kafka are accepted, and a warning is logged when a file has them, except for the types of key and trust stores. They have no effect in this version.
+These settings of Apache Kafka are accepted, and a warning is logged when a file has them, except for the types of key and trust stores. They have no effect in this version. Those that protect data [prevent the start](compatibility.md) instead.
 
 ### Of brokers
 
