@@ -233,6 +233,14 @@ const partitionKey = (
   { topic, topicId, partition }: Pick<FetchPartition, "topic" | "topicId" | "partition">,
 ): string => `${usesTopicIds ? topicId : topic}:${partition}`
 
+/** Keeps the last entry of a repeated partition, as a session does. Otherwise a reader would get records twice. */
+function withoutDoubles(usesTopicIds: boolean, partitions: readonly FetchPartition[]): readonly FetchPartition[] {
+  if (partitions.length < 2) return partitions
+  const byKey = new Map<string, FetchPartition>()
+  for (const each of partitions) byKey.set(partitionKey(usesTopicIds, each), each)
+  return byKey.size === partitions.length ? partitions : [...byKey.values()]
+}
+
 /** One request in its session. */
 export interface FetchContext {
   readonly errorCode: ErrorCode
@@ -278,12 +286,13 @@ export class FetchSessions {
     },
     nowMs: number,
   ): FetchContext {
-    const { sessionId, sessionEpoch, usesTopicIds, partitions, principal } = request
+    const { sessionId, sessionEpoch, usesTopicIds, principal } = request
     // A session contains names of topics, so other principals can neither continue nor end it.
     const found = this.#sessions.get(sessionId)
     const session = found?.principal === principal ? found : undefined
     if (sessionEpoch === initialSessionEpoch || sessionEpoch === finalSessionEpoch) {
       if (session !== undefined) this.#end(sessionId)
+      const partitions = withoutDoubles(usesTopicIds, request.partitions)
       if (sessionEpoch === finalSessionEpoch) return sessionless(partitions)
       return {
         errorCode: Errors.NONE,
@@ -297,6 +306,7 @@ export class FetchSessions {
     if (session.epoch !== sessionEpoch) return failed(Errors.INVALID_FETCH_SESSION_EPOCH)
     if (session.usesTopicIds !== usesTopicIds) return failed(Errors.FETCH_SESSION_TOPIC_ID_ERROR)
     session.requests++
+    const { partitions } = request
     const sizeBefore = session.partitions.size
     for (const partition of partitions) session.put(partition)
     const hasGrown = session.partitions.size > sizeBefore

@@ -21,6 +21,9 @@ interface Wanted {
   readonly message?: string
 }
 
+/** Entries are the same only if both fields are. An id has a fixed length. */
+const keyOf = ({ name, topicId }: Wanted): string => (name === null ? topicId : `${topicId} ${name}`)
+
 export const deleteTopicsHandler = controllerHandler(deleteTopics, async (services, request, context) => {
   const { version } = context
   const access = accessOf(services, context)
@@ -29,21 +32,21 @@ export const deleteTopicsHandler = controllerHandler(deleteTopics, async (servic
   const enabled = services.limits.deleteTopicEnable
   const image = services.image()
   const counts = new Map<string, number>()
-  for (const { name, topicId } of named) counts.set(name ?? topicId, (counts.get(name ?? topicId) ?? 0) + 1)
+  for (const key of named.map(keyOf)) counts.set(key, (counts.get(key) ?? 0) + 1)
   const givenIds = new Set(named.flatMap(({ name, topicId }) => (name === null ? [topicId] : [])))
   const deletesAll = access.allowsCluster("delete")
   const allows = (operation: "describe" | "delete", name: string) =>
     deletesAll || access.allows(operation, "topic", name)
   const may = (operation: "describe" | "delete", name: string) => deletesAll || access.may(operation, "topic", name)
   const idsOfNames = new Set(
-    named.flatMap(({ name }) =>
-      name === null || !allows("describe", name) || !allows("delete", name)
+    named.flatMap(({ name, topicId }) =>
+      name === null || topicId !== zeroUuid || !allows("describe", name) || !allows("delete", name)
         ? []
         : (image.topics.get(name)?.topicId ?? []),
     ),
   )
   // A repeated topic has one result. If it is given by name and by id, this is the one with the name.
-  const wanted = [...new Map(named.map((each) => [each.name ?? each.topicId, each])).values()]
+  const wanted = [...new Map(named.map((each) => [keyOf(each), each])).values()]
     .filter(({ name, topicId }) => !enabled || name !== null || !idsOfNames.has(topicId))
     .map(({ name, topicId }): Wanted => {
       if (!enabled) {
@@ -62,7 +65,7 @@ export const deleteTopicsHandler = controllerHandler(deleteTopics, async (servic
       if (name === null && topicId === zeroUuid) {
         return { name, topicId, error: Errors.INVALID_REQUEST, message: "Neither topic name nor id were specified." }
       }
-      if (counts.get(name ?? topicId)! > 1) {
+      if (counts.get(keyOf({ name, topicId }))! > 1) {
         const message = `Duplicate topic ${name === null ? "id" : "name"}.`
         return { name, topicId, error: Errors.INVALID_REQUEST, message }
       }

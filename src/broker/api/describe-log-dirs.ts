@@ -14,13 +14,15 @@ import { handler } from "../services.js"
 type Directory = ResponseInputOf<typeof describeLogDirs>["results"][number]
 
 export const describeLogDirsHandler = handler(describeLogDirs, async (services, request) => {
-  const wanted =
-    request.topics === null
-      ? undefined
-      : new Map(request.topics.map(({ topic, partitions }) => [topic, new Set(partitions)]))
+  const wanted = new Map<string, Set<number>>()
+  for (const { topic, partitions } of request.topics ?? []) {
+    const indexes = wanted.get(topic) ?? new Set()
+    wanted.set(topic, indexes)
+    for (const partition of partitions) indexes.add(partition)
+  }
   const results: Directory[] = []
   for (const directory of await services.replicas.describeDirectories(
-    (topic, partition) => wanted === undefined || wanted.get(topic)?.has(partition) === true,
+    (topic, partition) => request.topics === null || wanted.get(topic)?.has(partition) === true,
   )) {
     if (directory.failed) {
       results.push({ errorCode: Errors.KAFKA_STORAGE_ERROR, logDir: directory.path, topics: [] })

@@ -4,11 +4,12 @@
  * Behaviour: null topics (in v0 an empty list) selects all. A missing topic is created if the request and
  *            `auto.create.topics.enable` allow it; the response waits until it is ready, so that it has a leader. A
  *            leader that was lost just now is returned only after the controller had time to elect another one. The
- *            returned controller is a live broker, which forwards admin requests (KRaft).
+ *            returned controller is a live broker, which forwards admin requests (KRaft). An entry with an id asks for
+ *            that id, whatever its name is. A repeated topic is returned once.
  * Versions: v4+ allowAutoTopicCreation, v10+ topic ids in the response, v12+ topic ids in the request, v13+ an error at
  *           the top (never set here).
  */
-import { isValidTopicName, zeroUuid } from "../../base/ids.js"
+import { isValidTopicName, type Uuid, zeroUuid } from "../../base/ids.js"
 import { isAlive, type MetadataImage, type TopicImage, topicById } from "../../metadata/image.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import type { ResponseInputOf } from "../../protocol/message.js"
@@ -20,6 +21,13 @@ import { subjectResource } from "../../security/acl.js"
 
 type TopicAnswer = ResponseInputOf<typeof metadata>["topics"][number]
 
+/** An entry of the request. With `byId`, its name only appears in errors of versions that need a name. */
+interface Wanted {
+  readonly byId: boolean
+  readonly name: string
+  readonly topicId: Uuid
+}
+
 export const metadataHandler = handler(metadata, (services, request, context) => {
   const { version, listenerName } = context
   const access = accessOf(services, context)
@@ -30,24 +38,31 @@ export const metadataHandler = handler(metadata, (services, request, context) =>
       ? sees(name)
       : access.may("describe", "topic", name)
   const all = request.topics === null || (version === 0 && request.topics.length === 0)
+  const requested = wantedOf(request.topics ?? [])
   const answer = (failures: ReadonlyMap<string, ErrorCode>): ResponseInputOf<typeof metadata> => {
     const image = services.image()
+    const described = new Set<TopicImage>()
     const topics = all
       ? [...image.topics.values()]
           .filter(({ name }) => sees(name))
           .map((topic) => describe(services, image, topic, listenerName))
-      : withoutDoubles(request.topics!).map(({ name, topicId }) => {
-          const byId = name === null || (version >= 10 && topicId !== zeroUuid)
-          const topic = byId ? topicById(image, topicId) : image.topics.get(name)
+      : requested.flatMap((wanted) => {
+          const { byId, name, topicId } = wanted
+          const topic = topicOf(image, wanted)
           const knownName = byId ? topic?.name : name
           // The response repeats only what the request has: the name or the id.
           if (knownName !== undefined && !mayDescribe(knownName))
-            return missing(Errors.TOPIC_AUTHORIZATION_FAILED, byId && version >= 12 ? null : (name ?? ""), topicId)
-          if (topic !== undefined) return describe(services, image, topic, listenerName)
+            return missing(Errors.TOPIC_AUTHORIZATION_FAILED, byId && version >= 12 ? null : name, topicId)
+          if (topic !== undefined) {
+            // The request may have both its name and its id.
+            if (described.has(topic)) return []
+            described.add(topic)
+            return describe(services, image, topic, listenerName)
+          }
           // Before version 12 topics are requested by name only, so the response needs a name.
           if (byId)
             return version < 12
-              ? missing(Errors.INVALID_REQUEST, name ?? "", topicId)
+              ? missing(Errors.INVALID_REQUEST, name, topicId)
               : missing(Errors.UNKNOWN_TOPIC_ID, null, topicId)
           return missing(failures.get(name) ?? unknownTopic(name), name, zeroUuid)
         })
@@ -79,8 +94,8 @@ export const metadataHandler = handler(metadata, (services, request, context) =>
     const image = services.image()
     const failures = new Map<string, ErrorCode>()
     const wanted = new Set<string>()
-    for (const { name } of request.topics!) {
-      if (name === null || image.topics.has(name) || !sees(name)) continue
+    for (const { byId, name } of requested) {
+      if (byId || image.topics.has(name) || !sees(name)) continue
       if (!access.allowsCluster("create") && !access.may("create", "topic", name))
         failures.set(name, Errors.TOPIC_AUTHORIZATION_FAILED)
       // The owner of an internal topic creates it with the settings that it needs.
@@ -98,9 +113,7 @@ export const metadataHandler = handler(metadata, (services, request, context) =>
   }
   const asked = () => {
     const image = services.image()
-    return all
-      ? image.topics.values()
-      : request.topics!.flatMap(({ name, topicId }) => topicById(image, topicId) ?? image.topics.get(name ?? "") ?? [])
+    return all ? image.topics.values() : requested.flatMap((wanted) => topicOf(image, wanted) ?? [])
   }
   if (services.outdatedMetadata.isOutdated)
     return services.outdatedMetadata.catchesUp(context).then(async (isCurrent) => (isCurrent ? complete() : "close"))
@@ -112,12 +125,18 @@ export const metadataHandler = handler(metadata, (services, request, context) =>
 
 const isReserved = (name: string): boolean => isInternalTopic(name) || name === clusterMetadataTopic
 
-/** A repeated topic is returned once. */
-function withoutDoubles<T extends { readonly name: string | null; readonly topicId: string }>(
-  topics: readonly T[],
-): T[] {
-  return [...new Map(topics.map((topic) => [topic.name ?? `id ${topic.topicId}`, topic])).values()]
+/** Decides whether each entry is a name or an id, and drops repeated ones. Java clients send ids with the name "". */
+function wantedOf(entries: readonly { readonly name: string | null; readonly topicId: Uuid }[]): Wanted[] {
+  const wanted = new Map<string, Wanted>()
+  for (const { name, topicId } of entries) {
+    const byId = name === null || topicId !== zeroUuid
+    wanted.set(byId ? `id ${topicId}` : `name ${name}`, { byId, name: name ?? "", topicId })
+  }
+  return [...wanted.values()]
 }
+
+const topicOf = (image: MetadataImage, { byId, name, topicId }: Wanted): TopicImage | undefined =>
+  byId ? topicById(image, topicId) : image.topics.get(name)
 
 const unknownTopic = (name: string): ErrorCode =>
   isValidTopicName(name) ? Errors.UNKNOWN_TOPIC_OR_PARTITION : Errors.INVALID_TOPIC_EXCEPTION
