@@ -13,7 +13,7 @@ import { join } from "node:path"
 import { inspect } from "node:util"
 import { unlistedSkip } from "../verify/skips.js"
 import type { Check, CheckContext } from "./check.js"
-import { answers } from "./answers/check.js"
+import { answers, answersWithAcls } from "./answers/check.js"
 import { BrokerProcess } from "../verify/harness/broker-process.js"
 import { parseAddress } from "../verify/harness/wire-client.js"
 import { connectStandalone } from "./clients/connect.js"
@@ -145,6 +145,7 @@ const checks: readonly Check[] = [
   ...ownClientChecks,
   tap,
   answers,
+  answersWithAcls,
   ...securityMatrixChecks,
   securityDataDirectory,
   ...otherClientChecks,

@@ -2,7 +2,9 @@
  * The check `answers`: sends the same requests to Ottla and to Apache Kafka, and compares the responses.
  *
  * The scenarios define the requests. `differences.ts` lists the allowed differences and their reasons.
+ * The check `answers-with-acls` sends the lists of topics again, to brokers whose authorizer hides some of the topics.
  */
+import { createAcls } from "../../src/protocol/messages/create-acls.js"
 import { findCoordinator } from "../../src/protocol/messages/find-coordinator.js"
 import { listGroups } from "../../src/protocol/messages/list-groups.js"
 import { until } from "../../verify/harness/until.js"
@@ -18,6 +20,8 @@ import { recordScenarios } from "./record-scenarios.js"
 import type { Scenario } from "./session.js"
 import { shareGroupScenarios } from "./share-group-scenarios.js"
 import { streamsScenarios } from "./streams-scenarios.js"
+import { topicListScenarios } from "./topic-list-scenarios.js"
+import { hiddenPrefix } from "./topic-lists.js"
 import { transactionErrorScenarios } from "./transaction-error-scenarios.js"
 import { transactionScenarios } from "./transaction-scenarios.js"
 
@@ -29,6 +33,7 @@ const scenarios: readonly Scenario[] = [
   ...recordScenarios,
   ...transactionScenarios,
   ...transactionErrorScenarios,
+  ...topicListScenarios,
 ]
 
 const settings = {
@@ -67,4 +72,31 @@ export const answers: Check = {
   about: `Apache Kafka ${kafkaVersion}: the same requests must have the same responses`,
   needsBroker: false,
   run: () => compareAnswers({ scenarios, settings, differences, prepare }),
+}
+
+const withAuthorizer = {
+  ...settings,
+  "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+  "allow.everyone.if.no.acl.found": "true",
+}
+
+/** A topic with an ACL allows only what its ACLs allow. This one allows the creation. */
+async function hideTopics(address: Address): Promise<void> {
+  const client = await WireClient.connect(address)
+  try {
+    const topics = { resourceType: 2, resourceName: hiddenPrefix, resourcePatternType: 4 }
+    const creations = [{ ...topics, principal: "User:ANONYMOUS", host: "*", operation: 5, permissionType: 3 }]
+    await client.request(createAcls, 3, { creations })
+  } finally {
+    client.close()
+  }
+  await prepare(address)
+}
+
+export const answersWithAcls: Check = {
+  name: "answers-with-acls",
+  about: `Apache Kafka ${kafkaVersion}: lists with hidden topics must have the same responses`,
+  needsBroker: false,
+  run: () =>
+    compareAnswers({ scenarios: topicListScenarios, settings: withAuthorizer, differences, prepare: hideTopics }),
 }

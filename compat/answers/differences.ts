@@ -3,6 +3,8 @@
  *
  * The check fails on any difference that is not in this list.
  */
+import { zeroUuid } from "../../src/base/ids.js"
+
 export interface KnownDifference {
   readonly reason: string
   readonly matches: (difference: { readonly label: string; readonly ottla: string; readonly kafka: string }) => boolean
@@ -44,5 +46,37 @@ export const differences: readonly KnownDifference[] = [
       /JoinGroup v\d: with (invalid|empty) metadata/.test(label) &&
       ottla.includes('"errorCode":23') &&
       kafka.includes('"errorCode":-1,'),
+  },
+  {
+    // Kafka ignores all entries without an id if one entry has an id, and refuses all ids before version 12.
+    reason: "Ottla returns a result for each entry of a Metadata request that has both names and ids",
+    matches: ({ label }) =>
+      /Metadata v13: an empty name or id, by (id|name and id)/.test(label) ||
+      /Metadata v11: (a name and the id of another|an entry with a name and|one topic by name and)/.test(label) ||
+      label.endsWith("Metadata v12: an entry with a name and one with an id"),
+  },
+  {
+    // Kafka stores only the last of the batches, and reports success.
+    reason: "Ottla stores each batch of a partition that is twice in a Produce request",
+    matches: ({ label, ottla }) =>
+      /Produce v\d+: a partition (in two entries|twice)/.test(label) && !/"errorCode":[^0]/.test(ottla),
+  },
+  {
+    // Kafka fails with an exception. After a ShareFetch that has failed in this way, there may be no session.
+    reason: "Ottla returns a result for each partition of a list for which Kafka has only UNKNOWN_SERVER_ERROR",
+    matches: ({ label, ottla, kafka }) =>
+      /lists of topics, \w+: (Share|DescribeShare|DescribeTopicPartitions)/.test(label) &&
+      !ottla.includes('"errorCode":-1') &&
+      (kafka.includes('"errorCode":-1') || (/a partition (in two|twice)/.test(label) && kafka.includes(":122,"))),
+  },
+  {
+    reason: "Ottla refuses a hidden topic that is twice in a request as hidden, and Kafka as repeated",
+    matches: ({ label, ottla, kafka }) =>
+      label.endsWith("a hidden topic twice") && ottla.includes('"errorCode":29') && kafka.includes('"errorCode":42'),
+  },
+  {
+    reason: "Ottla does not return the id of a hidden topic",
+    matches: ({ label, ottla, kafka }) =>
+      label.includes("AlterShareGroupOffsets") && kafka.replace(/<id of hidden-[^>]*>/g, zeroUuid) === ottla,
   },
 ]
