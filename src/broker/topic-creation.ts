@@ -1,9 +1,11 @@
 /**
  * Sends requests to the controller to create internal topics, and topics that a client uses before they exist.
  *
+ * A topic without a number of partitions or of replicas gets that of this broker's settings, or else the controller's.
  * Waits until this broker has the result, so that its next response about these topics is correct. Source: Kafka's
  * AutoTopicCreationManager.
  */
+import type { ConfigValues } from "../config/config-layers.js"
 import type { Env } from "../env/env.js"
 import { PeerError } from "../net/peer.js"
 import { Errors, type ErrorCode } from "../protocol/errors.js"
@@ -20,6 +22,8 @@ export interface TopicCreationOptions {
   readonly env: Env
   readonly channel: Pick<ControllerChannel, "request">
   readonly metadata: PublishedMetadata
+  /** The settings that this broker sets explicitly. */
+  readonly settings: ConfigValues
   /** Resolves when this broker has applied all published metadata. */
   readonly applied: () => Promise<void>
 }
@@ -38,6 +42,11 @@ export const topicCreationTimeoutMs = 10_000
 /** Time between log lines about refused names. */
 const warningIntervalMs = 10_000
 
+/** In CreateTopics, this number asks for the default. */
+const byDefault = -1
+/** The largest number of replicas that CreateTopics can hold. The controller refuses it. */
+const replicasMax = 0x7fff
+
 export class TopicCreation {
   #warnedMs = Number.NEGATIVE_INFINITY
 
@@ -51,7 +60,10 @@ export class TopicCreation {
     const { metadata, applied } = this.options
     const failures = new Map<string, CreationFailure>()
     try {
-      const response = await this.#ask(topics, client)
+      const response = await this.#ask(
+        topics.map((topic) => this.#withOwnDefaults(topic)),
+        client,
+      )
       for (const { name, errorCode, errorMessage } of response.topics)
         if (errorCode !== Errors.NONE && errorCode !== Errors.TOPIC_ALREADY_EXISTS)
           failures.set(name, { errorCode: errorCode as ErrorCode, errorMessage })
@@ -65,6 +77,18 @@ export class TopicCreation {
     await metadata.until((image) => made.every(({ name }) => image.topics.has(name)), topicCreationTimeoutMs)
     await applied()
     return failures
+  }
+
+  /** A separate controller does not know the settings of the brokers. */
+  #withOwnDefaults(topic: TopicToCreate): TopicToCreate {
+    const orSetting = (given: number, name: string): number =>
+      given === byDefault ? Number(this.options.settings.get(name) ?? byDefault) : given
+    const replicas = orSetting(topic.replicationFactor, "default.replication.factor")
+    return {
+      ...topic,
+      numPartitions: orSetting(topic.numPartitions, "num.partitions"),
+      replicationFactor: Math.max(-replicasMax, Math.min(replicas, replicasMax)),
+    }
   }
 
   /** A response to Metadata has no field for the reason. */

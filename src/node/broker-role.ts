@@ -190,7 +190,13 @@ export class BrokerRole {
       return { bootstrap, security: options.brokerSecurity, topic: config.string("ottla.registry.topic") ?? undefined }
     })
     const applied = () => resultWithin(env.timers, this.faults.isDiskSlow ? 0 : appliedWaitMs, this.replicas.applied())
-    const topics = new TopicCreation({ env, channel: this.channel, metadata: this.#metadata, applied })
+    const topics = new TopicCreation({
+      env,
+      channel: this.channel,
+      metadata: this.#metadata,
+      settings: config.values,
+      applied,
+    })
     const tiered = tieredStorageOf(config)
     const internalTopics = new InternalTopicCreation({
       topics,
