@@ -20,13 +20,16 @@ export async function replicaCounts(
   given: string | undefined,
 ): Promise<Map<string, number>> {
   if (given !== undefined) return new Map(originals.map(({ name }) => [name, Number(given)]))
-  const replicated = originals.filter(({ replicationFactor }) => replicationFactor > 1)
-  const brokers = replicated.length === 0 ? [] : (await destination.describeCluster()).brokers
+  const brokers = originals.length === 0 ? [] : (await destination.describeCluster()).brokers
   if (brokers.length < 2) return new Map()
   const broker = { type: "broker", name: String(brokers[0]!.id), keys: ["default.replication.factor"] } as const
   const found = (await destination.describeConfigs([broker]))[0]!
   if (found.error?.retriable === true) throw found.error
-  if (found.error !== undefined || found.configs[0]?.isDefault !== true) return new Map()
+  const setting = found.error === undefined ? found.configs[0] : undefined
+  if (setting === undefined) return new Map()
+  // Without a number, CreateTopics takes the controller's setting, and a separate controller may have another one.
+  if (!setting.isDefault) return new Map(originals.map(({ name }) => [name, Number(setting.value ?? -1)]))
+  const replicated = originals.filter(({ replicationFactor }) => replicationFactor > 1)
   const topics = replicated.map(({ name, replicationFactor }) => ({
     name,
     partitions: 1,
