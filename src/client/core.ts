@@ -17,7 +17,6 @@ import type { FetcherOptions } from "./consumer/fetcher.js"
 import type { Reset } from "./consumer/position.js"
 import {
   type AdminConfig,
-  type ClientLogger,
   type ClientOptions,
   compressionOption,
   type ConsumerConfig,
@@ -37,6 +36,7 @@ import { type Observer, unobserved } from "./observer.js"
 import { Producer, type ProducerOptions } from "./producer/producer.js"
 import { TransactionalProducer } from "./producer/transactional-producer.js"
 import { DeadLetters, type DeadLetterOptions } from "./queue/dead-letters.js"
+import { linesTo } from "./logger.js"
 import { type FetchWaits, fetchWaits } from "./queue/fetch-plan.js"
 import { type QueueConfig, queueOptions, type QueueTopic, type RecordOf } from "./queue/options.js"
 import { Queue } from "./queue/queue.js"
@@ -52,10 +52,6 @@ const answerBytesMax = 256 << 20
  * records keep their order only with sequence numbers, and with acks 0 the refusal is not reported.
  */
 const followingBatchBytes = 256 << 10
-
-const linesTo = (logger: ClientLogger): Logger => ({
-  log: (level, message, fields) => (fields === undefined ? logger[level]?.(message) : logger[level]?.(message, fields)),
-})
 
 /**
  * A broker recognises repeated batches among the last five of a producer. So an idempotent producer has at most five

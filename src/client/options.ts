@@ -10,8 +10,8 @@ import { ConfigError } from "./errors.js"
 import type { SecurityOptions } from "./security-options.js"
 
 /**
- * Receives the log lines of the client, for example `console` or a pino logger. Lines of a level without a method are
- * dropped, so `{}` disables logging.
+ * Receives the log lines of the client, for example `console` or a logger of winston or pino. A logger of pino gets the
+ * fields first, as it expects. Lines of a level without a method are dropped, so `{}` disables logging.
  */
 export interface ClientLogger {
   debug?(message: string, fields?: object): void
