@@ -5,6 +5,7 @@
  * encryption. The compiler compares these lists with the types of the options.
  */
 import type { Acl } from "./admin/acls.js"
+import type { NewPartitions, NewTopic } from "./admin/topics.js"
 import type { RetryOptions } from "./consumer/group/failed-records.js"
 import { ConfigError } from "./errors.js"
 import type {
@@ -133,6 +134,16 @@ const redrive: Names<RedriveOptions> = { max: true, ids: true, signal: true }
 
 const admin: Names<AdminConfig> = { timeoutMs: true }
 
+const newTopic: Names<NewTopic> = {
+  name: true,
+  partitions: true,
+  replicationFactor: true,
+  assignments: true,
+  configs: true,
+}
+
+const newPartitions: Names<NewPartitions> = { name: true, count: true, assignments: true }
+
 const acl: Names<Acl> = {
   principal: true,
   operation: true,
@@ -184,19 +195,21 @@ const all = {
   "call of deadLetters": deadLetters,
   "call of peek or redrive": redrive,
   admin,
+  "new topic": newTopic,
+  "topic in createPartitions": newPartitions,
   "TLS connection": tlsOptionNames,
   "rule or filter of ACLs": acl,
   schema,
   "schema registry": registry,
 }
 
-/** Errors: ConfigError, which names the option and all known ones. */
-export function refuseUnknownOptions(of: keyof typeof all, given: object): void {
+/** Errors: ConfigError, which names the option and all known ones. `ignored`: further names that are accepted. */
+export function refuseUnknownOptions(of: keyof typeof all, given: object, ignored: readonly string[] = []): void {
   if (typeof given !== "object" || given === null)
     throw new ConfigError(
       `the options of a ${of} are an object, not ${typeof given === "string" ? "a text" : String(given)}. Its options are ${Object.keys(all[of]).join(", ")}`,
     )
   for (const [name, value] of Object.entries(given))
-    if (value !== undefined && !Object.hasOwn(all[of], name))
+    if (value !== undefined && !Object.hasOwn(all[of], name) && !ignored.includes(name))
       throw new ConfigError(`${name}: a ${of} has no such option. Its options are ${Object.keys(all[of]).join(", ")}`)
 }

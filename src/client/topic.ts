@@ -6,6 +6,7 @@ import type { ConsumerRecord } from "./consumer/record.js"
 import { ClientError, ConfigError, copyOf, notStored } from "./errors.js"
 import type { Bytes, Headers } from "./producer/producer-batch.js"
 import type { ProducerRecord, RecordMetadata } from "./producer/producer.js"
+import { detailsOf, problemOfShape } from "./producer/record-problems.js"
 import { SchemaOptionError, SchemaRegistryError } from "./schema/errors.js"
 
 /**
@@ -25,6 +26,7 @@ export interface TypedRecord<K, V> extends Omit<ConsumerRecord, "key" | "value">
 
 export interface TypedProducerRecord<K, V> extends Omit<ProducerRecord, "topic" | "key" | "value" | "headers"> {
   readonly key?: K | null | undefined
+  /** null: a tombstone. undefined is refused. */
   readonly value: V | null
   readonly headers?: Headers
 }
@@ -72,9 +74,15 @@ export class Topic<K, V, SentK = K, SentV = V> {
 
   /**
    * Encodes a record. Returns no promise if both codecs return none. Throws or rejects with CodecError or
-   * SchemaRegistryError.
+   * SchemaRegistryError. Throws ConfigError for a record without a value or with an unknown field.
    */
-  encode({ key, value, ...rest }: TypedProducerRecord<SentK, SentV>): ProducerRecord | Promise<ProducerRecord> {
+  encode(record: TypedProducerRecord<SentK, SentV>): ProducerRecord | Promise<ProducerRecord> {
+    const problem = problemOfShape(record)
+    if (problem !== undefined) throw notStored(new ConfigError(problem))
+    const { key, value } = record
+    if (value === undefined)
+      throw notStored(new ConfigError(`value: a record for ${this.name} has none. For a tombstone, use null`))
+    const rest = detailsOf(record)
     const codedKey = this.#coded(this.#key, "key", key, rest.headers)
     let codedValue: Bytes | Promise<Bytes>
     try {
@@ -104,7 +112,7 @@ export class Topic<K, V, SentK = K, SentV = V> {
     }
     try {
       const coded = codec.encode(given, headers)
-      return coded instanceof Promise ? coded.catch(refuse) : coded
+      return coded instanceof Promise ? coded.then(definedBytes).catch(refuse) : definedBytes(coded)
     } catch (error) {
       return refuse(error)
     }
@@ -206,6 +214,12 @@ export const topic = <K, V, SentK = K, SentV = V>(
 
 export const inTopic = <T, Sent>(codec: Codec<T, Sent>, context: CodecContext): TopicCodec<T, Sent> =>
   codec?.inTopic?.(context) ?? { encode: (value) => codec.encode(value), decode: (bytes) => codec.decode(bytes) }
+
+/** A producer would store undefined as null. */
+function definedBytes(coded: Bytes | undefined): Bytes {
+  if (coded === undefined) throw new TypeError("the codec has returned undefined")
+  return coded
+}
 
 function decodePart<T>(
   codec: TopicCodec<T, never>,

@@ -7,7 +7,7 @@
  */
 import type { ConsumerRecord } from "../client/consumer/record.js"
 import { ClientCore } from "../client/core.js"
-import { ClosedError, ConfigError } from "../client/errors.js"
+import { ClosedError, ConfigError, notStored } from "../client/errors.js"
 import type { ClientOptions, ProducerConfig, TransactionalProducerConfig } from "../client/options.js"
 import type { Producer, ProducerRecord, RecordMetadata } from "../client/producer/producer.js"
 import type { TransactionalProducer } from "../client/producer/transactional-producer.js"
@@ -16,6 +16,7 @@ import type { Env } from "../env/env.js"
 import { defaultDiskOptions, type DiskOptions, type SimulatedDisk } from "../sim/disk.js"
 import type { Names } from "../sim/names.js"
 import type { LogLine, World } from "../sim/world.js"
+import { detailsOf, problemOfShape } from "../client/producer/record-problems.js"
 import type { Topology } from "../streams/dsl/topology.js"
 import type { TestCluster, WorldTime } from "./cluster.js"
 import { type Duration, durationMs } from "../client/duration.js"
@@ -253,9 +254,14 @@ export class Broker implements AsyncDisposable {
       })
       this.#own = { client, producer: client.producer({ lingerMs: 0 }) }
     }
-    return this.#own.producer.sendAll(
-      records.flat().map((record) => (typeof record === "string" ? { topic, value: record } : { ...record, topic })),
-    )
+    const complete: ProducerRecord[] = []
+    for (const record of records.flat()) {
+      const given = typeof record === "string" ? { value: record } : record
+      const problem = problemOfShape(given)
+      if (problem !== undefined) return Promise.reject(notStored(new ConfigError(problem)))
+      complete.push({ ...detailsOf(given), topic, key: given.key ?? null, value: given.value ?? null })
+    }
+    return this.#own.producer.sendAll(complete)
   }
 
   diskOf(broker?: number): BrokerDisk {

@@ -5,7 +5,7 @@
  * its only change. `group-state.ts` does the same for groups.
  */
 import type { ConsumerRecord } from "../client/consumer/record.js"
-import { BrokerError, ClientError } from "../client/errors.js"
+import { BrokerError, ClientError, ConfigError } from "../client/errors.js"
 import { type Network, NetworkError } from "../env/env.js"
 import { pause } from "../env/waiting.js"
 import { ConnectionClosed, WireClient } from "../net/wire-client.js"
@@ -113,14 +113,20 @@ export class Observer {
     return this.ask(running.id, api, request)
   }
 
-  /** Errors: BrokerError if the broker refuses the request. */
+  /** Errors: ConfigError for an unknown option; BrokerError if the broker refuses the request. */
   async createTopics(topics: Readonly<Record<string, number | TopicSpec>>): Promise<void> {
     const wanted = Object.entries(topics).map(([name, spec]) => {
       const {
         partitions = 1,
         replicationFactor = -1,
         configs = {},
+        ...others
       } = typeof spec === "number" ? { partitions: spec } : spec
+      for (const [option, value] of Object.entries(others))
+        if (value !== undefined)
+          throw new ConfigError(
+            `${option}: a new topic has no such option. Its options are partitions, replicationFactor, configs`,
+          )
       return {
         name,
         numPartitions: partitions,

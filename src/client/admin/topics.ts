@@ -6,6 +6,7 @@ import { createTopics as createTopicsApi } from "../../protocol/messages/create-
 import { deleteTopics as deleteTopicsApi } from "../../protocol/messages/delete-topics.js"
 import { describeTopicPartitions } from "../../protocol/messages/describe-topic-partitions.js"
 import { BrokerError } from "../errors.js"
+import { refuseUnknownOptions } from "../option-names.js"
 import {
   type Call,
   type CallOptions,
@@ -19,9 +20,9 @@ import {
 
 export interface NewTopic {
   readonly name: string
-  /** Default: the broker's `num.partitions`. */
+  /** Default: the controller's `num.partitions`. */
   readonly partitions?: number | undefined
-  /** Default: the broker's `default.replication.factor`. */
+  /** Default: the controller's `default.replication.factor`. */
   readonly replicationFactor?: number | undefined
   /** Brokers of each partition, with the preferred leader first. Replaces `partitions` and `replicationFactor`. */
   readonly assignments?: readonly (readonly number[])[]
@@ -81,12 +82,15 @@ const absence = (name: string | null, errorCode: number): string | undefined =>
 const noTopicId = "AAAAAAAAAAAAAAAAAAAAAA"
 /** Largest number of partitions in one response. */
 const describedPartitionsMax = 2000
+/** A result of `listTopics` can be passed to `createTopics` and `createPartitions`. */
+const listedFields: readonly (keyof ListedTopic)[] = ["topicId", "isInternal", "partitions", "replicationFactor"]
 
 export async function createTopics(
   routing: Routing,
   topics: readonly NewTopic[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly name: string }, CreatedTopic>[]> {
+  for (const topic of topics) refuseUnknownOptions("new topic", topic, listedFields)
   // If a response is lost, the request is sent again. The id lets the broker return the result of the first attempt
   // instead of an error that the topic exists.
   const requestId = routing.newRequestId()
@@ -155,6 +159,7 @@ export async function createPartitions(
   topics: readonly NewPartitions[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly name: string }>[]> {
+  for (const topic of topics) refuseUnknownOptions("topic in createPartitions", topic, listedFields)
   const outcomes = await routing.each(topics, routing.begin(options), async (batch, call) => {
     const answer = await routing.controller(
       createPartitionsApi,

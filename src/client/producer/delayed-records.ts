@@ -25,8 +25,11 @@ export function problemOfDelay({ notBefore, delay }: ProducerRecord): string | u
   }
 }
 
-export function withNotBefore({ notBefore, delay, ...record }: ProducerRecord, nowMs: number): ProducerRecord {
+export function withNotBefore(record: ProducerRecord, nowMs: number): ProducerRecord {
+  // The fields may be getters of a class, which a spread would omit.
+  const { topic, key, value, partition, timestamp, notBefore, delay } = record
   const ms = Math.ceil(delay === undefined ? Number(notBefore) : nowMs + durationMs(delay))
   const others = listOf(record.headers ?? []).filter(({ key }) => key !== notBeforeHeader)
-  return { ...record, notBefore: ms, headers: [...others, { key: notBeforeHeader, value: String(ms) }] }
+  const headers = [...others, { key: notBeforeHeader, value: String(ms) }]
+  return { topic, key, value, headers, partition, timestamp, notBefore: ms } as ProducerRecord
 }

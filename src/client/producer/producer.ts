@@ -38,7 +38,7 @@ import { TracedDelivery } from "../tracing/traced-delivery.js"
 export interface ProducerRecord {
   readonly topic: string
   readonly key?: Bytes
-  /** null: a tombstone. */
+  /** null or absent: a tombstone. */
   readonly value?: Bytes
   readonly headers?: Headers
   /**
@@ -79,6 +79,8 @@ const spareBatchesMax = 64
  * before the partition was created, or come from a broker that is behind.
  */
 const viewsWithoutPartition = 2
+
+const noArray = (): ClientError => notStored(new ConfigError("records: it is not an array. Use send for one record"))
 
 interface Sticky {
   partition: number
@@ -170,6 +172,7 @@ export class Producer implements AsyncDisposable {
    * does not exist.
    */
   async sendAll(records: readonly ProducerRecord[], { signal }: Abortable = {}): Promise<RecordMetadata[]> {
+    if (!Array.isArray(records)) throw noArray()
     let error: unknown = signal?.aborted === true ? signal.reason : this.#whyNoMore()
     for (let index = 0; error === undefined && index < records.length; index++) error = this.#problemOf(records[index]!)
     if (error !== undefined && this.options.tracing?.look()) this.options.tracing.refused(records, error)
@@ -184,10 +187,11 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Sends records in order. Resolves when each is stored or has failed, and never rejects. For many records, this is
-   * faster than one promise per record. Errors of single records: as `send`.
+   * Sends records in order. Resolves when each is stored or has failed, and rejects only if `records` is not an array.
+   * For many records, this is faster than one promise per record. Errors of single records: as `send`.
    */
   sendAllSettled(records: readonly ProducerRecord[], { signal }: Abortable = {}): Promise<Settled> {
+    if (!Array.isArray(records)) return Promise.reject(noArray())
     const refused = this.#whyNoMore()
     return this.#settle(records, (record, delivery) => this.#accept(record, delivery, signal, refused))
   }

@@ -1,15 +1,16 @@
 /**
- * Checks records before they are sent, for callers that do not use TypeScript.
+ * Checks records before they are sent. The compiler does not check JavaScript, `any` or the extra fields of a variable.
  *
  * Invariant: a record without a problem can be encoded.
  */
+import type { ConsumerRecord } from "../consumer/record.js"
 import { isDelayed, problemOfDelay } from "./delayed-records.js"
 import type { ProducerRecord } from "./producer.js"
 
 /** Returns a message that names the field and its allowed values. Undefined: the record is valid. */
 export function problemOf(record: ProducerRecord): string | undefined {
-  if (typeof record !== "object" || record === null)
-    return `record: ${nameOf(record)} is not a record. Use { topic, value }`
+  const ofShape = problemOfShape(record)
+  if (ofShape !== undefined) return ofShape
   const { topic, key, value, headers, partition, timestamp } = record
   if (typeof topic !== "string" || topic === "") return "topic: the name of a topic is missing"
   if (key !== undefined && !isBytes(key)) return `key: ${nameOf(key)} is ${bytesAre}`
@@ -21,6 +22,63 @@ export function problemOf(record: ProducerRecord): string | undefined {
   const problem = isDelayed(record) ? problemOfDelay(record) : undefined
   return problem ?? (headers === undefined ? undefined : problemOfHeaders(headers))
 }
+
+/**
+ * Refuses what is not a record, and fields that a record does not have. If they were ignored, a record with its content
+ * under another name would be stored as a tombstone.
+ */
+export function problemOfShape(record: unknown): string | undefined {
+  if (typeof record !== "object" || record === null || Symbol.iterator in record)
+    return `record: ${nameOf(record)} is not a record. Use an object with the field value`
+  for (const name in record)
+    if (!isField(name as Field) && isMistake(record, name))
+      return `${name}: a record has no such field. Its fields are topic, key, value, headers, partition, timestamp, notBefore, delay`
+  return undefined
+}
+
+/** A record that was read can be sent again. */
+type Field = keyof ProducerRecord | keyof ConsumerRecord
+
+/** This runs for each field of each record, and a switch is faster than a set. The compiler checks its cases. */
+function isField(name: Field): boolean {
+  switch (name) {
+    case "topic":
+    case "key":
+    case "value":
+    case "headers":
+    case "partition":
+    case "timestamp":
+    case "notBefore":
+    case "delay":
+    case "offset":
+    case "timestampType":
+      return true
+    default:
+      name satisfies never
+      return false
+  }
+}
+
+/** An instance of a class that has a value may have other fields, for example those that its getters read. */
+function isMistake(record: object, name: string): boolean {
+  if (!Object.hasOwn(record, name) || (record as Record<string, unknown>)[name] === undefined) return false
+  // Objects of another context, as under Jest, have another Object.prototype.
+  const isInstance = Object.getPrototypeOf(Object.getPrototypeOf(record) ?? Object.prototype) !== null
+  return !(isInstance && "value" in record)
+}
+
+/** Returns the fields that are set, except topic, key and value. A spread would omit the getters of a class. */
+export function detailsOf({ headers, partition, timestamp, notBefore, delay }: Details): Details {
+  const details: { -readonly [Name in keyof Details]: Details[Name] } = {}
+  if (headers !== undefined) details.headers = headers
+  if (partition !== undefined) details.partition = partition
+  if (timestamp !== undefined) details.timestamp = timestamp
+  if (notBefore !== undefined) details.notBefore = notBefore
+  if (delay !== undefined) details.delay = delay
+  return details
+}
+
+type Details = Omit<ProducerRecord, "topic" | "key" | "value">
 
 function problemOfHeaders(headers: unknown): string | undefined {
   if (Array.isArray(headers)) return problemOfList(headers)
