@@ -9,7 +9,7 @@ import type { OffsetCommits, Resolved } from "./offset-commits.js"
 import { PausedPartitions } from "./paused-partitions.js"
 
 export interface AssignedPartition extends Resolved {
-  /** The partition was revoked, or the program has called `seek`. The current batch is outdated. */
+  /** The partition is lost, or the program has called `seek`. The current batch is outdated. */
   isStale: boolean
   /** Processing of the current batch. */
   work: Promise<void> | undefined
@@ -96,7 +96,7 @@ export class AssignedPartitions {
    */
   async remove(core: GroupConsumer, partitions: readonly Place[], isLost: boolean): Promise<void> {
     const going = partitions.flatMap(({ topic, partition }) => this.get(topic, partition) ?? [])
-    for (const each of going) each.isStale = true
+    if (isLost) for (const each of going) each.isStale = true
     await Promise.all(going.map(({ work }) => work))
     if (!isLost) await this.offsets.commit(core, going)
     for (const { topic, partition } of going) this.#assigned.delete(keyOf(topic, partition))

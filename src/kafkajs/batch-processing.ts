@@ -173,7 +173,8 @@ export class BatchProcessing {
               ),
         uncommittedOffsets: () => uncommitted(partitions.all),
         isRunning: () => !signal.aborted,
-        isStale: () => this.#isOver(assigned),
+        // A function that returns early must not have the rest of its batch resolved, which would skip these messages.
+        isStale: () => (eachBatchAutoResolve ? assigned.isStale : this.#isOver(assigned)),
       })
       if (eachBatchAutoResolve && !assigned.isStale) resolve(assigned, batch.lastOffset())
     } else if (eachMessage !== undefined)

@@ -107,12 +107,14 @@ export class Connection {
     return this.#admin
   }
 
-  async close(): Promise<void> {
+  /** Refuses further use at once. The client stays open for earlier calls until `earlier` has resolved. */
+  async close(earlier?: Promise<unknown>): Promise<void> {
     this.#opening?.stop.abort()
     this.#opening = undefined
     const client = this.#client
     this.#client = undefined
     this.#admin = undefined
+    if (earlier !== undefined) await earlier
     await client?.close()
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Commits the offsets of a kafkajs consumer automatically: after each batch, an interval or a number of messages, or
- * never.
+ * Commits the offsets of a kafkajs consumer automatically: after each batch, and within a batch after an interval or a
+ * number of messages.
  *
  * Invariant: only offsets after resolved messages or from `seek` are committed.
  */
@@ -50,7 +50,7 @@ export class OffsetCommits {
     const isDue =
       (autoCommitInterval !== null && nowMs - this.#lastCommitMs >= autoCommitInterval) ||
       (autoCommitThreshold !== null && count >= autoCommitThreshold) ||
-      (isBatchOver && autoCommitInterval === null && autoCommitThreshold === null)
+      isBatchOver
     if (count === 0 || !isDue) return
     this.#lastCommitMs = nowMs
     await this.commit(core, partitions)

@@ -12,6 +12,7 @@ import type {
 } from "../client/producer/producer.js"
 import type { TransactionalProducer } from "../client/producer/transactional-producer.js"
 import type { Clock } from "../env/env.js"
+import { deferred } from "../env/waiting.js"
 import type { Connection } from "./connection.js"
 import { CompressionTypes } from "./constants.js"
 import { KafkaJSNonRetriableError, KafkaJSNotImplemented, translated } from "./errors.js"
@@ -90,6 +91,8 @@ export class Producer {
   #transactional: TransactionalProducer | undefined
   #transaction: Transaction | undefined
   #isBeginning = false
+  /** One promise for each call of `send` whose messages the client does not have yet. They do not reject. */
+  readonly #preparing = new Set<Promise<void>>()
   readonly #choose: ReturnType<ICustomPartitioner> | undefined
 
   constructor(
@@ -106,10 +109,11 @@ export class Producer {
     this.#events.emit("producer.connect", null)
   }
 
+  /** Stores the messages of earlier calls of `send` first. */
   async disconnect(): Promise<void> {
     this.#producers.clear()
     this.#transactional = this.#transaction = undefined
-    await translated(this.parts.connection.close())
+    await translated(this.parts.connection.close(Promise.all(this.#preparing)))
     this.#events.emit("producer.disconnect", null)
   }
 
@@ -144,7 +148,11 @@ export class Producer {
           ...(transactionTimeout !== undefined && { transactionTimeoutMs: transactionTimeout }),
         }),
       )
-      this.#transaction = await beginTransaction(this.#transactional, (batch, sink) => this.#send(batch, true, sink))
+      this.#transaction = await beginTransaction(
+        this.#transactional,
+        (batch, sink) => this.#send(batch, true, sink),
+        () => Promise.all(this.#preparing),
+      )
       return this.#transaction
     } finally {
       this.#isBeginning = false
@@ -178,18 +186,26 @@ export class Producer {
       throw new KafkaJSNonRetriableError(
         "Not requiring ack for all messages invalidates the idempotent producer's EoS guarantees",
       )
-    const producer = await translated(() => sink(batch))
-    const records: ReturnType<typeof recordOf>[] = []
-    for (const { topic, messages } of topicMessages) {
-      const partitionMetadata =
-        this.#choose === undefined || messages.length === 0 ? [] : await partitionsOf(admin, topic)
-      for (const message of messages)
-        records.push(
-          recordOf(topic, message, this.#choose?.({ topic, partitionMetadata, message }) ?? message.partition),
-        )
+    const prepared = deferred()
+    this.#preparing.add(prepared.promise)
+    let stored: Promise<Stored[]>
+    try {
+      const producer = await translated(() => sink(batch))
+      const records: CoreRecord[] = []
+      for (const { topic, messages } of topicMessages) {
+        const partitionMetadata =
+          this.#choose === undefined || messages.length === 0 ? [] : await partitionsOf(admin, topic)
+        for (const message of messages)
+          records.push(
+            recordOf(topic, message, this.#choose?.({ topic, partitionMetadata, message }) ?? message.partition),
+          )
+      }
+      stored = producer.sendAll(records)
+    } finally {
+      this.#preparing.delete(prepared.promise)
+      prepared.resolve()
     }
-    const stored = await translated(producer.sendAll(records))
-    return answers(stored)
+    return answers(await translated(stored))
   }
 
   #producer(acks = -1, compression: CompressionTypes = CompressionTypes.None, timeoutMs = defaultTimeoutMs) {

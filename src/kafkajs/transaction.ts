@@ -19,7 +19,12 @@ export interface Transaction {
 /** Sends the messages of a batch to the place that `sink` returns for its options. */
 export type SendBatch = (batch: ProducerBatch, sink: (batch: ProducerBatch) => RecordSink) => Promise<RecordMetadata[]>
 
-export async function beginTransaction(producer: TransactionalProducer, sendBatch: SendBatch): Promise<Transaction> {
+/** `handedOver` resolves when the earlier calls of `sendBatch` have given their messages to their sinks. */
+export async function beginTransaction(
+  producer: TransactionalProducer,
+  sendBatch: SendBatch,
+  handedOver: () => Promise<unknown>,
+): Promise<Transaction> {
   const core = (await translated(producer.begin())) as OpenTransaction
   let isEnding = false
   const isActive = () => core.isOpen && !isEnding
@@ -55,7 +60,7 @@ export async function beginTransaction(producer: TransactionalProducer, sendBatc
       )
       await translated(core.sendOffsets({ groupId: consumerGroupId, offsets }))
     },
-    commit: () => end(() => core.commit()),
+    commit: () => end(() => handedOver().then(() => core.commit())),
     abort: () => end(() => core.abort()),
   }
 }
