@@ -8,6 +8,7 @@ import { inspect } from "node:util"
 import type { Env, Logger } from "../env/env.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
 import { Admin } from "./admin/admin.js"
+import { isInAwaitedCall } from "./awaited-calls.js"
 import { Cluster, type ClusterOptions } from "./cluster.js"
 import { ClosedError, ConfigError } from "./errors.js"
 import { Consumer, type ConsumerOptions } from "./consumer/consumer.js"
@@ -72,7 +73,9 @@ export class ClientCore implements AsyncDisposable {
   readonly #metadataMaxAgeMs: number
   readonly #retryBackoffMaxMs: number
   readonly #open = new Set<{ close(): Promise<void> }>()
+  #acceptsMembers = true
   #isClosed = false
+  #closing: Promise<void> | undefined
 
   private readonly env: Env
 
@@ -172,8 +175,8 @@ export class ClientCore implements AsyncDisposable {
   consumer(config: GroupConsumerConfig): GroupConsumer
   consumer(config: ConsumerConfig & { readonly groupId?: undefined }): Consumer
   consumer(config: ConsumerConfig | GroupConsumerConfig): Consumer | GroupConsumer {
-    if (this.#isClosed) throw new ClosedError("the client")
     const isMember = "groupId" in config && config.groupId !== undefined
+    if (this.#isClosed || (isMember && !this.#acceptsMembers)) throw new ClosedError("the client")
     refuseUnknownOptions(isMember ? "consumer of a group" : "consumer", config)
     const reading = this.#readingOptions(config)
     const options = isMember ? groupConsumerOptions(config, reading) : { ...this.#readSet(config), ...reading }
@@ -196,7 +199,7 @@ export class ClientCore implements AsyncDisposable {
    * partition, and acknowledge each record separately. Errors: ConfigError.
    */
   queue<const T extends QueueTopic>(config: QueueConfig<T>): Queue<RecordOf<T>> {
-    if (this.#isClosed) throw new ClosedError("the client")
+    if (!this.#acceptsMembers) throw new ClosedError("the client")
     const options = { ...queueOptions(config, answerBytesMax), waits: this.fetchWaits }
     const queue: Queue<RecordOf<T>> = new Queue(this.env, this.#cluster, options, {
       producer: () => this.#deadLetterProducer(),
@@ -303,12 +306,35 @@ export class ClientCore implements AsyncDisposable {
     })
   }
 
+  get #members(): (GroupConsumer | Queue<unknown>)[] {
+    return [...this.#open].filter((each) => each instanceof GroupConsumer || each instanceof Queue)
+  }
+
   /**
-   * Closes all producers and consumers, then the connections. Producers first send their waiting records, and members
-   * leave their groups.
+   * Closes the consumers of groups and the queues, and refuses new ones. Their handlers can use the rest of the client.
+   * @internal
    */
-  async close(): Promise<void> {
-    if (this.#isClosed) return
+  async closeMembers(): Promise<void> {
+    this.#acceptsMembers = false
+    // A handler may be waiting for a record that lingers.
+    for (const each of this.#open) if (each instanceof Producer) void each.flush()
+    await Promise.all(this.#members.map((each) => each.close()))
+  }
+
+  /**
+   * Closes the client in three steps. Consumers of groups and queues finish their running handlers, commit and leave.
+   * Then producers send their waiting records, and then the connections are closed.
+   *
+   * A further call waits for the first one, unless it may come from a handler that the first one waits for.
+   */
+  close(): Promise<void> {
+    if (this.#closing === undefined) return (this.#closing = this.#close())
+    return this.#members.some(({ isRunning }) => isRunning) || isInAwaitedCall() ? Promise.resolve() : this.#closing
+  }
+
+  async #close(): Promise<void> {
+    if (this.#members.length > 0) await this.closeMembers()
+    this.#acceptsMembers = false
     this.#isClosed = true
     await Promise.all([...this.#open].map((each) => each.close()))
     this.#cluster.close()

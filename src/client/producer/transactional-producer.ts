@@ -7,6 +7,7 @@
 import { within } from "../../env/waiting.js"
 import { denialOf } from "../denial.js"
 import type { Env } from "../../env/env.js"
+import { callAwaited } from "../awaited-calls.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster.js"
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
@@ -221,13 +222,14 @@ export class TransactionalProducer implements AsyncDisposable {
    * records from now on.
    *
    * If a transaction is aborted because the group or the cluster has changed, its records are processed again. Ends
-   * at the consumer's `until`, when `signal` aborts or when the consumer is closed. Errors: the error of the handler,
-   * after its transaction is aborted; those of `poll`; TransactionError.
+   * at the consumer's `until`, or after the current transaction when `signal` aborts or the consumer is closed.
+   * Errors: the error of the handler, after its transaction is aborted; those of `poll`; TransactionError.
    */
   async process(consumer: GroupConsumer, handler: RecordsHandler, options: ProcessOptions = {}): Promise<void> {
     this.#check()
     this.#identity ??= await this.#initialize()
-    const traced = this.options.tracing?.around(handler, consumer.transactional?.groupId) ?? handler
+    const awaited: RecordsHandler = (records, transaction) => callAwaited(() => handler(records, transaction))
+    const traced = this.options.tracing?.around(awaited, consumer.transactional?.groupId) ?? awaited
     await processInTransactions(this.env, this, this.#requests, consumer, traced, options)
   }
 

@@ -27,6 +27,7 @@ import { receiveFrom } from "./receive.js"
 import { mayRead, permitted, retryTopicOf } from "./retry-topics.js"
 import { type MemberOptions, ShareMember, type Taker } from "./share-member.js"
 import { noShareGroups } from "./share-membership.js"
+import { thrownText } from "../thrown-text.js"
 import type { Tracing } from "../tracing/tracing.js"
 
 export interface QueueOwner {
@@ -64,7 +65,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     private readonly options: CheckedQueueConfig & MemberOptions,
     private readonly owner: QueueOwner,
   ) {
-    this.#member = new ShareMember(env, cluster, options)
+    this.#member = new ShareMember(env, cluster, options, () => this.#restoreSettings())
     this.#admin = new Admin(env, cluster, { timeoutMs: options.maxBlockMs })
     const { group, topics, settings } = options
     const keepsIsolation = "share.isolation.level" in settings
@@ -227,6 +228,26 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     if (defined === undefined && !("share.isolation.level" in settings))
       await readCommittedIfNew(this.cluster, this.#admin, group, signal)
     this.warnings = await warnOfSkippedRecords(this.cluster, this.#admin, this.options, signal)
+  }
+
+  /** Writes the group's settings again, because brokers that have forgotten a member may have lost all their data. */
+  async #restoreSettings(): Promise<void> {
+    const { group, settings, maxBlockMs } = this.options
+    const { signal } = this.#ended
+    if (Object.keys(settings).length === 0) return
+    try {
+      await patiently(this.cluster, maxBlockMs, signal, () =>
+        ensureGroupSettings(this.cluster, this.#admin, group, settings, signal),
+      )
+    } catch (error) {
+      const line = "the settings of a queue could not be checked after it has joined its group again"
+      if (!signal.aborted) this.env.log.log("warn", line, { groupId: group, error: thrownText(error) })
+    }
+  }
+
+  /** @internal */
+  get isRunning(): boolean {
+    return this.#run !== undefined
   }
 
   /**

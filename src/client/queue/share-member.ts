@@ -21,7 +21,7 @@ import { Ack, type Lock } from "./lock.js"
 import { holdMsMax, type KeeperHost, LockKeeper } from "./lock-keeper.js"
 import { jobOf } from "./retry-topics.js"
 import { Routes } from "./routes.js"
-import { ShareMembership } from "./share-membership.js"
+import { type MembershipEvents, ShareMembership } from "./share-membership.js"
 import type { SharePartition } from "./share-partition.js"
 import type { SessionHost } from "./share-session.js"
 
@@ -94,6 +94,7 @@ export class ShareMember implements SessionHost, KeeperHost {
     readonly env: Env,
     readonly cluster: Cluster,
     options: MemberOptions,
+    rejoined: MembershipEvents["rejoined"],
   ) {
     this.memberId = env.random.uuid()
     this.group = options.group
@@ -101,6 +102,7 @@ export class ShareMember implements SessionHost, KeeperHost {
     this.waits = options.waits
     this.#membership = new ShareMembership(env, cluster, options, this.memberId, this.retryTopics, {
       assigned: this.moved,
+      rejoined,
       failed: (error, isFinal) => (isFinal ? this.refuse(error) : this.failed(error)),
     })
     this.routes = new Routes(this, options, this.#membership.assigned)

@@ -8,6 +8,7 @@
 import type { Env, Timer } from "../../../env/env.js"
 import { deferred, within } from "../../../env/waiting.js"
 import { type Abortable, unlessAborted } from "../../abort.js"
+import { isInAwaitedCall } from "../../awaited-calls.js"
 import type { Cluster } from "../../cluster.js"
 import { inBackground } from "../../background.js"
 import { ClientError, ClosedError, ConfigError, UnreadableError } from "../../errors.js"
@@ -85,6 +86,12 @@ export class GroupConsumer extends RecordReader {
   readonly #awaitedSinceMs = new WeakMap<Assigned, number>()
   /** Partitions whose revocation was reported to the listeners. */
   readonly #reportedRevoked = new WeakSet<Assigned>()
+  /** Resolves when the listeners have handled the last revocation. */
+  #revocationReported: Promise<void> | undefined
+  /** Resolves when the handler of `process` or a listener calls `close`, which then must not wait for its caller. */
+  readonly #closedFromInside = deferred()
+  /** `close` gives up all partitions, also those of a rebalance that has not reported them yet. */
+  #isGivingUpAll = false
   /** The consumer is leaving its group, and nothing can be committed. */
   #isLeaving = false
   /** Partitions are being taken or given up. */
@@ -327,12 +334,15 @@ export class GroupConsumer extends RecordReader {
     const positions = going.map(({ position }) => position)
     for (const each of going) this.#awaitedSinceMs.set(each, this.env.clock.monotonicMs())
     for (const position of positions) position.isHeld = true
-    const { work } = this.#processed
+    const { work, isTransactional } = this.#processed
     if (work !== undefined) await work.drop(positions, isLost ? lastHandlersMs : rebalanceTimeoutMs)
-    else if (!isLost && this.#closing === undefined) await this.#processed.whenProcessed(positions, rebalanceTimeoutMs)
-    if (!isLost && this.#closing === undefined) await this.#commits.byItself(going)
+    else if (!isLost && (this.#closing === undefined || isTransactional))
+      await this.#processed.whenProcessed(positions, rebalanceTimeoutMs)
+    if (!isLost && !this.#isGivingUpAll) await this.#commits.byItself(going)
+    if (this.#isGivingUpAll) return
     for (const each of going) this.#reportedRevoked.add(each)
-    await this.#listeners.notify(isLost ? "lost" : "revoked", going)
+    this.#revocationReported = this.#listeners.notify(isLost ? "lost" : "revoked", going)
+    await this.#revocationReported
     for (const each of going) this.#followIfUnfinished(each)
     for (const each of going) if (this.#processed.remove(each)) this.fetcher.remove(each.topic, each.partition)
   }
@@ -488,11 +498,20 @@ export class GroupConsumer extends RecordReader {
 
   // Closing
 
+  /** @internal */
+  get isRunning(): boolean {
+    return this.#run !== undefined
+  }
+
   /**
-   * Ends a run, commits the processed records unless `autoCommit` is off, calls the listeners with "revoked", and
-   * leaves the group. All steps have time limits. A static member does not leave the group before its session ends.
+   * Waits for the running handlers of `run` or `process`, commits the processed records unless `autoCommit` is off,
+   * calls the listeners with "revoked", and leaves the group. All steps have time limits. A static member does not
+   * leave the group before its session ends.
+   *
+   * It does not wait for the records that `poll` or an iteration has returned last. They are read again.
    */
   close(): Promise<void> {
+    if (isInAwaitedCall()) this.#closedFromInside.resolve()
     this.#closing ??= this.#close().finally(this.closed)
     return this.#closing
   }
@@ -501,22 +520,30 @@ export class GroupConsumer extends RecordReader {
     this.#commits.end()
     this.#handedOver.end()
     this.#topicTimer?.cancel()
+    this.endReading()
+    const { ended } = this.transactional
+    if (ended !== undefined) await within(this.env.timers, lastHandlersMs, this.#unlessCaller(ended))
     // Records that the program still has do not count as processed, and the consumer does not wait for them.
     this.#processed.endWaits()
-    this.endReading()
     if (this.#run !== undefined) {
       this.#run.end()
       await within(this.env.timers, lastHandlersMs, this.#run.ended)
     }
     this.#loop.end()
     await this.#commits.byItself()
+    this.#isGivingUpAll = true
     const going = this.#processed.all.filter((each) => !this.#reportedRevoked.has(each))
-    if (going.length > 0) await within(this.env.timers, lastHandlersMs, this.#listeners.notify("revoked", going))
+    const reported = going.length > 0 ? this.#listeners.notify("revoked", going) : undefined
+    await within(this.env.timers, lastHandlersMs, Promise.all([reported, this.#unlessCaller(this.#revocationReported)]))
     this.#isLeaving = true
     this.#offsets.end()
     this.#processed.clear()
     await this.#leave()
     this.#coordinator.close()
+  }
+
+  #unlessCaller(work: Promise<void> | undefined): Promise<void> {
+    return Promise.race([work, this.#closedFromInside.promise])
   }
 
   async #leave(): Promise<void> {

@@ -69,7 +69,9 @@ export class Processed {
     return true
   }
 
+  /** Gives up all partitions. A transaction cannot commit the results of their uncommitted records afterwards. */
   clear(): void {
+    for (const [key, { uncommittedFrom }] of this.#assigned) if (uncommittedFrom !== undefined) this.#lost.add(key)
     this.#assigned.clear()
   }
 

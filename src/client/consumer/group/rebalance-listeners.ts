@@ -4,6 +4,7 @@
  */
 import type { Env } from "../../../env/env.js"
 import { within } from "../../../env/waiting.js"
+import { callAwaited } from "../../awaited-calls.js"
 import { thrownText } from "../../thrown-text.js"
 import type { TopicPartition } from "../record-reader.js"
 
@@ -42,7 +43,7 @@ export class RebalanceListeners {
     env.log.log("debug", `partitions ${type}`, { groupId, partitions: event.partitions })
     const listening = [...this.#listeners].map(async (listener) => {
       try {
-        await listener(event)
+        await callAwaited(() => listener(event))
       } catch (error) {
         env.log.log("error", "a listener of onRebalance has failed", { groupId, error: thrownText(error) })
       }

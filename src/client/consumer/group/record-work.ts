@@ -6,7 +6,7 @@
  * contains every record whose handler has not resolved and that is not in a dead-letter topic.
  */
 import type { Clock, Env, Timer } from "../../../env/env.js"
-import { within } from "../../../env/waiting.js"
+import { type Deferred, deferred, within } from "../../../env/waiting.js"
 import type { Position } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import type { FailedRecords } from "./failed-records.js"
@@ -69,7 +69,8 @@ interface PartitionWork {
   bytes: number
   readonly lanes: Map<string, Lane>
   active: number
-  onIdle: (() => void) | undefined
+  /** Resolves when `active` is 0. A rebalance and the end of the run can wait for it at the same time. */
+  idle: Deferred | undefined
   isDropped: boolean
   isAborted: boolean
 }
@@ -144,7 +145,7 @@ export class RecordWork {
         bytes: 0,
         lanes: new Map(),
         active: 0,
-        onIdle: undefined,
+        idle: undefined,
         isDropped: false,
         isAborted: false,
       }
@@ -227,7 +228,7 @@ export class RecordWork {
       if (own !== undefined) partition.signals.delete(own)
       partition.active--
       if (isDone) this.#finished(partition, entry)
-      if (partition.active === 0) partition.onIdle?.()
+      if (partition.active === 0) partition.idle?.resolve()
       if (delayMs !== undefined) this.#startAgain(lane, entry, delayMs)
       else if (lane.waiting.length > 0) this.#ready.push(lane)
       else if (partition.lanes.get(lane.key) === lane) partition.lanes.delete(lane.key)
@@ -356,12 +357,7 @@ export class RecordWork {
     for (const partition of partitions) abort(partition)
     const active = partitions.filter((partition) => partition.active > 0)
     if (active.length === 0) return
-    const idle = active.map(
-      (partition) =>
-        new Promise<void>((resolve) => {
-          partition.onIdle = resolve
-        }),
-    )
+    const idle = active.map((partition) => (partition.idle ??= deferred()).promise)
     await within(this.env.timers, withinMs, Promise.all(idle))
   }
 }

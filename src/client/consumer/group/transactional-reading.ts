@@ -4,6 +4,7 @@
  * Invariant: offsets are committed only if the consumer has had all partitions without interruption since it returned
  * their records. Otherwise another member may have processed the same records (KIP-447).
  */
+import { type Deferred, deferred } from "../../../env/waiting.js"
 import { Errors } from "../../../protocol/errors.js"
 import { ConfigError, GroupError } from "../../errors.js"
 import type { Identity, Membership } from "./membership.js"
@@ -41,6 +42,8 @@ export interface OffsetsOfGroup {
 }
 
 export class TransactionalReading {
+  #ended: Deferred | undefined
+
   constructor(
     private readonly processed: Processed,
     private readonly membership: Membership,
@@ -60,6 +63,15 @@ export class TransactionalReading {
     this.#check()
     this.host.preferCommitted()
     this.processed.isTransactional = true
+    this.#ended ??= deferred()
+  }
+
+  /**
+   * Resolves at `end`. Undefined: `process` is not running.
+   * @internal
+   */
+  get ended(): Promise<void> | undefined {
+    return this.#ended?.promise
   }
 
   get isClosed(): boolean {
@@ -68,6 +80,8 @@ export class TransactionalReading {
 
   end(): void {
     this.processed.isTransactional = false
+    this.#ended?.resolve()
+    this.#ended = undefined
     this.processed.endWaits()
   }
 
