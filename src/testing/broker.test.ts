@@ -10,6 +10,7 @@ import { runInNewContext } from "node:vm"
 import { hangMs } from "../../verify/harness/until.js"
 import { Client } from "../client/index.js"
 import { createNodeEnv } from "../env/node/index.js"
+import { deferred } from "../env/waiting.js"
 import { WireClient } from "../net/wire-client.js"
 import { apiVersions } from "../protocol/messages/api-versions.js"
 import { createBroker } from "./index.js"
@@ -224,3 +225,25 @@ test("a broker that is not closed does not keep the process alive, but a waiting
     console.log("stored")`)
   assert.deepEqual([waiting.status, waiting.stdout], [0, "stored\n"])
 })
+
+for (const isClosing of [false, true])
+  test(`a broker that closes lets running handlers send with any client${isClosing ? ", also those of a closing client" : ""}`, async () => {
+    const broker = await createBroker({ topics: { in: 1, out: 1 } })
+    await broker.produce("in", "a")
+    const [client, producer] = [broker.client(), broker.client().producer()]
+    const [begun, released] = [deferred(), deferred()]
+    let offset: bigint | undefined
+    const running = client.consumer({ groupId: "g", topics: ["in"], from: "earliest" }).run(async ({ value }) => {
+      begun.resolve()
+      await released.promise
+      await client.admin().listTopics()
+      offset = (await producer.send({ topic: "out", value })).offset
+    })
+    await begun.promise
+    if (isClosing) void client.close()
+    const closed = broker.close()
+    released.resolve()
+    await closed
+    assert.equal(offset, 0n)
+    await running
+  })

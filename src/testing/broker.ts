@@ -348,8 +348,8 @@ export class Broker implements AsyncDisposable {
   }
 
   /**
-   * Closes the clients and brokers and stops the clock. No handles or timers remain. Records that clients have not sent
-   * yet are discarded.
+   * Closes the clients and brokers and stops the clock. Running handlers finish first. No handles or timers remain.
+   * Records that no broker takes are discarded.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close()
@@ -366,8 +366,13 @@ export class Broker implements AsyncDisposable {
     const patience = new Promise<void>((resolve) =>
       time.envOf(cluster.observer).timers.after(clientCloseMsMax, () => resolve()),
     )
-    const closing = [...clients.map((client) => client.close()), http?.finish(), registry?.close()].filter(Boolean)
-    if (closing.length > 0) await time.passUntil(Promise.race([Promise.allSettled(closing), patience]))
+    const closeAll = async (): Promise<void> => {
+      // A running handler may use any client, and the registry.
+      await Promise.allSettled(clients.map((client) => client.closeMembers()))
+      await Promise.allSettled([...clients.map((client) => client.close()), http?.finish(), registry?.close()])
+    }
+    if (clients.length > 0 || http !== undefined || registry !== undefined)
+      await time.passUntil(Promise.race([closeAll(), patience]))
     await onClosed()
   }
 
@@ -411,8 +416,8 @@ class BrokerClient extends ClientCore {
     return this.isManual ? { ...super.fetchWaits, turnMs: pauseMsMax, openingMs: 0 } : super.fetchWaits
   }
 
-  override close(): Promise<void> {
-    this.onClosed(this)
-    return super.close()
+  override async close(): Promise<void> {
+    await super.close()
+    if (this.openCount === 0) this.onClosed(this)
   }
 }
