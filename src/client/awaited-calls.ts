@@ -2,8 +2,8 @@
  * Calls a function of the program that `close` waits for, and lets `close` find out whether such a function is its
  * caller. They would otherwise wait for each other until a time limit.
  *
- * The answer comes from the asynchronous stack trace, which costs nothing until it is read. AsyncLocalStorage would slow
- * down all promises of the process on Node 20 and 22. A call from a timer or an event is not recognised.
+ * The answer comes from the asynchronous stack trace, which costs nothing until it is read. AsyncLocalStorage would
+ * slow down all promises of the process on Node 20 and 22. A call from a timer or an event is not recognised.
  */
 const frameName = "awaited by Ottla"
 const framesMax = 200

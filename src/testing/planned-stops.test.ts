@@ -144,7 +144,7 @@ const application = (concurrency: number, options: Partial<StreamsOptions>): Rea
   stops: ["signal", "close"],
   start: ({ env, bootstrap, handle, send }) => {
     const built = topology()
-    built.stream(texts("in")).forEach((value) => handle([String(value)], send), { concurrency })
+    built.stream(texts("in")).mapValues((value) => handle([String(value)], send), { concurrency })
     const app = new StreamsCore(env, built, {
       applicationId: "g",
       bootstrap,
@@ -203,7 +203,7 @@ const readers: readonly Reader[] = [
   application(4, { processingGuarantee: "exactly_once", groupProtocol: "streams" }),
   ...(["eachMessage", "eachBatch", "eachBatch with isStale"] as const).flatMap((kind) => [
     kafkajs(kind, 1),
-    kafkajs(kind, 3),
+    kafkajs(kind, 4),
   ]),
 ]
 
@@ -309,7 +309,7 @@ const orders = {
 type Step = "stop" | "join" | "release"
 
 async function row(d: Deployment, reader: Reader, how: string, steps: readonly Step[]): Promise<void> {
-  const expected = await d.produce("a", "b", "c")
+  const expected = await d.produce("a", "b", "c", "d")
   const [first, second] = [d.process("first"), d.process("second")]
   const leaving = await reader.start(first)
   let staying: Member | undefined
@@ -367,7 +367,10 @@ for (const name of ["run", "process", "queue"]) {
     deploy(async (d) => {
       await d.produce("a")
       const first = d.process("first")
-      const handle = (): Promise<void> => (d.calls++, d.released.promise.then(() => first.client.close()))
+      const handle = (): Promise<void> => {
+        d.calls++
+        return d.released.promise.then(() => first.client.close())
+      }
       await readerNamed(name).start({ ...first, handle })
       await d.until(() => d.calls > 0)
       const closed = first.client.close()
