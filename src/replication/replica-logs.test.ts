@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { DiskError } from "../env/env.js"
 import { Errors } from "../protocol/errors.js"
+import { replaceFile } from "../storage/checkpoint-files.js"
 import { segmentName } from "../storage/segment.js"
 import { inReplicationWorld, type ReplicationTest } from "./fixtures/replication-test.js"
 
@@ -58,6 +59,30 @@ test("replicas that were removed while a broker was down are deleted after its s
       await t.converged("kept")
     },
     { brokers: 3 },
+  )
+})
+
+test("a folder that was brought by hand to a broker without this replica is set aside, not deleted", async () => {
+  await inReplicationWorld(
+    async (t) => {
+      await t.createTopic("t", { replicas: [0] })
+      await t.produceAll(5)
+      await t.lives[0]!.logs.get("t", 0)!.flush()
+      const [from, to] = [0, 1].map((id) => t.lives[id]!.logs.directories[0]!)
+      await to!.env.disk.makeDirectory(`${to!.path}/t-0`)
+      for (const name of ["partition.metadata", `${segmentName(0)}.log`]) {
+        const content = await from!.env.disk.readFile(`${from!.path}/t-0/${name}`, 1 << 20)
+        await replaceFile(to!.env.disk, `${to!.path}/t-0`, name, content)
+      }
+      t.crash(1)
+      await t.start(1)
+      const { replicas, logs } = t.lives[1]!
+      replicas.clearStrays(new Set())
+      await replicas.applied()
+      const folders = (await logs.env.disk.list(to!.path)).filter((name) => name.startsWith("t-0"))
+      assert.match(folders.join(), /^t-0\.\w+-stray$/)
+    },
+    { brokers: 2 },
   )
 })
 

@@ -13,6 +13,7 @@ import { type Reason, reasons } from "../storage/deletion-reasons.js"
 import { FolderTakenError } from "../storage/folder-holders.js"
 import { parseFolderName } from "../storage/folder-names.js"
 import type { Log } from "../storage/log.js"
+import { isFuturePath } from "../storage/log-directory.js"
 import type { LogManager } from "../storage/log-manager.js"
 import type { DirectoryMoves } from "./directory-moves.js"
 
@@ -216,7 +217,9 @@ export class ReplicaLogs {
 
   /**
    * Handles logs that the metadata does not assign to this broker. Logs of topics in `removedTopicIds`, and of
-   * partitions that moved to other brokers, are deleted. All others are unknown, so they are kept and reported.
+   * partitions that moved to other brokers, are deleted. All others are unknown, so they are kept and reported. A log
+   * that no checkpoint of its directory named may have been brought from another broker by hand, as the only copy. So it
+   * is set aside instead of deleted.
    * `isKnown`: a topic with this name and id exists.
    */
   clearStrays(removedTopicIds: ReadonlySet<Uuid>, isKnown: (log: Log) => boolean): void {
@@ -238,7 +241,13 @@ export class ReplicaLogs {
     const isHere = (log: Log) => logs.copies(log.topic, log.partition).includes(log)
     const reasonOf = (log: Log): Reason =>
       isKnown(log) ? this.#reassigned(log) : reasons.topicDeleted(removedTopicIds)
-    const remove = async (log: Log) => (isRemoved(log) && isHere(log) ? this.delete(log, reasonOf(log)) : undefined)
+    const remove = async (log: Log): Promise<void> => {
+      if (!isRemoved(log) || !isHere(log)) return
+      const directory = logs.directoryOf(log)
+      const isBrought = isKnown(log) && log.logEndOffset > 0 && !directory.recoveryPoints.has(log.name)
+      if (!isBrought || isFuturePath(log.path)) return this.delete(log, reasonOf(log))
+      await logs.setAside(log).catch((error: unknown) => directory.reportFailure(error))
+    }
     if (removed.length > 0) this.enqueue(() => inParallel(removed, remove))
   }
 }
