@@ -4,7 +4,7 @@
  * Afterwards each acknowledged record must be at its offset, the disks must be small, a broker without its replicas
  * must catch up, the objects must be those of the metadata, and the deletion of the topics must empty the bucket.
  */
-import { readdirSync, rmSync, statSync } from "node:fs"
+import { readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { Reader } from "../../src/base/reader.js"
@@ -163,6 +163,7 @@ class Run {
     await node.kill()
     for (const name of readdirSync(node.directory))
       if (name !== "__cluster_metadata-0" && /-\d+$/.test(name)) rmSync(join(node.directory, name), { recursive: true })
+    writeFileSync(join(node.directory, "accept-missing-folders"), "")
     await node.start()
     await this.#copied()
     const moves = indexes.map((partition) => ({ topic, partition, replicas: [3, 2, 1] }))

@@ -191,6 +191,7 @@ test("the missing folder of a topic that is seconds old is noticed after a crash
     s.t.crash(1)
     machine.restart()
     await machine.env.disk.removeDirectory("/data/t-0")
+    await (await machine.env.disk.open("/data/accept-missing-folders", { create: true })).close()
     machine.crash("kill")
     await s.t.stop(2)
     await s.expectAllAfterStartOf1And2(10)

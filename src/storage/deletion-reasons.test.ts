@@ -21,7 +21,7 @@ const places: Readonly<Record<string, readonly [number, string]>> = {
   "storage/journal/file-count.ts": [1, "an empty file"],
   "storage/journal/files.ts": [1, "invariant J2"],
   "storage/journal/presence.ts": [3, "invariant J5"],
-  "storage/journal/replay.ts": [1, "invariant J6"],
+  "storage/journal/replay.ts": [1, "invariant J8: files without entries"],
   "storage/log-copy.ts": [2, "an unfinished backup"],
   "storage/log-directory.ts": [1, "the mark of a clean stop"],
   "storage/log-folders.ts": [1, "the topic id of a new log"],

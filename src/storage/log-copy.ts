@@ -11,9 +11,17 @@
  */
 import { DiskError, type Disk } from "../env/env.js"
 import { cleanerOffsetFile, logStartOffsetFile, readSmallFile, replaceFile } from "./checkpoint-files.js"
-import type { JournalEntry, LiveEntries } from "./journal/format.js"
+import {
+  isJournalFile,
+  type JournalEntry,
+  type LiveEntries,
+  type Round,
+  roundsIn,
+  takeInRound,
+} from "./journal/format.js"
 import { hasJournal } from "./journal/presence.js"
-import { readJournal, runsOf, spelledAsIn, withSegmentOf } from "./journal/replay.js"
+import { spelledAsIn } from "./journal/replay.js"
+import { runsOf, withSegmentOf } from "./journal/segment-writer.js"
 import { parseFolderName } from "./folder-names.js"
 import { FolderTakenError } from "./folder-holders.js"
 
@@ -43,7 +51,8 @@ export async function copyLogs(disk: Disk, from: string, to: string, without: st
   }
   const copied = new Map<string, number>()
   let entries = await entriesIn(disk, from)
-  let waiting = (await spelledAsIn(entries, disk, from, await disk.list(from))).filter((name) => {
+  const journaled = new Set([...entries.keys()].filter((name) => entries.get(name)!.size > 0))
+  let waiting = (await spelledAsIn(journaled, disk, from, await disk.list(from))).filter((name) => {
     const folder = parseFolderName(name)
     return folder?.kind === "log" && folder.topic !== without
   })
@@ -75,8 +84,18 @@ async function refuseTakenFolder(disk: Disk, to: string, name: string): Promise<
   throw new FolderTakenError(`${to}/${name}`, holder ?? name)
 }
 
-const entriesIn = async (disk: Disk, path: string): Promise<LiveEntries> =>
-  (await hasJournal(disk, path)) ? (await readJournal(disk, path)).entries : new Map()
+/** A broker may write the journal meanwhile. Files that it gives up in this time are left out. */
+async function entriesIn(disk: Disk, path: string): Promise<LiveEntries> {
+  const entries: LiveEntries = new Map()
+  if (!(await hasJournal(disk, path))) return entries
+  const files: Round[][] = []
+  for (const name of (await disk.list(path)).filter(isJournalFile))
+    files.push(roundsIn(name, (await readSmallFile(disk, `${path}/${name}`)) ?? Buffer.alloc(0)))
+  const present = new Set(await disk.list(path))
+  const rounds = files.flat().filter(({ fileName }) => present.has(fileName))
+  for (const round of rounds.sort((a, b) => a.number - b.number)) takeInRound(entries, round)
+  return entries
+}
 
 const countOf = (entries: LiveEntries, name: string): number => [...(entries.get(name)?.values() ?? [])].flat().length
 
@@ -99,7 +118,7 @@ function stillPresent(before: LiveEntries, now: LiveEntries): LiveEntries {
 async function addEntries(disk: Disk, to: string, name: string, live: LiveEntries): Promise<number | undefined> {
   let added: number | undefined
   for (const entries of live.get(name)?.values() ?? [])
-    await withSegmentOf(disk, to, entries, async (file) => {
+    await withSegmentOf(disk, to, entries[0]!, async (file) => {
       for (const { buffers, position, end } of runsOf(entries)) {
         const found = Buffer.alloc(end - position)
         const count = await file.read(found, 0, found.length, position)

@@ -38,7 +38,14 @@ import { Journal } from "./journal/journal.js"
 import { replayJournal } from "./journal/replay.js"
 import { folderOf } from "./log-common.js"
 import type { Log, LogHome, SyncedLog } from "./log.js"
-import { decodeLifeRecord, emptyLifeRecord, encodeLifeRecord, type LifeRecord, lifeRecordFile } from "./life-record.js"
+import {
+  decodeLifeRecord,
+  emptyLifeRecord,
+  encodeLifeRecord,
+  type LifeRecord,
+  lifeRecordFile,
+  withLost,
+} from "./life-record.js"
 import { LogFolders } from "./log-folders.js"
 import { isFailedSync, isShortage, whenHandlesAllow } from "./resource-errors.js"
 import { DelayedRemovals } from "./space/delayed-removals.js"
@@ -217,7 +224,9 @@ export class LogDirectory implements LogHome, JournalHome {
 
   /** See `replayJournal`. Only while no log with a journal is open. */
   replayJournal(): Promise<void> {
-    return replayJournal(this.env, this.path, () => this.changeLifeRecord((record) => ({ ...record, lostMore: true })))
+    return replayJournal(this.env, this.path, (lost) =>
+      this.changeLifeRecord((record) => (lost === undefined ? { ...record, lostMore: true } : withLost(record, lost))),
+    )
   }
 
   /** See `LogFolders.make`. */
@@ -239,9 +248,19 @@ export class LogDirectory implements LogHome, JournalHome {
     }
     await this.watched(() => whenHandlesAllow(this.env, () => this.env.disk.syncDirectory(this.path)))
     this.journal?.forget(former)
-    // The name can be used again in another spelling, which would not cancel these entries.
-    if (this.holders.ignoresCase) await this.journal?.cancel(former)
+    if (!isFuturePath(path)) await this.#cancelFormer(former)
     this.holders.release(former)
+  }
+
+  /** Without this cancellation, a start would take the folder for one that was moved by hand (J8). */
+  async #cancelFormer(name: string): Promise<void> {
+    try {
+      await this.journal?.cancel(name)
+    } catch (error) {
+      // A full disk only delays the cancellation, and must not prevent a deletion. But where case is ignored, the name
+      // could be used again in another spelling meanwhile, which would not cancel these entries.
+      if (!isShortage(error) || this.holders.ignoresCase) throw error
+    }
   }
 
   /** See `LogFolders.settle`. */

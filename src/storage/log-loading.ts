@@ -26,6 +26,15 @@ interface LogFolder {
   readonly kind: "log" | "future"
 }
 
+/** What a log directory has at the start. */
+interface Listing {
+  readonly directory: LogDirectory
+  readonly names: readonly string[]
+  readonly waiting: readonly LogFolder[]
+  /** Folders of logs that were deleted earlier. */
+  readonly deleted: readonly string[]
+}
+
 /** A topic in the newest metadata on this node, which may not be committed. */
 export interface KnownTopic {
   readonly topicId: Uuid
@@ -77,10 +86,17 @@ export class LogLoading {
 
   /**
    * Rejects with `DiskError` if there are too few file handles or the disk is too full to open a log. Any other error
-   * of the disk fails the directory. Rejects with `DirectoryError` if the journal is damaged.
+   * of the disk fails the directory. Rejects with `DirectoryError` if a journal cannot be replayed.
    */
-  async load(directory: LogDirectory): Promise<void> {
-    const { env, foreignTopics, removeFolder } = this.options
+  async load(directories: readonly LogDirectory[]): Promise<void> {
+    const listings = await Promise.all(directories.map((directory) => this.#list(directory)))
+    // No log is opened before all journals are replayed: its folder may belong in a directory that refuses the start.
+    const replayed = this.#replayJournals(listings)
+    await Promise.all(listings.map((listing) => this.#load(listing, replayed)))
+  }
+
+  async #list(directory: LogDirectory): Promise<Listing> {
+    const { env, foreignTopics } = this.options
     // An earlier process may have been killed between creating a folder and syncing its name.
     await env.disk.syncDirectory(directory.path)
     const names = await env.disk.list(directory.path)
@@ -93,10 +109,15 @@ export class LogLoading {
       else if (folder.kind === "delete") deleted.push(name)
       else if (folder.kind !== "stray") waiting.push({ name, partition: folder, kind: folder.kind })
     }
-    await this.#rememberLost(directory, names)
+    return { directory, names, waiting, deleted }
+  }
+
+  async #load({ directory, names, waiting, deleted }: Listing, replayed: Promise<void>): Promise<void> {
+    const { env, removeFolder } = this.options
     const progress = new RecoveryProgress(env, directory.path, waiting.length)
     await progress.during(directory.cleanShutdownEpoch !== undefined, async () => {
-      await this.#replayJournal(directory, deleted)
+      await replayed
+      await this.#rememberLost(directory, names)
       await this.#loadLogs(directory, waiting, progress)
     })
     // The old checkpoints must not apply to new logs with the names of deleted ones.
@@ -132,6 +153,12 @@ export class LogLoading {
     }
     await Promise.all(Array.from({ length: this.options.recoveriesPerDirectory }, lane))
     await this.#flushTails(directory)
+  }
+
+  /** Rejects only when all replays have ended, because the directories are unlocked then. */
+  async #replayJournals(listings: readonly Listing[]): Promise<void> {
+    const replays = listings.map(({ directory, deleted }) => this.#replayJournal(directory, deleted))
+    for (const result of await Promise.allSettled(replays)) if (result.status === "rejected") throw result.reason
   }
 
   /** `deleted`: folders whose files can make room on a full disk. */

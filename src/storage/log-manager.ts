@@ -194,7 +194,7 @@ export class LogManager {
       setAside: (log, directory, reason) => this.#setAside(log, directory, reason),
     })
     // The next process must not derive the time from files that this process writes while the wall clock is wrong.
-    await Promise.all([this.#saveClock(), ...this.directories.map((directory) => loading.load(directory))])
+    await Promise.all([this.#saveClock(), loading.load(this.directories)])
     this.#loaded = true
     for (const directory of this.directories) {
       const cleanup = new EarlyCleanup(this.env.clock, this.#work, directory.logs, () => this.deleteOldSegments())
@@ -316,6 +316,8 @@ export class LogManager {
       "a log is no longer used, and its folder is renamed: delete it when you do not need its records",
       { path: log.path, name },
     )
+    // Cancelled first: a stray folder may be old, so a start cannot tell from it why the folder of a log is missing.
+    await directory.journal?.cancel(folderOf(log.path))
     await directory.renameFolder(log.path, name)
   }
 

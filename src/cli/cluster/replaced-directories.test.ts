@@ -105,6 +105,8 @@ test("logs from a backup do not lead in place of newer ones, in a directory that
     await t.stop(3)
     const env = t.of(2).machine.restart()
     await env.disk.removeDirectory("/data/orders-0")
+    await assert.rejects(restoreLogs(env, config!, "/backup"), /orders-0\. Move these folders back/)
+    await (await env.disk.open("/data/accept-missing-folders", { create: true })).close()
     await restoreLogs(env, config!, "/backup")
     await start(2)
     await t.passTime(5000)

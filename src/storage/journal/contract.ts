@@ -7,7 +7,7 @@ export const journalLimits = {
   /** A new file is as large as all others together, within these limits. */
   fileBytesMin: 256 * KiB,
   fileBytesMax: 8 * MiB,
-  /** All files together. This also limits the time and the memory of a replay. */
+  /** All files together. This also limits the time of a replay. */
   bytesMax: 256 * MiB,
   roundBytesMax: 2 * MiB,
   /** A checkpoint begins when the full files have this size for each log with entries, or the maximum. */

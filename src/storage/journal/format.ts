@@ -11,11 +11,18 @@ import { mediumBlockBytes } from "../../env/env.js"
 
 /** The id is random, so that neither an old round nor the content of a record can look like a round of the file. */
 export const fileIdBytes = 8
-const [checksumAt, lengthAt, numberAt, roundHeaderBytes] = [8, 12, 16, 24]
+export const roundHeaderBytes = 24
+const [checksumAt, lengthAt, numberAt] = [8, 12, 16]
 const [positionAt, bytesAt, nameLengthAt, entryHeaderBytes] = [8, 12, 16, 18]
 
 /** The base offset in a cancellation for all segments of a folder. */
 export const allSegments = -1
+
+/**
+ * The number of a journal's first round. Earlier versions count from 0, and their journals keep the entries of folders
+ * that the broker has deleted or set aside.
+ */
+export const firstRoundNumber = 2 ** 48
 
 export const journalFileName = (id: Buffer): string => `${id.toString("hex")}.journal`
 export const isJournalFile = (name: string): boolean => /^[0-9a-f]{16}\.journal$/.test(name)
@@ -86,46 +93,75 @@ export interface Round {
   readonly entries: JournalEntry[]
 }
 
-/** Undefined: no complete round of this file begins at `at`. */
-export function roundAt(fileName: string, content: Buffer, at: number): Round | undefined {
+/** The number in the header at `at`, whether or not its round is complete. Undefined: it is no header of this file. */
+export function roundNumberAt(fileName: string, content: Buffer, at: number): number | undefined {
   if (at + roundHeaderBytes > content.length) return undefined
   if (journalFileName(content.subarray(at, at + fileIdBytes)) !== fileName) return undefined
+  return content.readDoubleLE(at + numberAt)
+}
+
+/** A valid round in the content of its file. */
+export interface RoundPlace {
+  readonly number: number
+  readonly at: number
+  /** Where the next round of the file begins. */
+  readonly end: number
+}
+
+/** Undefined: no complete round of this file begins at `at`. */
+function placeAt(fileName: string, content: Buffer, at: number): RoundPlace | undefined {
+  const number = roundNumberAt(fileName, content, at)
+  if (number === undefined) return undefined
   const end = at + content.readUInt32LE(at + lengthAt)
   if (end < at + roundHeaderBytes || end > content.length) return undefined
   if (crc32c(content, at + lengthAt, end) !== content.readUInt32LE(at + checksumAt)) return undefined
-  const round: Round = { fileName, number: content.readDoubleLE(at + numberAt), end: inBlocks(end), entries: [] }
+  let entry = at + roundHeaderBytes
+  while (entry + entryHeaderBytes <= end)
+    entry += entryHeaderBytes + content.readUInt16LE(entry + nameLengthAt) + content.readUInt32LE(entry + bytesAt)
+  return entry === end ? { number, at, end: inBlocks(end) } : undefined
+}
+
+/** All valid rounds of a file, also those after other blocks. */
+export function* placesIn(fileName: string, content: Buffer): IterableIterator<RoundPlace> {
+  for (let at = 0; at < content.length; ) {
+    const place = placeAt(fileName, content, at)
+    if (place !== undefined) yield place
+    at = place?.end ?? at + mediumBlockBytes
+  }
+}
+
+/** The bytes of the entry are between `from` and `to` in the content of the journal's file. */
+export type EntryVisitor = (folder: string, baseOffset: number, position: number, from: number, to: number) => void
+
+/** Creates no object for an entry, because a file can have 80,000 of them. */
+export function visitEntries(content: Buffer, { at }: RoundPlace, visit: EntryVisitor): void {
+  const end = at + content.readUInt32LE(at + lengthAt)
   for (let entry = at + roundHeaderBytes; entry < end; ) {
-    if (entry + entryHeaderBytes > end) return undefined
     const from = entry + entryHeaderBytes + content.readUInt16LE(entry + nameLengthAt)
     const to = from + content.readUInt32LE(entry + bytesAt)
-    if (to > end) return undefined
-    round.entries.push({
-      folder: content.toString("latin1", entry + entryHeaderBytes, from),
-      baseOffset: content.readDoubleLE(entry),
-      position: content.readUInt32LE(entry + positionAt),
-      bytes: content.subarray(from, to),
-      round,
-    })
+    const folder = content.toString("latin1", entry + entryHeaderBytes, from)
+    visit(folder, content.readDoubleLE(entry), content.readUInt32LE(entry + positionAt), from, to)
     entry = to
   }
+}
+
+function decodeRound(fileName: string, content: Buffer, place: RoundPlace): Round {
+  const round: Round = { fileName, number: place.number, end: place.end, entries: [] }
+  visitEntries(content, place, (folder, baseOffset, position, from, to) => {
+    round.entries.push({ folder, baseOffset, position, bytes: content.subarray(from, to), round })
+  })
   return round
 }
 
-/** All valid rounds of a file. `hasHole`: there are other blocks before one of them. */
-export function roundsIn(fileName: string, content: Buffer): { rounds: Round[]; hasHole: boolean } {
-  const rounds: Round[] = []
-  let hasHole = false
-  for (let at = 0; at < content.length; ) {
-    const round = roundAt(fileName, content, at)
-    if (round === undefined) at += mediumBlockBytes
-    else {
-      hasHole ||= at !== (rounds.at(-1)?.end ?? 0)
-      rounds.push(round)
-      at = round.end
-    }
-  }
-  return { rounds, hasHole }
+/** Undefined: no complete round of this file begins at `at`. */
+export function roundAt(fileName: string, content: Buffer, at: number): Round | undefined {
+  const place = placeAt(fileName, content, at)
+  return place && decodeRound(fileName, content, place)
 }
+
+/** All valid rounds of a file, with their entries. */
+export const roundsIn = (fileName: string, content: Buffer): Round[] =>
+  Array.from(placesIn(fileName, content), (place) => decodeRound(fileName, content, place))
 
 /** The entries that are not cancelled, by folder and base offset, in the order of their positions. */
 export type LiveEntries = Map<string, Map<number, JournalEntry[]>>

@@ -12,7 +12,7 @@ import type { Segment } from "../segment.js"
 import { Backlogs } from "./backlogs.js"
 import type { JournaledLog, JournalHome, JournalLimits } from "./contract.js"
 import { type JournalFile, JournalFiles } from "./files.js"
-import { allSegments, RoundBuilder } from "./format.js"
+import { allSegments, firstRoundNumber, RoundBuilder } from "./format.js"
 import { JournalSpace } from "./space.js"
 
 /** A full disk can refuse a round if its file system never overwrites blocks, as Btrfs and ZFS. */
@@ -176,7 +176,7 @@ export class Journal {
     const target = this.#files.fileFor(round.builder.bytes)
     const { position } = target
     target.lastRound = this.#nextNumber++
-    const bytes = round.builder.finish(target.id, target.lastRound)
+    const bytes = round.builder.finish(target.id, firstRoundNumber + target.lastRound)
     target.position += bytes.length
     this.#writing = this.#write(target, bytes, position)
     this.#space.used(position === 0)

@@ -4,6 +4,8 @@
  * A copy is restored only if the node has restarted since the copy was made. Otherwise the node cannot notice that its
  * disk has older contents (docs/internals/pitfalls.md).
  */
+import { replaceFile } from "../../../../src/storage/checkpoint-files.js"
+import { acceptMissingFile } from "../../../../src/storage/journal/missing-folders.js"
 import { returnMetadata } from "../copies.js"
 import type { OperatedNode } from "../operated-node.js"
 import type { NodeSpec } from "../options.js"
@@ -28,6 +30,8 @@ export const diskStories: readonly Story[] = [
             for (const name of await disk.list(path)) if (/^t-\d+$/.test(name)) folders.push(`${path}/${name}`)
           for (const folder of t.random.shuffle(folders).slice(0, t.random.between(1, folders.length)))
             await disk.removeDirectory(folder)
+          // After a crash, the start would wait for folders whose records the journal has.
+          for (const path of node.directories) await replaceFile(disk, path, acceptMissingFile, Buffer.alloc(0))
         }),
       )
     },
