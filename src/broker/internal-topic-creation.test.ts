@@ -118,6 +118,7 @@ test("groups do not wait forever for a broker that stops, and not at all for one
       cordonedLogDirs: [],
       machineId: null,
       recordedIn: [],
+      objectStore: -1,
       ...more,
     },
   ]

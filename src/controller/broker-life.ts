@@ -218,7 +218,8 @@ export class BrokerLife {
         incarnationId: request.incarnationId,
         reason: failed.errorMessage,
       })
-      return { throttleTimeMs: 0, errorCode: failed.errorCode, brokerEpoch: -1 }
+      const reason = failed.errorCode === Errors.INVALID_CONFIG ? failed.errorMessage : null
+      return { throttleTimeMs: 0, errorCode: failed.errorCode, brokerEpoch: -1, ...(reason && { warnings: [reason] }) }
     }
     const { ok: brokerEpoch, warnings } = done as { ok: BrokerEpoch; warnings: readonly string[] }
     for (const warning of warnings) this.#env.log.log("warn", warning, {})

@@ -29,6 +29,8 @@ export interface BrokerRegistration {
   readonly rack: string | null
   /** Brokers on the same machine fail together. Null: the broker has a machine of its own. */
   readonly machineId: string | null
+  /** One of `objectStores`. */
+  readonly objectStore: number
   readonly fenced: boolean
   readonly inControlledShutdown: boolean
   readonly logDirs: readonly Uuid[]

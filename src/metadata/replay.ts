@@ -179,6 +179,7 @@ function registration(value: ValueOf<"RegisterBrokerRecord">): BrokerRegistratio
     features: value.features,
     rack: value.rack,
     machineId: value.machineId,
+    objectStore: value.objectStore,
     fenced: value.fenced,
     inControlledShutdown: value.inControlledShutdown,
     logDirs: value.logDirs,

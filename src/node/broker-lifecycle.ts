@@ -130,7 +130,7 @@ export class BrokerLifecycle {
         return
       }
       const isTaken = errorCode === Errors.DUPLICATE_BROKER_REGISTRATION
-      if (!isTaken || leftMs <= 0) throw new RegistrationRefused(refusalText(errorCode, request))
+      if (!isTaken || leftMs <= 0) throw new RegistrationRefused(warnings?.[0] ?? refusalText(errorCode, request))
       // An earlier process may only seem to run. Its session ends soon.
       if (!hasWarned)
         env.log.log(

@@ -62,7 +62,7 @@ import type { BrokerPart, PartContext } from "./parts/part.js"
 import { partitionChangesPart } from "./parts/partition-changes.js"
 import { queuesPart } from "./parts/queues.js"
 import { transactionsPart, transactionTopicSettings } from "./parts/transactions.js"
-import { remoteMetadataTopicSettings, tieredPart } from "./parts/tiered.js"
+import { objectStoreOf, remoteMetadataTopicSettings, tieredPart } from "./parts/tiered.js"
 import { sharesPart, shareStateTopicSettings } from "./parts/shares.js"
 import { LazySchemaChecks } from "./schema-checks.js"
 import type { ListenerCertificates } from "./security/listener-certificates.js"
@@ -385,6 +385,7 @@ export class BrokerRole {
       logDirs: logs.directories.map(({ directoryId }) => directoryId),
       previousBrokerEpoch: logs.previousBrokerEpoch,
       machineId: config.string("ottla.machine.id"),
+      objectStore: objectStoreOf(this.#services),
       directories: await beginLife(logs, this.options.incarnationId),
     })
     if (this.#newest !== undefined) this.onMetadata(this.#newest)

@@ -309,6 +309,15 @@ story("a lost segment of the only replica stays in the backup, and is recovered"
   assert.deepEqual(await values(site), numbers(0, 30))
 })
 
+story("a cluster that has lost its store and a log continues with an empty store that has the marker", async (t) => {
+  const site = await t.filled(tieredTopic)
+  await site.stop(1)
+  for (const key of [...t.bucket.objects.keys()]) if (!key.endsWith("store.json")) t.bucket.objects.delete(key)
+  await site.of(1).machine.restart().disk.removeDirectory("/data/t-0")
+  await (await site.up()).recover({ acceptMissing: true })
+  assert.deepEqual(await values(site), [])
+})
+
 story("one node can restore a cluster of three, and then accepts transactions", async (t) => {
   const first = await t.filled({}, {}, [1, 2, 3])
   await first.admin.createTopics([{ name: "single", assignments: [[3]] }])

@@ -17,7 +17,8 @@ const modeOf = (name: string): number => statSync(join(folder, name)).mode & 0o7
 const created = await security("init", "--hosts", "a.test, a.test,[2001:db8::1]:7000,192.0.2.1", "--out", folder)
 
 test("the settings of first and further nodes are valid, and each listener authenticates", async () => {
-  assert.match((await security("add-node", "b.test", "--dir", folder)).out, /cd node-5 .* on b\.test/)
+  const added = await security("add-node", "b.test", "--dir", folder)
+  assert.match(added.out, /object store.*node-5.server\.properties.*cd node-5 .* on b\.test/s)
   for (const id of [1, 2, 3, 4, 5]) {
     const { config, errors, warnings } = loadServerConfig({
       properties: read(`node-${id}/server.properties`),

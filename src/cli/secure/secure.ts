@@ -81,7 +81,12 @@ export const addNode = ({ dir, days }: Flags, host: string): Promise<void> =>
     const node = nextNode(cluster.nodes, host)
     createFolder(join(dir, folderOf(node)), await nodeFiles(cluster, node, days, undefined))
     replaceFile(join(dir, "nodes.json"), nodesText([...cluster.nodes, node]))
-    return [`Created ${join(dir, folderOf(node))}.`, ...startLines(dir, [node])]
+    const folder = join(dir, folderOf(node))
+    return [
+      `Created ${folder}.`,
+      `If you have added settings to the other nodes, such as those of an object store, add them to ${join(folder, "server.properties")} too.`,
+      ...startLines(dir, [node]),
+    ]
   })
 
 export const addClient = ({ dir, days }: Flags, name: string): Promise<void> =>

@@ -11,6 +11,7 @@ import { isValidTopicName } from "../../base/ids.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"
 import { elrFeature } from "./controller-view.js"
 import { clearElr } from "./elr-clearing.js"
+import { settingsStoreProblem } from "./object-store.js"
 import { type Failure, failure, type Outcome } from "./outcome.js"
 import { stateTopicProblem, type StateTopicRules } from "./state-topics.js"
 import { invalidTopicName } from "./topics.js"
@@ -261,7 +262,9 @@ function each<Resource extends ConfigResource>(
       if (problem !== undefined) return failure(invalidValueError(resource.resourceType), problem)
     }
     const conflict =
-      rules.conflict(resource.resourceType, values, overrides) ?? stateTopicProblem(image, resource, values, rules)
+      rules.conflict(resource.resourceType, values, overrides) ??
+      stateTopicProblem(image, resource, values, rules) ??
+      settingsStoreProblem(image, resource.resourceType, values, overrides)
     if (conflict !== undefined) return failure(Errors.INVALID_CONFIG, conflict)
     for (const [name, value] of changes.ok) {
       if ((overrides.get(name) ?? null) === value) continue

@@ -1,9 +1,12 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { PersistentMap } from "../../base/persistent-map.js"
+import { resourceTypes } from "../../metadata/image.js"
+import { backupIntervalSetting, objectStores } from "../../metadata/store-use.js"
 import { Errors } from "../../protocol/errors.js"
 import { ControllerView } from "./controller-view.js"
 import { ClusterTest, clusterId, directoryOf, idOf } from "./fixtures/cluster-test.js"
+import { registrationStoreProblem } from "./object-store.js"
 
 test("a broker of another cluster is refused", () => {
   const t = new ClusterTest()
@@ -13,6 +16,18 @@ test("a broker of another cluster is refused", () => {
       errorMessage: `Expected cluster ID ${clusterId}, but got cluster ID another`,
     },
   })
+})
+
+test("a broker without a store that an earlier version has registered can upgrade and restart, with a warning", () => {
+  const t = new ClusterTest()
+  t.register(1, { objectStore: objectStores.unknown })
+  const setting = { resourceType: resourceTypes.broker, resourceName: "", name: backupIntervalSetting, value: "1000" }
+  t.apply([{ type: "ConfigRecord", value: setting }])
+  for (let starts = 0; starts < 2; starts++) {
+    assert.match(registrationStoreProblem(t.image, { brokerId: 1, objectStore: objectStores.none })!.text, /no object/)
+    assert.ok("ok" in t.register(1, { objectStore: objectStores.none }))
+  }
+  assert.ok("failure" in t.register(2, { objectStore: objectStores.none }))
 })
 
 const refused: readonly {

@@ -13,6 +13,7 @@ import type { RequestOf } from "../../protocol/message.js"
 import type { brokerRegistration } from "../../protocol/messages/broker-registration.js"
 import { type ControllerView, isReservedDirectory } from "./controller-view.js"
 import { missingDirectories } from "./missing-directories.js"
+import { registrationStoreProblem } from "./object-store.js"
 import { noLeader } from "./partition-change.js"
 import type { Place } from "./partition-index.js"
 import { type Failure, failure, type Outcome } from "./outcome.js"
@@ -35,7 +36,7 @@ export interface RegistrationContext {
 export interface Registered {
   readonly records: MetadataRecord[]
   readonly result: Outcome<BrokerEpoch>
-  /** Data on the broker's disks that is missing or older than it should be, which no crash explains. */
+  /** Data on the broker's disks that is missing or older than a crash explains, and brokers without a store. */
   readonly warnings: readonly string[]
 }
 
@@ -51,6 +52,8 @@ export function registerBroker(
   const existing = view.image.brokers.get(request.brokerId)
   const refused = refusal(view, request, existing, context)
   if (refused !== undefined) return { records: [], result: refused, warnings: [] }
+  const store = registrationStoreProblem(view.image, request)
+  if (store?.isRefused) return { records: [], result: failure(Errors.INVALID_CONFIG, store.text), warnings: [] }
   const isSameLife = existing?.incarnationId === request.incarnationId
   // The earlier process of this broker has ended: its replicas leave every ISR, and remain eligible leaders if they
   // have all records that they acknowledged.
@@ -72,11 +75,12 @@ export function registerBroker(
       logDirs: [...request.logDirs],
       cordonedLogDirs: [],
       machineId: request.machineId,
+      objectStore: request.objectStore,
       recordedIn: recordedIn(request),
     },
   })
   const missing = missingDirectories(view, request)
-  const warnings = [...replicas.warnings(), ...(missing === undefined ? [] : [missing])]
+  const warnings = [...replicas.warnings(), ...[missing, store?.text].filter((text) => text !== undefined)]
   return { records, result: { ok: brokerEpoch }, warnings }
 }
 

@@ -28,6 +28,7 @@ const broker = (
   logDirs: [],
   cordonedLogDirs: [],
   recordedIn: [],
+  objectStore: -1,
 })
 
 const countBy = <T>(items: readonly T[]): Map<T, number> =>

@@ -17,6 +17,7 @@ import { activeMirrorOf, partitionMirror } from "../../metadata/mirrors.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { deletesObjects } from "../../metadata/restored.js"
 import { Errors } from "../../protocol/errors.js"
+import { settingsStoreProblem } from "./object-store.js"
 import { failure, type Outcome } from "./outcome.js"
 import { PartitionIndex } from "./partition-index.js"
 import { isCreatedBy, topicIdOf } from "./repeated-creation.js"
@@ -207,7 +208,9 @@ function createTopic(
     const problem = defaults.configProblem(config.name, config.value)
     if (problem !== undefined) return failure(Errors.INVALID_CONFIG, problem)
   }
-  const conflict = defaults.configConflict(new Map(topic.configs.map(({ name, value }) => [name, value ?? ""])))
+  const values = new Map(topic.configs.map(({ name, value }) => [name, value ?? ""]))
+  const conflict =
+    defaults.configConflict(values) ?? settingsStoreProblem(image, resourceTypes.topic, values, new Map())
   if (conflict !== undefined) return failure(Errors.INVALID_CONFIG, conflict)
   const assignment =
     topic.assignments.length > 0 ? manualAssignment(image, topic) : automaticAssignment(image, topic, defaults, load)

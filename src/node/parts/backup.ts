@@ -10,7 +10,9 @@ import { BackupRunner, lastingMs } from "../../backup/runner.js"
 import { UnsavedAge } from "../../backup/unsaved-age.js"
 import type { BackupServices } from "../../broker/services.js"
 import { remoteLogMetadataTopic } from "../../coordinator/tiered/segment-records.js"
+import type { MetadataImage } from "../../metadata/image.js"
 import { deletesObjects, restoreOf } from "../../metadata/restored.js"
+import { backupIntervalSetting, storeSettings, storeUse } from "../../metadata/store-use.js"
 import { BrokerPeers } from "../../net/broker-peers.js"
 import { PeerError } from "../../net/peer.js"
 import type { Condition } from "../../observe/conditions.js"
@@ -22,7 +24,6 @@ import type { BrokerPart, PartContext } from "./part.js"
 import type { ResponseOf } from "../../protocol/message.js"
 import type { endBackup } from "../../protocol/messages/store-backup.js"
 
-const intervalSetting = "ottla.remote.backup.interval.ms"
 /** Each backup costs several requests to the store. */
 const intervalMsMin = 1000
 
@@ -32,15 +33,11 @@ const condition = (text: string, remedy: string): Condition[] => [{ kind: "backu
 export function backupPart(part: PartContext, tiering: Tiering | undefined): BrokerPart<"backup"> {
   const { configs, env } = part.node
   const intervalMs = (): number => {
-    const ms = configs.brokerNumber(intervalSetting)
+    const ms = configs.brokerNumber(backupIntervalSetting)
     return ms > 0 ? Math.max(intervalMsMin, ms) : 0
   }
-  if (tiering === undefined) {
-    const remedy = "set remote.log.storage.system.enable=true and a store"
-    const conditions = () =>
-      intervalMs() > 0 ? condition(`${intervalSetting} is set, but the broker has no object store`, remedy) : []
-    return { services: { backup: undefined }, conditions, collect() {}, stop() {} }
-  }
+  if (tiering === undefined)
+    return { services: { backup: undefined }, conditions: missingStore(part, intervalMs), collect() {}, stop() {} }
   const { store, clusterPrefix } = tiering.context.options
   const mayDelete = (): boolean => configs.brokerText(deletesObjects)?.trim().toLowerCase() === "true"
   return new Backups(part, {
@@ -52,6 +49,20 @@ export function backupPart(part: PartContext, tiering: Tiering | undefined): Bro
     intervalMs,
     mayDelete,
   })
+}
+
+/** Returns a function with the conditions of a broker that has no store. It visits the topics only after a change. */
+function missingStore({ image }: PartContext, intervalMs: () => number): () => Condition[] {
+  let seen: MetadataImage | undefined
+  let use: string | undefined
+  return () => {
+    const { configs, brokers } = image()
+    if (configs !== seen?.configs || brokers !== seen.brokers) use = storeUse((seen = image()), [...brokers.values()])
+    const reason = use ?? (intervalMs() > 0 ? `${backupIntervalSetting} is set` : undefined)
+    return reason === undefined
+      ? []
+      : condition(`the broker has no object store, but ${reason}`, `restart it with ${storeSettings}`)
+  }
 }
 
 class Backups implements BrokerPart<"backup"> {
@@ -136,7 +147,7 @@ class Backups implements BrokerPart<"backup"> {
       if (ageMs > intervalMs() + 2 * lastingMs)
         return condition(
           `${partition.name} has records of the last ${Math.round(ageMs / 1000)} s that are not in ${store.objects.name}`,
-          `check the speed of the store, and that all brokers have ${intervalSetting}`,
+          `check the speed of the store, and that all brokers have ${backupIntervalSetting}`,
         )
     }
     return []

@@ -3,7 +3,7 @@ import type { BrokerId } from "../../base/ids.js"
 import type { InternalTopicSettings } from "../../broker/internal-topic-creation.js"
 import { isInternalTopic } from "../../broker/internal-topics.js"
 import { TokenBucket } from "../../broker/quotas/token-bucket.js"
-import type { TieredServices } from "../../broker/services.js"
+import type { Services, TieredServices } from "../../broker/services.js"
 import type { TieredStorageConfig } from "../../config/tiered-storage.js"
 import { copiedSample } from "../../coordinator/tiered/copied-sample.js"
 import { ObjectCleanup } from "../../coordinator/tiered/object-cleanup.js"
@@ -12,8 +12,9 @@ import { metadataPartitionOf, remoteLogMetadataTopic } from "../../coordinator/t
 import type { Timer } from "../../env/env.js"
 import type { ObjectStore } from "../../env/objects.js"
 import { resultWithin } from "../../env/waiting.js"
-import type { MetadataImage } from "../../metadata/image.js"
+import { emptyImage, type MetadataImage } from "../../metadata/image.js"
 import { deletesObjects, restoreOf } from "../../metadata/restored.js"
+import { backupIntervalSetting, objectStores } from "../../metadata/store-use.js"
 import { BrokerPeers } from "../../net/broker-peers.js"
 import { PeerError } from "../../net/peer.js"
 import type { Samples } from "../../observe/exposition.js"
@@ -50,6 +51,12 @@ export const remoteMetadataTopicSettings = ({ metadataTopic }: TieredStorageConf
     "ottla.flush.policy": "flush",
   },
 })
+
+/** For the registration of the broker. The controller knows the dynamic settings itself. */
+export function objectStoreOf({ tiered, configs }: Pick<Services, "tiered" | "configs">): number {
+  if (tiered === undefined) return objectStores.none
+  return configs.brokerNumber(backupIntervalSetting, emptyImage) > 0 ? objectStores.withBackups : objectStores.present
+}
 
 /** `settings` is undefined if the broker has no tiered storage. */
 export function tieredPart(context: PartContext, settings: TieredStorageConfig | undefined): BrokerPart<"tiered"> {

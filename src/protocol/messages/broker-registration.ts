@@ -4,7 +4,8 @@
  * New in v1: migration from ZooKeeper (never true here); v2: log directories (KIP-858); v3: the epoch before a clean
  * shutdown (KIP-966); v4: features whose lowest level is 0. Beyond Kafka: tag 10000 names the machine, so that two
  * replicas of a partition are never on the same one; tag 10001 describes what the directories contain of earlier
- * processes of the broker, so that an incomplete replica does not count as complete.
+ * processes of the broker, so that an incomplete replica does not count as complete; tag 10002 says whether the broker
+ * has an object store.
  */
 import { array, bool, int16, int32, int64, int8, string, uint16, uuid } from "../field.js"
 import { api } from "../message.js"
@@ -61,12 +62,14 @@ export const brokerRegistration = api({
       },
       { taggedVersions: "0+", tag: 10_001, nullableVersions: "0+", default: null },
     ),
+    // 0: the broker has no object store; 1: it has one; 2: and its own file turns backups on; -1: not known
+    objectStore: int8({ taggedVersions: "0+", tag: 10_002, default: -1 }),
   },
   response: {
     throttleTimeMs: int32(),
     errorCode: int16(),
     brokerEpoch: int64({ default: -1 }),
-    // Ottla's own: data that is missing or too old on the disks of this broker; null: none
+    // Ottla's own: problems of this broker, such as data that is missing on its disks; with INVALID_CONFIG the reason
     warnings: array(string(), { taggedVersions: "0+", tag: 10_000, nullableVersions: "0+", default: null }),
   },
 })

@@ -40,6 +40,8 @@ export const registerBrokerRecord = record({
     machineId: string({ taggedVersions: "0+", tag: 10_000, nullableVersions: "0+", default: null }),
     // Ottla's own: the directories in which this incarnation is stored; null: none
     recordedIn: array(uuid(), { taggedVersions: "0+", tag: 10_001, nullableVersions: "0+", default: null }),
+    // Ottla's own: as in BrokerRegistration
+    objectStore: int8({ taggedVersions: "0+", tag: 10_002, default: -1 }),
   },
 })
 

@@ -246,5 +246,6 @@ const brokerWithRack = (rack: string) =>
     logDirs: [],
     cordonedLogDirs: [],
     recordedIn: [],
+    objectStore: -1,
     machineId: null,
   }) satisfies BrokerRegistration
