@@ -1,5 +1,5 @@
 /**
- * Tests the journals of one machine with two log directories (invariants J1 to J7).
+ * Tests the journals of one machine with two log directories (invariants J1 to J8).
  *
  * Logs get small and large appends, and are truncated, compacted, shortened, moved, deleted and created again. The
  * machine crashes at any disk operation, also during a replay, and its disk fails or fills up.
