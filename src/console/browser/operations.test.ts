@@ -9,9 +9,8 @@ import { startBroker } from "./fixtures/servers.js"
 const controller = `127.0.0.1:${await freePort()}`
 const voters = `controller.quorum.voters=1@${controller}`
 const listeners = `listeners=PLAINTEXT://127.0.0.1:${await freePort()},CONTROLLER://${controller}`
-const test = consoleTests(
-  isKafka ? undefined : () => startBroker(["node.id=1", voters, listeners, ...tieredSettings()]),
-)
+const store = tieredSettings()
+const test = consoleTests(isKafka ? undefined : () => startBroker(["node.id=1", voters, listeners, ...store]))
 
 test("tiered storage shows which offsets are in the store, or that the brokers do not report it", async (c) => {
   await c.open("brokers?tab=tiered+storage")
@@ -76,7 +75,7 @@ test(
   async (c) => {
     const admin = c.client.admin()
     await admin.createTopics([{ name: "moved", partitions: 2 }, { name: "stuck" }])
-    const second = await startBroker(["node.id=2", "process.roles=broker", voters])
+    const second = await startBroker(["node.id=2", "process.roles=broker", voters, ...store])
     try {
       await c.open("brokers?tab=moves+of+replicas&action=move")
       await c.page.getByLabel("Goal").selectOption("topic")
