@@ -218,8 +218,8 @@ export class ReplicaLogs {
   /**
    * Handles logs that the metadata does not assign to this broker. Logs of topics in `removedTopicIds`, and of
    * partitions that moved to other brokers, are deleted. All others are unknown, so they are kept and reported. A log
-   * that no checkpoint of its directory named may have been brought from another broker by hand, as the only copy. So it
-   * is set aside instead of deleted.
+   * that no checkpoint of its directory named may have been brought from another broker by hand, as the only copy. So
+   * it is set aside instead of deleted.
    * `isKnown`: a topic with this name and id exists.
    */
   clearStrays(removedTopicIds: ReadonlySet<Uuid>, isKnown: (log: Log) => boolean): void {

@@ -253,9 +253,9 @@ export class LogDirectory implements LogHome, JournalHome {
   }
 
   /** Without this cancellation, a start would take the folder for one that was moved by hand (J8). */
-  async #cancelFormer(name: string): Promise<void> {
+  async #cancelFormer(former: string): Promise<void> {
     try {
-      await this.journal?.cancel(name)
+      await this.journal?.cancel(former)
     } catch (error) {
       // A full disk only delays the cancellation, and must not prevent a deletion. But where case is ignored, the name
       // could be used again in another spelling meanwhile, which would not cancel these entries.

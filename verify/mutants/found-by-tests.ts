@@ -79,6 +79,11 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "journal: a checkpoint gives up files that filled during it",
     "journal: replay trusts the page cache",
   ],
+  "src/storage/journal/replay.test.ts": [
+    "journal: a new log gets the entries of a deleted one",
+    "journal: a moved log gets the entries of an earlier one",
+    "journal: a deleted folder keeps its entries",
+  ],
   "src/storage/life-record.test.ts": ["disks: nobody looks for folders that the checkpoints name"],
   "src/storage/log.test.ts": [
     "swallows a sync error",

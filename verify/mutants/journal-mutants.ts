@@ -49,6 +49,7 @@ export const journalMutants: readonly Mutant[] = [
   ),
   one("a new log gets the entries of a deleted one", "log-directory", "await this.journal?.cancel(folderOf(path));"),
   one("a moved log gets the entries of an earlier one", "log-directory", "await this.journal?.cancel(name);"),
+  one("a deleted folder keeps its entries", "log-directory", "await this.#cancelFormer(former);", ";"),
   one(
     "accepts a torn round",
     "journal/format",

@@ -363,7 +363,7 @@ test("a replay writes records to a new file if the disk has refused their blocks
     assert.equal(await t.log.flush(), false)
     t.node.crash("kill")
     t.node.restart()
-    await replayJournal(t.node.env, "/data", assert.fail)
+    await replayJournal(t.node.env, "/data", () => assert.fail())
     const replayed = Buffer.from(t.disk.peek(segment)!)
     t.node.crash("power", nothingKept)
     assert.ok(t.disk.peek(segment)!.equals(replayed), "the disk has what the replay wrote")
@@ -384,7 +384,7 @@ test("a power cut at any step of a replay loses no record and restores no trunca
       const last = t.disk.operationCount + step
       isComplete = await new Promise<boolean>((resolve) => {
         t.disk.intercept = ({ number }) => void (number === last && resolve(false))
-        void replayJournal(t.node.env, "/data", assert.fail).then(() => resolve(true))
+        void replayJournal(t.node.env, "/data", () => assert.fail()).then(() => resolve(true))
       })
       await t.crash("power", nothingKept)
       assert.deepEqual([t.log.logEndOffset, t.manager.get("u", 0)!.logEndOffset], [1000, 1])

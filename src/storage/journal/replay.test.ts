@@ -111,6 +111,21 @@ test("the journal of an earlier version may have entries of a deleted log", () =
     assert.deepEqual([t.log.logEndOffset, journalFiles(t)], [0, []])
   }))
 
+test("a full disk that delays the cancellation of a deleted log prevents only the use of its name", () =>
+  withJournaledRecords(async (t) => {
+    const options = { topicId, config: t.config, directoryId: t.manager.directories[0]!.directoryId }
+    t.disk.intercept = ({ kind, path }) =>
+      kind === "write" && path.endsWith(".journal") ? { error: "ENOSPC" } : undefined
+    await t.manager.delete(t.log, anyReason)
+    await assert.rejects(t.manager.create("t", 0, options), /ENOSPC/)
+    await t.manager.create("t", 0, options, "future")
+    await assert.rejects(t.manager.replaceWithFuture("t", 0), /ENOSPC/)
+    t.disk.intercept = undefined
+    await t.world.sleep(200)
+    await t.crash("power", nothingKept)
+    assert.equal(t.log.logEndOffset, 0)
+  }))
+
 const changes: Record<string, (t: LogWorld) => Promise<unknown>> = {
   "a clean stop": (t) => t.manager.close(),
   "a deletion": (t) => t.manager.delete(t.log, anyReason),
