@@ -9,6 +9,7 @@ import type { Env, Logger } from "../env/env.js"
 import type { ConnectionSecurity } from "../security/connection-security.js"
 import { Admin } from "./admin/admin.js"
 import { isInAwaitedCall } from "./awaited-calls.js"
+import { inBackground } from "./background.js"
 import { Cluster, type ClusterOptions } from "./cluster.js"
 import { ClosedError, ConfigError } from "./errors.js"
 import { Consumer, type ConsumerOptions } from "./consumer/consumer.js"
@@ -317,7 +318,8 @@ export class ClientCore implements AsyncDisposable {
   async closeMembers(): Promise<void> {
     this.#acceptsMembers = false
     // A handler may be waiting for a record that lingers.
-    for (const each of this.#open) if (each instanceof Producer) void each.flush()
+    for (const each of this.#open)
+      if (each instanceof Producer) inBackground(this.env, "sending records before a close", each.flush())
     await Promise.all(this.#members.map((each) => each.close()))
   }
 

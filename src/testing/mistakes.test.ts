@@ -27,6 +27,7 @@ test("a record with an unknown field is refused in each way of sending, and noth
       send({ topic: "orders", value: "later", delayMs: 60_000 } as never),
       refusal(/^delayMs: a record has no such field. Its fields are .*\bdelay\b/),
     )
+    await assert.rejects(send({ topic: "orders", body: undefined } as never), refusal(/^body: /))
     await assert.rejects(send(Object.assign(new Order(), { topic: "orders" }) as never), refusal(/^id: /))
   }
   const mistake = { topic: "orders", vaule: "tea" }
@@ -149,4 +150,16 @@ test("a new topic with an unknown field is refused, and a listed topic can be cr
     [["orders", 2]],
   )
   assert.ifError((await admin.createTopics([{ ...listed[0]!, name: "copy" }]))[0]!.error)
+})
+
+test("a typed topic can be passed to createTopics and createPartitions, also with further options", async () => {
+  await using broker = await createBroker()
+  const admin = broker.client().admin()
+  assert.ifError((await admin.createTopics([orders]))[0]!.error)
+  assert.ifError((await admin.createTopics([{ ...orders, name: "wide", partitions: 3 }]))[0]!.error)
+  assert.ifError((await admin.createPartitions([{ ...orders, count: 2 }]))[0]!.error)
+  assert.deepEqual(
+    (await admin.listTopics()).map(({ partitions }) => partitions),
+    [2, 3],
+  )
 })

@@ -361,6 +361,8 @@ for (const name of ["run", "process", "queue"]) {
       const ms = await d.takesMs(() => first.client.close())
       assert.ok(ms >= 30_000 && ms < 33_000, `${ms} ms`)
       assert.throws(() => first.client.producer(), { code: "CLOSED" })
+      const warnings = d.t.world.logLines.filter(({ node, level }) => node === "first" && level === "warn")
+      assert.match(warnings.map(({ message }) => message).join(), /handler/)
     }))
 
   test(`${name}: a handler may wait for the close of a client that is closing already`, () =>

@@ -82,15 +82,21 @@ const absence = (name: string | null, errorCode: number): string | undefined =>
 const noTopicId = "AAAAAAAAAAAAAAAAAAAAAA"
 /** Largest number of partitions in one response. */
 const describedPartitionsMax = 2000
-/** A result of `listTopics` can be passed to `createTopics` and `createPartitions`. */
-const listedFields: readonly (keyof ListedTopic)[] = ["topicId", "isInternal", "partitions", "replicationFactor"]
+/** A result of `listTopics` and a typed topic can be passed to `createTopics` and `createPartitions`. */
+const ignoredFields: readonly (keyof ListedTopic | "codecs")[] = [
+  "topicId",
+  "isInternal",
+  "partitions",
+  "replicationFactor",
+  "codecs",
+]
 
 export async function createTopics(
   routing: Routing,
   topics: readonly NewTopic[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly name: string }, CreatedTopic>[]> {
-  for (const topic of topics) refuseUnknownOptions("new topic", topic, listedFields)
+  for (const topic of topics) refuseUnknownOptions("new topic", topic, ignoredFields)
   // If a response is lost, the request is sent again. The id lets the broker return the result of the first attempt
   // instead of an error that the topic exists.
   const requestId = routing.newRequestId()
@@ -159,7 +165,7 @@ export async function createPartitions(
   topics: readonly NewPartitions[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly name: string }>[]> {
-  for (const topic of topics) refuseUnknownOptions("topic in createPartitions", topic, listedFields)
+  for (const topic of topics) refuseUnknownOptions("topic in createPartitions", topic, ignoredFields)
   const outcomes = await routing.each(topics, routing.begin(options), async (batch, call) => {
     const answer = await routing.controller(
       createPartitionsApi,

@@ -59,12 +59,16 @@ function isField(name: Field): boolean {
   }
 }
 
-/** An instance of a class that has a value may have other fields, for example those that its getters read. */
+/**
+ * Decides about an unknown field. A record that has a value may have one that is undefined. If it is an instance of a
+ * class, it may have any, for example those that its getters read.
+ */
 function isMistake(record: object, name: string): boolean {
-  if (!Object.hasOwn(record, name) || (record as Record<string, unknown>)[name] === undefined) return false
+  if (!Object.hasOwn(record, name)) return false
+  if (!("value" in record)) return true
   // Objects of another context, as under Jest, have another Object.prototype.
   const isInstance = Object.getPrototypeOf(Object.getPrototypeOf(record) ?? Object.prototype) !== null
-  return !(isInstance && "value" in record)
+  return !isInstance && (record as Record<string, unknown>)[name] !== undefined
 }
 
 /** Returns the fields that are set, except topic, key and value. A spread would omit the getters of a class. */

@@ -170,6 +170,10 @@ export class QueueRun implements Taker {
     member.attempts = undefined
     this.#ended.abort()
     this.#gate.close()
+    if (this.#jobs.all.size > 0) {
+      const fields = { groupId: member.group, jobs: this.#jobs.all.size, stopTimeoutMs: this.#stopTimeoutMs }
+      env.log.log("warn", "the run ends before its handlers have finished. Their jobs are released", fields)
+    }
     for (const { delivery, timer } of this.#jobs.all) {
       timer?.cancel()
       delivery.abandon("the run has ended before the handler (stopTimeoutMs)")

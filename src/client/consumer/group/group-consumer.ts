@@ -6,7 +6,7 @@
  * or calls `commit`. Records of `run` are processed when their handler has resolved.
  */
 import type { Env, Timer } from "../../../env/env.js"
-import { deferred, within } from "../../../env/waiting.js"
+import { deferred, resultWithin, within } from "../../../env/waiting.js"
 import { type Abortable, unlessAborted } from "../../abort.js"
 import { isInAwaitedCall } from "../../awaited-calls.js"
 import type { Cluster } from "../../cluster.js"
@@ -522,12 +522,12 @@ export class GroupConsumer extends RecordReader {
     this.#topicTimer?.cancel()
     this.endReading()
     const { ended } = this.transactional
-    if (ended !== undefined) await within(this.env.timers, lastHandlersMs, this.#unlessCaller(ended))
+    if (ended !== undefined) await this.#awaitHandlers(this.#unlessCaller(ended))
     // Records that the program still has do not count as processed, and the consumer does not wait for them.
     this.#processed.endWaits()
     if (this.#run !== undefined) {
       this.#run.end()
-      await within(this.env.timers, lastHandlersMs, this.#run.ended)
+      await this.#awaitHandlers(this.#run.ended)
     }
     this.#loop.end()
     await this.#commits.byItself()
@@ -540,6 +540,18 @@ export class GroupConsumer extends RecordReader {
     this.#processed.clear()
     await this.#leave()
     this.#coordinator.close()
+  }
+
+  /** Waits for the last handlers, and warns if their time is over first. */
+  async #awaitHandlers(ended: Promise<void>): Promise<void> {
+    const hasEnded = await resultWithin(
+      this.env.timers,
+      lastHandlersMs,
+      ended.then(() => true),
+    )
+    if (hasEnded) return
+    const message = "the consumer closes before its handlers have finished. Their records are read again"
+    this.env.log.log("warn", message, { groupId: this.options.groupId, waitedMs: lastHandlersMs })
   }
 
   #unlessCaller(work: Promise<void> | undefined): Promise<void> {
