@@ -15,10 +15,11 @@ const voters = "controller.quorum.voters=1@a:9093,2@b:9093,3@c:9093\nlisteners=P
 const onlyBroker = "process.roles=broker\ncontroller.quorum.voters=9@a:9093"
 const onlyController = "process.roles=controller\nlisteners=CONTROLLER://:9093"
 
-test("settings for ZooKeeper are refused, unless the node has roles or controllers", () => {
+test("settings for ZooKeeper are refused, unless the node has the addresses of controllers", () => {
   const zookeeper = "broker.id=2\nzookeeper.connect=zoo:2181"
   assert.match(errorsOf(zookeeper), /^zookeeper\.connect: .*process\.roles=broker,controller.*quorum\.voters/)
-  for (const complete of [roles, voters]) assert.match(warningsOf(zookeeper, complete), /ignored: .*zookeeper/)
+  assert.match(errorsOf(zookeeper, roles), /^zookeeper\.connect: /)
+  assert.match(warningsOf(zookeeper, voters), /ignored: .*zookeeper/)
   warningsOf("zookeeper.connect=")
 })
 
@@ -30,7 +31,7 @@ test("variables of Bitnami's image are refused if they describe a node that noth
   warningsOf("cfg.num.partitions=3", "cfg.listeners=PLAINTEXT://:1", "listeners=PLAINTEXT://:1")
 })
 
-test("several controllers under a wrong name are refused, unless the right name is set too", () => {
+test("other controllers under a wrong name are refused, unless the right name is set too", () => {
   for (const name of [
     "controller.quorum.voter",
     "cfg.controller.quorum.voters",
@@ -40,6 +41,7 @@ test("several controllers under a wrong name are refused, unless the right name 
     assert.match(errorsOf(roles, line), new RegExp(`^${name}: .*write controller\\.quorum\\.\\S+s$`))
     warningsOf(roles, line, voters)
     warningsOf(roles, `${name}=1@a:9093`)
+    assert.match(errorsOf("node.id=2", `${name}=1@a:9093`), new RegExp(`^${name}: `))
   }
 })
 

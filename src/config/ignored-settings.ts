@@ -49,15 +49,17 @@ export function checkIgnoredSettings({ given, values, roles, errors, warnings }:
  */
 function separateCluster(given: ConfigValues): string | undefined {
   if (quorumSettings.some((name) => given.has(name))) return undefined
+  if (given.get("zookeeper.connect")?.trim())
+    return "zookeeper.connect: Ottla does not use ZooKeeper, so each broker would form its own cluster. Remove this setting, and write process.roles=broker,controller (KAFKA_PROCESS_ROLES in a container). Several brokers also need a CONTROLLER listener in listeners, and controller.quorum.voters=ID@HOST:PORT,... with its addresses"
   if (!given.has("process.roles")) {
-    if (given.get("zookeeper.connect")?.trim())
-      return "zookeeper.connect: Ottla does not use ZooKeeper, so each broker would form its own cluster. For a single broker, write process.roles=broker,controller in its place (KAFKA_PROCESS_ROLES in a container). Several brokers also need a CONTROLLER listener in listeners, and controller.quorum.voters=ID@HOST:PORT,... with its addresses"
     for (const name of given.keys())
       if (name.startsWith(bitnamiPrefix) && describesNode.test(name) && !given.has(withoutBitnami(name)))
         return `${name}: Ottla does not read the variables of Bitnami's image, so it would start a single node without a login. Write KAFKA_ in place of KAFKA_CFG_ in all names, set KAFKA_LOG_DIRS to the path of the volume, and give logins with Kafka's sasl.* settings`
   }
+  const ownId = (given.get("node.id") ?? given.get("broker.id") ?? "1").trim()
   for (const [name, value] of given) {
-    const meant = value.includes(",") ? closestName(withoutBitnami(name), quorumSettings) : undefined
+    const namesOthers = value.includes(",") || (value.includes("@") && !value.trim().startsWith(`${ownId}@`))
+    const meant = namesOthers ? closestName(withoutBitnami(name), quorumSettings) : undefined
     if (meant !== undefined)
       return `${name}: the setting is unknown, so each controller would form its own cluster; write ${meant}`
   }

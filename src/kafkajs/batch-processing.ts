@@ -8,6 +8,7 @@ import type { GroupConsumer } from "../client/consumer/group/group-consumer.js"
 import type { ConsumerRecord } from "../client/consumer/record.js"
 import { BrokerError, ClosedError } from "../client/errors.js"
 import type { Clock } from "../env/env.js"
+import { deferred } from "../env/waiting.js"
 import { Errors } from "../protocol/errors.js"
 import { type AssignedPartition, type AssignedPartitions, isKept } from "./assigned-partitions.js"
 import { type Batch, batchOf } from "./batch.js"
@@ -72,19 +73,25 @@ export class BatchProcessing {
       // The next poll must not return this partition before its batch is processed. Without concurrency there is no
       // such poll, and the client can read ahead.
       if (concurrency > 1) core.pause(assigned.topic, assigned.partition)
-      const work = this.#process(assigned, records).then(
-        () => {
-          assigned.failures = 0
-        },
-        (thrown: unknown) => {
-          if (thrown instanceof Rebalancing) return
-          assigned.failures++
-          failure ??= functionFailure(thrown, assigned.failures)
-        },
-      )
+      // It is set before the program is called, because the program may seek at once.
+      const { promise: work, resolve: finished } = deferred()
       assigned.work = work
       inWork.add(work)
-      void work.then(() => inWork.delete(work))
+      void this.#process(assigned, records)
+        .then(
+          () => {
+            assigned.failures = 0
+          },
+          (thrown: unknown) => {
+            if (thrown instanceof Rebalancing) return
+            assigned.failures++
+            failure ??= functionFailure(thrown, assigned.failures)
+          },
+        )
+        .then(() => {
+          inWork.delete(work)
+          finished()
+        })
     }
     await Promise.all(inWork)
     return failure
@@ -159,10 +166,19 @@ export class BatchProcessing {
       }
     }
     if (eachBatch !== undefined) {
+      /** The program reports its progress, so it can leave the batch without repeating messages. */
+      let resolvesOffsets = !eachBatchAutoResolve
+      /** The program may have left the batch early. Resolving the rest would skip these messages. */
+      let isToldToEnd = false
+      const tellToEnd = (shouldEnd: boolean): boolean => {
+        isToldToEnd ||= shouldEnd
+        return shouldEnd
+      }
       await call<EachBatchPayload>(eachBatch, batch.firstOffset(), {
         ...{ batch, heartbeat, pause },
         resolveOffset: (offset) => {
           core.keepAlive()
+          resolvesOffsets = true
           resolve(assigned, offset)
         },
         commitOffsetsIfNecessary: (given) =>
@@ -172,11 +188,10 @@ export class BatchProcessing {
                 given.topics.flatMap((each) => each.partitions.map((one) => ({ topic: each.topic, ...one }))),
               ),
         uncommittedOffsets: () => uncommitted(partitions.all),
-        isRunning: () => !signal.aborted,
-        // A function that returns early must not have the rest of its batch resolved, which would skip these messages.
-        isStale: () => (eachBatchAutoResolve ? assigned.isStale : this.#isOver(assigned)),
+        isRunning: () => !tellToEnd(signal.aborted),
+        isStale: () => assigned.isStale || tellToEnd(resolvesOffsets && (signal.aborted || !isKept(core, assigned))),
       })
-      if (eachBatchAutoResolve && !assigned.isStale) resolve(assigned, batch.lastOffset())
+      if (eachBatchAutoResolve && !isToldToEnd) resolve(assigned, batch.lastOffset())
     } else if (eachMessage !== undefined)
       for (const message of batch.messages) {
         if (this.#isOver(assigned)) break

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { pause } from "../env/waiting.js"
 import { inWorld, produce, until } from "./fixtures/stage.js"
 import type { ProducerConfig } from "./producer.js"
 
@@ -52,3 +53,93 @@ for (const [name, config] of Object.entries(configs)) {
       assert.equal((await t.fetch(0, { isolationLevel: 1 })).values[0], "a")
     }))
 }
+
+for (const eachBatchAutoResolve of [true, false])
+  test(`a batch that resolves its offsets ends soon in a rebalance, with eachBatchAutoResolve ${eachBatchAutoResolve}`, () =>
+    inWorld(async ({ t, kafka }) => {
+      await t.createTopic()
+      await produce(kafka, values)
+      const handled: string[] = []
+      let joins = 0
+      const start = async () => {
+        const consumer = kafka.consumer({ groupId: "g", heartbeatInterval: 300 })
+        consumer.on("consumer.group_join", () => void joins++)
+        await consumer.subscribe({ topic: "t", fromBeginning: true })
+        await consumer.run({
+          eachBatchAutoResolve,
+          async eachBatch({ batch, isStale, resolveOffset, heartbeat }) {
+            for (const { value, offset } of batch.messages) {
+              if (isStale()) break
+              await pause(t.clients.env.timers, 1_000)
+              handled.push(String(value))
+              resolveOffset(offset)
+              await heartbeat()
+            }
+          },
+        })
+      }
+      await start()
+      await until(t, () => handled.length > 0)
+      await start()
+      await until(t, () => joins > 1)
+      assert.ok(handled.length < 5, `the rebalance has waited for ${handled}`)
+      await until(t, () => handled.length >= values.length)
+      assert.deepEqual(handled, values)
+    }))
+
+test("a batch that is left because the consumer stops is not committed to its end", () =>
+  inWorld(async ({ t, kafka }) => {
+    await t.createTopic()
+    await produce(kafka, values)
+    const consumer = kafka.consumer({ groupId: "g" })
+    let handled = 0
+    await consumer.subscribe({ topic: "t", fromBeginning: true })
+    await consumer.run({
+      async eachBatch({ batch, isRunning, resolveOffset }) {
+        for (const { offset } of batch.messages) {
+          if (!isRunning()) break
+          await pause(t.clients.env.timers, 1_000)
+          handled++
+          resolveOffset(offset)
+        }
+      },
+    })
+    await until(t, () => handled > 0)
+    await consumer.disconnect()
+    const [committed] = await kafka.admin().fetchOffsets({ groupId: "g", topics: ["t"] })
+    assert.deepEqual([handled, committed!.partitions[0]!.offset], [2, "2"])
+  }))
+
+test("a seek before the first wait of a handler ends its batch", () =>
+  inWorld(async ({ t, kafka }) => {
+    await t.createTopic()
+    await produce(kafka, values)
+    const consumer = kafka.consumer({ groupId: "g" })
+    const offsets: string[] = []
+    await consumer.subscribe({ topic: "t", fromBeginning: true })
+    await consumer.run({
+      async eachMessage({ topic, partition, message }) {
+        if (offsets.push(message.offset) === 1) consumer.seek({ topic, partition, offset: "11" })
+      },
+    })
+    await until(t, () => offsets.length >= 3)
+    assert.deepEqual(offsets, ["0", "11", "12"])
+  }))
+
+test("a batch does not become stale by a pause", () =>
+  inWorld(async ({ t, kafka }) => {
+    await t.createTopic()
+    await produce(kafka, values)
+    const consumer = kafka.consumer({ groupId: "g" })
+    const answers: boolean[] = []
+    await consumer.subscribe({ topic: "t", fromBeginning: true })
+    await consumer.run({
+      eachBatchAutoResolve: false,
+      async eachBatch({ isStale, pause: pausePartition }) {
+        pausePartition()
+        answers.push(isStale())
+      },
+    })
+    await until(t, () => answers.length > 0)
+    assert.deepEqual(answers, [false])
+  }))
