@@ -12,10 +12,15 @@ const types = {
 }
 const bundledPackages = ["preact", "uplot"]
 
-/** Returns the text of a CommonJS module with the files, compressed with gzip and encoded in base64. */
+/**
+ * Returns the text of a CommonJS module with the files, compressed with gzip and encoded in base64, and the paths of
+ * the modules in the script.
+ */
 export function buildConsole(buildSync, root) {
   const web = join(root, "src", "console", "web")
-  const { outputFiles } = buildSync({
+  const { outputFiles, metafile } = buildSync({
+    absWorkingDir: root,
+    metafile: true,
     entryPoints: [join(web, "main.tsx")],
     outdir: "web",
     write: false,
@@ -43,5 +48,8 @@ export function buildConsole(buildSync, root) {
   const licences = bundledPackages.map(
     (name) => `/*! ${name}\n${readFileSync(join(root, "node_modules", name, "LICENSE"), "utf8")}*/\n`,
   )
-  return `${licences.join("")}module.exports = ${JSON.stringify(assets)}\n`
+  return {
+    text: `${licences.join("")}module.exports = ${JSON.stringify(assets)}\n`,
+    inputs: Object.keys(metafile.inputs).map((path) => join(root, path)),
+  }
 }

@@ -1,16 +1,26 @@
-// Installs the dependencies and builds the program if necessary. If both are up to date, this takes a few milliseconds.
+// Installs the dependencies and builds what is out of date: the modules in build/, which tests and tools run, and the
+// bundles in dist/, which are the command and the package.
 // Plain JavaScript without dependencies, because it runs before anything is installed.
 import { spawnSync } from "node:child_process"
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs"
 import { createRequire } from "node:module"
-import { dirname, join, relative } from "node:path"
+import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { gzipSync } from "node:zlib"
 import { buildConsole } from "./build-console.mjs"
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const buildDir = join(root, "build")
-const stampFile = join(buildDir, ".stamp")
+const dist = join(root, "dist")
 export const sourceRoots = ["src", "verify", "bench", "compat", "examples"]
 
 /** The scripts of the development tools, for Node. Windows cannot start those in node_modules/.bin. */
@@ -35,7 +45,7 @@ export function sourceFiles(extension = ".ts", folders = sourceRoots) {
   return found.sort()
 }
 
-function install() {
+export function install() {
   // npm runs this script after it has installed all dependencies, also from a git URL. `npm pack` installs none.
   if (process.env.npm_lifecycle_event === "prepare" && existsSync(join(root, "node_modules", "esbuild"))) return
   const lock = join(root, "package-lock.json")
@@ -56,39 +66,89 @@ function install() {
   writeFileSync(installed, wanted)
 }
 
-function stamp() {
-  const scripts = ["prepare.mjs", "build-console.mjs"].map((name) => join(root, "scripts", name))
-  const others = [
-    ...sourceFiles(".cts"),
-    ...sourceFiles(".wasm", ["src/protocol"]),
-    ...sourceFiles("", ["src/console/web"]),
-  ]
-  return [join(root, "package-lock.json"), ...scripts, ...sourceFiles(), ...others]
-    .map((file) => {
-      const stat = statSync(file)
-      return `${relative(root, file)} ${stat.size} ${stat.mtimeMs}`
-    })
-    .join("\n")
+const common = { format: "esm", platform: "node", target: "node20.19", logLevel: "warning" }
+const buildSync = (options) => createRequire(join(root, "package.json"))("esbuild").buildSync(options)
+
+/** Everything is built again when one of these changes. */
+const recipe = ["package-lock.json", "scripts/prepare.mjs", "scripts/build-console.mjs"].map((name) => join(root, name))
+
+/** The size and time of each file that exists, by its path in the checkout. */
+function stampsOf(files) {
+  const stamps = {}
+  for (const file of files) {
+    const stat = statSync(file, { throwIfNoEntry: false })
+    if (stat !== undefined) stamps[file.slice(root.length + 1)] = `${stat.size} ${stat.mtimeMs}`
+  }
+  return stamps
 }
 
-function build() {
-  const now = stamp()
-  if (existsSync(stampFile) && readFileSync(stampFile, "utf8") === now) return
-  const started = process.hrtime.bigint()
-  const { buildSync } = createRequire(join(root, "package.json"))("esbuild")
-  for (const name of sourceRoots) rmSync(join(buildDir, name), { recursive: true, force: true })
+const stampFile = (step) => join(buildDir, `.${step}.json`)
+const storedStamps = (step) => (existsSync(stampFile(step)) ? JSON.parse(readFileSync(stampFile(step), "utf8")) : {})
+const differing = (stamps, others) => Object.keys(stamps).filter((path) => stamps[path] !== others[path])
+
+/**
+ * Calls `make` with the paths of the inputs that have changed or are gone since the last run of this step, if there
+ * are any. `isComplete`: nothing of the last run can be kept.
+ */
+function runStep(step, output, inputs, make) {
+  const stamps = stampsOf([...recipe, ...inputs])
+  const stored = storedStamps(step)
+  const isComplete = !existsSync(output) || differing(stampsOf(recipe), stored).length > 0
+  const changed = isComplete ? Object.keys(stamps) : differing(stamps, stored)
+  const gone = Object.keys(stored).filter((path) => !(path in stamps))
+  if (changed.length + gone.length === 0) return
+  const startedMs = performance.now()
   mkdirSync(buildDir, { recursive: true })
-  const common = { format: "esm", platform: "node", target: "node20.19", logLevel: "warning" }
-  // Tests and tools run these files: one output file per source file.
-  buildSync({ ...common, entryPoints: sourceFiles(), outdir: buildDir, outbase: root, sourcemap: "linked" })
-  const consoleAssets = buildConsole(buildSync, root)
-  writeRequiredPackages(buildSync, join(buildDir, "src", "base"))
-  writeFileSync(join(buildDir, "src", "console", "console-assets.cjs"), consoleAssets)
-  // The command and the published modules are bundled into few files, because each module increases the start-up time.
-  rmSync(join(root, "dist"), { recursive: true, force: true })
+  // If this run fails, the next one repeats its work, even if the inputs are changed back.
+  for (const path of [...changed, ...gone]) stored[path] = "unfinished"
+  writeFileSync(stampFile(step), JSON.stringify(stored))
+  const found = make({ changed, gone, isComplete }) ?? []
+  writeFileSync(stampFile(step), JSON.stringify({ ...stampsOf(found), ...stamps }))
+  say(`built ${step} in ${Math.round(performance.now() - startedMs)} ms`)
+}
+
+const consoleAssets = join(buildDir, "src", "console", "console-assets.cjs")
+
+/** Its inputs are the files of the web app, and the modules that it imported in the last build. */
+function buildConsoleAssets() {
+  const imported = Object.keys(storedStamps("console")).map((path) => join(root, path))
+  runStep("console", consoleAssets, [...sourceFiles("", ["src/console/web"]), ...imported], () => {
+    const { text, inputs } = buildConsole(buildSync, root)
+    mkdirSync(dirname(consoleAssets), { recursive: true })
+    writeFileSync(consoleAssets, text)
+    return inputs
+  })
+}
+
+/** Writes one module to build/ for each source file that has changed. */
+export function buildModules() {
+  runStep("modules", join(buildDir, "verify"), sourceFiles(), ({ changed, gone, isComplete }) => {
+    if (isComplete) for (const name of sourceRoots) rmSync(join(buildDir, name), { recursive: true, force: true })
+    for (const path of gone)
+      for (const extension of [".js", ".js.map"])
+        rmSync(join(buildDir, path.replace(/\.ts$/, extension)), { force: true })
+    const entryPoints = changed.filter((path) => path.endsWith(".ts")).map((path) => join(root, path))
+    if (entryPoints.length > 0) buildSync({ ...common, entryPoints, outdir: buildDir, outbase: root, sourcemap: "linked" })
+  })
+  const base = join(buildDir, "src", "base")
+  const codecs = [join(root, "src/base/required-packages.cts"), ...sourceFiles("", ["src/protocol/compression/wasm"])]
+  runStep("codecs", join(base, "required-packages.cjs"), codecs, () => writeRequiredPackages(base))
+  buildConsoleAssets()
+}
+
+/** Writes dist/ again if any file of the product has changed. */
+export function buildBundles() {
+  buildConsoleAssets()
+  const product = sourceFiles("", ["src"]).filter((path) => !/\.test\.ts$|[\\/](fixtures|testdata)[\\/]/.test(path))
+  runStep("bundles", join(dist, "package.json"), product, writeBundles)
+}
+
+/** The command and the published modules are bundled into few files, because each module increases the start-up time. */
+function writeBundles() {
+  rmSync(dist, { recursive: true, force: true })
   const bundled = {
     ...common,
-    outdir: join(root, "dist"),
+    outdir: dist,
     outExtension: { ".js": ".mjs" },
     bundle: true,
     splitting: true,
@@ -97,7 +157,7 @@ function build() {
     legalComments: "none",
     sourcemap: false,
   }
-  mkdirSync(join(root, "dist"))
+  mkdirSync(dist)
   const bundle = (options) => {
     const { outputFiles } = buildSync({ ...bundled, ...options, write: false })
     for (const { path, text } of outputFiles) writeFileSync(path, asAscii(text))
@@ -126,13 +186,11 @@ function build() {
     ...common,
     format: "cjs",
     entryPoints: { ottla: join(root, "src/cli/launch.cts") },
-    outdir: join(root, "dist"),
+    outdir: dist,
   })
-  writeRequiredPackages(buildSync, join(root, "dist"))
-  writeFileSync(join(root, "dist", "console-assets.cjs"), consoleAssets)
-  writeFileSync(join(root, "dist", "package.json"), '{ "type": "commonjs" }\n')
-  writeFileSync(stampFile, now)
-  say(`built in ${Number((process.hrtime.bigint() - started) / 1000000n)} ms`)
+  writeRequiredPackages(dist)
+  copyFileSync(consoleAssets, join(dist, "console-assets.cjs"))
+  writeFileSync(join(dist, "package.json"), '{ "type": "commonjs" }\n')
 }
 
 /** esbuild keeps other characters in comments and patterns. With one of them, Node decodes the whole file slowly. */
@@ -140,7 +198,7 @@ const asAscii = (code) =>
   code.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`)
 
 /** Writes `required-packages.cjs`, and the code and licence of each codec. */
-function writeRequiredPackages(buildSync, folder) {
+function writeRequiredPackages(folder) {
   buildSync({
     entryPoints: [join(root, "src/base/required-packages.cts")],
     outfile: join(folder, "required-packages.cjs"),
@@ -158,7 +216,8 @@ function writeRequiredPackages(buildSync, folder) {
 
 export function prepare() {
   install()
-  build()
+  buildModules()
+  buildBundles()
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) prepare()

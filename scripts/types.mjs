@@ -4,9 +4,10 @@ import { spawnSync } from "node:child_process"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { join } from "node:path"
-import { prepare, root, tools } from "./prepare.mjs"
+import { buildBundles, install, root, tools } from "./prepare.mjs"
 
-prepare()
+install()
+buildBundles()
 const dist = join(root, "dist")
 // Each build empties dist, so existing declarations belong to the current source.
 const done = join(dist, "types", "package.json")
