@@ -2,7 +2,7 @@
  * The steps that all groups of measurements share: start a new broker or cluster, warm the memory, and run the systems
  * alternately.
  *
- * `Context` has everything that a group gets from `main.ts`. The data of a new broker or cluster is deleted after its
+ * `Context` has everything that a group gets from `broker.ts`. The data of a new broker or cluster is deleted after its
  * run.
  */
 import { once } from "node:events"

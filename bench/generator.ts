@@ -1,7 +1,7 @@
 /**
  * Starts processes that produce or consume records, and returns the rate that they reach.
  *
- * The process is `rdkafka_performance` from librdkafka, or `load-worker.ts`, which sends prepared batches; `main.ts`
+ * The process is `rdkafka_performance` from librdkafka, or `load-worker.ts`, which sends prepared batches; `broker.ts`
  * chooses. The settings are the same for every system. `drain` always uses `load-worker.ts`. A missing record is an
  * error.
  */

@@ -1,7 +1,7 @@
 /**
  * Parses the command line of `npm run bench`, and takes two missing options from environment variables.
  *
- * A wrong option is a `UsageError` with a message for the user. The names of rows and groups are checked in `main.ts`.
+ * A wrong option is a `UsageError` with a message for the user. `broker.ts` checks the names of rows and groups.
  */
 export class UsageError extends Error {
   override name = "UsageError"

@@ -1,8 +1,8 @@
 /**
  * Calculates medians and ratios from samples, compares them with the targets, and returns them as tables.
  *
- * Rows that were not measured in a run keep their figures and their date from the earlier results. `main.ts` reads and
- * writes the files.
+ * Rows that were not measured in a run keep their figures and their date from the earlier results. `broker.ts` reads
+ * and writes the files.
  */
 import { kafkaVersion } from "../verify/harness/kafka-process.js"
 import { rdkafkaDescription } from "./generator.js"

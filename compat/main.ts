@@ -15,6 +15,7 @@ import { unlistedSkip } from "../verify/skips.js"
 import type { Check, CheckContext } from "./check.js"
 import { answers, answersWithAcls } from "./answers/check.js"
 import { BrokerProcess } from "../verify/harness/broker-process.js"
+import { Passed } from "../verify/harness/passed.js"
 import { parseAddress } from "../verify/harness/wire-client.js"
 import { connectStandalone } from "./clients/connect.js"
 import { compactionChecks } from "./clients/compaction.js"
@@ -94,7 +95,7 @@ import { shareChecks } from "./share/checks.js"
 import { queryServiceChecks } from "./query-service.js"
 import { streamsKillLoop } from "./streams-kill-loop.js"
 import { tieredKillLoopCommand, tieredStorageChecks } from "./tiered/checks.js"
-import { ciChecks, timedChecks } from "./tiers.js"
+import { ciChecks, releaseChecks, timedChecks } from "./tiers.js"
 import { transactionChecks } from "./transactions/checks.js"
 import { copierKillLoop } from "./transactions/copier.js"
 import { streamsJavaChecks } from "./transactions/streams-java.js"
@@ -218,7 +219,7 @@ const brokerSettings = {
   "group.share.min.record.lock.duration.ms": "1000",
 }
 
-const usage = `npm run compat [-- names... | --tier ci|release] [--jobs N] [--cluster | --against kafka | --bootstrap HOST:PORT [--data-directory DIR]]
+const usage = `npm run compat [-- names... | --tier ci|release|soak] [--list] [--jobs N] [--cluster | --against kafka | --bootstrap HOST:PORT [--data-directory DIR]]
 npm run compat -- kill-loop [--rounds N] [--seed N] [--nodes 1|3] [--partitions N] [--load-ms MS] [--settings NAME=VALUE,...] [--data-directory DIR]
 npm run compat -- copier-kill-loop [--kills N] [--seed N] [--against kafka]
 npm run compat -- java-streams-kill-loop [--kills N] [--seed N] [--against kafka]
@@ -230,12 +231,12 @@ npm run compat -- cluster-kill-loop [--rounds N] [--seconds S] [--seed N] [--par
 npm run compat -- cluster-power-cut [--cuts N] [--seconds S] [--seed N] [--clients few|bank] [--without librdkafka] [--faults power-one,power-pair,power-all,dead-disk,full-disk] [--journal FILE]
 npm run compat -- churn [--minutes N]
 npm run compat -- cluster-tools [--only WORDS]
-npm run compat -- librdkafka-suite [--against kafka] [--groups core,admin,cluster] [--tests 0001,0002] [--update] [--logs DIR] [--seconds S]
+npm run compat -- librdkafka-suite [--against kafka] [--groups core,admin,cluster] [--tests 0001,0002] [--list] [--update] [--logs DIR] [--seconds S]
 
 checks: ${checks.map(({ name }) => name).join(", ")}
 `
 
-const checkOptions = ["tier", "jobs", "cluster", "against", "bootstrap", "data-directory"]
+const checkOptions = ["tier", "list", "jobs", "cluster", "against", "bootstrap", "data-directory"]
 
 const { words, options } = parseOptions(process.argv.slice(2))
 if (options.help !== undefined) {
@@ -270,16 +271,18 @@ function chosenChecks(): readonly Check[] {
     return checks.filter(({ name, byNameOnly }) =>
       byNameOnly ? words.includes(name) : words.length === 0 || words.some((word) => name.includes(word)),
     )
-  if (options.tier === "release") return checks
-  if (options.tier !== "ci") throw new Error(`--tier ${options.tier}: use ci or release`)
-  const missing = ciChecks.filter((wanted) => !checks.some(({ name }) => name === wanted))
+  const named = [...ciChecks, ...releaseChecks]
+  const missing = named.filter((wanted) => !checks.some(({ name }) => name === wanted))
   if (missing.length > 0) throw new Error(`compat/tiers.ts names checks that do not exist: ${missing.join(", ")}`)
-  return checks.filter(({ name }) => ciChecks.includes(name))
+  const tierOf = (name: string): string => (ciChecks.includes(name) ? "ci" : named.includes(name) ? "release" : "soak")
+  const ofTier = checks.filter(({ name }) => tierOf(name) === options.tier)
+  if (ofTier.length === 0) throw new Error(`--tier ${options.tier}: use ci, release or soak`)
+  return ofTier.filter(({ name }) => words.length === 0 || words.includes(name))
 }
 
 /** Undefined: this skip is no failure. */
 function skipFailure(name: string, reason: string): string | undefined {
-  if (words.includes(name)) return `it cannot run: ${reason}`
+  if (options.tier === undefined && words.includes(name)) return `it cannot run: ${reason}`
   return options.tier === undefined && process.env.OTTLA_SKIPS !== "fail" ? undefined : unlistedSkip(name, reason)
 }
 
@@ -301,13 +304,19 @@ async function runChecks(): Promise<boolean> {
     process.stderr.write(`compat: there is no option --${unknownOption}; use --${checkOptions.join(" --")}\n`)
     return false
   }
-  const wanted = chosenChecks()
-  const unknown = words.filter((word) => !wanted.some(({ name }) => name.includes(word)))
+  const chosen = chosenChecks()
+  const unknown = words.filter((word) => !chosen.some(({ name }) => name.includes(word)))
   if (unknown.length > 0) {
     const names = [...checks.map(({ name }) => name), ...Object.keys(commands)]
     process.stderr.write(`compat: there is no check or command "${unknown.join(" ")}"; use ${names.join(" ")}\n`)
     return false
   }
+  if (options.list !== undefined) {
+    for (const { name } of chosen) process.stdout.write(`${name}\n`)
+    return true
+  }
+  const passed = Passed.ofThisStep()
+  const wanted = chosen.filter(({ name }) => !passed.has(name))
   let broker: AnyBroker | undefined
   let { bootstrap, "data-directory": dataDirectory } = options
   const { against = "ottla" } = options
@@ -360,23 +369,24 @@ async function runChecks(): Promise<boolean> {
       broker = await startBroker(kind, dataDirectory!, broker.port)
     }
     counts[verdict] += 1
+    if (verdict !== "FAIL") passed.add(check.name)
     const seconds = ((Date.now() - startedMs) / 1000).toFixed(1)
     const suffix = note === undefined ? "" : `  ${note.replaceAll("\n", "\n      ")}`
     process.stdout.write(`${verdict} ${check.name} (${check.about}) ${seconds} s${suffix}\n`)
   })
   if (broker?.isAlive) await broker.stop()
   process.stdout.write(`${counts.PASS} passed, ${counts.FAIL} failed, ${counts.SKIP} skipped\n`)
-  return counts.FAIL === 0 && counts.PASS > 0
+  return counts.FAIL === 0 && (counts.PASS > 0 || options.tier !== undefined)
 }
 
-let passed = false
+let isPassed = false
 try {
   const command = ownValue(commands, words[0] ?? "")
-  passed = command === undefined ? await runChecks() : await command(options)
+  isPassed = command === undefined ? await runChecks() : await command(options)
 } catch (error) {
   if (error instanceof Skip) process.stdout.write(`FAIL it cannot run: ${error.message}\n`)
   else process.stderr.write(`compat: ${error instanceof Error ? (error.stack ?? error.message) : error}\n`)
 } finally {
   endEverything()
 }
-process.exit(passed ? 0 : 1)
+process.exit(isPassed ? 0 : 1)

@@ -1,16 +1,26 @@
-/** Lists the checks that CI runs, and those that must have the machine for themselves. */
+/**
+ * Lists the checks that CI runs, those that the release check adds, and those that must have the machine for
+ * themselves. `npm run soak` runs all others in turn.
+ */
 
-/** One check for each client and feature. `npm run check -- release` runs all. */
+/** The main clients, the package on another Node, and the newest upgrade. */
 export const ciChecks: readonly string[] = [
-  // Clients.
   "wire",
-  "readme-kcat",
-  "readme-kafkajs",
-  "readme-kafka-console",
   "kcat",
   "ottla-client",
   "kafkajs",
   "kafkajs-facade",
+  "answers",
+  "smoke-node-20",
+  "upgrade-59bd54e",
+]
+
+/** One check for each other client and feature. */
+export const releaseChecks: readonly string[] = [
+  // Clients.
+  "readme-kcat",
+  "readme-kafkajs",
+  "readme-kafka-console",
   "platformatic-kafka",
   "kafka-python",
   "group-java-consumer",
@@ -21,7 +31,6 @@ export const ciChecks: readonly string[] = [
   "kafka-topics",
   "kafka-consumer-groups-consumer.sh",
   // Features.
-  "answers",
   "data-directory-to-kafka",
   "compaction-from-kafka",
   "share-confluent-kafka-python",
@@ -32,11 +41,16 @@ export const ciChecks: readonly string[] = [
   "streams-word-count",
   "mirror-from-kafka",
   "tiered-storage-minio",
+  // The package and its promises.
+  "examples",
+  "smoke-node-22",
+  "smoke-node-24",
+  "smoke-node-26",
   "deploy-workflow",
-  "smoke-node-20",
+  "deploy-variables",
+  "deploy-chart-install",
   "upgrade-ebdbab7",
   "upgrade-67cfb06",
-  "upgrade-59bd54e",
 ]
 
 /** They measure times or rates, or use the one set of network namespaces that a process has. */

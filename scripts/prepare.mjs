@@ -128,7 +128,8 @@ export function buildModules() {
       for (const extension of [".js", ".js.map"])
         rmSync(join(buildDir, path.replace(/\.ts$/, extension)), { force: true })
     const entryPoints = changed.filter((path) => path.endsWith(".ts")).map((path) => join(root, path))
-    if (entryPoints.length > 0) buildSync({ ...common, entryPoints, outdir: buildDir, outbase: root, sourcemap: "linked" })
+    if (entryPoints.length === 0) return
+    buildSync({ ...common, entryPoints, outdir: buildDir, outbase: root, sourcemap: "linked" })
   })
   const base = join(buildDir, "src", "base")
   const codecs = [join(root, "src/base/required-packages.cts"), ...sourceFiles("", ["src/protocol/compression/wasm"])]
@@ -143,7 +144,7 @@ export function buildBundles() {
   runStep("bundles", join(dist, "package.json"), product, writeBundles)
 }
 
-/** The command and the published modules are bundled into few files, because each module increases the start-up time. */
+/** Bundles the command and the published modules into few files, because each module increases the start-up time. */
 function writeBundles() {
   rmSync(dist, { recursive: true, force: true })
   const bundled = {

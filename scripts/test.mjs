@@ -1,36 +1,40 @@
-// `npm test [-- words]`: builds, then runs all test files whose path contains all the words.
-// `--quick` omits files that start nodes or processes. `--long` runs the long series of seeds. With an option of Node,
-// such as --test-name-pattern, Node's own runner starts a process for each file.
+// `npm test [-- words]`: builds, then runs the quick tests, or the test files whose path contains all the words.
+// `--quick`, `--slow`, `--process` and `--browser` select kinds of files, and `--all` every kind. `--long` runs the
+// long series of seeds. With an option of Node, such as --test-name-pattern, Node's own runner starts a process for
+// each file.
 import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { join, relative } from "node:path"
-import { prepare, root, sourceFiles } from "./prepare.mjs"
-import { groupsOf, isQuick } from "./testing/plan.mjs"
+import { budgetMinutes, seconds, timeReport } from "./budget.mjs"
+import { buildBundles, buildModules, install, root, sourceFiles } from "./prepare.mjs"
+import { groupsOf, kindOf, kinds, select } from "./testing/plan.mjs"
 import { builtFile, runGroup } from "./testing/run.mjs"
 
 const processesMax = 8
-const slowestShown = 10
 
-prepare()
 // Commands must not reach the cluster of a developer's profile.
 process.env.OTTLA_PROFILE = ""
 const words = process.argv.slice(2).filter((argument) => !argument.startsWith("--"))
 const options = process.argv.slice(2).filter((argument) => argument.startsWith("--"))
+const ownOptions = [...Object.keys(kinds), "all", "long"].map((name) => `--${name}`)
+const wantedKinds = Object.keys(kinds).filter((kind) => options.includes(`--${kind}`) || options.includes("--all"))
 // These examples need other packages. `npm run compat -- examples` installs them, checks the types and runs the tests.
 const { exclude } = JSON.parse(readFileSync(join(root, "tsconfig.json"), "utf8"))
 const needsPackages = (file) => exclude.includes(file.replace(/test\.ts$/, "*"))
-const files = sourceFiles(".test.ts")
-  .map((file) => relative(root, file).replaceAll("\\", "/"))
-  .filter((file) => !needsPackages(file))
-  .filter((file) => words.every((word) => file.includes(word)))
-  .filter((file) => !options.includes("--quick") || isQuick(file))
-if (files.length === 0) {
-  process.stderr.write(`ottla: no test file matches ${words.join(" ")}\n`)
+const all = sourceFiles(".test.ts").map((file) => relative(root, file).replaceAll("\\", "/"))
+const selected = select(all, words, wantedKinds).filter((file) => !needsPackages(file))
+if (selected.length === 0) {
+  process.stderr.write(`ottla: no test file matches ${process.argv.slice(2).join(" ")}\n`)
   process.exit(1)
 }
+install()
+buildModules()
+if (selected.some((file) => kindOf(file) !== "quick")) buildBundles()
+const passed = (await import("../build/verify/harness/passed.js")).Passed.ofThisStep()
+const files = selected.filter((file) => !passed.has(file))
 if (options.includes("--long")) process.env.OTTLA_TEST_LONG = "1"
-const nodeOptions = options.filter((option) => option !== "--quick" && option !== "--long")
+const nodeOptions = options.filter((option) => !ownOptions.includes(option))
 const isStrict = process.env.OTTLA_SKIPS === "fail"
 if (nodeOptions.length > 0) {
   if (isStrict) throw new Error(`OTTLA_SKIPS=fail does not work with ${nodeOptions.join(" ")}`)
@@ -40,7 +44,6 @@ if (nodeOptions.length > 0) {
 
 const { unlistedSkip } = await import("../build/verify/skips.js")
 const say = (text) => process.stdout.write(`${text}\n`)
-const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`
 const results = []
 const failures = []
 const skips = []
@@ -58,6 +61,7 @@ function fileEnded(result) {
     } else if (skip !== undefined) skips.push(`skipped: ${file}: ${name} (${reason})`)
   }
   const verdict = failures.length > failuresBefore ? "FAILED" : "ok"
+  if (verdict === "ok") passed.add(file)
   say(`[${results.push(result)}/${files.length}] ${verdict} ${file} (${tests.length} tests, ${seconds(ms)})`)
 }
 
@@ -67,10 +71,10 @@ await Promise.all(
     while (groups.length > 0) await runGroup(groups.shift(), fileEnded)
   }),
 )
-if (files.length > slowestShown) {
-  say("\nslowest files:")
-  for (const { file, ms } of results.sort((a, b) => b.ms - a.ms).slice(0, slowestShown)) say(`  ${seconds(ms)} ${file}`)
-}
+const tooSlow = results.filter(({ file, ms }) => ms > kinds[kindOf(file)].msMax)
+if (tooSlow.length > 0) say(`\nabove the time limit of their kind: ${tooSlow.map(({ file }) => file).join(" ")}`)
+const parts = results.map(({ file, ms }) => ({ name: file, ms }))
+say(`\n${timeReport(parts, process.argv.length === 2 ? budgetMinutes.test : undefined)}`)
 for (const text of [...skips, ...failures]) say(text)
 const count = results.reduce((sum, { tests }) => sum + tests.length, 0)
 say(`\n# tests ${count}\n# pass ${count - failures.length - skips.length}\n# fail ${failures.length}`)

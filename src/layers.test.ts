@@ -174,6 +174,12 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
   },
   { path: "../verify/large-cluster/worker.ts", names: ["node: modules"], reason: "it posts its result to the command" },
   {
+    path: "../verify/soak/main.ts",
+    names: ["node: modules", "new Date()", "performance.now", "process", "timers"],
+    reason: "the program runs other programs for a time, and stores their results",
+  },
+  { path: "../verify/soak/jobs.ts", names: ["node: modules"], reason: "it looks for long series in the test files" },
+  {
     path: "../verify/golden/main.ts",
     names: ["node: modules", "performance.now", "process"],
     reason: "the program reads a file of cases, and reports how long they took",

@@ -14,12 +14,12 @@ interface AllowedSkip {
 
 const allowedSkips: readonly AllowedSkip[] = [
   {
-    name: /^src\/env\/node\/(page-cache|send-regions)\.test/,
+    name: /^src\/env\/node\/(page-cache|send-regions)\./,
     says: /removed from the page cache|no such reads/,
     because: "this depends on the file system of the temporary folder",
   },
   {
-    name: /^(src\/env\/disk\.test|unreachable-broker$)/,
+    name: /^(src\/env\/disk\.|unreachable-broker$)/,
     says: /namespaces are not available/,
     because: "most containers cannot create namespaces",
   },

@@ -1,9 +1,47 @@
 import assert from "node:assert/strict"
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { type TestContext, test } from "node:test"
 
 const { runGroup } = await import(new URL("../../scripts/testing/run.mjs", import.meta.url).href)
+
+const { groupsOf, kindOf, select } = await import(new URL("../../scripts/testing/plan.mjs", import.meta.url).href)
+
+const named = ["a/x.test.ts", "a/x.slow.test.ts", "a/x.process.test.ts", "a/y.process.test.ts", "a/b/x.browser.test.ts"]
+
+test("without words only quick files run, and words select all that need no browser", () => {
+  assert.deepEqual(select(named, [], []), ["a/x.test.ts"])
+  assert.deepEqual(select(named, ["a/"], []), named.slice(0, 4))
+  assert.deepEqual(select(named, ["a/b/"], []), ["a/b/x.browser.test.ts"])
+  assert.deepEqual(select(named, ["x."], ["slow", "browser"]), ["a/x.slow.test.ts", "a/b/x.browser.test.ts"])
+})
+
+test("each file is in one group, and a file of the kind process is alone in it", () => {
+  const groups: string[][] = groupsOf([...named, "a/y.test.ts"])
+  assert.deepEqual(groups.flat().sort(), [...named, "a/y.test.ts"].sort())
+  assert.deepEqual(
+    groups.filter((group) => group.length > 1),
+    [["a/x.test.ts", "a/y.test.ts"]],
+  )
+})
+
+test("no quick file uses the bundles, which are not built for it, and no shared file has top-level hooks", () => {
+  const files = ["src", "verify", "bench", "compat"].flatMap((folder) =>
+    readdirSync(folder)
+      .filter((name) => !name.startsWith(".") && statSync(join(folder, name)).isDirectory())
+      .flatMap((name) =>
+        readdirSync(join(folder, name), { recursive: true }).map((path) => join(folder, name, `${path}`)),
+      ),
+  )
+  const wrong = files.filter((file) => {
+    if (!file.endsWith(".test.ts")) return false
+    const [kind, text] = [kindOf(file), readFileSync(file, "utf8")]
+    if (kind === "quick" && /^import (?!type ).*"(ottla\/\w+|node:child_process|.*\/broker-process\.js)"/m.test(text))
+      return true
+    return (kind === "quick" || kind === "slow") && /^import .*\b(before|after)(Each)?\b.*"node:test"/m.test(text)
+  })
+  assert.deepEqual(wrong, [])
+})
 
 /** Runs the texts as files of one process. Returns the outcomes of each file. */
 async function outcomes(t: TestContext, ...texts: string[]): Promise<string[]> {

@@ -14,6 +14,11 @@ defaults:
 
 jobs:
   tests:
+    strategy:
+      fail-fast: false
+      matrix:
+        # The oldest supported version, and that of the image.
+        node: ["20.19", "26"]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
@@ -21,9 +26,11 @@ jobs:
         # Tests build the released commits.
         with: { fetch-depth: 0, persist-credentials: false }
       - uses: actions/setup-node@v5
-        with: { node-version: 20 }
+        with:
+          node-version: ${{ matrix.node }}
       - run: npm run check -- types lint format comments docs
       - run: npm test
+      - run: npm test -- --slow --process --browser
 
   platforms:
     strategy:

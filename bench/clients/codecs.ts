@@ -101,7 +101,7 @@ export async function codecSection(context: CodecContext, system: System): Promi
     ),
   )
   const named = (names: readonly Library[]): string => names.map((name) => `${name} ${versions[name]}`).join(", ")
-  return `\`npm run bench:clients -- --only codecs\` measures keyed orders in JSON of ${codecRecordBytes} bytes in ${codecPartitions} partitions of one ${system.title} broker. Each client uses its default compression level, and reads what it has written. Figures are medians of ${context.runs} runs, each after a warm-up in its process. ${named(libraries.slice(1))}. kafkajs uses ${named(kafkajsCodecPackages)}. Platformatic's client has zstd only from Node 22.15.
+  return `\`npm run bench -- clients --only codecs\` measures keyed orders in JSON of ${codecRecordBytes} bytes in ${codecPartitions} partitions of one ${system.title} broker. Each client uses its default compression level, and reads what it has written. Figures are medians of ${context.runs} runs, each after a warm-up in its process. ${named(libraries.slice(1))}. kafkajs uses ${named(kafkajsCodecPackages)}. Platformatic's client has zstd only from Node 22.15.
 
 ${machineLine(context.work)}, ${new Date().toISOString().slice(0, 10)}.
 

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:clients`: compares Ottla's client with other TypeScript clients, against Ottla and against Apache
+ * `npm run bench -- clients`: compares Ottla's client with other TypeScript clients, against Ottla and against Apache
  * Kafka.
  *
  * The libraries run alternately, and the first run of each is a warm-up. Writes three sections of
@@ -126,7 +126,7 @@ async function throughputSection(processes: Processes, systems: readonly System[
   for (const system of systems) await measure(processes, system, runs, present, modules)
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { version: string }
   const names = present.map((library) => `${library} ${versions[library] || version}`).join(", ")
-  return `\`npm run bench:clients\` measures TypeScript clients alternately, each in its own process, with one broker on the same machine. Figures are medians of ${runs} runs; broker and client are warm. There are ${partitions} partitions, and
+  return `\`npm run bench -- clients\` measures TypeScript clients alternately, each in its own process, with one broker on the same machine. Figures are medians of ${runs} runs; broker and client are warm. There are ${partitions} partitions, and
 all in-sync replicas acknowledge. The program passes 1,000 records in each call and has sixteen calls in progress. \`bench/clients/worker.ts\` has the options of each client. ${names}.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.

@@ -79,7 +79,7 @@ export async function rebalanceSection(parts: RebalanceParts, systems: readonly 
     "|---|---|---|---:|---|---:|---|",
   ]
   for (const system of systems) lines.push(...rows(system.title, await measure(parts, system)))
-  return `\`npm run bench:clients -- --only rebalances\` measures the longest time in which a group gets no new record of a partition, when a second member joins and when it leaves. The members have default settings. Each of ${partitions} partitions gets a record every 10 ms. The clients run alternately; kafkajs has version 2.2.4.
+  return `\`npm run bench -- clients --only rebalances\` measures the longest time in which a group gets no new record of a partition, when a second member joins and when it leaves. The members have default settings. Each of ${partitions} partitions gets a record every 10 ms. The clients run alternately; kafkajs has version 2.2.4.
 
 A member learns about a rebalance from its next heartbeat, which all three clients send every 3 s. So each change is made ${phasesMs.join(", ")} ms after a heartbeat. After a join, the first member reads until its next heartbeat. After a leave, the partitions wait for that heartbeat, which takes 1,500 ms on average.
 

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:console`: measures the web console in Chromium, and writes the section in
+ * `npm run bench -- console`: measures the web console in Chromium, and writes the section in
  * bench/RESULTS.md.
  * `--no-write` keeps the page.
  */
@@ -132,7 +132,7 @@ await measurePages()
 const addedMs = await addedStartMs(processes, root, work, lastCommitWithoutConsole)
 row(`start of a broker, minus that of the last commit without a console (${starts} runs)`, addedMs, "ms", 5)
 
-const text = `\`npm run bench:console\` measures one broker and a headless Chromium without a GPU on the same machine. Times of other pages are medians of ${runs} runs. The broker's CPU is measured without clients for ${cpuMs.small / 1000} s, and with a page of 10,000 partitions for ${cpuMs.large / 1000} s.
+const text = `\`npm run bench -- console\` measures one broker and a headless Chromium without a GPU on the same machine. Times of other pages are medians of ${runs} runs. The broker's CPU is measured without clients for ${cpuMs.small / 1000} s, and with a page of 10,000 partitions for ${cpuMs.large / 1000} s.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.
 

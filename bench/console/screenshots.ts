@@ -1,4 +1,4 @@
-/** `npm run screenshots [-- SECONDS]`: writes the pictures in docs/images, after a load of this duration. */
+/** `npm run bench -- screenshots [-- SECONDS]`: writes the pictures in docs/images, after a load of this duration. */
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
 import { launchChromium, settled } from "../../src/console/browser/fixtures/chromium.js"

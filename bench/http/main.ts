@@ -1,5 +1,5 @@
 /**
- * `npm run bench:http`: measures the requests and event streams that the HTTP API of one broker can serve.
+ * `npm run bench -- http`: measures the requests and event streams that the HTTP API of one broker can serve.
  *
  * Each request load runs once as a warm-up and is then measured several times. The event streams run only once, without
  * a warm-up. Writes the section in bench/RESULTS.md. The client is `load-worker.ts`, in its own process.
@@ -155,7 +155,7 @@ const processes = new Processes()
 const [seconds, runs] = [option("seconds", 5), option("runs", 3)]
 mkdirSync(work, { recursive: true })
 const found = await measure(processes, seconds, runs)
-const text = `\`npm run bench:http\` measures one broker with its HTTP API. The client is another process on the same machine and keeps its connections, with one request in progress on each. Bodies are JSON with base64 values, the topic has 4
+const text = `\`npm run bench -- http\` measures one broker with its HTTP API. The client is another process on the same machine and keeps its connections, with one request in progress on each. Bodies are JSON with base64 values, the topic has 4
 partitions, and all in-sync replicas acknowledge. Figures are medians of ${runs} runs of ${seconds} s, except for the event streams, which run once. CPU is that of the whole server.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:mirror`: measures exact mirroring, and writes the section in bench/RESULTS.md.
+ * `npm run bench -- mirror`: measures exact mirroring, and writes the section in bench/RESULTS.md.
  * `--no-write` keeps the page. `--quick` is a short trial that keeps it too.
  */
 import { mkdirSync, rmSync } from "node:fs"
@@ -44,7 +44,7 @@ async function measure(sites: Sites): Promise<string> {
     )
     return `| ${title} | ${mirror!.toFixed(digits)} | ${replica!.toFixed(digits)} | ${(mirror! / replica!).toFixed(2)} | ${target} |`
   }
-  return `\`npm run bench:mirror\` copies ${bytes / 1e6} MB in ${loadPartitions} partitions, with records of ${recordBytes} bytes, from one broker: alternately by an exact mirror and by a new replica. All brokers run on the same machine. Figures are medians of ${runs} runs, for the promotion of ${promotions}.
+  return `\`npm run bench -- mirror\` copies ${bytes / 1e6} MB in ${loadPartitions} partitions, with records of ${recordBytes} bytes, from one broker: alternately by an exact mirror and by a new replica. All brokers run on the same machine. Figures are medians of ${runs} runs, for the promotion of ${promotions}.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.
 

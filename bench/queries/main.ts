@@ -1,5 +1,5 @@
 /**
- * `npm run bench:queries [-- filter sum]`: measures the query service, and writes its section of bench/RESULTS.md.
+ * `npm run bench -- queries [filter sum]`: measures the query service, and writes its section of bench/RESULTS.md.
  *
  * `--quick` uses a quarter of the records. `--profile` writes CPU profiles to bench/.work/queries.
  */
@@ -145,7 +145,7 @@ try {
     if (name === "sum") lines.push("", await pullTable(name + runs))
   }
   await askSql(port, "TERMINATE ALL")
-  const text = `\`npm run bench:queries\` runs a query in \`ottla query-service\`, and the same topology in TypeScript. They run alternately with exactly-once, and figures are medians. Each run reads ${whole(records)} JSON records of 100 bytes. The first ${warmingShare * 100} % are not measured. The filter keeps 90 % and calculates two columns. The sum has COUNT and SUM for ${whole(keys)} keys.
+  const text = `\`npm run bench -- queries\` runs a query in \`ottla query-service\`, and the same topology in TypeScript. They run alternately with exactly-once, and figures are medians. Each run reads ${whole(records)} JSON records of 100 bytes. The first ${warmingShare * 100} % are not measured. The filter keeps 90 % and calculates two columns. The sum has COUNT and SUM for ${whole(keys)} keys.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}, runs: ${runs}.
 

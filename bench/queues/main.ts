@@ -1,6 +1,6 @@
 /**
- * `npm run bench:queues`: measures share groups beside Apache Kafka and jobs beside BullMQ, and writes the section in
- * bench/RESULTS.md. Words select parts: `throughput`, `memory`, `fail-over`, `jobs`.
+ * `npm run bench -- queues`: measures share groups beside Apache Kafka and jobs beside BullMQ, and writes the section
+ * in bench/RESULTS.md. Words select parts: `throughput`, `memory`, `fail-over`, `jobs`.
  * Options: `--runs N`, `--concurrency N` of each worker in `jobs`, `--quick`, `--no-write`.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
@@ -149,7 +149,7 @@ try {
   const folder = mkdtempSync(join(repository, "bench", ".work", "queues-"))
   atEnd(() => rmSync(folder, { recursive: true, force: true }))
   const paragraphs = [
-    "`npm run bench:queues` measures share groups.",
+    "`npm run bench -- queues` measures share groups.",
     `${machineLine(folder)}, ${new Date().toISOString().slice(0, 10)}.`,
   ]
   for (const [name, measure] of Object.entries(parts))

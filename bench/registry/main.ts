@@ -1,5 +1,5 @@
 /**
- * `npm run bench:registry`: measures the schema registry and the codec of the client, and writes the section in
+ * `npm run bench -- registry`: measures the schema registry and the codec of the client, and writes the section in
  * bench/RESULTS.md. `--no-write` keeps the page.
  */
 import { mkdirSync } from "node:fs"
@@ -19,7 +19,7 @@ const server = await serverTable(processes, root, work)
 const broker = await startBroker(root, work, true)
 const codecs = await codecTable(processes, work, broker.url).finally(() => broker.kill())
 
-const text = `\`npm run bench:registry\` measures one broker with its registry. Clients run on the same machine. Figures are medians of ${runs} runs.
+const text = `\`npm run bench -- registry\` measures one broker with its registry. Clients run on the same machine. Figures are medians of ${runs} runs.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.
 

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:regression`: fails if a row needs more CPU per GB than in the first release.
+ * `npm run bench -- regression`: fails if a row needs more CPU per GB than in the first release.
  *
  * It compares CPU time and not rates, because other programs on the machine change rates much more. Exit codes: 0 no
  * regression, or a system without /proc; 1 a regression, or the measurement failed; 2 a wrong argument.
@@ -23,7 +23,7 @@ import { buildCommit, findCommit, releaseCommit } from "./release.js"
 import { diskBytesMax, type Row, rows } from "./rows.js"
 import { measureUntilDecided, medianRatio, type Pair, ratioOf, verdictOf } from "./verdict.js"
 
-const usage = `npm run bench:regression [-- rows...] [--against COMMIT] [--build DIR] [--strict]
+const usage = `npm run bench -- regression [rows...] [--against COMMIT] [--build DIR] [--strict]
 
 --against  the commit to compare with; default: the first release, ${releaseCommit.slice(0, 7)}
 --build    a built checkout to measure; default: this one

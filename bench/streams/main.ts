@@ -1,5 +1,5 @@
 /**
- * `npm run bench:streams [-- ROW...]`: compares `ottla/streams` with Java's Kafka Streams on one Ottla broker, and
+ * `npm run bench -- streams [ROW...]`: compares `ottla/streams` with Java's Kafka Streams on one Ottla broker, and
  * writes the section in bench/RESULTS.md.
  *
  * `--quick` uses a tenth of the records. `--peer none` runs only Ottla. `--profile` writes CPU profiles of Ottla's runs
@@ -94,7 +94,7 @@ async function goldenLine(processes: Processes, runs: number): Promise<string> {
 
 function section(runs: number, share: number, lines: readonly string[]): string {
   const { events, visits, orders, rows, changelog } = inputsOf(share)
-  return `\`npm run bench:streams\` runs the same topologies with \`ottla/streams\` and with Java's Kafka Streams ${kafkaVersion}. They run alternately, each in a new process, with one Ottla broker on the same machine. Figures are ${runs === 1 ? "from one run" : `medians of ${runs} runs`}. All results are read and checked.
+  return `\`npm run bench -- streams\` runs the same topologies with \`ottla/streams\` and with Java's Kafka Streams ${kafkaVersion}. They run alternately, each in a new process, with one Ottla broker on the same machine. Figures are ${runs === 1 ? "from one run" : `medians of ${runs} runs`}. All results are read and checked.
 
 Both have one thread, ${partitions} partitions, a cache of 10 MiB, the classic group protocol (Java's default) and no initial rebalance delay. They commit every 100 ms with exactly-once, and otherwise every 30 s. Stores have changelogs and the default storage: RocksDB in Java, memory in Ottla. Java's heap is limited to ${javaHeapMebibytes} MiB, as in Kafka's scripts, and its \`batch.size\` is raised to Ottla's 256 KiB.
 

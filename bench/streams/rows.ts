@@ -1,4 +1,4 @@
-/** Declares the rows of `npm run bench:streams`: their inputs, their targets, and one run of each. */
+/** Declares the rows of `npm run bench -- streams`: their inputs, their targets, and one run of each. */
 import { join } from "node:path"
 import type { Client } from "../../src/client/index.js"
 import { settleDisk } from "../../verify/harness/machine.js"

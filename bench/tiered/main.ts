@@ -1,5 +1,5 @@
 /**
- * `npm run bench:tiered`: measures producing during uploads and reading from the store, and writes the section in
+ * `npm run bench -- tiered`: measures producing during uploads and reading from the store, and writes the section in
  * bench/RESULTS.md. Options: `--store NAME`, `--runs N`, `--quick`, `--no-write`.
  */
 import { once } from "node:events"
@@ -82,7 +82,7 @@ try {
   const delayed = await measure(server, { port: proxy.port, pid: server.pid, keepsObjects: true }, folder, sizes)
   const sink = await listening("discarding-store.js")
   const discarded = await measure(server, { ...sink, keepsObjects: false }, folder, sizes)
-  const section = `\`npm run bench:tiered\` measures one broker with ${product} ${s3Products[product].version} as its store. The store and the client run on the same machine, so they use the same processors. The store keeps its objects in memory. Records have 1 KB, segments ${segmentBytes >> 20} MiB. Figures are medians of ${runs} alternating runs.
+  const section = `\`npm run bench -- tiered\` measures one broker with ${product} ${s3Products[product].version} as its store. The store and the client run on the same machine, so they use the same processors. The store keeps its objects in memory. Records have 1 KB, segments ${segmentBytes >> 20} MiB. Figures are medians of ${runs} alternating runs.
 
 ${machineLine(folder)}, ${new Date().toISOString().slice(0, 10)}.
 

@@ -302,6 +302,10 @@ async function startBroker(
 }
 
 export async function librdkafkaSuite(options: Readonly<Record<string, string>>): Promise<boolean> {
+  if (options.list !== undefined) {
+    for (const { name } of [...groups, ...clusterGroups]) process.stdout.write(`${name}\n`)
+    return true
+  }
   const directory = await build()
   const java = spawnSync("java", ["-version"], { stdio: "ignore" }).status === 0
   const scripts = java ? await kafkaScripts().catch(() => undefined) : undefined

@@ -1,53 +1,40 @@
-// Decides which test files are quick, and which of them share a process.
-import { existsSync, readFileSync } from "node:fs"
-import { dirname, join } from "node:path"
-import { root } from "../prepare.mjs"
+// Reads the kind of a test file from its name, selects files, and decides which of them share a process.
+
+/** `msMax` is the time that a file of the kind should need on a quiet machine. */
+export const kinds = {
+  quick: { sharesProcess: true, msMax: 3000 },
+  slow: { sharesProcess: true, msMax: 10_000 },
+  process: { sharesProcess: false, msMax: 30_000 },
+  browser: { sharesProcess: false, msMax: 60_000 },
+}
+
+/** The part of `npm test` that has a real server and a real client. */
+export const firstRun = "verify/first-run.process.test.ts"
 
 /** Loading and compiling a node takes seconds, so groups are large. Several groups are needed to use all cores. */
 const filesPerGroupMax = 60
 
-/** Hooks, changes of the process, measurements of its memory, and tests that say so in a comment. */
-const needsProcess =
-  /^import .*\b(before|after)(Each)?\b.*"node:test"|^mock\.|process\.env\.\w+ = |process\.(chdir|on|memoryUsage)\b|setFlagsFromString|globalThis|needs its own process/m
-const startsNode = /\/node\/node\.js"|"\.\/node\.js"|"node:child_process"|"playwright-core"|from "ottla/
-const loads = /^(?:import|export) (?!type )[\w\s{},*]*?(?:from )?"(\.[^"]+)\.js"/gm
+/** `x.test.ts` is quick, and other kinds are named, as in `x.slow.test.ts`. The examples use the built package. */
+export const kindOf = (file) =>
+  /\.(slow|process|browser)\.test\.ts$/.exec(file)?.[1] ?? (file.startsWith("examples/") ? "slow" : "quick")
 
-const modules = new Map()
-
-function moduleAt(path) {
-  if (!modules.has(path)) {
-    const text = existsSync(path) ? readFileSync(path, "utf8") : ""
-    modules.set(path, {
-      imports: [...text.matchAll(loads)].map(([, name]) => join(dirname(path), `${name}.ts`)),
-      needsProcess: /\.test\.ts$|fixtures/.test(path) && needsProcess.test(text),
-      startsNode: startsNode.test(text.replace(/^import type .*$/gm, "")),
-    })
-  }
-  return modules.get(path)
+/**
+ * Returns the files of these kinds whose paths contain all words. Without kinds, words select all that need no browser,
+ * unless they match no others. Without either, the result is the content of `npm test`.
+ */
+export function select(files, words, wantedKinds) {
+  const matching = files.filter((file) => words.every((word) => file.includes(word)))
+  if (wantedKinds.length > 0) return matching.filter((file) => wantedKinds.includes(kindOf(file)))
+  if (words.length === 0) return matching.filter((file) => kindOf(file) === "quick" || file === firstRun)
+  const withoutBrowser = matching.filter((file) => kindOf(file) !== "browser")
+  return withoutBrowser.length > 0 ? withoutBrowser : matching
 }
-
-/** Whether the file or a module that it loads has the property. */
-function has(file, property) {
-  const paths = new Set([join(root, file)])
-  for (const path of paths) {
-    const module = moduleAt(path)
-    if (module[property]) return true
-    for (const next of module.imports) paths.add(next)
-  }
-  return false
-}
-
-export const isQuick = (file) => !has(file, "startsNode")
 
 /** Returns the files of each process. The slow groups are first, so that no core is idle at the end. */
 export function groupsOf(files) {
-  const alone = files.filter((file) => has(file, "needsProcess"))
-  const shared = files.filter((file) => !alone.includes(file))
-  const inGroups = (kind) =>
-    Array.from({ length: Math.ceil(kind.length / filesPerGroupMax) }, () => kind.splice(0, filesPerGroupMax))
-  return [
-    ...inGroups(shared.filter((file) => !isQuick(file))),
-    ...alone.map((file) => [file]),
-    ...inGroups(shared.filter(isQuick)),
-  ]
+  return ["slow", "browser", "process", "quick"].flatMap((kind) => {
+    const own = files.filter((file) => kindOf(file) === kind)
+    const size = kinds[kind].sharesProcess ? filesPerGroupMax : 1
+    return Array.from({ length: Math.ceil(own.length / size) }, () => own.splice(0, size))
+  })
 }

@@ -1,5 +1,6 @@
 /**
- * `npm run golden -- FILE [NAME...]`: runs cases with the answers of Java's Kafka Streams, and prints the differences.
+ * `npm run check -- golden FILE [NAME...]`: runs cases with the answers of Java's Kafka Streams, and prints the
+ * differences.
  */
 import { readFileSync } from "node:fs"
 import { resolve } from "node:path"
@@ -19,7 +20,7 @@ function casesIn(file: string): GoldenCase[] {
 const [file, ...names] = process.argv.slice(2)
 let cases: GoldenCase[] = []
 try {
-  if (file === undefined) throw new Error("no file is named. Usage: npm run golden -- FILE [NAME...]")
+  if (file === undefined) throw new Error("no file is named. Usage: npm run check -- golden FILE [NAME...]")
   cases = casesIn(file).filter(({ name }) => names.length === 0 || names.includes(name))
   if (cases.length === 0) throw new Error("it has no such case")
 } catch (error) {

@@ -1,0 +1,208 @@
+/**
+ * `npm run bench`: compares Ottla with Apache Kafka and with the physical limits of the machine.
+ *
+ * Prints a table to stdout, and writes bench/results.json and one section of bench/RESULTS.md. They are
+ * written after every group, every ordinary load and a signal, so an interrupted run keeps its figures. With
+ * `--profile`, it records a profile of Ottla instead (see `profile/profiler.ts`).
+ */
+import { spawnSync } from "node:child_process"
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { rdkafkaPerformance, typescriptGenerator } from "./generator.js"
+import { acls } from "./groups/acls.js"
+import { catchUp } from "./groups/catch-up.js"
+import { consumerGroups } from "./groups/consumer-groups.js"
+import { failOver } from "./groups/fail-over.js"
+import { latency } from "./groups/latency.js"
+import { limits } from "./groups/limits.js"
+import { manyPartitions } from "./groups/many-partitions.js"
+import { manyReplicas } from "./groups/many-replicas.js"
+import { ordinary, type OrdinaryContext } from "./groups/ordinary.js"
+import { quotas } from "./groups/quotas.js"
+import { recovery } from "./groups/recovery.js"
+import { replicated } from "./groups/replicated.js"
+import { start } from "./groups/start.js"
+import { compaction } from "./groups/compaction.js"
+import { tls } from "./groups/tls.js"
+import { transactions } from "./groups/transactions.js"
+import { stream } from "./groups/stream.js"
+import { kafkaCluster, ottlaCluster } from "./clusters.js"
+import { codecSection } from "./clients/codecs.js"
+import { dataDirectory } from "./data-directory.js"
+import { freeDiskBytes, machineLine } from "../verify/harness/machine.js"
+import { parseOptions, usage, UsageError } from "./options.js"
+import { JavaClients } from "./ordinary/java-clients.js"
+import { shapeSyntax } from "./ordinary/shape.js"
+import { openOtherHost } from "./other-host.js"
+import { writeSection } from "../verify/harness/page.js"
+import { Processes } from "./processes.js"
+import { Profiler } from "./profile/profiler.js"
+import { plainTable, encodeResults, type Results, resultsText, Samples } from "./report.js"
+import { type GroupName, groupNames, mainName, type Row, rows, rowsWith, selectRows } from "./rows.js"
+import { summaryName, summaryRows, writeSummary } from "./summary.js"
+import { kafka, ottla } from "./systems.js"
+import { compiled, kafkaJars, rdkafkaProgram } from "./tools.js"
+
+const groups: Readonly<Record<GroupName, (context: OrdinaryContext, rows: readonly Row[]) => Promise<void>>> = {
+  ordinary,
+  cloud: ordinary,
+  limits,
+  stream,
+  acls,
+  latency,
+  start,
+  recovery,
+  "many-partitions": manyPartitions,
+  "consumer-groups": consumerGroups,
+  transactions,
+  compaction,
+  tls,
+  quotas,
+  replicated,
+  "many-replicas": manyReplicas,
+  "catch-up": catchUp,
+  "fail-over": failOver,
+}
+/** The full catch-up stores three replicas of 10 GB, and its limit two copies. */
+const diskBytesMax = { usual: 20e9, catchUp: 35e9 }
+
+/** Selects the comparison of the clients for Node with each codec. It has its own table. */
+const clientsName = "client-codecs"
+
+const say = (line: string) => process.stderr.write(`bench: ${line}\n`)
+
+async function main(): Promise<void> {
+  if (process.argv.includes("--help")) {
+    const names = rows.map(({ row }) => row).join(", ")
+    process.stdout.write(
+      `${usage}\n\ngroups: ${mainName}, ${summaryName}, ${clientsName}, ${groupNames.join(", ")}\nrows: ${names}\nany ordinary load: ${shapeSyntax}\n`,
+    )
+    return
+  }
+  const options = parseOptions(process.argv.slice(2), process.env)
+  const selected = selectRows(options.names.flatMap((name) => (name === summaryName ? summaryRows : name)))
+  const unknown = selected.unknown.filter((name) => name !== clientsName)
+  if (unknown.length > 0) {
+    const known = new Set([
+      mainName,
+      summaryName,
+      clientsName,
+      ...groupNames,
+      ...rows.map(({ row }) => row),
+      shapeSyntax,
+    ])
+    throw new UsageError(`there is no ${unknown.join(", ")}; there are ${[...known].join(", ")}`)
+  }
+  const root = process.cwd()
+  const resultsFile = join(root, "bench", "results.json")
+  const before = existsSync(resultsFile) ? (JSON.parse(readFileSync(resultsFile, "utf8")) as Results) : {}
+  const writePages = (results: Results, skipped: ReadonlyMap<string, string>): void => {
+    writeSection(root, "Broker", resultsText(results, skipped))
+    if (writeSummary(root, results)) say("docs/reference/performance.md has these figures")
+  }
+  if (options.isPageOnly) return writePages(before, new Map())
+  const work = join(root, "bench", ".work")
+  mkdirSync(work, { recursive: true })
+  const directory = dataDirectory(options.data ?? work)
+  const catchesUp = !options.quick && (selected.rows.has("catch-up") || selected.rows.has("limit-copy"))
+  const freeDiskBytesMin = catchesUp ? diskBytesMax.catchUp : diskBytesMax.usual
+  if (freeDiskBytes(directory) < freeDiskBytesMin) {
+    throw new UsageError(
+      `the data directory has ${Math.round(freeDiskBytes(directory) / 1e9)} GB free, a run may need ${freeDiskBytesMin / 1e9}`,
+    )
+  }
+  let keep = () => {}
+  const processes = new Processes(() => keep())
+  const known = rowsWith(options.names)
+  // The main rows have their own generators.
+  const needsGenerator = known.some(({ row, isMain }) => selected.rows.has(row) && !isMain)
+  const program = await rdkafkaProgram(processes, work, needsGenerator ? options.generator : "typescript", say)
+  const generator = "path" in program ? rdkafkaPerformance(processes, program.path) : typescriptGenerator(processes)
+  if ("missing" in program && needsGenerator)
+    say(`load comes from bench/load-worker.ts, as there is no rdkafka_performance: ${program.missing}`)
+  const profiler = options.profiles ? await Profiler.open(processes, join(work, "profile"), selected.rows) : undefined
+  const nodeOptions = profiler?.recorder.nodeOptions
+  const own = ottla(root, {}, nodeOptions)
+  const jars = await kafkaJars(processes, work, options.peer, say)
+  const peer = "path" in jars ? kafka(jars.path) : undefined
+  if ("missing" in jars && !options.profiles) say(`Ottla runs alone, as there is no Apache Kafka: ${jars.missing}`)
+  const drainProgram = await compiled(processes, work, join(root, "bench", "drain.c"))
+  if ("missing" in drainProgram)
+    say(`bench/load-worker.ts reads old records, which limits their rate: ${drainProgram.missing}`)
+  const samples = new Samples()
+  let otherHost: ReturnType<typeof openOtherHost> | undefined
+  const clientJars = async () =>
+    options.peer === "none" ? kafkaJars(processes, work, process.env.OTTLA_KAFKA, say) : jars
+  const context: OrdinaryContext = {
+    java: new JavaClients(processes, clientJars, directory),
+    seconds: options.seconds,
+    onFinished: (name) => report(known.filter(({ row }) => row === name)),
+    processes,
+    systems: peer === undefined ? [own] : [own, peer],
+    clusters: [ottlaCluster(root, nodeOptions), ...("path" in jars ? [kafkaCluster(jars.path)] : [])],
+    generator,
+    limits: await compiled(processes, work, join(root, "bench", "limits.c")),
+    ...("path" in drainProgram && { drainProgram: drainProgram.path }),
+    directory,
+    quick: options.quick,
+    runs: options.runs,
+    samples,
+    rows: new Set([...selected.rows, ...(options.profiles ? [] : selected.limitRows)]),
+    ...(profiler && { onPhase: profiler.onPhase }),
+    otherHost: () => (otherHost ??= openOtherHost()),
+    say,
+  }
+  const notes = [
+    ...(options.quick ? ["Smaller loads (`--quick`)."] : []),
+    ...("path" in program || !needsGenerator ? [] : [`Load generator: ${generator.name}; ${generator.settings}.`]),
+    ...(options.note === undefined ? [] : [options.note]),
+  ]
+  const commit = spawnSync("git", ["rev-parse", "--short", "HEAD"], { encoding: "utf8" }).stdout?.trim()
+  const occasion = {
+    ...(commit && { commit }),
+    date: new Date().toISOString().slice(0, 10),
+    machine: machineLine(directory),
+    ...(notes.length > 0 && { note: notes.join(" ") }),
+  }
+  const report = (asked: readonly Row[]) => {
+    process.stdout.write(`\n${plainTable(samples.results({}, occasion, known), asked)}\n\n`)
+    if (!options.writes) return
+    const encoded = encodeResults(samples.results(before, occasion))
+    writeFileSync(resultsFile, encoded)
+    // From the rounded figures, so that `--page-only` writes the same page.
+    writePages(JSON.parse(encoded) as Results, samples.skipped)
+  }
+  for (const group of groupNames) {
+    const asked = known.filter((row) => row.group === group && context.rows.has(row.row))
+    if (asked.length === 0) continue
+    const startedMs = performance.now()
+    const ownLimits = group === "catch-up" ? rows.filter(({ row }) => row === "limit-copy") : []
+    keep = () => report([...asked, ...ownLimits])
+    const run = () => groups[group](context, asked)
+    if (profiler === undefined) await run()
+    else process.stdout.write(`\n${await profiler.record(run)}`)
+    keep()
+    say(`${group} took ${Math.round((performance.now() - startedMs) / 1000)} s`)
+  }
+  if (options.names.length === 0 || options.names.includes(clientsName)) {
+    const section = await codecSection({ processes, work, runs: options.runs, say }, own)
+    process.stdout.write(`\n${section}\n`)
+    if (options.writes) writeSection(root, "Clients with compression", section)
+  }
+  if (options.profiles)
+    say("--profile runs Ottla alone and slows it down, so these figures do not show whether a target is met")
+  if (options.quick)
+    say(
+      "with --quick the brokers still compile their code, which changes ratios and profiles; a full run decides a target",
+    )
+  for (const [name, why] of samples.skipped) say(`not measured: ${name}: ${why}`)
+}
+
+try {
+  await main()
+  process.exit(0)
+} catch (error) {
+  if (!(error instanceof UsageError)) throw error
+  say(`${error.message}\n${usage}`)
+  process.exit(2)
+}

@@ -1,0 +1,50 @@
+/** Reads and writes the results of the jobs of `npm run soak`, and decides from them which job is next. */
+
+export interface Entry {
+  /** In ISO format. */
+  readonly time: string
+  readonly job: string
+  readonly commit: string
+  readonly seed: number
+  /** "unfinished": the time of the call ended first. */
+  readonly result: "passed" | "failed" | "unfinished"
+}
+
+export interface Turn {
+  readonly job: string
+  /** The seed of a failure that is repeated. Undefined: the job gets a new one. */
+  readonly seed: number | undefined
+}
+
+export const lineOf = ({ time, job, commit, seed, result }: Entry): string =>
+  `${[time, job, commit, seed, result].join("\t")}\n`
+
+export function parseHistory(text: string): Entry[] {
+  const lines = text.split(/\r?\n/).filter((line) => line !== "" && !line.startsWith("#"))
+  return lines.map((line) => {
+    const [time = "", job = "", commit = "", seed, result] = line.split("\t")
+    if (result !== "passed" && result !== "failed" && result !== "unfinished")
+      throw new Error(`a line of the results must have time, job, commit, seed and result, separated by tabs: ${line}`)
+    return { time, job, commit, seed: Number(seed), result }
+  })
+}
+
+/** Returns the failures whose job has not passed with the same seed since. Another seed proves nothing about them. */
+export function openFailures(history: readonly Entry[]): Entry[] {
+  const open = new Map<string, Entry>()
+  for (const entry of history) {
+    const key = `${entry.job} ${entry.seed}`
+    if (entry.result === "passed") open.delete(key)
+    else if (entry.result === "failed" || open.has(key)) open.set(key, entry)
+  }
+  return [...open.values()]
+}
+
+/** Returns a failure that was not tried on this commit yet, or else the job that has waited longest. */
+export function nextTurn(jobs: readonly string[], history: readonly Entry[], commit: string): Turn {
+  const failure = openFailures(history).find((entry) => entry.commit !== commit && jobs.includes(entry.job))
+  if (failure !== undefined) return { job: failure.job, seed: failure.seed }
+  const lastRuns = new Map(history.map(({ job }, index) => [job, index]))
+  const lastRun = (job: string): number => lastRuns.get(job) ?? -1
+  return { job: jobs.reduce((oldest, job) => (lastRun(job) < lastRun(oldest) ? job : oldest)), seed: undefined }
+}
