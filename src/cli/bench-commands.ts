@@ -1,7 +1,9 @@
 /** Declares `ottla bench`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
 import type { BenchFlags, BenchProduceFlags } from "./bench.js"
+import { defineCommand } from "./define-command.js"
 import { connection, oneName } from "./flags.js"
+import type { Io } from "./io.js"
 import { parseSize, wholeNumber } from "./units.js"
 
 const common = {
@@ -17,7 +19,7 @@ const common = {
 } as const
 const aliases = { b: "bootstrapServer", n: "records", o: "output" } as const
 
-const produce = buildCommand({
+const produce = defineCommand({
   docs: {
     brief: "Measure how fast records are stored",
     fullDescription:
@@ -34,11 +36,11 @@ const produce = buildCommand({
   },
   loader: async () => {
     const { benchProduce } = await import("./bench.js")
-    return (flags: BenchProduceFlags, topic: string) => benchProduce(flags, topic)
+    return (io: Io, flags: BenchProduceFlags, topic: string) => benchProduce(io, flags, topic)
   },
 })
 
-const consume = buildCommand({
+const consume = defineCommand({
   docs: {
     brief: "Measure how fast a topic is read",
     fullDescription: "Example: ottla bench consume load",
@@ -46,7 +48,7 @@ const consume = buildCommand({
   parameters: { flags: common, aliases, positional: oneName("topic", "Name of the topic") },
   loader: async () => {
     const { benchConsume } = await import("./bench.js")
-    return (flags: BenchFlags, topic: string) => benchConsume(flags, topic)
+    return (io: Io, flags: BenchFlags, topic: string) => benchConsume(io, flags, topic)
   },
 })
 

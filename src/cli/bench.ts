@@ -5,6 +5,7 @@
  */
 import { randomBytes } from "node:crypto"
 import { NotFoundError } from "./errors.js"
+import type { Io } from "./io.js"
 import { jsonText } from "./output.js"
 import { locate } from "../client/admin/positions.js"
 import { PacedSender } from "./records/paced-sender.js"
@@ -24,8 +25,8 @@ export interface BenchProduceFlags extends BenchFlags {
   readonly acks: "all" | "1"
 }
 
-export const benchProduce = (flags: BenchProduceFlags, topic: string): Promise<void> =>
-  runSession(flags, async ({ client, env }) => {
+export const benchProduce = (io: Io, flags: BenchProduceFlags, topic: string): Promise<number> =>
+  runSession(io, flags, async ({ client, env }) => {
     await partitionsOf({ admin: client.admin() }, topic, undefined)
     const producer = client.producer({ acks: flags.acks === "all" ? "all" : 1, maxRequestBytes: 64 << 20 })
     const value = randomBytes(flags.size)
@@ -36,7 +37,7 @@ export const benchProduce = (flags: BenchProduceFlags, topic: string): Promise<v
       failure ??= error
     }
     const beganMs = env.clock.monotonicMs()
-    const progress = new Progress(env.clock, "records", flags.records)
+    const progress = new Progress(env.clock, "records", flags.records, io.stderr)
     for (let sent = 0; sent < flags.records && failure === undefined; sent++) {
       const sentMs = env.clock.monotonicMs()
       const room = sender.send(
@@ -50,12 +51,12 @@ export const benchProduce = (flags: BenchProduceFlags, topic: string): Promise<v
     progress.clear()
     await producer.close()
     if (failure !== undefined) throw failure
-    report(flags, latencies.length, latencies.length * flags.size, env.clock.monotonicMs() - beganMs, latencies)
+    report(io, flags, latencies.length, latencies.length * flags.size, env.clock.monotonicMs() - beganMs, latencies)
     return undefined
   })
 
-export const benchConsume = (flags: BenchFlags, topic: string): Promise<void> =>
-  runSession(flags, async ({ client, admin, env }) => {
+export const benchConsume = (io: Io, flags: BenchFlags, topic: string): Promise<number> =>
+  runSession(io, flags, async ({ client, admin, env }) => {
     const located = await locate(admin, await partitionsOf({ admin }, topic, undefined), { kind: "earliest" })
     const there = located.reduce((sum, { start, end }) => sum + Number(end - start), 0)
     if (there === 0) throw new NotFoundError(`topic ${topic} has no records: ottla bench produce ${topic}`)
@@ -64,7 +65,7 @@ export const benchConsume = (flags: BenchFlags, topic: string): Promise<void> =>
     let records = 0
     let bytes = 0
     const beganMs = env.clock.monotonicMs()
-    const progress = new Progress(env.clock, "records", Math.min(flags.records, there))
+    const progress = new Progress(env.clock, "records", Math.min(flags.records, there), io.stderr)
     while (records < flags.records && !isAtEnd()) {
       for (const { key, value } of await consumer.poll({ timeoutMs: 200 })) {
         records++
@@ -73,11 +74,12 @@ export const benchConsume = (flags: BenchFlags, topic: string): Promise<void> =>
       progress.reached(records)
     }
     progress.clear()
-    report(flags, records, bytes, env.clock.monotonicMs() - beganMs)
+    report(io, flags, records, bytes, env.clock.monotonicMs() - beganMs)
     return undefined
   })
 
 function report(
+  io: Io,
   { output }: BenchFlags,
   records: number,
   bytes: number,
@@ -99,10 +101,10 @@ function report(
     p50Ms: at(0.5),
     p99Ms: at(0.99),
   }
-  if (output === "json") process.stdout.write(`${jsonText(data, 2)}\n`)
+  if (output === "json") io.stdout.write(`${jsonText(data, 2)}\n`)
   else {
     const latency = data.p50Ms === null ? "" : `, stored after ${data.p50Ms} ms (median), ${data.p99Ms} ms (99 %)`
-    process.stdout.write(
+    io.stdout.write(
       `${records} records in ${(tookMs / 1000).toFixed(2)} s: ${data.recordsPerSecond} records/s, ${sizeText(data.bytesPerSecond)}/s${latency}\n`,
     )
   }

@@ -24,7 +24,7 @@ function keyOf(variable: string, ...parameters: string[]) {
     ...parameters.map((each) => `config.providers.${variable.split(":")[0]}.param.${each}`),
     `delegation.token.secret.key=<\${${variable}}>`,
   ]
-  const { config, warnings } = loadServerConfig(readSettings({ set }))
+  const { config, warnings } = loadServerConfig(readSettings(process, { set }))
   assert.deepEqual(warnings, [])
   return config!.string("delegation.token.secret.key")
 }
@@ -58,11 +58,11 @@ test("variables work in every file of client properties, and a profile stores th
     `of.another.program=${variable("missing")}`,
   ]
   writeFileSync(commandConfig, lines.join("\n"))
-  const ofTool = clientProperties(readOptions({}, ["--command-config", commandConfig]))
+  const ofTool = clientProperties(process, readOptions({}, ["--command-config", commandConfig]))
   for (const properties of [
     ofTool,
-    chosenProperties({ commandConfig }),
-    sourceProperties({ sourceConfig: commandConfig }),
+    chosenProperties(process, { commandConfig }),
+    sourceProperties(process, { sourceConfig: commandConfig }),
   ])
     assert.match(properties.get("sasl.jaas.config")!, /password="hidden"/)
   assert.match(unusedText(ofTool)!, /\[of.another.program\]/)

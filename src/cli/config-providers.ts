@@ -9,6 +9,7 @@ import { isAbsolute, join, sep } from "node:path"
 import { ownValue } from "../base/own-value.js"
 import { parseProperties, propertiesText } from "../config/properties.js"
 import { UsageError } from "./errors.js"
+import type { Io } from "./io.js"
 
 const classPrefix = "org.apache.kafka.common.config.provider."
 
@@ -22,18 +23,20 @@ function allowedText(path: string, parameter: Parameter): string {
   return propertiesText(readFileSync(path))
 }
 
-function allowedVariable(name: string, parameter: Parameter): string | undefined {
+function allowedVariable(name: string, parameter: Parameter, variables: Io["env"]): string | undefined {
   const [, flags, pattern] = /^(?:\(\?([ims]+)\))?(.*)/s.exec(parameter("allowlist.pattern") ?? ".*")!
   if (!new RegExp(`^(?:${pattern})$`, flags).test(name)) throw new Error("allowlist.pattern does not match it")
-  return ownValue(process.env, name)
+  return ownValue(variables, name)
 }
 
-const providers: Readonly<Record<string, (path: string, key: string, parameter: Parameter) => string | undefined>> = {
+type Provider = (path: string, key: string, parameter: Parameter, variables: Io["env"]) => string | undefined
+
+const providers: Readonly<Record<string, Provider>> = {
   [`${classPrefix}FileConfigProvider`]: (path, key, parameter) =>
     parseProperties(allowedText(path, parameter)).findLast(({ name }) => name === key)?.value,
   [`${classPrefix}DirectoryConfigProvider`]: (path, key, parameter) =>
     allowedText(join(path, key), parameter).replace(/[\r\n]+$/, ""),
-  [`${classPrefix}EnvVarConfigProvider`]: (_, key, parameter) => allowedVariable(key, parameter),
+  [`${classPrefix}EnvVarConfigProvider`]: (_, key, parameter, variables) => allowedVariable(key, parameter, variables),
 }
 
 /** In Kafka, a key can have colons. Here a path can too, as on Windows, so the longest path that exists is used. */
@@ -46,7 +49,7 @@ function pathAndKey(text: string): [string, string] {
 }
 
 /** Returns the settings that have variables, with their values. Errors: UsageError. */
-export function providedSettings(settings: ReadonlyMap<string, string>): [string, string][] {
+export function providedSettings(io: Io, settings: ReadonlyMap<string, string>): [string, string][] {
   const names = (settings.get("config.providers") ?? "").split(",").map((name) => name.trim())
   return [...settings].flatMap(([setting, text]): [string, string][] => {
     const value = text.replace(/\$\{([^}:]+):([^}]*)\}/g, (variable, name: string, place: string) => {
@@ -56,7 +59,8 @@ export function providedSettings(settings: ReadonlyMap<string, string>): [string
         throw new UsageError(`config.providers.${name}.class: use one of ${Object.keys(providers).join(", ")}`)
       let found: string | undefined
       try {
-        found = provider(...pathAndKey(place), (each) => settings.get(`config.providers.${name}.param.${each}`)?.trim())
+        const parameter: Parameter = (each) => settings.get(`config.providers.${name}.param.${each}`)?.trim()
+        found = provider(...pathAndKey(place), parameter, io.env)
       } catch (error) {
         throw new UsageError(`${setting}: ${variable} cannot be read: ${(error as Error).message}`)
       }

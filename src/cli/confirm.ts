@@ -5,13 +5,14 @@
  */
 import { createInterface } from "node:readline/promises"
 import { CommandError, UsageError } from "./errors.js"
+import type { Io } from "./io.js"
 
 /** Resolves if the user agrees. Errors: CommandError if not, UsageError if there is no terminal. */
-export async function confirm(question: string, yes: boolean): Promise<void> {
+export async function confirm(io: Io, question: string, yes: boolean): Promise<void> {
   if (yes) return
-  if (!process.stdin.isTTY || !process.stderr.isTTY)
+  if (!io.stdin.isTTY || !io.stderr.isTTY)
     throw new UsageError(`${question} There is no terminal to confirm this: add --yes`)
-  const lines = createInterface({ input: process.stdin, output: process.stderr })
+  const lines = createInterface({ input: io.stdin, output: io.stderr })
   const answer = await lines.question(`${question} [y/N] `)
   lines.close()
   if (!/^y(es)?$/i.test(answer.trim())) throw new CommandError("nothing was changed")

@@ -4,7 +4,7 @@
 import { resolve } from "node:path"
 import { BrokerError } from "../client/errors.js"
 import { Errors } from "../protocol/errors.js"
-import { UsageError } from "./errors.js"
+import { exitCodes, UsageError } from "./errors.js"
 import { parseOverrides } from "./server-settings.js"
 import { startServer } from "./server-start.js"
 import { say } from "./text.js"
@@ -30,7 +30,7 @@ export function parseSeededTopic(text: string): SeededTopic {
 }
 
 /** Errors: UsageError. */
-export async function dev({ port, data, topic = [], set = [] }: DevFlags): Promise<void> {
+export async function dev({ port, data, topic = [], set = [] }: DevFlags): Promise<number> {
   const given = parseOverrides(set)
   const ignored = given.has("log.dirs") ? undefined : given.get("log.dir")
   if (ignored !== undefined && resolve(ignored) !== resolve(data))
@@ -42,22 +42,23 @@ export async function dev({ port, data, topic = [], set = [] }: DevFlags): Promi
     logLevel: "warn",
     set: [`listeners=PLAINTEXT://127.0.0.1:${port}`, `log.dirs=${data}`, ...set],
   } as const
-  await startServer(options, (url) => say(`the console is at ${url}`))
+  const exitCode = await startServer(options, (url) => say(process, `the console is at ${url}`))
   // `server start` has printed the reason.
-  if (process.exitCode !== undefined) return
+  if (exitCode !== exitCodes.ok) return exitCode
   const bootstrap = `127.0.0.1:${port}`
   const { Client } = await import("../client/index.js")
   const client = new Client({ bootstrap })
   for (const { name, error } of await client.admin().createTopics([...topic])) {
     const isThere = error instanceof BrokerError && error.errorCode === Errors.TOPIC_ALREADY_EXISTS
-    if (error !== undefined && !isThere) say(error.message)
-    else say(`topic ${name} ${isThere ? "exists already" : "was created"}`)
+    if (error !== undefined && !isThere) say(process, error.message)
+    else say(process, `topic ${name} ${isThere ? "exists already" : "was created"}`)
   }
   await client.close()
   const name = topic[0]?.name ?? "greetings"
   const where = port === 9092 ? "" : ` -b ${bootstrap}`
-  say(`Kafka clients connect with bootstrap.servers=${bootstrap}`)
-  say(`try: echo hello | ottla produce ${name}${where}`)
-  say(`     ottla cat ${name}${where}`)
-  say("Ctrl-C stops the broker; its data is kept")
+  say(process, `Kafka clients connect with bootstrap.servers=${bootstrap}`)
+  say(process, `try: echo hello | ottla produce ${name}${where}`)
+  say(process, `     ottla cat ${name}${where}`)
+  say(process, "Ctrl-C stops the broker; its data is kept")
+  return exitCodes.ok
 }

@@ -3,6 +3,7 @@
  *
  * `--help` loads this file, so it must stay small.
  */
+import type { Context } from "./define-command.js"
 import { outputForms } from "./forms.js"
 
 export const defaultBootstrap = "127.0.0.1:9092"
@@ -43,7 +44,9 @@ export const named = (what: "topic" | "group" | "subject", brief: string) =>
     parse: String,
     brief,
     placeholder: what,
-    proposeCompletions: async (partial: string) => (await import("./proposals.js")).proposals(what, partial),
+    async proposeCompletions(this: Context, partial: string): Promise<string[]> {
+      return (await import("./proposals.js")).proposals(this.io, what, partial)
+    },
   }) as const
 
 export const names = (what: "topic" | "group", brief: string) =>

@@ -15,16 +15,16 @@ export async function gatewayAccess(
 ): Promise<{ bootstrap: string[]; access: GatewayAccess | undefined }> {
   if (sharedLogin && commandConfig === undefined) throw new UsageError("--shared-login needs --command-config")
   const properties = commandConfig === undefined ? new Map<string, string>() : propertiesFile(commandConfig)
-  const protocol = protocolOf(withProvided(properties, (name) => name === "security.protocol"))
+  const protocol = protocolOf(withProvided(process, properties, (name) => name === "security.protocol"))
   const hasSasl = protocol.startsWith("SASL_")
   const hasOwnLogin = !hasSasl || sharedLogin || needsOwnLogin
   if (!hasOwnLogin) {
     properties.set("security.protocol", protocol.slice("SASL_".length))
     for (const name of properties.keys()) if (name.startsWith("sasl.")) properties.delete(name)
   }
-  const connection = await connectionOf(env, {
+  const connection = await connectionOf(process, env, {
     ...(bootstrapServer !== undefined && { bootstrapServer }),
-    properties: withProvided(properties),
+    properties: withProvided(process, properties),
   })
   const bootstrap = connection.bootstrap.split(",")
   if (protocol === "PLAINTEXT") return { bootstrap, access: undefined }

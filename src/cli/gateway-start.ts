@@ -138,7 +138,7 @@ const firstAnswerMsMax = 5000
 /** The cluster may start later, so the console keeps running. */
 async function warnWithoutBroker(env: Env, bootstrap: readonly string[]): Promise<void> {
   const lookup = new Lookup(env, parseBootstrap(bootstrap), firstAnswerMsMax, undefined, "ottla-console")
-  await lookup.brokers().catch((error: unknown) => say(`${reasonOf(error)}; check --bootstrap-server`))
+  await lookup.brokers().catch((error: unknown) => say(process, `${reasonOf(error)}; check --bootstrap-server`))
   lookup.close()
 }
 
@@ -153,7 +153,10 @@ async function consoleSettings(
     isAlone: true,
     isReadOnly: readOnly,
     password: process.env.OTTLA_CONSOLE_PASSWORD || undefined,
-    registry: chosenRegistry(flags).url === undefined ? undefined : await transportFor(env, flags, registryLimits),
+    registry:
+      chosenRegistry(process, flags).url === undefined
+        ? undefined
+        : await transportFor(process, env, flags, registryLimits),
   }
 }
 

@@ -7,7 +7,7 @@ import { after, type TestContext, test } from "node:test"
 import { readyLine, startOttla } from "../../verify/harness/broker-process.js"
 import { hangMs } from "../../verify/harness/until.js"
 import { createAuthority, issueCertificate } from "../security/tls/issue-certificates.js"
-import { runProgram } from "./fixtures/command.js"
+import { runOttla, runProgram } from "./fixtures/command.js"
 import { freePort } from "../../verify/harness/free-port.js"
 
 const directory = mkdtempSync(join(tmpdir(), "ottla-https-"))
@@ -110,7 +110,7 @@ test("ottla query reaches a server with TLS and a login, and checks its certific
     const login = ["sasl.mechanism=SCRAM-SHA-512", "sasl.username=admin", "sasl.password=secret"]
     const properties = file("query.properties", ["security.protocol=SASL_SSL", ...login, ...trust].join("\n"))
     const flags = ["-b", broker, "--server", url, "--command-config", properties]
-    return runProgram(process.execPath, ["dist/ottla.js", "query", ...flags, "SHOW PROPERTIES"])
+    return runOttla(["query", ...flags, "SHOW PROPERTIES"])
   }
   const { code, out, err } = await query(`ssl.truststore.location=${ca}`)
   assert.deepEqual([code, out.includes("ottla.cluster.id")], [0, true], err)

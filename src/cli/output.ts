@@ -9,7 +9,8 @@ import { isNotFound } from "../client/admin/routing.js"
 import { SchemaRegistryError } from "../client/schema/errors.js"
 import { exitCodes } from "./errors.js"
 import type { OutputForm } from "./forms.js"
-import { table, visibleLines } from "./text.js"
+import type { Io } from "./io.js"
+import { say, table, visibleLines } from "./text.js"
 
 export interface Column<Row> {
   readonly head: string
@@ -48,15 +49,15 @@ export function listingLines<Row>({ rows, columns, nameOf, none }: Listing<Row>,
   }
 }
 
-export function printLines(lines: readonly string[]): void {
+export function printLines(io: Io, lines: readonly string[]): void {
   if (lines.length === 0) return
   const text = lines.join("\n")
   // Other programs get names unchanged. On a terminal control characters are escaped.
-  process.stdout.write(`${process.stdout.isTTY ? visibleLines(text) : text}\n`)
+  io.stdout.write(`${io.stdout.isTTY ? visibleLines(text) : text}\n`)
 }
 
-export const printListing = <Row>(listing: Listing<Row>, form: OutputForm): void =>
-  printLines(listingLines(listing, form))
+export const printListing = <Row>(io: Io, listing: Listing<Row>, form: OutputForm): void =>
+  printLines(io, listingLines(listing, form))
 
 /** The result of one item that a command changes. */
 export interface Change {
@@ -77,12 +78,20 @@ export const changeData = ({ name, data, error }: Change): object => ({
 })
 
 /** Prints the result of each item. Refusals are written to stderr. Returns the exit code. */
-export function printChanges(changes: readonly Change[], form: OutputForm, say: (line: string) => void): number {
-  for (const { error } of changes) if (error !== undefined) say(withSecurityAdvice(error.code, error.message))
+export function printChanges(io: Io, changes: readonly Change[], form: OutputForm): number {
+  for (const { error } of changes) if (error !== undefined) say(io, withSecurityAdvice(error.code, error.message))
   const done = changes.filter(({ error }) => error === undefined)
-  if (form === "json") printLines([jsonText(changes.map(changeData), 2)])
-  else if (form === "jsonl") printLines(changes.map((each) => jsonText(changeData(each))))
-  else printLines(done.map((each) => (form === "name" ? each.name : each.done)))
+  if (form === "json") printLines(io, [jsonText(changes.map(changeData), 2)])
+  else if (form === "jsonl")
+    printLines(
+      io,
+      changes.map((each) => jsonText(changeData(each))),
+    )
+  else
+    printLines(
+      io,
+      done.map((each) => (form === "name" ? each.name : each.done)),
+    )
   return exitCodeOfAll(changes.map(({ error }) => error))
 }
 

@@ -1,13 +1,14 @@
 /** Parses positions in partitions (`-o` of consume, `--to` of group seek). */
 import type { Position } from "../client/admin/positions.js"
 import { UsageError } from "./errors.js"
+import type { Io } from "./io.js"
 import { parseTime } from "./units.js"
 
 /** `nowMs` is wall time. Errors: UsageError. */
-export function parsePosition(text: string, nowMs: number): Position {
+export function parsePosition(io: Io, text: string, nowMs: number): Position {
   if (text === "earliest" || text === "start" || text === "beginning") return { kind: "earliest" }
   if (text === "latest" || text === "end") return { kind: "latest" }
-  if (text.startsWith("@")) return { kind: "time", timestamp: parseTime(text.slice(1), nowMs) }
+  if (text.startsWith("@")) return { kind: "time", timestamp: parseTime(io, text.slice(1), nowMs) }
   const match = /^([+-]?)(\d{1,18})$/.exec(text)
   if (match === null)
     throw new UsageError(

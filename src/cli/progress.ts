@@ -29,7 +29,7 @@ export class Progress {
     private readonly clock: Clock,
     private readonly unit: Unit,
     private readonly total: number | undefined,
-    private readonly terminal: Watched = process.stderr,
+    private readonly terminal: Watched,
   ) {
     this.#beganMs = clock.monotonicMs()
     this.#writtenMs = this.#beganMs + quietMs - writeIntervalMs

@@ -5,20 +5,21 @@
  */
 import { Client } from "../client/index.js"
 import { clientOptionsFor } from "./connection/connection.js"
+import type { Io } from "./io.js"
 import { registryFor } from "./schema/registry.js"
 import { commandEnv, exitCodeOf } from "./session.js"
 
 const waitMs = 1000
 
-export async function proposals(what: "topic" | "group" | "subject", partial: string): Promise<string[]> {
+export async function proposals(io: Io, what: "topic" | "group" | "subject", partial: string): Promise<string[]> {
   let client: Client | undefined
   try {
     if (what === "subject") {
-      const registry = await registryFor(commandEnv(), {}, { timeoutMs: waitMs, retries: 0 })
+      const registry = await registryFor(io, commandEnv(io), {}, { timeoutMs: waitMs, retries: 0 })
       // A shell would print or run other characters.
       return (await registry.subjects()).filter((name) => name.startsWith(partial) && /^[\w.:/@+-]+$/.test(name))
     }
-    client = new Client({ ...(await clientOptionsFor(commandEnv(), {})), requestTimeoutMs: waitMs, logger: {} })
+    client = new Client({ ...(await clientOptionsFor(io, commandEnv(io), {})), requestTimeoutMs: waitMs, logger: {} })
     const admin = client.admin({ timeoutMs: waitMs })
     const names =
       what === "topic"

@@ -2,18 +2,19 @@
 import {
   type Application,
   buildApplication,
-  type CommandContext,
   help,
   proposeCompletions,
   type RouteMap,
   run,
   version as versionFlag,
 } from "@stricli/core"
+import type { Context } from "./define-command.js"
 import { CommandError, exitCodes } from "./errors.js"
+import type { Io } from "./io.js"
 import { version } from "./version.js"
 import { type CalledCommand, wrongArguments } from "./wrong-arguments.js"
 
-type Routes = RouteMap<CommandContext>
+type Routes = RouteMap<Context>
 
 /** Replaces `help COMMAND` and the short form `--bootstrap`. */
 export const wordsOf = (args: readonly string[]): string[] =>
@@ -35,7 +36,7 @@ function calledCommand(routes: Routes, words: readonly string[]): CalledCommand 
   return { path: path.join(" "), description, words }
 }
 
-const applicationOf = (routes: Routes, words: readonly string[]): Application<CommandContext> =>
+const applicationOf = (routes: Routes, words: readonly string[]): Application<Context> =>
   buildApplication(
     routes,
     {
@@ -62,16 +63,24 @@ const applicationOf = (routes: Routes, words: readonly string[]): Application<Co
     },
   )
 
-// The parser sets an exit code where Node has none yet. Its types do not show this.
-const context = { process: process as typeof process & { exitCode: number } }
+const contextOf = (io: Io, words: readonly string[]): Context => ({
+  process: { stdout: io.stdout, stderr: io.stderr, env: io.env },
+  io,
+  words,
+})
 
-export async function runCommand(routes: Routes, words: readonly string[]): Promise<void> {
+/** Resolves with the exit code. */
+export async function runCommand(io: Io, routes: Routes, words: readonly string[]): Promise<number> {
+  const context = contextOf(io, words)
   await run(applicationOf(routes, words), words, context)
+  const exitCode = Number(context.process.exitCode)
   // The parser uses negative exit codes for wrong arguments.
-  if (Number(process.exitCode) < 0) process.exitCode = Number(process.exitCode) === -1 ? 1 : 2
+  if (exitCode < 0) return exitCode === -1 ? exitCodes.failed : exitCodes.usage
+  return exitCode
 }
 
-export async function printCompletions(routes: Routes, words: readonly string[]): Promise<void> {
-  const found = await proposeCompletions(applicationOf(routes, []), words, context)
-  process.stdout.write(found.map(({ completion }) => `${completion}\n`).join(""))
+export async function printCompletions(io: Io, routes: Routes, words: readonly string[]): Promise<number> {
+  const found = await proposeCompletions(applicationOf(routes, []), words, contextOf(io, words))
+  io.stdout.write(found.map(({ completion }) => `${completion}\n`).join(""))
+  return exitCodes.ok
 }

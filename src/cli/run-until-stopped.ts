@@ -4,6 +4,7 @@
  * Exit codes: 0 stopped, 1 not stopped cleanly. A second SIGINT or SIGTERM ends the process immediately.
  */
 import type { Env } from "../env/env.js"
+import type { Io } from "./io.js"
 
 /** Time limit of a clean stop. After that the process ends, and the next start recovers. */
 const stopTimeoutMs = 60_000
@@ -12,8 +13,8 @@ const stopTimeoutMs = 60_000
 export const stopSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
 
 /** For a command that ends soon after the first signal. A second signal ends it at once. */
-export function whenAskedToStop(stop: () => void): void {
-  for (const signal of stopSignals) process.once(signal, stop)
+export function whenAskedToStop(io: Io, stop: () => void): void {
+  for (const signal of stopSignals) io.once(signal, stop)
 }
 
 /** `stopAll` resolves with true if the stop was clean. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { type Broker, createBroker } from "../testing/index.js"
-import { runProgram } from "./fixtures/command.js"
+import { runOttla } from "./fixtures/command.js"
 import { byClient, byCommand, byHttp, type Interface, type PlainRecord, plain } from "./fixtures/interfaces.js"
 
 interface Operation {
@@ -184,8 +184,8 @@ test("the command says that it has created a topic, or how to create it", async 
     [false, 3, /there is no topic new.*create it with ottla topic create new\n$/],
   ] as const) {
     await using broker = await createBroker({ port: 0, settings: { "auto.create.topics.enable": creates } })
-    const args = ["dist/ottla.js", "produce", "new", "-b", broker.bootstrap]
-    const ran = await runProgram(process.execPath, args, { input: "a\n" })
+    const args = ["produce", "new", "-b", broker.bootstrap]
+    const ran = await runOttla(args, { input: "a\n" })
     assert.equal(ran.code, code)
     assert.match(ran.err, message)
   }
@@ -198,7 +198,7 @@ test("Kafka's tool shows no partition that has neither a commit nor a member", a
     .admin()
     .alterGroupOffsets("g", [{ topic: "t", partition: 1, offset: 0n }])
   const args = ["kafka", "consumer-groups", "--bootstrap-server", broker.bootstrap, "--describe", "--group", "g"]
-  const { out } = await runProgram(process.execPath, ["dist/ottla.js", ...args])
+  const { out } = await runOttla(args)
   assert.deepEqual(
     [...out.matchAll(/^g +t +(\d)/gm)].map(([, partition]) => partition),
     ["1"],

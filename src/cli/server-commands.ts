@@ -1,8 +1,10 @@
 /** Declares the commands that run a node: `ottla server start` and `ottla dev`. */
-import { buildCommand, buildRouteMap, type FlagParametersForType } from "@stricli/core"
+import { buildRouteMap, type FlagParametersForType } from "@stricli/core"
 import type { LogLevel } from "../env/env.js"
+import { type Context, defineCommand } from "./define-command.js"
 import type { DevFlags } from "./dev.js"
 import { UsageError } from "./errors.js"
+import type { Io } from "./io.js"
 import { wholeNumber } from "./units.js"
 
 interface StartFlags {
@@ -20,7 +22,7 @@ function brokerCount(text: string): number | "auto" {
   return Number(text)
 }
 
-const startFlags: FlagParametersForType<StartFlags> = {
+const startFlags: FlagParametersForType<StartFlags, Context> = {
   config: {
     kind: "parsed",
     parse: String,
@@ -57,7 +59,7 @@ const startFlags: FlagParametersForType<StartFlags> = {
   },
 }
 
-const serverStart = buildCommand({
+const serverStart = defineCommand({
   docs: {
     brief: "Run a broker",
     fullDescription:
@@ -66,21 +68,24 @@ const serverStart = buildCommand({
   parameters: { flags: startFlags },
   loader: async () => {
     const { startServer } = await import("./server-start.js")
-    return (flags: StartFlags) => startServer(flags)
+    return (_io: Io, flags: StartFlags) => startServer(flags)
   },
 })
 
-const serverContainer = buildCommand<StartFlags>({
+const serverContainer = defineCommand<StartFlags>({
   docs: {
     brief: "Run a broker with the variables of a container",
     fullDescription:
       "Like `server start`, with the rules of the image apache/kafka: settings also come from KAFKA_* variables, CLUSTER_ID and /mnt/shared/config/server.properties. Listeners without authentication are served to other machines, with a warning; the HTTP API still needs --insecure for that.\nExample: ottla server container --log json",
   },
   parameters: { flags: startFlags },
-  loader: async () => (await import("./container/container-start.js")).startContainer,
+  loader: async () => {
+    const { startContainer } = await import("./container/container-start.js")
+    return (_io: Io, flags: StartFlags) => startContainer(flags)
+  },
 })
 
-const devCommand = buildCommand({
+const devCommand = defineCommand({
   docs: {
     brief: "Run a broker for development",
     fullDescription: "Like `server start`, and creates topics.\nExample: ottla dev --topic orders:6 --topic payments",
@@ -116,7 +121,7 @@ const devCommand = buildCommand({
   },
   loader: async () => {
     const { dev } = await import("./dev.js")
-    return (flags: DevFlags) => dev(flags)
+    return (_io: Io, flags: DevFlags) => dev(flags)
   },
 })
 

@@ -5,4 +5,5 @@ import { runCommand, wordsOf } from "./run-command.js"
 import { serverCommands } from "./server-commands.js"
 
 endWithReader()
-await runCommand(buildRouteMap({ routes: serverCommands, docs: { brief: "" } }), wordsOf(process.argv.slice(2)))
+const routes = buildRouteMap({ routes: serverCommands, docs: { brief: "" } })
+process.exitCode = await runCommand(process, routes, wordsOf(process.argv.slice(2)))

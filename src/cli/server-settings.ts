@@ -6,6 +6,7 @@ import { loadServerConfig, type ServerConfig } from "../config/server-config.js"
 import { UsageError } from "./errors.js"
 import { isSupported } from "../config/config-tables.js"
 import { providedSettings } from "./config-providers.js"
+import type { Io } from "./io.js"
 
 export interface SettingsFlags {
   readonly config?: string
@@ -33,7 +34,7 @@ export function parseOverrides(set: readonly string[] = []): Map<string, string>
   return overrides
 }
 
-export function readSettings({ config, configText, set }: SettingsSource): SettingsInput {
+export function readSettings(io: Io, { config, configText, set }: SettingsSource): SettingsInput {
   const overrides = parseOverrides(set)
   let properties = configText ?? ""
   try {
@@ -46,7 +47,7 @@ export function readSettings({ config, configText, set }: SettingsSource): Setti
   const used = given.filter(([name]) => isSupported(name) || name.startsWith("config.providers."))
   return {
     ...((config ?? configText) !== undefined && { properties }),
-    overrides: Object.fromEntries([...overrides, ...providedSettings(new Map(used))]),
+    overrides: Object.fromEntries([...overrides, ...providedSettings(io, new Map(used))]),
   }
 }
 
@@ -67,8 +68,8 @@ export function keepFilesPrivate({ security }: ServerConfig): void {
 }
 
 /** For commands that use the disk of a stopped node. */
-export function readServerConfig(flags: SettingsFlags): ServerConfig {
-  const { config, errors } = loadServerConfig(readSettings(flags))
+export function readServerConfig(io: Io, flags: SettingsFlags): ServerConfig {
+  const { config, errors } = loadServerConfig(readSettings(io, flags))
   if (config === undefined || errors.length > 0) throw new UsageError(errors.join("\n"))
   keepFilesPrivate(config)
   return config

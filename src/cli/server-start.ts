@@ -18,7 +18,7 @@ import { Samples } from "../observe/exposition.js"
 import { outliveReaders } from "./broken-pipe.js"
 import { addressesOf } from "./broker-addresses.js"
 import { setCollectorFlags } from "./collector-flags.js"
-import { UsageError } from "./errors.js"
+import { exitCodes, UsageError } from "./errors.js"
 import { adjustHeapGrowth, hasRoomForGrowth } from "./heap-growth.js"
 import { type HttpGateway, HttpStartError } from "./http-gateway.js"
 import type { ChangedSettings, ServerFacts } from "./http-thread/thread.js"
@@ -49,26 +49,22 @@ interface Running {
   stop(): Promise<boolean>
 }
 
-const exitUsage = 2
-
-/** `onConsole` gets the address of the console, if there is one. */
-export async function startServer(options: StartOptions, onConsole?: (url: string) => void): Promise<void> {
+/** Resolves with 0 when the server runs, or with an exit code. `onConsole` gets the address of the console, if any. */
+export async function startServer(options: StartOptions, onConsole?: (url: string) => void): Promise<number> {
   outliveReaders()
   const { ready, failed } = serviceLines(options.log)
   let input: SettingsInput
   try {
-    input = readSettings(options)
+    input = readSettings(process, options)
   } catch (error) {
     if (!(error instanceof UsageError)) throw error
     failed(error.message)
-    process.exitCode = error.exitCode
-    return
+    return error.exitCode
   }
   const { config, warnings, errors } = loadServerConfig(input)
   if (config === undefined || errors.length > 0) {
     for (const error of errors) failed(error)
-    process.exitCode = exitUsage
-    return
+    return exitCodes.usage
   }
   keepFilesPrivate(config)
   // Keeps the process alive while the node waits for other nodes.
@@ -100,10 +96,11 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
     const endpoints = brokers.flatMap((broker) => broker.endpoints)
     if (monitoring.urls.length > 0) env.log.log("info", "probes and metrics are served", { at: monitoring.urls.join() })
     ready(readyText(brokers, [...addressesOf(endpoints), ...http.urls]))
-    if (!config.isBroker) return
+    if (!config.isBroker) return exitCodes.ok
     const facts: ServerFacts = { settings: input, endpoints, ownAddresses, insecure, log, bodyBytesInAllMax }
     serveHttp(reachingOwn(env, ownAddresses), config, http, running, facts, state)
     if (http.urls.length > 0 && config.bool("ottla.console.enable")) onConsole?.(http.urls[0]!)
+    return exitCodes.ok
   } catch (thrown) {
     const error = startError(thrown)
     const isForUser = error instanceof StartError || error instanceof HttpStartError || count > 1

@@ -10,7 +10,8 @@ export interface ServiceLines {
 
 export function serviceLines(format: "text" | "json"): ServiceLines {
   const write = (line: string): void => void process.stdout.write(line)
-  if (format === "text") return { ready: (what) => write(`ottla is ready: ${what}\n`), failed: say }
+  if (format === "text")
+    return { ready: (what) => write(`ottla is ready: ${what}\n`), failed: (line) => say(process, line) }
   return {
     ready: (what) => createLogger({ json: true, write }).log("info", `ottla is ready: ${what}`),
     failed: (reason) => createLogger({ json: true }).log("error", reason),

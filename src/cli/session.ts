@@ -10,8 +10,10 @@ import { ClientError, ConfigError, TimeoutError, withSecurityAdvice } from "../c
 import { SchemaRegistryError } from "../client/schema/errors.js"
 import type { Env, NetworkError } from "../env/env.js"
 import { createNodeEnv } from "../env/node/index.js"
+import type { LoggerOptions } from "../env/node/logger.js"
 import { type ConnectionChoice, type ConnectionFlags, clientOptionsFor } from "./connection/connection.js"
 import { CommandError, exitCodes } from "./errors.js"
+import type { Io } from "./io.js"
 import { say } from "./text.js"
 
 export type SessionFlags = ConnectionFlags
@@ -21,6 +23,7 @@ export interface Session {
   readonly clientOptions: ClientOptions
   readonly admin: Admin
   readonly env: Env
+  readonly io: Io
   /** Prints a line to stderr. */
   say(line: string): void
 }
@@ -30,32 +33,38 @@ export const commandTimeoutMs = 15_000
 /** Timers do not keep the process alive, so a waiting command needs this. */
 const keepAliveMs = 2 ** 30
 
+/** Options that make an `Env` log text to stderr. */
+export const logOptions = (io: Io): LoggerOptions => ({ json: false, write: (line) => void io.stderr.write(line) })
+
 /** Without modules that only brokers need, because loading them takes longer than listing topics. */
-export const commandEnv = (): Env => createNodeEnv({ json: false, native: false })
+export const commandEnv = (io: Io): Env => createNodeEnv({ ...logOptions(io), native: false })
 
 /**
- * Runs a command with a client; `options` change the client. The exit code is what the command returns, or 0. Never
- * rejects for a mistake of the user.
+ * Runs a command with a client; `options` change the client. Resolves with the exit code, which is what the command
+ * returns, or 0. Never rejects for a mistake of the user.
  */
 export async function runSession(
+  io: Io,
   flags: ConnectionChoice,
   command: (session: Session) => Promise<number | undefined>,
   options: Omit<ClientOptions, "bootstrap"> = {},
-): Promise<void> {
+): Promise<number> {
   let client: Client | undefined
+  const sayLine = (line: string): void => say(io, line)
   return runToExitCode(
+    io,
     async () => {
-      const env = commandEnv()
+      const env = commandEnv(io)
       const clientOptions: ClientOptions = {
         clientId: "ottla-cli",
         allowAutoTopicCreation: false,
-        logger: { info: say, warn: say, error: say },
+        logger: { info: sayLine, warn: sayLine, error: sayLine },
         ...options,
-        ...(await clientOptionsFor(env, flags)),
+        ...(await clientOptionsFor(io, env, flags)),
       }
       client = new Client({ ...clientOptions, tracing: false })
       const admin = client.admin({ timeoutMs: commandTimeoutMs })
-      return command({ client, clientOptions, admin, env, say })
+      return command({ client, clientOptions, admin, env, io, say: sayLine })
     },
     async () => client?.close(),
   )
@@ -63,17 +72,18 @@ export async function runSession(
 
 /** Like `runSession`, for a command without a client. `end` always runs last. */
 export async function runToExitCode(
+  io: Io,
   command: () => Promise<number | undefined>,
   end: () => Promise<void> = async () => {},
-): Promise<void> {
+): Promise<number> {
   const alive = setInterval(() => {}, keepAliveMs)
   try {
-    process.exitCode = (await command()) ?? exitCodes.ok
+    return (await command()) ?? exitCodes.ok
   } catch (error) {
     const code = exitCodeOf(error)
     if (code === undefined) throw error
-    say(reasonOf(error))
-    process.exitCode = code
+    say(io, reasonOf(error))
+    return code
   } finally {
     clearInterval(alive)
     await end()

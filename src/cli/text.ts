@@ -1,4 +1,5 @@
 /** Formats tables, durations and sizes for people, and escapes control characters. */
+import type { Io } from "./io.js"
 
 const escapes: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" }
 const escaped = (character: string): string =>
@@ -56,6 +57,6 @@ export function sizeText(bytes: number): string {
   return unit === 0 ? `${bytes} B` : `${(bytes / 1024 ** unit).toFixed(1)} ${sizeUnits[unit]}`
 }
 
-export const say = (line: string): void => {
-  process.stderr.write(`ottla: ${visibleLines(line)}\n`)
+export const say = (io: Io, line: string): void => {
+  io.stderr.write(`ottla: ${visibleLines(line)}\n`)
 }

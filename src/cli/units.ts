@@ -7,6 +7,7 @@ import { ownValue } from "../base/own-value.js"
 import { timeMs } from "../base/times.js"
 import { durationMs, plainSettingValue, sizeBytes, sizeUnits } from "../base/units.js"
 import { UsageError } from "./errors.js"
+import type { Io } from "./io.js"
 
 function notSize(text: string): never {
   throw new UsageError(`${text} is not a size; write it as 64KiB, 10MB or 2GiB`)
@@ -63,9 +64,9 @@ export function parseRate(text: string): number {
  * Returns milliseconds since 1970 of "2026-01-31T10:00:00Z", "1767225600000", or a duration before the present: "10m",
  * "2h", "PT2H". `nowMs` is wall time. Without a zone the time is UTC, as for Kafka's tools.
  */
-export function parseTime(text: string, nowMs: number): number {
+export function parseTime(io: Io, text: string, nowMs: number): number {
   if (/^\d{10}$/.test(text))
-    process.stderr.write(`ottla: ${text} is read as milliseconds, a time in 1970; for seconds, write ${text}000\n`)
+    io.stderr.write(`ottla: ${text} is read as milliseconds, a time in 1970; for seconds, write ${text}000\n`)
   if (/^\d{9,}$/.test(text)) return Number(text)
   const ms = timeMs(text, nowMs, "utc")
   if (ms === undefined)

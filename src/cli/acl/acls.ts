@@ -4,6 +4,7 @@ import { subjectOf } from "../../security/acl-rules.js"
 import { confirm } from "../confirm.js"
 import { NotFoundError, UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { printChanges, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { kebab, visible } from "../text.js"
@@ -58,8 +59,8 @@ async function unknownUsers(admin: Admin, acls: readonly Acl[]): Promise<string[
 
 const add =
   (permission: Acl["permission"]) =>
-  (flags: AddFlags, ...users: string[]): Promise<void> =>
-    runSession(flags, async ({ admin, say }) => {
+  (io: Io, flags: AddFlags, ...users: string[]): Promise<number> =>
+    runSession(io, flags, async ({ admin, say }) => {
       const { dryRun } = flags
       const acls = aclsOf(flags, users, permission)
       const results = dryRun ? [] : await admin.createAcls(acls)
@@ -74,14 +75,14 @@ const add =
         data: { ...acl, dryRun },
         error: results[index]?.error,
       }))
-      return printChanges(changes, flags.output, say)
+      return printChanges(io, changes, flags.output)
     })
 
 export const allow = add("allow")
 export const deny = add("deny")
 
-export const list = (flags: ListFlags, ...users: string[]): Promise<void> =>
-  runSession(flags, async ({ admin }) => {
+export const list = (io: Io, flags: ListFlags, ...users: string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     const filters = filtersOf(flags, users).map(
       (filter): AclFilter => ({
         ...filter,
@@ -90,6 +91,7 @@ export const list = (flags: ListFlags, ...users: string[]): Promise<void> =>
       }),
     )
     printListing(
+      io,
       {
         rows: (await findAcls(admin, filters)).map(shown),
         columns: [
@@ -108,15 +110,15 @@ export const list = (flags: ListFlags, ...users: string[]): Promise<void> =>
     return undefined
   })
 
-export const remove = (flags: DeleteFlags, ...users: string[]): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const remove = (io: Io, flags: DeleteFlags, ...users: string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     const { dryRun, permission } = flags
     const filters = filtersOf(flags, users).map((filter) => ({ ...filter, permission }))
     if (users.length === 0 && filters[0]?.resourceType === undefined)
       throw new UsageError("name a user, or a resource such as --topic orders")
     const acls = await findAcls(admin, filters)
     if (acls.length === 0) throw new NotFoundError("there are no such ACLs; see ottla acl list")
-    if (!dryRun) await confirm(`${acls.map(shown).map(aclText).join("\n")}\nDelete these ACLs?`, flags.yes)
+    if (!dryRun) await confirm(io, `${acls.map(shown).map(aclText).join("\n")}\nDelete these ACLs?`, flags.yes)
     // Only the confirmed ACLs are deleted, even if the filters select more by now.
     const results = dryRun ? [] : await admin.deleteAcls(acls)
     const changes = acls.map(shown).map((acl, index) => ({
@@ -125,5 +127,5 @@ export const remove = (flags: DeleteFlags, ...users: string[]): Promise<void> =>
       data: { ...acl, dryRun },
       error: results[index]?.error,
     }))
-    return printChanges(changes, flags.output, say)
+    return printChanges(io, changes, flags.output)
   })

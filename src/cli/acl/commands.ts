@@ -1,5 +1,6 @@
 /** Declares `ottla acl`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { dryRun, listing, listingAliases, texts, toggle, yes } from "../flags.js"
 
 const selection = {
@@ -24,7 +25,7 @@ const users = {
 } as const
 const adding = { flags: { ...selection, dryRun }, aliases, positional: { ...users, minimum: 1 } } as const
 
-const allow = buildCommand({
+const allow = defineCommand({
   docs: {
     brief: "Allow operations",
     fullDescription:
@@ -34,7 +35,7 @@ const allow = buildCommand({
   loader: async () => (await import("./acls.js")).allow,
 })
 
-const deny = buildCommand({
+const deny = defineCommand({
   docs: {
     brief: "Deny operations, even if another ACL allows them",
     fullDescription: "Example: ottla acl deny bob --operation read --topic orders-private",
@@ -43,7 +44,7 @@ const deny = buildCommand({
   loader: async () => (await import("./acls.js")).deny,
 })
 
-const list = buildCommand({
+const list = defineCommand({
   docs: {
     brief: "List ACLs",
     fullDescription:
@@ -53,7 +54,7 @@ const list = buildCommand({
   loader: async () => (await import("./acls.js")).list,
 })
 
-const remove = buildCommand({
+const remove = defineCommand({
   docs: {
     brief: "Delete ACLs",
     fullDescription:

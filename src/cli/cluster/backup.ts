@@ -17,9 +17,10 @@ import { PeerConnection } from "../../net/peer-connection.js"
 import type { PeerAddress } from "../../net/peer.js"
 import { DirectoryError } from "../../storage/directory-identity.js"
 import { CommandError, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { furtherBrokers } from "../machine-config.js"
 import { readServerConfig, type SettingsFlags } from "../server-settings.js"
-import { runToExitCode } from "../session.js"
+import { logOptions, runToExitCode } from "../session.js"
 import { some } from "../../client/admin/diagnosis/health.js"
 import type { Session, CommandResult } from "./session.js"
 import { restoreFromStore, type StoreFlags, storeNamed } from "./restore-from-store.js"
@@ -28,11 +29,16 @@ export interface BackupFlags extends SettingsFlags {
   readonly logs: boolean
 }
 
-export async function backup({ admin, env }: Session, flags: BackupFlags, folder: string): Promise<CommandResult> {
+export async function backup(
+  io: Io,
+  { admin, env }: Session,
+  flags: BackupFlags,
+  folder: string,
+): Promise<CommandResult> {
   // A backup contains records or the keys of users.
   process.umask(0o077)
   if (flags.logs) {
-    const config = readServerConfig(flags)
+    const config = readServerConfig(io, flags)
     const { logs, bytes } = await forUser(backUpLogs(env, config, folder))
     const omitted = await forUser(furtherBrokers(env, config))
     const warnings = omitted.map(
@@ -71,17 +77,17 @@ export interface RestoreFlags extends SettingsFlags, StoreFlags {
 }
 
 /** Never rejects for a mistake of the user. */
-export const restore = (flags: RestoreFlags): Promise<void> =>
-  runToExitCode(async () => {
-    for (const line of await forUser(restoreHere(flags))) process.stdout.write(`${line}\n`)
+export const restore = (io: Io, flags: RestoreFlags): Promise<number> =>
+  runToExitCode(io, async () => {
+    for (const line of await forUser(restoreHere(io, flags))) io.stdout.write(`${line}\n`)
     return undefined
   })
 
-async function restoreHere({ from, logs, ...settings }: RestoreFlags): Promise<string[]> {
+async function restoreHere(io: Io, { from, logs, ...settings }: RestoreFlags): Promise<string[]> {
   if (settings.config === undefined && settings.set === undefined)
     throw new UsageError("name the server.properties of the node with --config")
-  const config = readServerConfig(settings)
-  const env = withObjects(createNodeEnv({ json: false }))
+  const config = readServerConfig(io, settings)
+  const env = withObjects(createNodeEnv(logOptions(io)))
   const tiered = from === undefined ? undefined : storeNamed(config, from)
   if (
     tiered === undefined &&

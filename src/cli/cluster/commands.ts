@@ -1,5 +1,7 @@
 /** Declares `ottla cluster`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
+import type { Io } from "../io.js"
 import type { BackupFlags } from "./backup.js"
 import type { MoveFlags, ReassignFlags } from "./change.js"
 import { UsageError } from "../errors.js"
@@ -43,7 +45,7 @@ const moving = {
 const nodeParameter = (brief: string) =>
   ({ kind: "tuple", parameters: [{ parse: nodeId, brief, placeholder: "id" }] }) as const
 
-const health = buildCommand({
+const health = defineCommand({
   docs: {
     brief: "Check the health of the cluster",
     fullDescription:
@@ -52,11 +54,11 @@ const health = buildCommand({
   parameters: { flags: common, aliases },
   loader: async () => {
     const [{ runCommand }, queries] = await Promise.all([import("./session.js"), import("./queries.js")])
-    return (flags: ClusterFlags) => runCommand(flags, queries.health)
+    return (io: Io, flags: ClusterFlags) => runCommand(io, flags, queries.health)
   },
 })
 
-const brokers = buildCommand({
+const brokers = defineCommand({
   docs: {
     brief: "List the brokers with their partitions",
     fullDescription: "Example: ottla cluster brokers",
@@ -64,11 +66,11 @@ const brokers = buildCommand({
   parameters: { flags: common, aliases },
   loader: async () => {
     const [{ runCommand }, queries] = await Promise.all([import("./session.js"), import("./queries.js")])
-    return (flags: ClusterFlags) => runCommand(flags, queries.brokers)
+    return (io: Io, flags: ClusterFlags) => runCommand(io, flags, queries.brokers)
   },
 })
 
-const quorum = buildCommand({
+const quorum = defineCommand({
   docs: {
     brief: "List the controllers with their roles and their lag",
     fullDescription: "Example: ottla cluster quorum",
@@ -76,11 +78,11 @@ const quorum = buildCommand({
   parameters: { flags: common, aliases },
   loader: async () => {
     const [{ runCommand }, queries] = await Promise.all([import("./session.js"), import("./queries.js")])
-    return (flags: ClusterFlags) => runCommand(flags, queries.quorum)
+    return (io: Io, flags: ClusterFlags) => runCommand(io, flags, queries.quorum)
   },
 })
 
-const balance = buildCommand({
+const balance = defineCommand({
   docs: {
     brief: "Distribute replicas and leaderships evenly",
     fullDescription:
@@ -95,12 +97,12 @@ const balance = buildCommand({
   },
   loader: async () => {
     const [{ runCommand }, change] = await Promise.all([import("./session.js"), import("./change.js")])
-    return (flags: ClusterFlags & MoveFlags & { readonly leadersOnly: boolean }) =>
-      runCommand(flags, (session) => change.balance(session, flags))
+    return (io: Io, flags: ClusterFlags & MoveFlags & { readonly leadersOnly: boolean }) =>
+      runCommand(io, flags, (session) => change.balance(session, flags))
   },
 })
 
-const drain = buildCommand({
+const drain = defineCommand({
   docs: {
     brief: "Move all partitions away from a broker",
     fullDescription:
@@ -109,12 +111,12 @@ const drain = buildCommand({
   parameters: { flags: moving, aliases, positional: nodeParameter("Id of the broker") },
   loader: async () => {
     const [{ runCommand }, change] = await Promise.all([import("./session.js"), import("./change.js")])
-    return (flags: ClusterFlags & MoveFlags, id: number) =>
-      runCommand(flags, (session) => change.drain(session, flags, id))
+    return (io: Io, flags: ClusterFlags & MoveFlags, id: number) =>
+      runCommand(io, flags, (session) => change.drain(session, flags, id))
   },
 })
 
-const reassign = buildCommand({
+const reassign = defineCommand({
   docs: {
     brief: "Move partitions to other brokers, and list or cancel such moves",
     fullDescription:
@@ -146,11 +148,12 @@ const reassign = buildCommand({
   },
   loader: async () => {
     const [{ runCommand }, change] = await Promise.all([import("./session.js"), import("./change.js")])
-    return (flags: ClusterFlags & ReassignFlags) => runCommand(flags, (session) => change.reassign(session, flags))
+    return (io: Io, flags: ClusterFlags & ReassignFlags) =>
+      runCommand(io, flags, (session) => change.reassign(session, flags))
   },
 })
 
-const removeBroker = buildCommand({
+const removeBroker = defineCommand({
   docs: {
     brief: "Remove a broker that is stopped and has no partitions",
     fullDescription:
@@ -159,12 +162,12 @@ const removeBroker = buildCommand({
   parameters: { flags: { ...common, dryRun }, aliases, positional: nodeParameter("Id of the broker") },
   loader: async () => {
     const [{ runCommand }, change] = await Promise.all([import("./session.js"), import("./change.js")])
-    return (flags: ClusterFlags & { readonly dryRun: boolean }, id: number) =>
-      runCommand(flags, (session) => change.removeBroker(session, flags, id))
+    return (io: Io, flags: ClusterFlags & { readonly dryRun: boolean }, id: number) =>
+      runCommand(io, flags, (session) => change.removeBroker(session, flags, id))
   },
 })
 
-const addController = buildCommand({
+const addController = defineCommand({
   docs: {
     brief: "Make a controller a voter of the metadata quorum",
     fullDescription:
@@ -186,12 +189,12 @@ const addController = buildCommand({
   },
   loader: async () => {
     const [{ runCommand }, change] = await Promise.all([import("./session.js"), import("./change.js")])
-    return (flags: ClusterFlags & { readonly at: string; readonly dryRun: boolean }, id: number) =>
-      runCommand(flags, (session) => change.addController(session, flags, id))
+    return (io: Io, flags: ClusterFlags & { readonly at: string; readonly dryRun: boolean }, id: number) =>
+      runCommand(io, flags, (session) => change.addController(session, flags, id))
   },
 })
 
-const removeController = buildCommand({
+const removeController = defineCommand({
   docs: {
     brief: "Remove a voter from the metadata quorum, running or lost",
     fullDescription:
@@ -214,8 +217,8 @@ const removeController = buildCommand({
   },
   loader: async () => {
     const [{ runCommand }, change] = await Promise.all([import("./session.js"), import("./change.js")])
-    return (flags: ClusterFlags & { readonly directory?: string; readonly dryRun: boolean }, id: number) =>
-      runCommand(flags, (session) => change.removeController(session, flags, id))
+    return (io: Io, flags: ClusterFlags & { readonly directory?: string; readonly dryRun: boolean }, id: number) =>
+      runCommand(io, flags, (session) => change.removeController(session, flags, id))
   },
 })
 
@@ -227,7 +230,7 @@ interface RestartFlags extends ClusterFlags {
   readonly acceptUnavailability: boolean
 }
 
-const rollingRestart = buildCommand({
+const rollingRestart = defineCommand({
   docs: {
     brief: "Restart the nodes one after another",
     fullDescription:
@@ -259,14 +262,14 @@ const rollingRestart = buildCommand({
       import("./session.js"),
       import("./restart-command.js"),
     ])
-    return (flags: RestartFlags) => runCommand(flags, (session) => restartNodes(session, flags))
+    return (io: Io, flags: RestartFlags) => runCommand(io, flags, (session) => restartNodes(session, flags))
   },
 })
 
 const folder = (brief: string) =>
   ({ kind: "tuple", parameters: [{ parse: String, brief, placeholder: "folder" }] }) as const
 
-const backup = buildCommand({
+const backup = defineCommand({
   docs: {
     brief: "Save the metadata of the cluster (topics, replicas, settings), or the logs of a node",
     fullDescription:
@@ -284,12 +287,12 @@ const backup = buildCommand({
   },
   loader: async () => {
     const [{ runCommand }, copy] = await Promise.all([import("./session.js"), import("./backup.js")])
-    return (flags: ClusterFlags & BackupFlags, path: string) =>
-      runCommand(flags, (session) => copy.backup(session, flags, path))
+    return (io: Io, flags: ClusterFlags & BackupFlags, path: string) =>
+      runCommand(io, flags, (session) => copy.backup(io, session, flags, path))
   },
 })
 
-const restore = buildCommand({
+const restore = defineCommand({
   docs: {
     brief: "Restore the metadata of a stopped node, from a copy or from the running controllers",
     fullDescription:
@@ -316,7 +319,7 @@ interface RecoverFlags extends ClusterFlags {
   readonly latest: boolean
 }
 
-const recoverLeaders = buildCommand({
+const recoverLeaders = defineCommand({
   docs: {
     brief: "Choose leaders for partitions that have no eligible leader",
     fullDescription:
@@ -343,11 +346,11 @@ const recoverLeaders = buildCommand({
   },
   loader: async () => {
     const [{ runCommand }, { recover }] = await Promise.all([import("./session.js"), import("./recover.js")])
-    return (flags: RecoverFlags) => runCommand(flags, (session) => recover(session, flags))
+    return (io: Io, flags: RecoverFlags) => runCommand(io, flags, (session) => recover(session, flags))
   },
 })
 
-const size = buildCommand({
+const size = defineCommand({
   docs: {
     brief: "Calculate the machines, brokers and partitions that a load needs",
     fullDescription:

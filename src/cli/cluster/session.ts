@@ -1,6 +1,7 @@
 /** Runs an `ottla cluster` command that connects to a cluster, and prints its result as text or JSON. */
 import type { Env } from "../../env/env.js"
 import type { Admin } from "../../client/index.js"
+import type { Io } from "../io.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { visible } from "../text.js"
 
@@ -23,10 +24,14 @@ export interface CommandResult {
   readonly exitCode?: number
 }
 
-export const runCommand = (flags: ClusterFlags, command: (session: Session) => Promise<CommandResult>): Promise<void> =>
-  runSession(flags, async (session) => {
+export const runCommand = (
+  io: Io,
+  flags: ClusterFlags,
+  command: (session: Session) => Promise<CommandResult>,
+): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const { data, text, exitCode } = await command(session)
-    process.stdout.write(
+    io.stdout.write(
       flags.output === "json"
         ? `${JSON.stringify(data, null, 2)}\n`
         : text.map((line) => `${visible(line)}\n`).join(""),

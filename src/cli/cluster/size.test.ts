@@ -1,10 +1,9 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type Ran, runProgram } from "../fixtures/command.js"
+import { type Ran, runOttla } from "../fixtures/command.js"
 import { jsonKeys } from "../json-schema.js"
 
-const size = (line: string): Promise<Ran> =>
-  runProgram(process.execPath, ["dist/ottla.js", "cluster", "size", ...line.split(" ")])
+const size = (line: string): Promise<Ran> => runOttla(["cluster", "size", ...line.split(" ")])
 /** Disk space decides this example, so the number of machines does not depend on the measured costs. */
 const example = "--in 1GB/s --groups 5 --retention 7d --replicas 3 --disk 48TB"
 

@@ -1,4 +1,6 @@
 /** Runs `ottla cluster size`, and prints its result as text or JSON. Warnings do not change the exit code. */
+import { exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import { jsonText, printLines } from "../output.js"
 import { measuredCosts } from "./measured-costs.js"
 import type { ClusterFlags } from "./session.js"
@@ -6,7 +8,7 @@ import { requirementsOf, type SizeFlags } from "./size-flags.js"
 import { reasonLines, reasonsOf, warningsOf } from "./sizing-text.js"
 import { sizeCluster } from "./sizing.js"
 
-export function size(flags: SizeFlags & Pick<ClusterFlags, "output">): void {
+export async function size(io: Io, flags: SizeFlags & Pick<ClusterFlags, "output">): Promise<number> {
   const requirements = requirementsOf(flags)
   const sizing = sizeCluster(requirements, measuredCosts)
   const reasons = reasonsOf(requirements, sizing)
@@ -24,6 +26,7 @@ export function size(flags: SizeFlags & Pick<ClusterFlags, "output">): void {
     reasons,
     warnings,
   }
-  printLines(flags.output === "json" ? [jsonText(data, 2)] : reasonLines(reasons))
-  for (const warning of warnings) process.stderr.write(`ottla: ${warning}\n`)
+  printLines(io, flags.output === "json" ? [jsonText(data, 2)] : reasonLines(reasons))
+  for (const warning of warnings) io.stderr.write(`ottla: ${warning}\n`)
+  return exitCodes.ok
 }

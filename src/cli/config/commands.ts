@@ -1,6 +1,8 @@
 /** Declares `ottla config`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { dryRun, listing, listingAliases, yes } from "../flags.js"
+import type { Io } from "../io.js"
 import type { GetFlags, SetFlags } from "./configs.js"
 
 const resource = {
@@ -16,7 +18,7 @@ const withNames = (what: string, brief: string) =>
     minimum: 1,
   }) as const
 
-const get = buildCommand({
+const get = defineCommand({
   docs: {
     brief: "Show settings and their sources",
     fullDescription:
@@ -29,11 +31,11 @@ const get = buildCommand({
   },
   loader: async () => {
     const { get } = await import("./configs.js")
-    return (flags: GetFlags, target: string, ...settings: string[]) => get(flags, target, settings)
+    return (io: Io, flags: GetFlags, target: string, ...settings: string[]) => get(io, flags, target, settings)
   },
 })
 
-const set = buildCommand({
+const set = defineCommand({
   docs: {
     brief: "Change settings",
     fullDescription:
@@ -46,11 +48,11 @@ const set = buildCommand({
   },
   loader: async () => {
     const { set } = await import("./configs.js")
-    return (flags: SetFlags, target: string, ...settings: string[]) => set(flags, target, settings)
+    return (io: Io, flags: SetFlags, target: string, ...settings: string[]) => set(io, flags, target, settings)
   },
 })
 
-const unset = buildCommand({
+const unset = defineCommand({
   docs: {
     brief: "Remove settings, so that the inherited values apply",
     fullDescription: "Example: ottla config unset topic/orders retention.ms",
@@ -62,7 +64,7 @@ const unset = buildCommand({
   },
   loader: async () => {
     const { unset } = await import("./configs.js")
-    return (flags: SetFlags, target: string, ...settings: string[]) => unset(flags, target, settings)
+    return (io: Io, flags: SetFlags, target: string, ...settings: string[]) => unset(io, flags, target, settings)
   },
 })
 

@@ -2,6 +2,7 @@
 import type { ConfigChange, ConfigResource } from "../../client/index.js"
 import { NotFoundError, UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { printListing, printChanges } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { confirmTieringOff, sayHowToTier, sayOverwritten, switchesTieringOff } from "../topic/consequences.js"
@@ -19,8 +20,8 @@ export interface SetFlags extends SessionFlags {
   readonly yes: boolean
 }
 
-export const get = (flags: GetFlags, target: string, names: readonly string[]): Promise<void> =>
-  runSession(flags, async ({ admin }) => {
+export const get = (io: Io, flags: GetFlags, target: string, names: readonly string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     const resource = parseResource(target, names[0])
     const keys = names.length > 0 ? names : undefined
     const [described] = await admin.describeConfigs([{ ...resource, keys }])
@@ -35,6 +36,7 @@ export const get = (flags: GetFlags, target: string, names: readonly string[]): 
       .filter(({ source }) => flags.all || names.length > 0 || isOwn(source))
       .map(({ synonyms: _, documentation: __, ...entry }) => ({ resource: target, ...entry }))
     printListing(
+      io,
       {
         rows,
         columns: [
@@ -50,11 +52,11 @@ export const get = (flags: GetFlags, target: string, names: readonly string[]): 
     return undefined
   })
 
-export const set = (flags: SetFlags, target: string, settings: readonly string[]): Promise<void> =>
-  change(flags, target, settings[0], () => changesOf(settings.map(parseSetting), []))
+export const set = (io: Io, flags: SetFlags, target: string, settings: readonly string[]): Promise<number> =>
+  change(io, flags, target, settings[0], () => changesOf(settings.map(parseSetting), []))
 
-export const unset = (flags: SetFlags, target: string, names: readonly string[]): Promise<void> =>
-  change(flags, target, names[0], () => changesOf([], names))
+export const unset = (io: Io, flags: SetFlags, target: string, names: readonly string[]): Promise<number> =>
+  change(io, flags, target, names[0], () => changesOf([], names))
 
 /** After a refusal: adds known names that are close to unknown ones. */
 export async function sayMeant(
@@ -70,12 +72,13 @@ export async function sayMeant(
 }
 
 const change = (
+  io: Io,
   { dryRun, ...flags }: SetFlags,
   target: string,
   first: string | undefined,
   parseChanges: () => readonly ConfigChange[],
-): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
     const resource = parseResource(target, first)
     const changes = parseChanges()
     if (changes.length === 0) throw new UsageError("name at least one setting")
@@ -83,7 +86,7 @@ const change = (
     if (before!.error !== undefined) throw before!.error
     const alter = (validateOnly: boolean) => admin.incrementalAlterConfigs([{ ...resource, changes }], { validateOnly })
     if (!dryRun && switchesTieringOff(before!.configs, changes) && (await alter(true))[0]!.error === undefined)
-      await confirmTieringOff(resource.name, flags.yes)
+      await confirmTieringOff(io, resource.name, flags.yes)
     const [altered] = await alter(dryRun)
     const results = differences(before!.configs, changes).map(({ setting, before: was, after }, index) => ({
       name: target,
@@ -92,7 +95,7 @@ const change = (
       // All changes have the same error, which is printed once.
       error: index === 0 ? altered!.error : undefined,
     }))
-    const exitCode = printChanges(altered!.error === undefined ? results : results.slice(0, 1), flags.output, say)
+    const exitCode = printChanges(io, altered!.error === undefined ? results : results.slice(0, 1), flags.output)
     if (altered!.error !== undefined) await sayMeant(resource.type, changes, say)
     else await sayOverwritten({ admin, say }, before!.configs, changes)
     const { sayEffects } = await import("./effects.js")

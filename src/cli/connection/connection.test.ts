@@ -4,7 +4,7 @@ import { join, relative } from "node:path"
 import { after, before, test } from "node:test"
 import { startOttla } from "../../../verify/harness/broker-process.js"
 import { createAuthority, issueCertificate } from "../../security/tls/issue-certificates.js"
-import { RunningBroker, runProgram } from "../fixtures/command.js"
+import { RunningBroker, runOttla } from "../fixtures/command.js"
 import { freePort } from "../../../verify/harness/free-port.js"
 import { jsonKeys } from "../json-schema.js"
 
@@ -20,7 +20,7 @@ function file(name: string, text: string | Buffer): string {
 }
 
 const ottla = (line: string, input = "", env = {}) =>
-  runProgram(process.execPath, ["dist/ottla.js", ...line.split(" ")], {
+  runOttla(line.split(" "), {
     input,
     env: { XDG_CONFIG_HOME: broker.directory, ...env },
   })

@@ -27,7 +27,7 @@ function isWritable(path: string): boolean {
 }
 
 /** Errors: UsageError. */
-export function startContainer({ config, ...options }: StartOptions): Promise<void> {
+export function startContainer({ config, ...options }: StartOptions): Promise<number> {
   const mounted = config !== undefined || existsSync(mountedFile) ? read(config ?? mountedFile, "the settings") : ""
   const { settings, logLevel, warnings } = imageSettings({
     variables: process.env,

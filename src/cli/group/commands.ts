@@ -1,13 +1,15 @@
 /** Declares `ottla group`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { connection, dryRun, listing, listingAliases, names, oneName, parsed, text, yes } from "../flags.js"
+import type { Io } from "../io.js"
 import { parseDuration, parsePartitions } from "../units.js"
 import type { ExplainFlags } from "./explain.js"
 import type { DeleteFlags, ListFlags } from "./groups.js"
 import type { LagFlags, WatchFlags } from "./lag.js"
 import type { SeekFlags } from "./seek.js"
 
-const list = buildCommand({
+const list = defineCommand({
   docs: { brief: "List groups", fullDescription: "Example: ottla group list --state Stable -o name" },
   parameters: {
     flags: { ...listing, state: text("state", "Only groups in this state, such as Stable or Empty") },
@@ -15,11 +17,11 @@ const list = buildCommand({
   },
   loader: async () => {
     const { list } = await import("./groups.js")
-    return (flags: ListFlags) => list(flags)
+    return (io: Io, flags: ListFlags) => list(io, flags)
   },
 })
 
-const describe = buildCommand({
+const describe = defineCommand({
   docs: {
     brief: "Show the members of a group and their partitions",
     fullDescription: "Example: ottla group describe billing",
@@ -27,11 +29,11 @@ const describe = buildCommand({
   parameters: { flags: listing, aliases: listingAliases, positional: names("group", "Group id") },
   loader: async () => {
     const { describe } = await import("./groups.js")
-    return (flags: Omit<ListFlags, "state">, ...groupIds: string[]) => describe(flags, groupIds)
+    return (io: Io, flags: Omit<ListFlags, "state">, ...groupIds: string[]) => describe(io, flags, groupIds)
   },
 })
 
-const lag = buildCommand({
+const lag = defineCommand({
   docs: {
     brief: "Show the lag of a group for each partition",
     fullDescription: "Example: ottla group lag billing -o json",
@@ -39,11 +41,11 @@ const lag = buildCommand({
   parameters: { flags: listing, aliases: listingAliases, positional: names("group", "Group id") },
   loader: async () => {
     const { lag } = await import("./lag.js")
-    return (flags: LagFlags, ...groupIds: string[]) => lag(flags, groupIds)
+    return (io: Io, flags: LagFlags, ...groupIds: string[]) => lag(io, flags, groupIds)
   },
 })
 
-const watch = buildCommand({
+const watch = defineCommand({
   docs: {
     brief: "Show the lag of a group repeatedly",
     fullDescription: "Ctrl-C ends it.\nExample: ottla group watch billing --interval 5s",
@@ -64,7 +66,7 @@ const watch = buildCommand({
   },
   loader: async () => {
     const { watch } = await import("./lag.js")
-    return (flags: WatchFlags, groupId: string) => watch(flags, groupId)
+    return (io: Io, flags: WatchFlags, groupId: string) => watch(io, flags, groupId)
   },
 })
 
@@ -77,7 +79,7 @@ const positionFlags = {
 const positionText =
   "A position is earliest, latest, an offset such as 47, -5 (five before the end), +5 (five after the start), @2026-01-31T10:00:00Z, or @10m (ten minutes ago). The group must not have members."
 
-const seek = buildCommand({
+const seek = defineCommand({
   docs: {
     brief: "Set the position from which a group continues",
     fullDescription: `${positionText}\nExamples:\n  ottla group seek billing --to @1h\n  ottla group seek billing --topic orders -p 0 --to 1200`,
@@ -89,11 +91,11 @@ const seek = buildCommand({
   },
   loader: async () => {
     const { seek } = await import("./seek.js")
-    return (flags: SeekFlags, groupId: string) => seek(flags, groupId)
+    return (io: Io, flags: SeekFlags, groupId: string) => seek(io, flags, groupId)
   },
 })
 
-const reset = buildCommand({
+const reset = defineCommand({
   docs: {
     brief: "Like seek, but only prints the plan unless --execute is given",
     fullDescription: `${positionText}\nExamples:\n  ottla group reset billing --to earliest\n  ottla group reset billing --to earliest --execute`,
@@ -110,12 +112,12 @@ const reset = buildCommand({
   },
   loader: async () => {
     const { seek } = await import("./seek.js")
-    return ({ execute, dryRun: isDry, ...flags }: SeekFlags & { readonly execute: boolean }, groupId: string) =>
-      seek({ ...flags, dryRun: isDry || !execute }, groupId)
+    return (io: Io, { execute, dryRun: isDry, ...flags }: SeekFlags & { readonly execute: boolean }, groupId: string) =>
+      seek(io, { ...flags, dryRun: isDry || !execute }, groupId)
   },
 })
 
-const remove = buildCommand({
+const remove = defineCommand({
   docs: {
     brief: "Delete groups without members, including their offsets",
     fullDescription:
@@ -128,11 +130,11 @@ const remove = buildCommand({
   },
   loader: async () => {
     const { remove } = await import("./groups.js")
-    return (flags: DeleteFlags, ...groupIds: string[]) => remove(flags, groupIds)
+    return (io: Io, flags: DeleteFlags, ...groupIds: string[]) => remove(io, flags, groupIds)
   },
 })
 
-const explain = buildCommand({
+const explain = defineCommand({
   docs: {
     brief: "Explain the state and the history of a group",
     fullDescription:
@@ -148,7 +150,7 @@ const explain = buildCommand({
   },
   loader: async () => {
     const { explainGroupCommand } = await import("./explain.js")
-    return (flags: ExplainFlags, groupId: string) => explainGroupCommand(groupId, flags)
+    return (io: Io, flags: ExplainFlags, groupId: string) => explainGroupCommand(io, groupId, flags)
   },
 })
 

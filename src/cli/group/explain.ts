@@ -6,6 +6,7 @@ import type { Finding } from "../../client/admin/diagnosis/types.js"
 import { eventText, generationWord } from "../../client/admin/group-events.js"
 import type { Admin, GroupExplanation, TopicJobs } from "../../client/index.js"
 import { notAwaited } from "../../protocol/messages/explain-group.js"
+import type { Io } from "../io.js"
 import { jobColumns } from "../queue/job-columns.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { durationText, table, visible } from "../text.js"
@@ -40,10 +41,10 @@ export async function explainGroup(admin: Admin, groupId: string): Promise<Expla
   }
 }
 
-export const explainGroupCommand = (groupId: string, flags: ExplainFlags): Promise<void> =>
-  runSession(flags, async ({ admin, env }) => {
+export const explainGroupCommand = (io: Io, groupId: string, flags: ExplainFlags): Promise<number> =>
+  runSession(io, flags, async ({ admin, env }) => {
     const explained = await explainGroup(admin, groupId)
-    process.stdout.write(
+    io.stdout.write(
       flags.output === "json" ? `${jsonOf(groupId, explained)}\n` : textOf(groupId, explained, env.clock.wallMs()),
     )
     return undefined

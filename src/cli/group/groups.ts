@@ -3,6 +3,7 @@ import { partitionsText } from "../../base/partitions-text.js"
 import type { GroupDescription } from "../../client/index.js"
 import { confirm } from "../confirm.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { exitCodeOfAll, jsonText, printLines, printListing, printChanges } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { table } from "../text.js"
@@ -18,10 +19,11 @@ export interface DeleteFlags extends SessionFlags {
   readonly dryRun: boolean
 }
 
-export const list = (flags: ListFlags): Promise<void> =>
-  runSession(flags, async ({ admin }) => {
+export const list = (io: Io, flags: ListFlags): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     const states = flags.state === undefined ? [] : [flags.state]
     printListing(
+      io,
       {
         rows: await admin.listGroups({ states }),
         columns: [
@@ -38,8 +40,8 @@ export const list = (flags: ListFlags): Promise<void> =>
     return undefined
   })
 
-export const describe = (flags: Omit<ListFlags, "state">, groupIds: readonly string[]): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const describe = (io: Io, flags: Omit<ListFlags, "state">, groupIds: readonly string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
     const described = await admin.describeGroups(groupIds)
     for (const { error } of described) if (error !== undefined) say(error.message)
     const rows = described.flatMap((each) => {
@@ -47,10 +49,22 @@ export const describe = (flags: Omit<ListFlags, "state">, groupIds: readonly str
       const { groupId, type, state, assignor, epoch, coordinator, members } = each
       return [{ groupId, type, state, assignor, epoch: epoch < 0 ? null : epoch, coordinator, members }]
     })
-    if (flags.output === "json") printLines([jsonText(rows, 2)])
-    else if (flags.output === "jsonl") printLines(rows.map((row) => jsonText(row)))
-    else if (flags.output === "name") printLines(rows.map(({ groupId }) => groupId))
-    else printLines(rows.flatMap((row, index) => [...(index > 0 ? [""] : []), ...describedLines(row)]))
+    if (flags.output === "json") printLines(io, [jsonText(rows, 2)])
+    else if (flags.output === "jsonl")
+      printLines(
+        io,
+        rows.map((row) => jsonText(row)),
+      )
+    else if (flags.output === "name")
+      printLines(
+        io,
+        rows.map(({ groupId }) => groupId),
+      )
+    else
+      printLines(
+        io,
+        rows.flatMap((row, index) => [...(index > 0 ? [""] : []), ...describedLines(row)]),
+      )
     return exitCodeOfAll(described.map(({ error }) => error))
   })
 
@@ -78,10 +92,10 @@ export function describedLines(
   ]
 }
 
-export const remove = (flags: DeleteFlags, groupIds: readonly string[]): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const remove = (io: Io, flags: DeleteFlags, groupIds: readonly string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     const { dryRun } = flags
-    if (!dryRun) await confirm(`Delete ${groupIds.join(", ")} with all offsets?`, flags.yes)
+    if (!dryRun) await confirm(io, `Delete ${groupIds.join(", ")} with all offsets?`, flags.yes)
     const results = dryRun ? await admin.describeGroups(groupIds) : await admin.deleteGroups(groupIds)
     const changes = results.map(({ groupId, error }) => ({
       name: groupId,
@@ -89,5 +103,5 @@ export const remove = (flags: DeleteFlags, groupIds: readonly string[]): Promise
       data: { dryRun },
       error,
     }))
-    return printChanges(changes, flags.output, say)
+    return printChanges(io, changes, flags.output)
   })

@@ -3,6 +3,7 @@ import type { Admin } from "../../client/index.js"
 import { pause } from "../../env/waiting.js"
 import { NotFoundError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { exitCodeOfAll, listingLines, type Listing, printLines, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
@@ -64,30 +65,30 @@ const listingOf = (rows: readonly LagRow[], none: string): Listing<LagRow> => ({
   none,
 })
 
-export const lag = (flags: LagFlags, groupIds: readonly string[]): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const lag = (io: Io, flags: LagFlags, groupIds: readonly string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
     const known = await admin.describeGroups(groupIds)
     for (const { error } of known) if (error !== undefined) say(error.message)
     const groups = known.filter(({ error }) => error === undefined)
     const rows = (await Promise.all(groups.map(({ groupId }) => lagRows(admin, groupId)))).flat()
     const none = groups.length === 0 ? "" : "no offsets are committed, and there are no members"
-    printListing(listingOf(rows, none), flags.output)
+    printListing(io, listingOf(rows, none), flags.output)
     if (rows.some(({ end }) => end === null))
       say("some partitions have no leader that responds; see ottla cluster health")
     return exitCodeOfAll(known.map(({ error }) => error))
   })
 
-export const watch = (flags: WatchFlags, groupId: string): Promise<void> =>
-  runSession(flags, async ({ admin, env }) => {
+export const watch = (io: Io, flags: WatchFlags, groupId: string): Promise<number> =>
+  runSession(io, flags, async ({ admin, env }) => {
     const stopping = new AbortController()
-    whenAskedToStop(() => stopping.abort())
+    whenAskedToStop(io, () => stopping.abort())
     let before = new Map<string, LagRow>()
     while (!stopping.signal.aborted) {
       const rows = await lagRows(admin, groupId)
       if (rows.length === 0) throw new NotFoundError(`group ${groupId} has no committed offsets and no members`)
       // On a terminal each refresh replaces the last one.
-      if (process.stdout.isTTY) process.stdout.write("\x1b[H\x1b[2J")
-      printLines([
+      if (io.stdout.isTTY) io.stdout.write("\x1b[H\x1b[2J")
+      printLines(io, [
         `${new Date(env.clock.wallMs()).toISOString()}  ${summary(rows, before, flags.interval)}`,
         ...listingLines(listingOf(rows, ""), "table"),
       ])

@@ -1,6 +1,7 @@
 /** `ottla group seek` and `reset`: change the offsets from which a group continues. */
 import { UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { type Change, printChanges } from "../output.js"
 import { locate } from "../../client/admin/positions.js"
 import { parsePosition } from "../position.js"
@@ -15,11 +16,11 @@ export interface SeekFlags extends SessionFlags {
   readonly dryRun: boolean
 }
 
-export const seek = (flags: SeekFlags, groupId: string): Promise<void> =>
-  runSession(flags, async ({ admin, env, say }) => {
+export const seek = (io: Io, flags: SeekFlags, groupId: string): Promise<number> =>
+  runSession(io, flags, async ({ admin, env }) => {
     const { topic, partition, dryRun } = flags
     if (partition !== undefined && topic === undefined) throw new UsageError("--partition needs --topic")
-    const position = parsePosition(flags.to, env.clock.wallMs())
+    const position = parsePosition(io, flags.to, env.clock.wallMs())
     const [group] = await admin.describeGroups([groupId])
     const isShare = group!.error === undefined && group!.type === "share"
     const committed = await (isShare ? admin.listShareGroupOffsets : admin.listGroupOffsets)(groupId)
@@ -44,5 +45,5 @@ export const seek = (flags: SeekFlags, groupId: string): Promise<void> =>
         error: results?.[index]?.error,
       }
     })
-    return printChanges(changes, flags.output, say)
+    return printChanges(io, changes, flags.output)
   })

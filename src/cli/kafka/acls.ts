@@ -3,6 +3,7 @@ import { createInterface } from "node:readline/promises"
 import { type Acl, type Admin, ClientError } from "../../client/index.js"
 import { findAcls } from "../acl/acls.js"
 import { exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import { visible } from "../text.js"
 import {
   checkOptions,
@@ -39,17 +40,17 @@ const spec = {
   force: "flag",
 } as const
 
-export async function acls(args: readonly string[]): Promise<void> {
+export async function acls(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   checkOptions(options)
   const run = options.has("add") ? add : options.has("remove") ? remove : list
-  await withCluster(options, async ({ admin }) => {
+  return withCluster(io, options, async ({ admin }) => {
     try {
-      await run(admin, options)
+      await run(io, admin, options)
       return undefined
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
-      print(`Error while executing ACL command: ${visible(exceptionText(error))}`)
+      print(io, `Error while executing ACL command: ${visible(exceptionText(error))}`)
       return exitCodes.failed
     }
   })
@@ -65,56 +66,59 @@ const entryText = ({ principal, host, operation, permission }: Entry): string =>
 
 const entryLines = (entries: readonly Entry[]): string => entries.map((entry) => `\t${entryText(entry)}\n`).join("")
 
-async function add(admin: Admin, options: Options): Promise<void> {
+async function add(io: Io, admin: Admin, options: Options): Promise<void> {
   for (const { resource, entries } of entriesByResource(options)) {
     if (entries.length === 0)
       throw new OptionError("You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.")
     const existing = new Set((await admin.describeAcls(resource)).map(entryText))
     for (const text of entries.map(entryText))
-      if (existing.has(text)) print(`Acl (pattern=${resourceText(resource)}, entry=${text}) already exists.`)
+      if (existing.has(text)) print(io, `Acl (pattern=${resourceText(resource)}, entry=${text}) already exists.`)
     const missing = entries.filter((entry) => !existing.has(entryText(entry)))
     if (missing.length === 0) continue
-    print(`Adding ACLs for resource \`${resourceText(resource)}\`: \n ${entryLines(missing)}`)
+    print(io, `Adding ACLs for resource \`${resourceText(resource)}\`: \n ${entryLines(missing)}`)
     for (const { error } of await admin.createAcls(missing.map((entry) => ({ ...resource, ...entry }) as Acl)))
       if (error !== undefined) throw error
   }
 }
 
-async function remove(admin: Admin, options: Options): Promise<void> {
+async function remove(io: Io, admin: Admin, options: Options): Promise<void> {
   for (const { resource, entries } of entriesByResource(options)) {
     const what = entries.length === 0 ? "delete all ACLs for" : `remove ACLs: \n ${entryLines(entries)} from`
     const question = `Are you sure you want to ${what} resource filter \`${resourceText(resource)}\`? (y/n)`
-    if (!options.has("force") && !(await agrees(question))) continue
+    if (!options.has("force") && !(await agrees(io, question))) continue
     const filters = entries.length === 0 ? [resource] : entries.map((entry) => ({ ...resource, ...entry }))
     for (const { error } of await admin.deleteAcls(filters)) if (error !== undefined) throw error
   }
 }
 
-async function agrees(question: string): Promise<boolean> {
-  print(question)
-  if (!process.stdin.isTTY) throw new OptionError("There is no terminal to confirm this: add --force")
-  const lines = createInterface({ input: process.stdin })
+async function agrees(io: Io, question: string): Promise<boolean> {
+  print(io, question)
+  if (!io.stdin.isTTY) throw new OptionError("There is no terminal to confirm this: add --force")
+  const lines = createInterface({ input: io.stdin })
   const { value = "" } = await lines[Symbol.asyncIterator]().next()
   lines.close()
   return value.trim().toLowerCase() === "y"
 }
 
-async function list(admin: Admin, options: Options): Promise<void> {
+async function list(io: Io, admin: Admin, options: Options): Promise<void> {
   const resources = resourcesOf(options)
   const principals = principalsOf(options, "principal")
   const found = await findAcls(admin, resources.length === 0 ? [{}] : resources)
-  if (principals.length === 0) printByResource(found)
+  if (principals.length === 0) printByResource(io, found)
   for (const principal of principals) {
-    print(`ACLs for principal \`${principal}\``)
-    printByResource(found.filter((acl) => acl.principal === principal))
+    print(io, `ACLs for principal \`${principal}\``)
+    printByResource(
+      io,
+      found.filter((acl) => acl.principal === principal),
+    )
   }
 }
 
-function printByResource(found: readonly Acl[]): void {
+function printByResource(io: Io, found: readonly Acl[]): void {
   const lines = new Map<string, string>()
   for (const acl of found) {
     const resource = resourceText(acl)
     lines.set(resource, (lines.get(resource) ?? "") + entryLines([acl]))
   }
-  for (const [resource, entries] of lines) print(`Current ACLs for resource \`${resource}\`:\n${entries}`)
+  for (const [resource, entries] of lines) print(io, `Current ACLs for resource \`${resource}\`:\n${entries}`)
 }

@@ -6,13 +6,14 @@
 import { apiName } from "../../protocol/api-names.js"
 import { apis } from "../../protocol/messages/index.js"
 import { CommandError } from "../errors.js"
+import type { Io } from "../io.js"
 import { askVersions } from "./ask-versions.js"
 import { readOptions } from "./options.js"
 import { print, withCluster } from "./tool.js"
 
-export async function brokerApiVersions(args: readonly string[]): Promise<void> {
+export async function brokerApiVersions(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions({}, args)
-  await withCluster(options, async ({ admin }) => {
+  return withCluster(io, options, async ({ admin }) => {
     for (const { id, host, port, rack, isFenced } of (await admin.describeCluster()).brokers) {
       const broker = `${host}:${port} (id: ${id} rack: ${rack} isFenced: ${isFenced})`
       const answer = await askVersions(admin, { host, port }).catch((error: unknown) => {
@@ -21,7 +22,7 @@ export async function brokerApiVersions(args: readonly string[]): Promise<void> 
       })
       // As in Kafka's tool, the other brokers are printed, and the exit code is 0.
       if (answer instanceof CommandError) {
-        print(`${broker} -> ERROR: ${answer.message}`)
+        print(io, `${broker} -> ERROR: ${answer.message}`)
         continue
       }
       const lines = answer.apiKeys
@@ -34,8 +35,8 @@ export async function brokerApiVersions(args: readonly string[]): Promise<void> 
           const range = minVersion === maxVersion ? `${minVersion}` : `${minVersion} to ${maxVersion}`
           return `\t${name}: ${range} [usable: ${isUsable ? usable : "UNSUPPORTED"}]`
         })
-      print(`${broker} -> (`)
-      print(`${lines.join(",\n")}\n)`)
+      print(io, `${broker} -> (`)
+      print(io, `${lines.join(",\n")}\n)`)
     }
     return undefined
   })

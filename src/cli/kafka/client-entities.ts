@@ -4,6 +4,7 @@ import { ownValue } from "../../base/own-value.js"
 import type { Admin, ConfigChange, ScramMechanismName } from "../../client/index.js"
 import { type QuotaEntity, quotaKinds } from "../../protocol/quotas.js"
 import { iterationsMin, scramMechanismOf } from "../../security/sasl/scram.js"
+import type { Io } from "../io.js"
 import { visible } from "../text.js"
 import { OptionError, type Options } from "./options.js"
 import { print } from "./tool.js"
@@ -50,14 +51,14 @@ const entityOf = (parts: readonly Part[]): QuotaEntity =>
 
 const isOnlyUser = (parts: readonly Part[]): boolean => parts.every(({ field }) => field === "user")
 
-export async function describeClients(admin: Admin, parts: readonly Part[]): Promise<undefined> {
+export async function describeClients(io: Io, admin: Admin, parts: readonly Part[]): Promise<undefined> {
   const any = parts.filter(({ name }) => name === undefined).map(({ field }) => field)
   for (const { entity, values } of await admin.describeQuotas({ ...entityOf(parts), any, strict: true })) {
     const who = Object.values(clientTypes)
       .filter(({ field }) => entity[field] !== undefined)
       .map(({ field, label }) => (entity[field] === null ? `the default ${label}` : `${label} '${entity[field]}'`))
     const quotas = Object.entries(values).map(([name, value]) => `${name}=${doubleText(value)}`)
-    print(visible(`Quota configs for ${who.join(", ")} are ${quotas.sort().join(", ")}`))
+    print(io, visible(`Quota configs for ${who.join(", ")} are ${quotas.sort().join(", ")}`))
   }
   const { name } = parts[0]!
   if (!isOnlyUser(parts) || name === null) return undefined
@@ -67,12 +68,13 @@ export async function describeClients(admin: Admin, parts: readonly Part[]): Pro
     const all = user.credentials.map(
       ({ mechanism, iterations }) => `${mechanism.toUpperCase()}=iterations=${iterations}`,
     )
-    print(visible(`SCRAM credential configs for user-principal '${user.name}' are ${all.join(", ")}`))
+    print(io, visible(`SCRAM credential configs for user-principal '${user.name}' are ${all.join(", ")}`))
   }
   return undefined
 }
 
 export async function alterClients(
+  io: Io,
   admin: Admin,
   parts: readonly Part[],
   changes: readonly ConfigChange[],
@@ -96,6 +98,7 @@ export async function alterClients(
     )
   else await alterCredentials(admin, name, credentials)
   print(
+    io,
     name === null
       ? `Completed updating default config for ${option}s in the cluster.`
       : `Completed updating config for ${option} ${name}.`,

@@ -17,6 +17,7 @@ import { compressionOption, excludesWaiting } from "../../client/options.js"
 import { parseProperties, propertiesText } from "../../config/properties.js"
 import { providedSettings } from "../config-providers.js"
 import { CommandError } from "../errors.js"
+import type { Io } from "../io.js"
 import { readLimited } from "../limited-input.js"
 import { OptionError, type Options, propertiesOf } from "./options.js"
 
@@ -33,11 +34,12 @@ export function propertiesFile(path: string | undefined): Map<string, string> {
  * Errors: UsageError.
  */
 export function withProvided(
+  io: Io,
   properties: ClientProperties,
   wanted: (name: string) => boolean = isKnown,
 ): Map<string, string> {
   const used = [...properties].filter(([name]) => wanted(name) || name.startsWith("config.providers"))
-  return new Map([...properties, ...providedSettings(new Map(used))])
+  return new Map([...properties, ...providedSettings(io, new Map(used))])
 }
 
 /** Errors: CommandError with the name of the file. */
@@ -55,11 +57,12 @@ export function readText(path: string, decode: (bytes: Buffer) => string = decod
  * of them. Single properties override files. Errors: CommandError.
  */
 export function clientProperties(
+  io: Io,
   options: Options,
   { files = [], properties = [] }: { readonly files?: readonly string[]; readonly properties?: readonly string[] } = {},
 ): Map<string, string> {
   const given = [...files, "command-config"].flatMap((name) => [...propertiesFile(options.value(name))])
-  return withProvided(new Map([...given, ...propertiesOf(options, ...properties, "command-property")]))
+  return withProvided(io, new Map([...given, ...propertiesOf(options, ...properties, "command-property")]))
 }
 
 type Read<T> = (name: string, text: string) => T

@@ -1,6 +1,7 @@
 /** `kafka-cluster.sh`: prints the cluster id and the endpoints of brokers, and unregisters brokers. */
 import { ownValue } from "../../base/own-value.js"
 import { exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import { clientProperties } from "./client-properties.js"
 import { columnLines } from "./group-tables.js"
 import { numberOf, OptionError, type Options, readOptions } from "./options.js"
@@ -16,32 +17,37 @@ const actions: Readonly<Record<string, (session: Session, options: Options) => P
   "list-endpoints": listEndpoints,
 }
 
-export async function cluster([action = "", ...args]: readonly string[]): Promise<void> {
+export async function cluster([action = "", ...args]: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, action.startsWith("-") ? [action, ...args] : args, short)
   const run = ownValue(actions, action)
   if (run === undefined) throw new OptionError(`usage: kafka-cluster {${Object.keys(actions).join(",")}} ...`)
-  await withCluster(options, (session) => run(session, options), clientProperties(options, { files: ["config"] }))
+  return withCluster(
+    io,
+    options,
+    (session) => run(session, options),
+    clientProperties(io, options, { files: ["config"] }),
+  )
 }
 
-async function clusterId({ admin }: Session): Promise<undefined> {
-  print(`Cluster ID: ${(await admin.describeCluster()).clusterId}`)
+async function clusterId({ admin, io }: Session): Promise<undefined> {
+  print(io, `Cluster ID: ${(await admin.describeCluster()).clusterId}`)
   return undefined
 }
 
-async function unregister({ admin }: Session, options: Options): Promise<number | undefined> {
+async function unregister({ admin, io }: Session, options: Options): Promise<number | undefined> {
   const id = numberOf(options, "id")
   if (id === undefined) throw new OptionError("argument --id/-i is required")
   try {
     await admin.unregisterBroker(id)
   } catch (error) {
-    process.stderr.write(`${exceptionText(error as Error)}\n`)
+    io.stderr.write(`${exceptionText(error as Error)}\n`)
     return exitCodes.failed
   }
-  print(`Broker ${id} is no longer registered.`)
+  print(io, `Broker ${id} is no longer registered.`)
   return undefined
 }
 
-async function listEndpoints({ admin }: Session, options: Options): Promise<undefined> {
+async function listEndpoints({ admin, io }: Session, options: Options): Promise<undefined> {
   const { brokers } = await admin.describeCluster({ includeFenced: options.has("include-fenced-brokers") })
   const column = (head: string, text: (broker: (typeof brokers)[number]) => unknown) => ({
     head,
@@ -56,6 +62,6 @@ async function listEndpoints({ admin }: Session, options: Options): Promise<unde
     column("STATE", ({ isFenced }) => (isFenced ? "fenced" : "unfenced")),
     { ...column("ENDPOINT_TYPE", () => "broker"), width: 15 },
   ]
-  for (const line of columnLines(columns, brokers)) print(line)
+  for (const line of columnLines(columns, brokers)) print(io, line)
   return undefined
 }

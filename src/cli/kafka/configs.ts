@@ -2,6 +2,7 @@
 import { ownValue } from "../../base/own-value.js"
 import type { ConfigChange, ConfigEntry, ConfigResource, ConfigSource, ResourceType } from "../../client/index.js"
 import { exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import type { Session } from "../session.js"
 import { alterClients, clientEntityOf, clientTypes, describeClients } from "./client-entities.js"
 import { propertiesFile } from "./client-properties.js"
@@ -58,19 +59,19 @@ const sourceNames: Readonly<Record<ConfigSource, string>> = {
   group: "DYNAMIC_GROUP_CONFIG",
 }
 
-export async function configs(args: readonly string[]): Promise<void> {
+export async function configs(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   if (options.has("describe") === options.has("alter"))
     throw new OptionError("Command must include exactly one action: --describe, --alter")
   if (options.has("broker-logger"))
     throw new OptionError("--broker-logger: the log level of a broker is set with --log when it starts")
-  const run = actionOf(options)
-  await withCluster(options, async (session) => {
+  const run = actionOf(io, options)
+  return withCluster(io, options, async (session) => {
     try {
       return await run(session)
     } catch (error) {
       if (!(error instanceof Error) || error instanceof OptionError) throw error
-      process.stderr.write(
+      io.stderr.write(
         `Error while executing config command with args '${args.map(withoutSecrets).join(" ")}'\n${exceptionText(error)}\n`,
       )
       return exitCodes.failed
@@ -82,11 +83,13 @@ export async function configs(args: readonly string[]): Promise<void> {
 const withoutSecrets = (argument: string): string =>
   argument.replace(/((?:SCRAM-|password|secret|jaas|\.key)[^=]*=).*/is, "$1[hidden]")
 
-function actionOf(options: Options): (session: Session) => Promise<undefined> {
+function actionOf(io: Io, options: Options): (session: Session) => Promise<undefined> {
   const clients = clientEntityOf(options)
   if (clients !== undefined)
     return ({ admin }) =>
-      options.has("describe") ? describeClients(admin, clients) : alterClients(admin, clients, changesOf(options))
+      options.has("describe")
+        ? describeClients(io, admin, clients)
+        : alterClients(io, admin, clients, changesOf(options))
   const { type, name } = entityOf(options)
   return (session) => (options.has("describe") ? describe : alter)(session, options, type, name)
 }
@@ -107,7 +110,7 @@ function entityOf(options: Options): { type: ResourceType; name: string | undefi
 }
 
 async function describe(
-  { admin }: Session,
+  { admin, io }: Session,
   options: Options,
   type: ResourceType,
   name: string | undefined,
@@ -119,10 +122,10 @@ async function describe(
     const what = isDefault
       ? `Default configs for ${type}s in the cluster`
       : `${options.has("all") ? "All" : "Dynamic"} configs for ${type} ${described.name}`
-    print(`${what} are:`)
+    print(io, `${what} are:`)
     const sources = isDefault ? ["dynamic-default-broker"] : (dynamicSources[type] ?? [])
     for (const entry of described.configs)
-      if (options.has("all") || sources.includes(entry.source)) print(entryLine(entry))
+      if (options.has("all") || sources.includes(entry.source)) print(io, entryLine(entry))
   }
   return undefined
 }
@@ -139,7 +142,7 @@ export function entryLine({ name, value, isSensitive, synonyms }: ConfigEntry): 
 }
 
 async function alter(
-  { admin }: Session,
+  { admin, io }: Session,
   options: Options,
   type: ResourceType,
   name: string | undefined,
@@ -148,6 +151,7 @@ async function alter(
   const [altered] = await admin.incrementalAlterConfigs([{ type, name, changes: changesOf(options) }])
   if (altered!.error !== undefined) throw altered!.error
   print(
+    io,
     type === "broker" && name === ""
       ? `Completed updating default config for ${type}s in the cluster.`
       : `Completed updating config for ${type} ${name}.`,

@@ -11,6 +11,7 @@ import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { ConsumerConfig, GroupConsumerConfig } from "../../client/options.js"
 import { CommandError, exitCodes } from "../errors.js"
 import { locate } from "../../client/admin/positions.js"
+import type { Io } from "../io.js"
 import { parsePosition } from "../position.js"
 import type { Session } from "../session.js"
 import {
@@ -58,7 +59,7 @@ const lookIntervalMs = 200
 export const timeoutText =
   "Error processing message, terminating consumer process: \norg.apache.kafka.common.errors.TimeoutException\n"
 
-export async function consoleConsumer(args: readonly string[]): Promise<void> {
+export async function consoleConsumer(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   if (options.has("topic") === options.has("include"))
     throw new OptionError("Exactly one of --include/--topic is required.")
@@ -70,17 +71,17 @@ export async function consoleConsumer(args: readonly string[]): Promise<void> {
     throw new OptionError("Options from-beginning and offset cannot be specified together.")
   if (partition !== undefined && options.has("include"))
     throw new OptionError("The topic is required when partition is specified.")
-  const properties = consumerProperties(options)
+  const properties = consumerProperties(io, options)
   const groupId = properties.get("group.id")
   if (groupId !== undefined && partition !== undefined)
     throw new OptionError("Options group and partition cannot be specified together.")
-  const format = formatterOf(options)
+  const format = formatterOf(io, options)
   const most = numberOf(options, "max-messages") ?? Number.POSITIVE_INFINITY
   const timeoutMs = numberOf(options, "timeout-ms") ?? Number.POSITIVE_INFINITY
   const consume = async (session: Session) => {
     const { env } = session
     const stopping = new AbortController()
-    whenAskedToStop(() => stopping.abort())
+    whenAskedToStop(io, () => stopping.abort())
     const config = { ...consumerConfigOf(properties), maxBlockMs: Infinity }
     const begin: Begin = async (topics, previous) => {
       if (groupId !== undefined) {
@@ -101,7 +102,7 @@ export async function consoleConsumer(args: readonly string[]): Promise<void> {
             return format(record)
           } catch (error) {
             if (!(error instanceof CommandError) || !options.has("skip-message-on-error")) throw error
-            process.stderr.write(`Error processing message, skipping this message: ${error.message}\n`)
+            io.stderr.write(`Error processing message, skipping this message: ${error.message}\n`)
             return Buffer.alloc(0)
           }
         }),
@@ -114,18 +115,18 @@ export async function consoleConsumer(args: readonly string[]): Promise<void> {
       if (records.length > 0) {
         count += records.length
         cameMs = env.clock.monotonicMs()
-        if (!process.stdout.write(linesOf(records))) await once(process.stdout, "drain")
+        if (!io.stdout.write(linesOf(records))) await once(io.stdout, "drain")
       } else if (env.clock.monotonicMs() - cameMs > timeoutMs) {
-        process.stderr.write(timeoutText)
+        io.stderr.write(timeoutText)
         break
       }
     }
     await reading.finish()
-    process.stderr.write(`Processed a total of ${count} messages\n`)
-    if (options.has("enable-systest-events")) process.stdout.write("shutdown_complete\n")
+    io.stderr.write(`Processed a total of ${count} messages\n`)
+    if (options.has("enable-systest-events")) io.stdout.write("shutdown_complete\n")
     return exitCodes.ok
   }
-  await withCluster(options, consume, properties)
+  return withCluster(io, options, consume, properties)
 }
 
 /** Errors: OptionError if the options and the properties contain different group ids. */
@@ -139,9 +140,9 @@ export function withGroupId(given: Map<string, string>, options: Options): Map<s
   return group === undefined ? given : given.set("group.id", group)
 }
 
-function consumerProperties(options: Options): ClientProperties {
+function consumerProperties(io: Io, options: Options): ClientProperties {
   const given = withGroupId(
-    clientProperties(options, { files: ["consumer.config"], properties: ["consumer-property"] }),
+    clientProperties(io, options, { files: ["consumer.config"], properties: ["consumer-property"] }),
     options,
   )
   if (options.has("from-beginning")) given.set("auto.offset.reset", "earliest")
@@ -149,14 +150,14 @@ function consumerProperties(options: Options): ClientProperties {
   return new Map([["client.id", "console-consumer"], ...(options.has("topic") ? [createsTopics] : []), ...given])
 }
 
-export function formatterOf(options: Options): ReturnType<typeof recordFormatter> {
+export function formatterOf(io: Io, options: Options): ReturnType<typeof recordFormatter> {
   const given = [
     ...propertiesFile(options.value("formatter-config")),
     ...propertiesOf(options, "property", "formatter-property"),
   ]
   for (const name of ["key-deserializer", "value-deserializer"])
     if (options.has(name)) given.push([name.replace("-", "."), required(options, name)])
-  return recordFormatter(options.value("formatter") ?? defaultFormatter, new Map(given))
+  return recordFormatter(io, options.value("formatter") ?? defaultFormatter, new Map(given))
 }
 
 interface Reading {
@@ -165,7 +166,7 @@ interface Reading {
 }
 
 async function readAlone(
-  { client, admin, env }: Session,
+  { client, admin, env, io }: Session,
   topics: readonly string[],
   partition: number | undefined,
   offset: string | undefined,
@@ -177,7 +178,7 @@ async function readAlone(
     return topic.partitions.map((each) => ({ topic: topic.name, partition: each.partition }))
   })
   const partitions = existing.filter((each) => partition === undefined || each.partition === partition)
-  const position = parsePosition(offset ?? (config.from === "earliest" ? "earliest" : "latest"), env.clock.wallMs())
+  const position = parsePosition(io, offset ?? (config.from === "earliest" ? "earliest" : "latest"), env.clock.wallMs())
   // With `topics`, the consumer also reads partitions that are added later.
   const source = partition === undefined ? { partitions, topics } : { partitions: [{ topic: topics[0]!, partition }] }
   // All records of a partition that does not exist yet are newer than the start of this command.

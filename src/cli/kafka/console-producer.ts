@@ -1,6 +1,7 @@
 /** `kafka-console-producer.sh`: sends each line of stdin as a record. */
 import type { ProducerRecord } from "../../client/index.js"
 import { CommandError, exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import { linesOf } from "../records/lines.js"
 import { PacedSender, type SendOutcome } from "../records/paced-sender.js"
 import type { Session } from "../session.js"
@@ -55,7 +56,7 @@ const shortForms = {
 
 const ownReader = "org.apache.kafka.tools.LineMessageReader"
 
-export async function consoleProducer(args: readonly string[]): Promise<void> {
+export async function consoleProducer(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const topic = required(options, "topic")
   const reader = options.value("line-reader") ?? ownReader
@@ -65,7 +66,7 @@ export async function consoleProducer(args: readonly string[]): Promise<void> {
     ...propertiesOf(options, "property", "reader-property"),
   ]
   const recordOf = lineReader(new Map(readerProperties), topic)
-  const properties = producerProperties(options)
+  const properties = producerProperties(io, options)
   const config = producerConfigOf(properties)
   const produce = async ({ client, say, env }: Session) => {
     const producer = client.producer(config)
@@ -80,7 +81,7 @@ export async function consoleProducer(args: readonly string[]): Promise<void> {
       },
     }
     try {
-      for await (const line of linesOf(process.stdin)) {
+      for await (const line of linesOf(io.stdin)) {
         await sender.send(recordOf(line, ++number), outcome)
         if (options.has("sync")) await sender.finish()
       }
@@ -90,14 +91,14 @@ export async function consoleProducer(args: readonly string[]): Promise<void> {
     }
     return failed > 0 ? exitCodes.failed : exitCodes.ok
   }
-  await withCluster(options, produce, properties)
+  return withCluster(io, options, produce, properties)
 }
 
-function producerProperties(options: Options): ClientProperties {
+function producerProperties(io: Io, options: Options): ClientProperties {
   const given = new Map([
     ["client.id", "console-producer"],
     createsTopics,
-    ...clientProperties(options, { files: ["producer.config"], properties: ["producer-property"] }),
+    ...clientProperties(io, options, { files: ["producer.config"], properties: ["producer-property"] }),
   ])
   for (const [option, property] of Object.entries(shortForms))
     if (options.has(option)) given.set(property, required(options, option))

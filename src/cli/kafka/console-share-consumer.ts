@@ -2,6 +2,7 @@
 import { once } from "node:events"
 import type { Delivery } from "../../client/index.js"
 import { CommandError, exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
 import type { Session } from "../session.js"
 import { clientProperties, createsTopics } from "./client-properties.js"
@@ -28,15 +29,15 @@ const name = "console-share-consumer"
 /** Kafka's default of `max.poll.records`. */
 const recordsPerCallMax = 500
 
-export async function consoleShareConsumer(args: readonly string[]): Promise<void> {
+export async function consoleShareConsumer(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const topic = options.value("topic")
   if (topic === undefined) throw new OptionError("--topic is a required argument")
   if (options.has("reject") && options.has("release"))
     throw new OptionError("At most one of --reject and --release may be specified.")
-  const given = clientProperties(options, { files: ["consumer-config"], properties: ["consumer-property"] })
+  const given = clientProperties(io, options, { files: ["consumer-config"], properties: ["consumer-property"] })
   const properties = new Map([["client.id", name], ["group.id", name], createsTopics, ...withGroupId(given, options)])
-  const format = formatterOf(options)
+  const format = formatterOf(io, options)
   const limit = (option: string): number => {
     const value = numberOf(options, option) ?? -1
     return value < 0 ? Number.POSITIVE_INFINITY : value
@@ -47,28 +48,28 @@ export async function consoleShareConsumer(args: readonly string[]): Promise<voi
   const printed = async ({ record, deliveryCount, error }: Delivery): Promise<"accept" | "release" | "reject"> => {
     try {
       if (error !== undefined) throw new CommandError(error.message)
-      if (!process.stdout.write(format({ ...record, deliveryCount }))) await once(process.stdout, "drain")
+      if (!io.stdout.write(format({ ...record, deliveryCount }))) await once(io.stdout, "drain")
       return options.has("reject") ? "reject" : options.has("release") ? "release" : "accept"
     } catch (thrown) {
       if (!(thrown instanceof CommandError) || !options.has("reject-message-on-error")) throw thrown
-      process.stderr.write(`Error processing message, rejecting this message: ${thrown.message}\n`)
+      io.stderr.write(`Error processing message, rejecting this message: ${thrown.message}\n`)
       return "reject"
     }
   }
 
   const consume = async ({ client }: Session) => {
     const stopping = new AbortController()
-    whenAskedToStop(() => stopping.abort())
+    whenAskedToStop(io, () => stopping.abort())
     const { signal } = stopping
     const queue = client.queue({ group: properties.get("group.id")!, topics: [topic], maxBlockMs: Infinity })
     queue.isPlainMember = true
-    const warn = (error: Error) => process.stderr.write(`WARN ${error.message}\n`)
+    const warn = (error: Error) => io.stderr.write(`WARN ${error.message}\n`)
     let count = 0
     try {
       while (count < most && !signal.aborted) {
         const deliveries = await queue.receive({ max: Math.min(recordsPerCallMax, most - count), wait, signal })
         if (deliveries.length === 0) {
-          if (!signal.aborted) process.stderr.write(timeoutText)
+          if (!signal.aborted) io.stderr.write(timeoutText)
           break
         }
         const acknowledged: Promise<unknown>[] = []
@@ -80,10 +81,10 @@ export async function consoleShareConsumer(args: readonly string[]): Promise<voi
       }
     } finally {
       await queue.close()
-      process.stderr.write(`Processed a total of ${count} messages\n`)
+      io.stderr.write(`Processed a total of ${count} messages\n`)
     }
-    if (options.has("enable-systest-events")) process.stdout.write("shutdown_complete\n")
+    if (options.has("enable-systest-events")) io.stdout.write("shutdown_complete\n")
     return exitCodes.ok
   }
-  await withCluster(options, consume, properties)
+  return withCluster(io, options, consume, properties)
 }

@@ -7,6 +7,7 @@ import type { Admin, ListedGroup } from "../../client/index.js"
 import { compileRegex } from "../../base/bounded-regex.js"
 import { exitCodes } from "../errors.js"
 import { type LagRow, lagRows } from "../group/lag.js"
+import type { Io } from "../io.js"
 import type { Session } from "../session.js"
 import { allGroups, topicPartitions } from "./group-selection.js"
 import {
@@ -54,10 +55,13 @@ const spec = {
   "validate-regex": "value",
 } as const
 
-export async function consumerGroups(args: readonly string[]): Promise<void> {
+export async function consumerGroups(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const expression = options.value("validate-regex")
-  if (expression !== undefined) return validate(expression)
+  if (expression !== undefined) {
+    validate(io, expression)
+    return exitCodes.ok
+  }
   const chosen = actions.filter((action) => options.has(action))
   if (chosen.length !== 1)
     throw new OptionError(
@@ -66,21 +70,22 @@ export async function consumerGroups(args: readonly string[]): Promise<void> {
   const run = { list, describe, delete: remove, "reset-offsets": resetOffsets, "delete-offsets": deleteOffsets }[
     chosen[0]!
   ]
-  await withCluster(options, async (session) => {
+  return withCluster(io, options, async (session) => {
     try {
       return await run(session, options)
     } catch (error) {
       if (!(error instanceof Error) || error instanceof OptionError) throw error
-      print(`\nError: Executing consumer group command failed due to ${exceptionText(error)}`)
+      print(io, `\nError: Executing consumer group command failed due to ${exceptionText(error)}`)
       return exitCodes.ok
     }
   })
 }
 
 /** Checks the expression in the same way as brokers check the subscription of a member. */
-function validate(expression: string): void {
+function validate(io: Io, expression: string): void {
   const compiled = compileRegex(expression)
   print(
+    io,
     typeof compiled === "string"
       ? `The regular expression \`${expression}\` is invalid: ${compiled}.`
       : `The regular expression \`${expression}\` is valid.`,
@@ -94,7 +99,7 @@ async function meant(admin: Admin, options: Options): Promise<readonly string[]>
   return options.values("group")
 }
 
-async function list({ admin }: Session, options: Options): Promise<undefined> {
+async function list({ admin, io }: Session, options: Options): Promise<undefined> {
   const listed = (option: string) =>
     options
       .values(option)
@@ -112,8 +117,8 @@ async function list({ admin }: Session, options: Options): Promise<undefined> {
     ...(options.has("type") ? [{ head: "TYPE", width: 20, text: ({ type }: ListedGroup) => capitalized(type) }] : []),
     ...(options.has("state") ? [{ head: "STATE", width: 20, text: ({ state }: ListedGroup) => state }] : []),
   ]
-  if (columns.length === 1) for (const { groupId } of groups) print(groupId)
-  else for (const line of columnLines(columns, groups)) print(line)
+  if (columns.length === 1) for (const { groupId } of groups) print(io, groupId)
+  else for (const line of columnLines(columns, groups)) print(io, line)
   return undefined
 }
 
@@ -123,23 +128,23 @@ const asInKafka = (rows: readonly LagRow[]): LagRow[] =>
     .filter(({ committed, memberId }) => committed !== null || memberId !== null)
     .map((row) => (row.committed === null ? { ...row, lag: null } : row))
 
-async function describe({ admin }: Session, options: Options): Promise<undefined> {
+async function describe({ admin, io }: Session, options: Options): Promise<undefined> {
   const { brokers } = await admin.describeCluster()
   for (const group of await admin.describeGroups(await meant(admin, options))) {
     if (group.error !== undefined) throw group.error
     if (group.type === "share") throw new Error(`Group ${group.groupId} is a share group. Use kafka-share-groups.sh.`)
-    if (group.members.length === 0) process.stderr.write(`\nConsumer group '${group.groupId}' has no active members.\n`)
+    if (group.members.length === 0) io.stderr.write(`\nConsumer group '${group.groupId}' has no active members.\n`)
     const lines = options.has("state")
       ? stateLines(group, brokers, options.has("verbose"))
       : options.has("members")
         ? memberLines(group, options.has("verbose"))
         : lagLines(asInKafka(await lagRows(admin, group.groupId)), options.has("verbose"))
-    for (const line of lines) print(line)
+    for (const line of lines) print(io, line)
   }
   return undefined
 }
 
-async function remove({ admin }: Session, options: Options): Promise<undefined> {
+async function remove({ admin, io }: Session, options: Options): Promise<undefined> {
   const results = await admin.deleteGroups(await meant(admin, options))
   const names = (isDone: boolean) =>
     results
@@ -147,22 +152,22 @@ async function remove({ admin }: Session, options: Options): Promise<undefined> 
       .map(({ groupId }) => `'${groupId}'`)
       .join(", ")
   if (results.every(({ error }) => error === undefined))
-    print(`Deletion of requested consumer groups (${names(true)}) was successful.`)
+    print(io, `Deletion of requested consumer groups (${names(true)}) was successful.`)
   else {
-    print("\nError: Deletion of some consumer groups failed:")
+    print(io, "\nError: Deletion of some consumer groups failed:")
     for (const { groupId, error } of results)
-      if (error !== undefined) print(`* Group '${groupId}' could not be deleted due to: ${exceptionText(error)}`)
+      if (error !== undefined) print(io, `* Group '${groupId}' could not be deleted due to: ${exceptionText(error)}`)
     if (results.some(({ error }) => error === undefined))
-      print(`\nThese consumer groups were deleted successfully: ${names(true)}`)
+      print(io, `\nThese consumer groups were deleted successfully: ${names(true)}`)
   }
   return undefined
 }
 
-async function deleteOffsets({ admin }: Session, options: Options): Promise<undefined> {
+async function deleteOffsets({ admin, io }: Session, options: Options): Promise<undefined> {
   const groupId = required(options, "group")
   required(options, "topic")
   const partitions = await topicPartitions(admin, options.values("topic"))
   const results = await admin.deleteGroupOffsets(groupId, partitions)
-  for (const line of deletedLines(groupId, results)) print(line)
+  for (const line of deletedLines(groupId, results)) print(io, line)
   return undefined
 }

@@ -1,5 +1,6 @@
 /** `kafka-consumer-perf-test.sh`: measures how fast records are read. */
 import { CommandError } from "../errors.js"
+import type { Io } from "../io.js"
 import type { Session } from "../session.js"
 import { clientProperties, consumerConfigOf, groupConfigOf, createsTopics } from "./client-properties.js"
 import { matcher, numberOf, OptionError, readOptions } from "./options.js"
@@ -27,7 +28,7 @@ const spec = {
 const columns =
   "data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec"
 
-export async function consumerPerfTest(args: readonly string[]): Promise<void> {
+export async function consumerPerfTest(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   if (options.has("topic") === options.has("include"))
     throw new OptionError("Exactly one of --include/--topic is required.")
@@ -36,7 +37,7 @@ export async function consumerPerfTest(args: readonly string[]): Promise<void> {
   const isDetailed = options.has("show-detailed-stats")
   const reportMs = numberOf(options, "reporting-interval") ?? 5000
   const timeoutMs = numberOf(options, "timeout") ?? 10_000
-  const properties = new Map([createsTopics, ...clientProperties(options, { files: ["consumer.config"] })])
+  const properties = new Map([createsTopics, ...clientProperties(io, options, { files: ["consumer.config"] })])
   const consume = async ({ client, admin, env }: Session) => {
     const isMeant = matcher(options.value("topic") ?? options.value("include")!)
     const topics = options.has("topic")
@@ -53,7 +54,7 @@ export async function consumerPerfTest(args: readonly string[]): Promise<void> {
     })
     const nowMs = () => env.clock.monotonicMs()
     if (!options.has("hide-header"))
-      print(isDetailed ? `time, threadId, ${columns}` : `start.time, end.time, ${columns}`)
+      print(io, isDetailed ? `time, threadId, ${columns}` : `start.time, end.time, ${columns}`)
     const startedMs = env.clock.wallMs()
     const beganMs = nowMs()
     let joinMs = 0
@@ -86,21 +87,23 @@ export async function consumerPerfTest(args: readonly string[]): Promise<void> {
       total.records += records.length
       if (records.length > 0) cameMs = nowMs()
       if (!isDetailed || nowMs() - last.atMs < reportMs) continue
-      print(`${timeText(env.clock.wallMs())}, 0, ${figures(last, last.atMs, joinMs - last.joinMs)}`)
+      print(io, `${timeText(env.clock.wallMs())}, 0, ${figures(last, last.atMs, joinMs - last.joinMs)}`)
       last = { ...total, atMs: nowMs(), joinMs }
     }
     if (total.records < wanted)
       print(
+        io,
         `WARNING: Exiting before consuming the expected number of records: timeout (${timeoutMs} ms) exceeded. You can use the --timeout option to increase the timeout.`,
       )
     await consumer.close()
     if (!isDetailed)
       print(
+        io,
         `${timeText(startedMs)}, ${timeText(env.clock.wallMs())}, ${figures({ records: 0, bytes: 0 }, beganMs, joinMs)}`,
       )
     return undefined
   }
-  await withCluster(options, consume, properties)
+  return withCluster(io, options, consume, properties)
 }
 
 /** `2026-01-31 10:00:00:000`, in UTC. */

@@ -1,21 +1,23 @@
 /** `kafka-delete-records.sh`: deletes all records before the offsets in a JSON file. */
 import { CommandError } from "../errors.js"
+import type { Io } from "../io.js"
 import { readText } from "./client-properties.js"
 import { readPartitions } from "./json-files.js"
 import { readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
-export async function deleteRecords(args: readonly string[]): Promise<void> {
+export async function deleteRecords(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions({ "offset-json-file": "value" }, args)
   const path = required(options, "offset-json-file")
   const wanted = parseOffsets(readText(path))
-  await withCluster(options, async ({ admin }) => {
-    print("Executing records delete operation")
+  return withCluster(io, options, async ({ admin }) => {
+    print(io, "Executing records delete operation")
     const results = await admin.deleteRecords(wanted)
-    print("Records delete operation completed:")
+    print(io, "Records delete operation completed:")
     for (const each of results) {
       const name = `${each.topic}-${each.partition}`
       print(
+        io,
         each.error === undefined
           ? `partition: ${name}\tlow_watermark: ${each.logStartOffset}`
           : `partition: ${name}\terror: ${exceptionText(each.error)}`,

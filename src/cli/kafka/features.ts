@@ -1,6 +1,7 @@
 /** `kafka-features.sh`: shows and changes the levels of features. */
 import type { Admin } from "../../client/index.js"
 import { exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import type { Session } from "../session.js"
 import { askVersions } from "./ask-versions.js"
 import { OptionError, type Options, readOptions } from "./options.js"
@@ -34,20 +35,22 @@ function levelOf(name: string, text: string): number {
   return Number(text)
 }
 
-export async function features(args: readonly string[]): Promise<void> {
+export async function features(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const [action = ""] = options.operands
-  if (action === "version-mapping")
-    return mappingLines(options.value("release-version") ?? latestRelease).forEach(print)
+  if (action === "version-mapping") {
+    for (const line of mappingLines(options.value("release-version") ?? latestRelease)) print(io, line)
+    return exitCodes.ok
+  }
   const chosen = actions.find((each) => each === action)
   if (chosen === undefined)
     throw new OptionError(`usage: kafka-features {${[...actions, "version-mapping"].join(",")}} ...`)
-  await withCluster(options, (session) =>
+  return withCluster(io, options, (session) =>
     chosen === "describe" ? describe(session) : change(session, options, chosen),
   )
 }
 
-async function describe({ admin }: Session): Promise<undefined> {
+async function describe({ admin, io }: Session): Promise<undefined> {
   const [described, epoch] = await Promise.all([admin.describeFeatures(), finalizedEpoch(admin)])
   for (const { name, minVersion, maxVersion, level } of described.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
     const cells = [
@@ -57,7 +60,7 @@ async function describe({ admin }: Session): Promise<undefined> {
       `FinalizedVersionLevel: ${levelText(name, level)}`.padEnd(40),
       `Epoch: ${epoch}`,
     ]
-    print(cells.join(""))
+    print(io, cells.join(""))
   }
   return undefined
 }
@@ -72,19 +75,19 @@ async function finalizedEpoch(admin: Admin): Promise<number> {
   }
 }
 
-async function change({ admin }: Session, options: Options, action: Change): Promise<number | undefined> {
+async function change({ admin, io }: Session, options: Options, action: Change): Promise<number | undefined> {
   const updates = wantedLevels(options, action)
   const isDry = options.has("dry-run")
   const results = await admin.updateFeatures(updates, { validateOnly: isDry })
   for (const [index, { error }] of results.entries()) {
     const { name, level } = updates[index]!
     const to = action === "disable" ? "" : ` to ${level}`
-    if (error === undefined) print(`${name} ${isDry ? "can be" : "was"} ${action}d${to}.`)
-    else print(`${isDry ? "Can" : "Could"} not ${action} ${name}${to}. ${exceptionText(error)}`)
+    if (error === undefined) print(io, `${name} ${isDry ? "can be" : "was"} ${action}d${to}.`)
+    else print(io, `${isDry ? "Can" : "Could"} not ${action} ${name}${to}. ${exceptionText(error)}`)
   }
   const failed = results.filter(({ error }) => error !== undefined).length
   if (failed === 0) return undefined
-  process.stderr.write(`${failed} out of ${results.length} operation(s) failed.\n`)
+  io.stderr.write(`${failed} out of ${results.length} operation(s) failed.\n`)
   return exitCodes.failed
 }
 

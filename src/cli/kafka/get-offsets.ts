@@ -1,4 +1,5 @@
 /** `kafka-get-offsets.sh`: prints offsets of partitions. */
+import type { Io } from "../io.js"
 import { parsePartitions } from "../units.js"
 import type { OffsetAt } from "../../client/index.js"
 import { exitCodes } from "../errors.js"
@@ -13,25 +14,25 @@ const spec = {
   "exclude-internal-topics": "flag",
 } as const
 
-export async function getOffsets(args: readonly string[]): Promise<void> {
+export async function getOffsets(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const at = timeOf(options.value("time") ?? "latest")
   const isMeant = filterOf(options)
-  await withCluster(options, async ({ admin }) => {
+  return withCluster(io, options, async ({ admin }) => {
     const topics = await admin.listTopics({ includeInternal: !options.has("exclude-internal-topics") })
     const queries = topics.flatMap(({ name, partitions }) =>
       Array.from({ length: partitions }, (_, partition) => ({ topic: name, partition, at })).filter(isMeant),
     )
     if (queries.length === 0) {
-      process.stderr.write("Error occurred: Could not match any topic-partitions with the specified filters\n")
+      io.stderr.write("Error occurred: Could not match any topic-partitions with the specified filters\n")
       return exitCodes.failed
     }
     for (const each of await admin.listOffsets(queries)) {
       if (each.error !== undefined)
-        process.stderr.write(
+        io.stderr.write(
           `Skip getting offsets for topic-partition ${each.topic}:${each.partition} due to: ${each.error.message}\n`,
         )
-      else if (each.offset >= 0n) print(`${each.topic}:${each.partition}:${each.offset}`)
+      else if (each.offset >= 0n) print(io, `${each.topic}:${each.partition}:${each.offset}`)
     }
     return exitCodes.ok
   })

@@ -1,5 +1,6 @@
 /** `kafka-groups.sh`: lists groups of all types. */
 import type { ListedGroup } from "../../client/index.js"
+import type { Io } from "../io.js"
 import { capitalized, row } from "./group-tables.js"
 import { OptionError, readOptions } from "./options.js"
 import { print, withCluster } from "./tool.js"
@@ -15,7 +16,7 @@ const spec = {
 
 const types = ["classic", "consumer", "share", "streams"]
 
-export async function groups(args: readonly string[]): Promise<void> {
+export async function groups(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   if (!options.has("list")) throw new OptionError("Command must include exactly one action: --list")
   const type = options.value("group-type")?.toLowerCase()
@@ -33,14 +34,14 @@ export async function groups(args: readonly string[]): Promise<void> {
       (!options.has("streams") || group.type === "streams")
     )
   }
-  await withCluster(options, async ({ admin }) => {
+  return withCluster(io, options, async ({ admin }) => {
     const rows = (await admin.listGroups())
       .filter(isMeant)
       .map((group) => [group.groupId, capitalized(group.type), group.protocolType])
     // As in Kafka, all columns have the width of the longest cell, and each row ends with a space.
     const width = rows.flat().reduce((most, { length }) => Math.max(most, length), 20)
-    print(row(["GROUP", "TYPE", "PROTOCOL"], [width, width, width]))
-    for (const cells of rows) print(`${row(cells, [width, width, width])} `)
+    print(io, row(["GROUP", "TYPE", "PROTOCOL"], [width, width, width]))
+    for (const cells of rows) print(io, `${row(cells, [width, width, width])} `)
     return undefined
   })
 }

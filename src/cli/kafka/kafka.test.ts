@@ -106,6 +106,7 @@ const record: ConsumerRecord = {
 test("a record is printed as by Kafka's default formatter", () => {
   const line = (...properties: string[]) =>
     recordFormatter(
+      process,
       defaultFormatter,
       new Map(properties.map((each) => each.split("=") as [string, string])),
     )(record).toString()
@@ -338,8 +339,8 @@ test("initial controllers and arguments of server-start are parsed, and an error
 test("names that JavaScript objects inherit are unknown tools, options, actions and formatters", async () => {
   for (const tool of ["cluster", "metadata-quorum"]) {
     const run = tool === "cluster" ? cluster : metadataQuorum
-    await assert.rejects(run(["constructor"]), new RegExp(`usage: kafka-${tool} `))
+    await assert.rejects(run(["constructor"], process), new RegExp(`usage: kafka-${tool} `))
   }
   assert.throws(() => readOptions(spec, ["-constructor"]), /constructor is not a recognized option/)
-  assert.throws(() => recordFormatter("constructor", new Map()), CommandError)
+  assert.throws(() => recordFormatter(process, "constructor", new Map()), CommandError)
 })

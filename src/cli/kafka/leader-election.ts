@@ -1,6 +1,7 @@
 /** `kafka-leader-election.sh`: elects leaders of partitions. */
 import type { TopicPartition } from "../../client/index.js"
 import { exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import { clientProperties, readText } from "./client-properties.js"
 import { readPartitions } from "./json-files.js"
 import { numberOf, OptionError, type Options, readOptions, required } from "./options.js"
@@ -15,14 +16,15 @@ const spec = {
   "admin.config": "value",
 } as const
 
-export async function leaderElection(args: readonly string[]): Promise<void> {
+export async function leaderElection(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const type = required(options, "election-type").toLowerCase()
   if (type !== "preferred" && type !== "unclean")
     throw new OptionError(`Cannot parse argument '${type}' of option election-type: it is preferred or unclean`)
   const wanted = partitionsOf(options)
   const label = type.toUpperCase()
-  await withCluster(
+  return withCluster(
+    io,
     options,
     async ({ admin }) => {
       const results = await admin.electLeaders(wanted, { type })
@@ -30,19 +32,20 @@ export async function leaderElection(args: readonly string[]): Promise<void> {
       const elected = results.filter((each) => each.error === undefined && each.elected)
       const needless = results.filter((each) => each.error === undefined && !each.elected)
       if (elected.length > 0)
-        print(`Successfully completed leader election (${label}) for partitions ${names(elected)}`)
-      if (needless.length > 0) print(`Valid replica already elected for partitions ${names(needless)}`)
+        print(io, `Successfully completed leader election (${label}) for partitions ${names(elected)}`)
+      if (needless.length > 0) print(io, `Valid replica already elected for partitions ${names(needless)}`)
       const failed = results.filter(({ error }) => error !== undefined)
       for (const each of failed)
         print(
+          io,
           `Error completing leader election (${label}) for partition: ${nameOf(each)}: ${exceptionText(each.error!)}`,
         )
       if (failed.length === 0) return undefined
-      process.stderr.write(`${failed.length} replica(s) could not be elected\n`)
-      for (const { error } of failed) process.stderr.write(`${exceptionText(error!)}\n`)
+      io.stderr.write(`${failed.length} replica(s) could not be elected\n`)
+      for (const { error } of failed) io.stderr.write(`${exceptionText(error!)}\n`)
       return exitCodes.failed
     },
-    clientProperties(options, { files: ["admin.config"] }),
+    clientProperties(io, options, { files: ["admin.config"] }),
   )
 }
 

@@ -1,12 +1,13 @@
 /** `kafka-log-dirs.sh`: prints the log directories of brokers as JSON. */
 import type { Admin, LogDirectory } from "../../client/index.js"
+import type { Io } from "../io.js"
 import { jsonText } from "../output.js"
 import { OptionError, type Options, readOptions } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
 const spec = { describe: "flag", "topic-list": "value", "broker-list": "value" } as const
 
-export async function logDirs(args: readonly string[]): Promise<void> {
+export async function logDirs(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   if (!options.has("describe")) throw new OptionError('Missing required argument "[describe]"')
   const topics = listOf(options, "topic-list")
@@ -14,7 +15,7 @@ export async function logDirs(args: readonly string[]): Promise<void> {
     if (!/^\d{1,9}$/.test(text)) throw new OptionError(`Cannot parse argument '${text}' of option broker-list`)
     return Number(text)
   })
-  await withCluster(options, async ({ admin }) => {
+  return withCluster(io, options, async ({ admin }) => {
     const known = (await admin.describeCluster()).brokers.map(({ id }) => id)
     const missing = wanted.filter((id) => !known.includes(id))
     if (missing.length > 0)
@@ -22,10 +23,11 @@ export async function logDirs(args: readonly string[]): Promise<void> {
         `ERROR: The given brokers do not exist from --broker-list: ${missing.join(",")}. Current existent brokers: ${known.join(",")}`,
       )
     const brokers = wanted.length > 0 ? wanted : known
-    print("Querying brokers for log directories information")
+    print(io, "Querying brokers for log directories information")
     const results = await admin.describeLogDirs(brokers)
-    print(`Received log directory information from brokers ${brokers.join(",")}`)
+    print(io, `Received log directory information from brokers ${brokers.join(",")}`)
     print(
+      io,
       jsonText({
         brokers: results.map((each) => ({
           broker: each.broker,

@@ -5,6 +5,7 @@ import { formatProperties } from "../../config/properties.js"
 import { loadServerConfig } from "../../config/server-config.js"
 import { isSupported } from "../../config/config-tables.js"
 import { CommandError, exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import type { Session } from "../session.js"
 import { propertiesFile, withProvided } from "./client-properties.js"
 import { numberOf, OptionError, type Options, readOptions, required } from "./options.js"
@@ -33,7 +34,7 @@ const actions: Readonly<Record<string, (session: Session, options: Options) => P
   "remove-controller": removeController,
 }
 
-export async function metadataQuorum(args: readonly string[]): Promise<void> {
+export async function metadataQuorum(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args, short)
   const run = ownValue(actions, options.operands[0] ?? "")
   if (run === undefined) throw new OptionError(`usage: kafka-metadata-quorum {${Object.keys(actions).join(",")}} ...`)
@@ -42,12 +43,12 @@ export async function metadataQuorum(args: readonly string[]): Promise<void> {
       return await run(session, options)
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error
-      process.stderr.write(`${exceptionText(error)}\n`)
+      io.stderr.write(`${exceptionText(error)}\n`)
       return exitCodes.failed
     }
   }
   // For add-controller, --command-config names the configuration of the new controller, not properties of this client.
-  await withCluster(options, tried, options.operands[0] === "add-controller" ? new Map() : undefined)
+  return withCluster(io, options, tried, options.operands[0] === "add-controller" ? new Map() : undefined)
 }
 
 async function describe(session: Session, options: Options): Promise<undefined> {
@@ -56,7 +57,7 @@ async function describe(session: Session, options: Options): Promise<undefined> 
   return options.has("status") ? status(session) : replication(session, options)
 }
 
-async function status({ admin, env }: Session): Promise<undefined> {
+async function status({ admin, env, io }: Session): Promise<undefined> {
   const [{ clusterId }, quorum] = await Promise.all([admin.describeCluster(), admin.describeQuorum()])
   const { leaderId, leaderEpoch, highWatermark, voters, observers } = quorum
   const leader = voters.find(({ id }) => id === leaderId)
@@ -72,7 +73,7 @@ async function status({ admin, env }: Session): Promise<undefined> {
     CurrentVoters: `[${voters.map(memberText).join(", ")}]`,
     CurrentObservers: `[${observers.map(memberText).join(", ")}]`,
   }
-  for (const [name, value] of Object.entries(rows)) print(`${`${name}:`.padEnd(24)}${value}`)
+  for (const [name, value] of Object.entries(rows)) print(io, `${`${name}:`.padEnd(24)}${value}`)
   return undefined
 }
 
@@ -84,7 +85,7 @@ function memberText({ id, directoryId, endpoints }: QuorumMember): string {
   return `{"id": ${id}${directory}${places.length === 0 ? "" : `, "endpoints": [${places.join(", ")}]`}}`
 }
 
-async function replication({ admin, env }: Session, options: Options): Promise<undefined> {
+async function replication({ admin, env, io }: Session, options: Options): Promise<undefined> {
   const { leaderId, voters, observers } = await admin.describeQuorum()
   const end = voters.find(({ id }) => id === leaderId)?.logEndOffset ?? 0n
   const time = (ms: number) =>
@@ -101,13 +102,13 @@ async function replication({ admin, env }: Session, options: Options): Promise<u
   const head = ["NodeId", "DirectoryId", "LogEndOffset", "Lag", "LastFetchTimestamp", "LastCaughtUpTimestamp", "Status"]
   const table = [head, ...rows]
   const widths = head.map((_, column) => Math.max(...table.map((cells) => cells[column]!.length)))
-  for (const cells of table) print(cells.map((cell, column) => `${cell.padEnd(widths[column]!)}\t`).join(""))
+  for (const cells of table) print(io, cells.map((cell, column) => `${cell.padEnd(widths[column]!)}\t`).join(""))
   return undefined
 }
 
 /** Adds the controller whose configuration file --command-config names. This node must already be running. */
-async function addController({ admin }: Session, options: Options): Promise<undefined> {
-  const settings = withProvided(propertiesFile(required(options, "command-config")), isSupported)
+async function addController({ admin, io }: Session, options: Options): Promise<undefined> {
+  const settings = withProvided(io, propertiesFile(required(options, "command-config")), isSupported)
   const { config, errors } = loadServerConfig({
     properties: formatProperties(Object.fromEntries(settings)),
     overrides: {},
@@ -129,17 +130,19 @@ async function addController({ admin }: Session, options: Options): Promise<unde
   const isDry = options.has("dry-run")
   if (!isDry) await admin.addVoter({ id: nodeId, directoryId, endpoint: { name, host, port } })
   print(
+    io,
     `${isDry ? "DRY RUN of adding" : "Added"} controller ${nodeId} with directory id ${directoryId} and endpoints: ${name}://${host}:${port}`,
   )
   return undefined
 }
 
-async function removeController({ admin }: Session, options: Options): Promise<undefined> {
+async function removeController({ admin, io }: Session, options: Options): Promise<undefined> {
   const id = numberOf(options, "controller-id")
   if (id === undefined) throw new OptionError("argument --controller-id/-i is required")
   const directoryId = required(options, "controller-directory-id")
   if (!options.has("dry-run")) await admin.removeVoter({ id, directoryId })
   print(
+    io,
     `${options.has("dry-run") ? "DRY RUN of removing " : "Removed "}KRaft controller ${id} with directory id ${directoryId}`,
   )
   return undefined

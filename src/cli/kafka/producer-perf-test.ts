@@ -5,6 +5,7 @@
  */
 import { randomUUID } from "node:crypto"
 import type { TransactionalProducerConfig } from "../../client/index.js"
+import type { Io } from "../io.js"
 import { PacedSender } from "../records/paced-sender.js"
 import { TimedTransactions } from "../records/timed-transactions.js"
 import type { Session } from "../session.js"
@@ -37,7 +38,7 @@ const spec = {
   "reporting-interval": "value",
 } as const
 
-export async function producerPerfTest(args: readonly string[]): Promise<void> {
+export async function producerPerfTest(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const topic = required(options, "topic")
   const count = positive(options, "num-records")
@@ -49,7 +50,7 @@ export async function producerPerfTest(args: readonly string[]): Promise<void> {
   const payloadOf = payloads(options)
   const properties = new Map([
     createsTopics,
-    ...clientProperties(options, { files: ["producer.config"], properties: ["producer-props"] }),
+    ...clientProperties(io, options, { files: ["producer.config"], properties: ["producer-props"] }),
   ])
   const config = producerConfigOf(new Map([["client.id", "perf-producer-client"], ...properties]))
   const transactional = transactionsOf(options, properties)
@@ -67,7 +68,7 @@ export async function producerPerfTest(args: readonly string[]): Promise<void> {
     for (let sent = 0; sent < count; sent++) {
       if (warmup > 0 && sent === warmup) {
         steady = new Latencies(nowMs())
-        print(`Warmup ends: ${sent} records`)
+        print(io, `Warmup ends: ${sent} records`)
       }
       const begun = transactions?.ready()
       if (begun !== undefined) await begun
@@ -81,21 +82,21 @@ export async function producerPerfTest(args: readonly string[]): Promise<void> {
             const tookMs = nowMs() - sentMs
             for (const each of [all, window, into]) each?.add(tookMs, value.length)
           },
-          failed: (error) => process.stderr.write(`${exceptionText(error)}\n`),
+          failed: (error) => io.stderr.write(`${exceptionText(error)}\n`),
         },
       )
       if (room !== undefined) await room
       if (sentMs - window.beganMs < reportMs) continue
-      print(window.windowText(sentMs))
+      print(io, window.windowText(sentMs))
       window = new Latencies(sentMs)
     }
     await sender.finish()
     await (producer ?? transactionalProducer)!.close()
-    print(all.totalText(nowMs()))
-    if (steady !== undefined) print(steady.totalText(nowMs(), " steady state"))
+    print(io, all.totalText(nowMs()))
+    if (steady !== undefined) print(io, steady.totalText(nowMs(), " steady state"))
     return all.count < count ? 1 : 0
   }
-  await withCluster(options, produce, properties)
+  return withCluster(io, options, produce, properties)
 }
 
 /** In milliseconds, as in Kafka's tool. */

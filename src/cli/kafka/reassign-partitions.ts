@@ -8,6 +8,7 @@ import { pause } from "../../env/waiting.js"
 import { readState } from "../../client/admin/placement/read-state.js"
 import { placeTopic } from "../../client/admin/placement/plan.js"
 import { CommandError, exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import { jsonText } from "../output.js"
 import type { Session } from "../session.js"
 import { readText } from "./client-properties.js"
@@ -46,12 +47,12 @@ export interface WantedReplicas extends TopicPartition {
   readonly directories: readonly string[]
 }
 
-export async function reassignPartitions(args: readonly string[]): Promise<void> {
+export async function reassignPartitions(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const chosen = (Object.keys(actions) as (keyof typeof actions)[]).filter((action) => options.has(action))
   if (chosen.length !== 1)
     throw new OptionError("Command must include exactly one action: --generate, --execute, --verify, --cancel, --list")
-  await withCluster(options, (session) => actions[chosen[0]!](session, options))
+  return withCluster(io, options, (session) => actions[chosen[0]!](session, options))
 }
 
 const nameOf = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`
@@ -113,7 +114,7 @@ async function current(admin: Admin, topics: readonly string[]): Promise<WantedR
   })
 }
 
-async function generate({ admin }: Session, options: Options): Promise<undefined> {
+async function generate({ admin, io }: Session, options: Options): Promise<undefined> {
   const { fields, wrong } = readJson(readText(required(options, "topics-to-move-json-file")), topicsForm)
   const { topics: entries } = fields
   if (!Array.isArray(entries)) throw wrong("Missing topics field")
@@ -140,15 +141,15 @@ async function generate({ admin }: Session, options: Options): Promise<undefined
         return { topic, partition, replicas: to, directories: to.map(() => anyDirectory) }
       })
   })
-  print(`Current partition replica assignment\n${fileText(now)}\n`)
-  print(`Proposed partition reassignment configuration\n${fileText(proposed)}`)
+  print(io, `Current partition replica assignment\n${fileText(now)}\n`)
+  print(io, `Proposed partition reassignment configuration\n${fileText(proposed)}`)
   return undefined
 }
 
 const wantedOf = (options: Options): WantedReplicas[] =>
   parseReassignment(readText(required(options, "reassignment-json-file")))
 
-async function execute({ admin, env }: Session, options: Options): Promise<number | undefined> {
+async function execute({ admin, env, io }: Session, options: Options): Promise<number | undefined> {
   const wanted = wantedOf(options)
   const ongoing = await admin.listPartitionReassignments()
   if (ongoing.length > 0 && !options.has("additional"))
@@ -164,15 +165,16 @@ async function execute({ admin, env }: Session, options: Options): Promise<numbe
   const resized = wanted.filter((each) => before.get(nameOf(each))!.length !== each.replicas.length)
   if (resized.length > 0 && options.has("disallow-replication-factor-change"))
     throw new CommandError(`Replication factor change is disallowed, and it changes for ${names(resized)}`)
-  print(`Current partition replica assignment\n\n${fileText(now)}\n`)
-  print("Save this to use as the --reassignment-json-file option during rollback")
+  print(io, `Current partition replica assignment\n\n${fileText(now)}\n`)
+  print(io, "Save this to use as the --reassignment-json-file option during rollback")
   if ((numberOf(options, "replica-alter-log-dirs-throttle") ?? -1) >= 0)
-    process.stderr.write(
+    io.stderr.write(
       "Warning: --replica-alter-log-dirs-throttle has no effect: Ottla copies replicas between log directories without a limit.\n",
     )
   const rate = numberOf(options, "throttle") ?? -1
   if (rate >= 0) {
     print(
+      io,
       "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.",
     )
     await setThrottles(
@@ -180,17 +182,17 @@ async function execute({ admin, env }: Session, options: Options): Promise<numbe
       wanted.map((each) => ({ ...each, from: before.get(nameOf(each))! })),
       rate,
     )
-    print(`The inter-broker throttle limit was set to ${rate} B/s`)
+    print(io, `The inter-broker throttle limit was set to ${rate} B/s`)
   }
   const results = await admin.alterPartitionReassignments(wanted)
   const failed = results.filter(({ error }) => error !== undefined)
   if (failed.length > 0) {
-    process.stderr.write(
+    io.stderr.write(
       `Error reassigning partition(s):\n${failed.map((each) => `${nameOf(each)}: ${exceptionText(each.error!)}`).join("\n")}\n`,
     )
     return exitCodes.failed
   }
-  print(`Successfully started partition reassignment${wanted.length === 1 ? "" : "s"} for ${names(wanted)}`)
+  print(io, `Successfully started partition reassignment${wanted.length === 1 ? "" : "s"} for ${names(wanted)}`)
   const moves = movesOf(wanted)
   if (moves.length === 0) return undefined
   let left = moves
@@ -205,9 +207,9 @@ async function execute({ admin, env }: Session, options: Options): Promise<numbe
   const texts = (of: readonly { broker: number; topic: string; partition: number }[]) =>
     of.map((each) => `${nameOf(each)}-${each.broker}`).join(",")
   if (started.length > 0)
-    print(`Successfully started log directory move${started.length === 1 ? "" : "s"} for: ${texts(started)}`)
+    print(io, `Successfully started log directory move${started.length === 1 ? "" : "s"} for: ${texts(started)}`)
   if (left.length === 0) return undefined
-  process.stderr.write(`Failed to start log directory moves for ${texts(left)}\n`)
+  io.stderr.write(`Failed to start log directory moves for ${texts(left)}\n`)
   return exitCodes.failed
 }
 
@@ -218,23 +220,25 @@ const movesOf = (wanted: readonly WantedReplicas[]) =>
     ),
   )
 
-async function verify({ admin }: Session, options: Options): Promise<number | undefined> {
+async function verify({ admin, io }: Session, options: Options): Promise<number | undefined> {
   const wanted = wantedOf(options)
   const [now, ongoing] = await Promise.all([
     current(admin, [...new Set(wanted.map(({ topic }) => topic))]),
     admin.listPartitionReassignments(),
   ])
-  print("Status of partition reassignment:")
+  print(io, "Status of partition reassignment:")
   let isDone = true
   for (const each of wanted) {
     const name = nameOf(each)
     const isMoving = ongoing.some((one) => nameOf(one) === name)
     const there = now.find((one) => nameOf(one) === name)
     isDone &&= !isMoving
-    if (isMoving) print(`Reassignment of partition ${name} is still in progress.`)
-    else if (there?.replicas.join() === each.replicas.join()) print(`Reassignment of partition ${name} is completed.`)
+    if (isMoving) print(io, `Reassignment of partition ${name} is still in progress.`)
+    else if (there?.replicas.join() === each.replicas.join())
+      print(io, `Reassignment of partition ${name} is completed.`)
     else
       print(
+        io,
         `There is no active reassignment of partition ${name}, but replica set is ${there?.replicas.join() ?? "none"} rather than ${each.replicas.join()}.`,
       )
   }
@@ -244,43 +248,42 @@ async function verify({ admin }: Session, options: Options): Promise<number | un
     const isThere = index >= 0 && there!.directories[index] === path
     isDone &&= isThere
     print(
+      io,
       `Reassignment of replica ${nameOf(partition)}-${broker} ${isThere ? "completed successfully." : "is still in progress."}`,
     )
   }
   if (isDone && !options.has("preserve-throttles")) {
-    print("")
-    for (const line of await clearThrottles(admin, wanted)) print(line)
+    print(io, "")
+    for (const line of await clearThrottles(admin, wanted)) print(io, line)
   }
   return undefined
 }
 
-async function cancel({ admin }: Session, options: Options): Promise<number | undefined> {
+async function cancel({ admin, io }: Session, options: Options): Promise<number | undefined> {
   const wanted = wantedOf(options)
   const ongoing = await admin.listPartitionReassignments()
   const active = wanted.filter((each) => ongoing.some((one) => nameOf(one) === nameOf(each)))
-  if (active.length === 0) print("None of the specified partition reassignments are active.")
+  if (active.length === 0) print(io, "None of the specified partition reassignments are active.")
   else {
     const results = await admin.alterPartitionReassignments(active.map((each) => ({ ...each, replicas: null })))
     const failed = results.filter(({ error }) => error !== undefined)
     if (failed.length > 0) {
       for (const each of failed)
-        process.stderr.write(
-          `Error cancelling partition reassignment of ${nameOf(each)}: ${exceptionText(each.error!)}\n`,
-        )
+        io.stderr.write(`Error cancelling partition reassignment of ${nameOf(each)}: ${exceptionText(each.error!)}\n`)
       return exitCodes.failed
     }
-    print(`Successfully cancelled partition reassignment${active.length === 1 ? "" : "s"} for: ${names(active)}`)
+    print(io, `Successfully cancelled partition reassignment${active.length === 1 ? "" : "s"} for: ${names(active)}`)
   }
-  if (!options.has("preserve-throttles")) for (const line of await clearThrottles(admin, wanted)) print(line)
+  if (!options.has("preserve-throttles")) for (const line of await clearThrottles(admin, wanted)) print(io, line)
   return undefined
 }
 
-async function list({ admin }: Session): Promise<undefined> {
+async function list({ admin, io }: Session): Promise<undefined> {
   const ongoing = await admin.listPartitionReassignments()
-  if (ongoing.length === 0) print("No partition reassignments found.")
+  if (ongoing.length === 0) print(io, "No partition reassignments found.")
   else {
-    print("Current partition reassignments:")
-    for (const each of ongoing.toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))) print(ongoingLine(each))
+    print(io, "Current partition reassignments:")
+    for (const each of ongoing.toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))) print(io, ongoingLine(each))
   }
   return undefined
 }

@@ -7,6 +7,7 @@ import { doubleText } from "../../base/java-double.js"
 import { ownValue } from "../../base/own-value.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { CommandError } from "../errors.js"
+import type { Io } from "../io.js"
 import { OptionError } from "./options.js"
 
 export const defaultFormatter = "org.apache.kafka.tools.consumer.DefaultMessageFormatter"
@@ -14,15 +15,15 @@ export const defaultFormatter = "org.apache.kafka.tools.consumer.DefaultMessageF
 type Format = (record: ConsumerRecord & { readonly deliveryCount?: number }) => Buffer
 type Properties = ReadonlyMap<string, string>
 
-const formatters: Readonly<Record<string, (properties: Properties) => Format>> = {
+const formatters: Readonly<Record<string, (properties: Properties, stderr: Io["stderr"]) => Format>> = {
   DefaultMessageFormatter: lineFormatter,
   NoOpMessageFormatter: () => () => Buffer.alloc(0),
-  LoggingMessageFormatter: (properties) => {
+  LoggingMessageFormatter: (properties, stderr) => {
     const line = lineFormatter(properties)
     return (record) => {
       const time = record.timestamp < 0 ? "" : `CreateTime:${record.timestamp}, `
       const text = (bytes: Buffer | null) => bytes?.toString() ?? "null"
-      process.stderr.write(`${time}key:${text(record.key)}, value:${text(record.value)}\n`)
+      stderr.write(`${time}key:${text(record.key)}, value:${text(record.value)}\n`)
       return line(record)
     }
   },
@@ -32,13 +33,13 @@ const formatters: Readonly<Record<string, (properties: Properties) => Format>> =
  * Returns the formatter with this class name. Errors: OptionError. The formatter throws a CommandError if data does not
  * match its deserializer.
  */
-export function recordFormatter(formatter: string, properties: Properties): Format {
+export function recordFormatter(io: Io, formatter: string, properties: Properties): Format {
   const make = ownValue(formatters, simpleName(formatter))
   if (make === undefined)
     throw new OptionError(
       `--formatter ${formatter}: use one of ${Object.keys(formatters).join(", ")} of org.apache.kafka.tools.consumer`,
     )
-  return make(properties)
+  return make(properties, io.stderr)
 }
 
 const simpleName = (className: string): string => className.trim().replace(/^.*\./, "")

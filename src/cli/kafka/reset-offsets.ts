@@ -26,14 +26,14 @@ const ways = [
   "from-file",
 ] as const
 
-export async function resetOffsets({ admin, env }: Session, options: Options): Promise<number> {
+export async function resetOffsets({ admin, env, io }: Session, options: Options): Promise<number> {
   const chosen = ways.filter((way) => options.has(way))
   if (chosen.length !== 1)
     throw new OptionError(`Option [reset-offsets] takes exactly one of ${ways.map((way) => `--${way}`).join(", ")}`)
   if (options.has("dry-run") && options.has("execute"))
     throw new OptionError("Option [reset-offsets] only accepts one of [--execute], [--dry-run]")
   if (!options.has("dry-run") && !options.has("execute"))
-    process.stderr.write(
+    io.stderr.write(
       "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require either --dry-run or --execute to be specified. You should add the --dry-run option explicitly if you are scripting this command and want to keep the current default behavior without prompting.\n",
     )
   if (!options.has("all-groups")) required(options, "group")
@@ -47,6 +47,7 @@ export async function resetOffsets({ admin, env }: Session, options: Options): P
     const state = group.error === undefined ? group.state : "Dead"
     if (state !== "Empty" && state !== "Dead") {
       print(
+        io,
         `\nError: Assignments can only be reset if the group '${groupId}' is inactive, but the current state is ${state}.`,
       )
       continue
@@ -63,8 +64,8 @@ export async function resetOffsets({ admin, env }: Session, options: Options): P
     planned.push(...located.map((each) => ({ ...each, groupId })))
   }
   if (options.has("export"))
-    for (const each of planned) print(rowOf(each, groups.length > 1 ? each.groupId : undefined))
-  else for (const line of resetLines(planned, groups)) print(line)
+    for (const each of planned) print(io, rowOf(each, groups.length > 1 ? each.groupId : undefined))
+  else for (const line of resetLines(planned, groups)) print(io, line)
   return exitCodes.ok
 }
 

@@ -1,15 +1,19 @@
 /** `kafka-server-start.sh`: starts a server in the same way as `ottla server start`. */
 import { spawn } from "node:child_process"
+import { exitCodes } from "../errors.js"
 import { startServer } from "../server-start.js"
 import { OptionError, VersionAsked } from "./options.js"
 
 const usage = "USAGE: kafka-server-start.sh [-daemon] server.properties [--override property=value]* [--insecure]"
 
-export async function serverStart(args: readonly string[]): Promise<void> {
+export async function serverStart(args: readonly string[]): Promise<number> {
   if (args.includes("--version")) throw new VersionAsked()
-  if (args.includes("-daemon")) return startInBackground(args.filter((arg) => arg !== "-daemon"))
+  if (args.includes("-daemon")) {
+    startInBackground(args.filter((arg) => arg !== "-daemon"))
+    return exitCodes.ok
+  }
   const { config, set, insecure } = parseArguments(args)
-  await startServer({ config, set, insecure, brokers: 1, log: "text" })
+  return startServer({ config, set, insecure, brokers: 1, log: "text" })
 }
 
 /** Errors: OptionError with the usage of the tool. */

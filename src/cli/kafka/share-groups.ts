@@ -6,6 +6,7 @@
 import { locate } from "../../client/admin/positions.js"
 import type { Admin, BrokerDescription, GroupDescription, ShareOffset } from "../../client/index.js"
 import { CommandError, exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import type { Session } from "../session.js"
 import { topicPartitions } from "./group-selection.js"
 import { assignmentText, resetLines, row, width } from "./group-tables.js"
@@ -38,7 +39,7 @@ const spec = {
 type Action = (session: Session, options: Options) => Promise<void>
 type Group = GroupDescription & { readonly groupId: string }
 
-export async function shareGroups(args: readonly string[]): Promise<void> {
+export async function shareGroups(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const actions: Record<string, Action> = {
     list,
@@ -51,12 +52,12 @@ export async function shareGroups(args: readonly string[]): Promise<void> {
   const chosen = names.filter((name) => options.has(name))
   if (chosen.length !== 1)
     throw new OptionError(`Command must include exactly one action: ${names.map((name) => `--${name}`).join(", ")}.`)
-  await withCluster(options, async (session) => {
+  return withCluster(io, options, async (session) => {
     try {
       await actions[chosen[0]!]!(session, options)
     } catch (error) {
       if (!(error instanceof Error) || error instanceof CommandError) throw error
-      print(`\nError: Executing share group command failed due to ${exceptionText(error)}`)
+      print(io, `\nError: Executing share group command failed due to ${exceptionText(error)}`)
     }
     return exitCodes.ok
   })
@@ -78,15 +79,15 @@ async function meant(admin: Admin, options: Options, action: string): Promise<st
   return (await listed(admin)).map(({ groupId }) => groupId)
 }
 
-async function list({ admin }: Session, options: Options): Promise<void> {
+async function list({ admin, io }: Session, options: Options): Promise<void> {
   const text = options.values("state").join(",")
   const states = text === "" ? [] : text.split(",").map((state) => state.trim().toLowerCase())
   if (states.some((state) => !["stable", "dead", "empty"].includes(state)))
     throw new OptionError(`Invalid state list '${text}'. Valid states are: Stable, Dead, Empty`)
   const groups = await listed(admin, states)
   const widths = [width(groups.map(({ groupId }) => groupId))]
-  if (options.has("state")) print(row(["GROUP", "STATE"], widths))
-  for (const { groupId, state } of groups) print(options.has("state") ? row([groupId, state], widths) : groupId)
+  if (options.has("state")) print(io, row(["GROUP", "STATE"], widths))
+  for (const { groupId, state } of groups) print(io, options.has("state") ? row([groupId, state], widths) : groupId)
 }
 
 /** Undefined: the group does not exist. Errors: those of the client; an Error if it is of another type. */
@@ -100,7 +101,7 @@ async function find(admin: Admin, groupId: string): Promise<Group | undefined> {
 
 const notFound = (message: string) => new Error(`org.apache.kafka.common.errors.GroupIdNotFoundException: ${message}`)
 
-async function describe({ admin }: Session, options: Options): Promise<void> {
+async function describe({ admin, io }: Session, options: Options): Promise<void> {
   if (["members", "offsets", "state"].filter((name) => options.has(name)).length > 1)
     throw new OptionError("Option [describe] takes at most one of these options: [members], [offsets], [state]")
   const isVerbose = options.has("verbose")
@@ -109,14 +110,13 @@ async function describe({ admin }: Session, options: Options): Promise<void> {
     const group = await find(admin, groupId)
     if (group === undefined) throw notFound(`Group ${groupId} not found.`)
     const isOffsets = !options.has("members") && !options.has("state")
-    if (!isOffsets && group.state === "Empty")
-      process.stderr.write(`\nShare group '${groupId}' has no active members.\n`)
+    if (!isOffsets && group.state === "Empty") io.stderr.write(`\nShare group '${groupId}' has no active members.\n`)
     const lines = isOffsets
       ? offsetLines(groupId, await admin.listShareGroupOffsets(groupId), isVerbose)
       : options.has("state")
         ? stateLines(group, brokers, isVerbose)
         : memberLines(group, isVerbose)
-    for (const line of lines) print(line)
+    for (const line of lines) print(io, line)
   }
 }
 
@@ -168,7 +168,7 @@ function memberLines({ groupId, members }: Group, isVerbose: boolean): string[] 
   return tableLines([head, ...rows], [...widths, 12, 13], isVerbose ? [] : [5])
 }
 
-async function remove({ admin }: Session, options: Options): Promise<void> {
+async function remove({ admin, io }: Session, options: Options): Promise<void> {
   if (options.has("topic")) throw new OptionError("Option [delete] does not take the option: [topic]")
   const groupIds = await meant(admin, options, "delete")
   const states = new Map((await listed(admin)).map(({ groupId, state }) => [groupId, state]))
@@ -185,13 +185,13 @@ async function remove({ admin }: Session, options: Options): Promise<void> {
   for (const { groupId, error } of await admin.deleteGroups(groupIds.filter((each) => !failed.has(each))))
     if (error !== undefined) failed.set(groupId, exceptionText(error))
   const deleted = groupIds.flatMap((groupId) => (failed.has(groupId) ? [] : `'${groupId}'`)).join(", ")
-  if (failed.size === 0) return print(`Deletion of requested share groups (${deleted}) was successful.`)
-  print("\nError: Deletion of some share groups failed:")
-  for (const [groupId, reason] of failed) print(`* Group '${groupId}' could not be deleted due to: ${reason}`)
-  if (deleted !== "") print(`\nThese share groups were deleted successfully: ${deleted}`)
+  if (failed.size === 0) return print(io, `Deletion of requested share groups (${deleted}) was successful.`)
+  print(io, "\nError: Deletion of some share groups failed:")
+  for (const [groupId, reason] of failed) print(io, `* Group '${groupId}' could not be deleted due to: ${reason}`)
+  if (deleted !== "") print(io, `\nThese share groups were deleted successfully: ${deleted}`)
 }
 
-async function reset({ admin, env }: Session, options: Options): Promise<void> {
+async function reset({ admin, env, io }: Session, options: Options): Promise<void> {
   exactlyOne(options, "reset-offsets", ["dry-run", "execute"])
   exactlyOne(options, "reset-offsets", ["all-topics", "topic"])
   exactlyOne(options, "reset-offsets", ["to-datetime", "to-earliest", "to-latest"])
@@ -205,19 +205,19 @@ async function reset({ admin, env }: Session, options: Options): Promise<void> {
   if (options.has("execute"))
     for (const { error } of await admin.alterShareGroupOffsets(groupId, located)) if (error !== undefined) throw error
   const rows = located.map((each) => ({ ...each, groupId }))
-  for (const line of resetLines(rows, [groupId])) print(line)
+  for (const line of resetLines(rows, [groupId])) print(io, line)
 }
 
-async function deleteOffsets({ admin }: Session, options: Options): Promise<void> {
+async function deleteOffsets({ admin, io }: Session, options: Options): Promise<void> {
   const groupId = required(options, "group")
   required(options, "topic")
   const topics = [...new Set(options.values("topic"))].sort()
   const results = await admin.deleteShareGroupOffsets(groupId, topics)
   const ofGroup = results.find(({ error }) => error?.code.includes("GROUP"))?.error
-  if (ofGroup !== undefined) print(`\nError: ${ofGroup.message}`)
+  if (ofGroup !== undefined) print(io, `\nError: ${ofGroup.message}`)
   const rows = results.map(({ topic, error }) => [
     topic,
     error === undefined ? "Successful" : `Error: ${error.message}`,
   ])
-  for (const line of tableLines([["TOPIC", "STATUS"], ...rows], [width(topics)], [])) print(line)
+  for (const line of tableLines([["TOPIC", "STATUS"], ...rows], [width(topics)], [])) print(io, line)
 }

@@ -23,10 +23,12 @@ import {
   lockDirectory,
   promisedDirectoryId,
 } from "../../storage/directory-identity.js"
-import { CommandError, UsageError } from "../errors.js"
+import { CommandError, exitCodes, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { firstUsersOf, writeFirstUsers } from "./first-users.js"
 import { OptionError, type Options, readOptions, required } from "./options.js"
 import { latestRelease, levelsOf, mappingLines } from "./release-versions.js"
+import { logOptions } from "../session.js"
 import { print } from "./tool.js"
 import { readServerConfig } from "../server-settings.js"
 
@@ -60,19 +62,21 @@ const staticVotersWarning =
 
 const uuid = /^[A-Za-z0-9_-]{22}$/
 
-export async function storage([action = "", ...args]: readonly string[]): Promise<void> {
+export async function storage([action = "", ...args]: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, action.startsWith("-") ? [action, ...args] : args, short)
-  const env = createNodeEnv({ json: false })
-  if (action === "random-uuid") print(env.random.uuid())
-  else if (action === "info") await info(env, readConfig(options))
-  else if (action === "format") await format(env, readConfig(options), options)
-  else if (action === "version-mapping") mappingLines(options.value("release-version") ?? latestRelease).forEach(print)
+  const env = createNodeEnv(logOptions(io))
+  if (action === "info") return info(io, env, readConfig(io, options))
+  if (action === "random-uuid") print(io, env.random.uuid())
+  else if (action === "format") await format(io, env, readConfig(io, options), options)
+  else if (action === "version-mapping")
+    for (const line of mappingLines(options.value("release-version") ?? latestRelease)) print(io, line)
   else throw new OptionError("usage: kafka-storage {info,format,version-mapping,random-uuid} ...")
+  return exitCodes.ok
 }
 
-function readConfig(options: Options): ServerConfig {
+function readConfig(io: Io, options: Options): ServerConfig {
   try {
-    return readServerConfig({ config: required(options, "config") })
+    return readServerConfig(io, { config: required(options, "config") })
   } catch (error) {
     throw error instanceof UsageError ? new CommandError(error.message) : error
   }
@@ -93,7 +97,7 @@ async function usable<T>(read: () => Promise<T>): Promise<T> {
   }
 }
 
-async function info(env: Env, config: ServerConfig): Promise<void> {
+async function info(io: Io, env: Env, config: ServerConfig): Promise<number> {
   const problems: string[] = []
   const found: string[] = []
   let metadata: string | undefined
@@ -117,14 +121,14 @@ async function info(env: Env, config: ServerConfig): Promise<void> {
       metadata ??= `{cluster.id=${properties.clusterId}, directory.id=${properties.directoryId}, node.id=${properties.nodeId}, version=1}`
   }
   const indented = (lines: readonly string[]) => lines.map((line) => `  ${line}`).join("\n")
-  if (found.length > 0) print(`Found log director${found.length === 1 ? "y" : "ies"}:\n${indented(found)}\n`)
-  if (metadata !== undefined) print(`Found metadata: ${metadata}\n`)
-  if (problems.length === 0) return
-  print(`Found problem${problems.length === 1 ? "" : "s"}:\n${indented(problems)}\n`)
-  process.exitCode = 1
+  if (found.length > 0) print(io, `Found log director${found.length === 1 ? "y" : "ies"}:\n${indented(found)}\n`)
+  if (metadata !== undefined) print(io, `Found metadata: ${metadata}\n`)
+  if (problems.length === 0) return exitCodes.ok
+  print(io, `Found problem${problems.length === 1 ? "" : "s"}:\n${indented(problems)}\n`)
+  return exitCodes.failed
 }
 
-async function format(env: Env, config: ServerConfig, options: Options): Promise<void> {
+async function format(io: Io, env: Env, config: ServerConfig, options: Options): Promise<void> {
   const clusterId = options.value("cluster-id")
   if (clusterId === undefined || !uuid.test(clusterId))
     throw new OptionError(
@@ -145,10 +149,10 @@ async function format(env: Env, config: ServerConfig, options: Options): Promise
     throw new CommandError(`Invalid cluster.id: ${old} belongs to cluster ${known}. Use --cluster-id ${known}`)
   const initial = initialControllers(options.value("initial-controllers"))
   checkQuorum(config, options, initial)
-  if (fresh.length === 0) return print("All of the log directories are already formatted.")
+  if (fresh.length === 0) return print(io, "All of the log directories are already formatted.")
   const isStaticVoter =
     config.isController && config.quorum.voters.length > 1 && !quorumOptions.some((name) => options.has(name))
-  if (isStaticVoter && fresh.includes(home)) process.stderr.write(`${staticVotersWarning}\n`)
+  if (isStaticVoter && fresh.includes(home)) io.stderr.write(`${staticVotersWarning}\n`)
   for (const path of fresh) {
     const isHome = path === home
     const lock = await lockDirectory(env, path)
@@ -162,7 +166,7 @@ async function format(env: Env, config: ServerConfig, options: Options): Promise
       if (isHome && (users.length > 0 || isStaticVoter)) await writeFirstUsers(env, path, users)
       const properties = { clusterId, nodeId: config.nodeId, directoryId }
       await replaceFile(env.disk, path, metaPropertiesFile, encodeMetaProperties(properties))
-      print(`Formatting ${isHome ? "metadata" : "data"} directory ${path}.`)
+      print(io, `Formatting ${isHome ? "metadata" : "data"} directory ${path}.`)
     } finally {
       await lock.release()
     }

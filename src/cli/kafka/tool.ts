@@ -8,11 +8,12 @@ import { closestName } from "../../base/closest-name.js"
 import { AuthenticationError, BrokerError } from "../../client/errors.js"
 import { errorByCode } from "../../protocol/errors.js"
 import { CommandError, exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import { type ClientProperties, clientProperties, unusedText } from "./client-properties.js"
 import { runSession, say, type Session } from "../session.js"
 import { HelpAsked, OptionError, type Options, VersionAsked } from "./options.js"
 
-type Tool = (args: readonly string[]) => Promise<void>
+type Tool = (args: readonly string[], io: Io) => Promise<number>
 
 const tools: Readonly<Record<string, () => Promise<Tool>>> = {
   topics: async () => (await import("./topics.js")).topics,
@@ -43,31 +44,31 @@ const tools: Readonly<Record<string, () => Promise<Tool>>> = {
   "verifiable-producer": async () => (await import("./verifiable-producer.js")).verifiableProducer,
 }
 
-export async function runKafkaTool([name = "", ...args]: readonly string[]): Promise<void> {
+export async function runKafkaTool(io: Io, [name = "", ...args]: readonly string[]): Promise<number> {
   const load = ownValue(tools, name.replace(/^kafka-/, "").replace(/\.sh$/, ""))
   if (name === "" || name === "--help" || name === "-h") {
     const names = Object.keys(tools).toSorted()
     print(
+      io,
       [
         "Kafka's own tools, with their flags; bin/kafka has them as scripts:",
         ...names.map((each) => `  ottla kafka ${each}`),
       ].join("\n"),
     )
-    return
+    return exitCodes.ok
   }
   if (load === undefined) {
     const near = closestName(name, Object.keys(tools))
-    say(`there is no tool ${name}${near === undefined ? "." : `; did you mean ${near}?`} See ottla kafka --help`)
-    process.exitCode = exitCodes.usage
-    return
+    say(io, `there is no tool ${name}${near === undefined ? "." : `; did you mean ${near}?`} See ottla kafka --help`)
+    return exitCodes.usage
   }
   try {
-    await (await load())(args)
+    return await (await load())(args, io)
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
-    if (error instanceof HelpAsked || error instanceof VersionAsked) print(error.message)
-    else process.stderr.write(`${error.message}\n`)
-    process.exitCode = error.exitCode
+    if (error instanceof HelpAsked || error instanceof VersionAsked) print(io, error.message)
+    else io.stderr.write(`${error.message}\n`)
+    return error.exitCode
   }
 }
 
@@ -77,10 +78,11 @@ export async function runKafkaTool([name = "", ...args]: readonly string[]): Pro
  * them.
  */
 export async function withCluster(
+  io: Io,
   options: Options,
   run: (session: Session) => Promise<number | undefined>,
-  properties: ClientProperties = clientProperties(options),
-): Promise<void> {
+  properties: ClientProperties = clientProperties(io, options),
+): Promise<number> {
   if (options.has("bootstrap-controller"))
     throw new OptionError(
       "--bootstrap-controller is not supported: use --bootstrap-server with the address of a broker",
@@ -88,14 +90,13 @@ export async function withCluster(
   const bootstrapServer = options.value("bootstrap-server") ?? properties.get("bootstrap.servers")
   if (bootstrapServer === undefined) throw new OptionError("--bootstrap-server must be specified")
   const unused = unusedText(properties)
-  if (unused !== undefined) process.stderr.write(`${unused}\n`)
-  await runSession({ bootstrapServer, properties }, run)
+  if (unused !== undefined) io.stderr.write(`${unused}\n`)
   // Kafka's tools have only one exit code for all failures.
-  if (Number(process.exitCode) > 1) process.exitCode = 1
+  return Math.min(await runSession(io, { bootstrapServer, properties }, run), exitCodes.failed)
 }
 
-export const print = (line: string): void => {
-  process.stdout.write(`${line}\n`)
+export const print = (io: Io, line: string): void => {
+  io.stdout.write(`${line}\n`)
 }
 
 /** Formats an error with the name of Kafka's Java exception class, which scripts search for. */

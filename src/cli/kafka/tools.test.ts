@@ -3,16 +3,16 @@ import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { after, before, test } from "node:test"
 import { Client } from "../../client/index.js"
-import { RunningBroker, runProgram } from "../fixtures/command.js"
+import { RunningBroker, runOttla, runProgram } from "../fixtures/command.js"
 
-/** These tests run the scripts in bin/kafka as users do. The expected output was compared with Apache Kafka 4.3. */
+/** These tests run Kafka's tools, some by their scripts. The expected output was compared with Apache Kafka 4.3. */
 const broker = new RunningBroker()
 before(() => broker.start("offsets.topic.num.partitions=1"))
 after(() => broker.stop())
 
 const bin = (tool: string) => join(process.cwd(), "bin", "kafka", `kafka-${tool}.sh`)
 const run = (tool: string, line: string, input = "") =>
-  runProgram(bin(tool), ["--bootstrap-server", broker.bootstrap, ...line.split(" ").filter((word) => word !== "")], {
+  runOttla(["kafka", tool, "--bootstrap-server", broker.bootstrap, ...line.split(" ").filter((word) => word !== "")], {
     input,
   })
 

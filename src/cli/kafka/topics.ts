@@ -2,6 +2,7 @@
 import { BrokerError, type NewTopic, type PartitionDescription, type TopicDescription } from "../../client/index.js"
 import { Errors } from "../../protocol/errors.js"
 import { exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import type { Session } from "../session.js"
 import { matcher, numberOf, OptionError, type Options, propertiesOf, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
@@ -31,7 +32,7 @@ const spec = {
   "partition-size-limit-per-response": "value",
 } as const
 
-export async function topics(args: readonly string[]): Promise<void> {
+export async function topics(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const chosen = actions.filter((action) => options.has(action))
   if (chosen.length !== 1)
@@ -40,13 +41,13 @@ export async function topics(args: readonly string[]): Promise<void> {
   if (limit !== undefined && limit <= 0)
     throw new OptionError(`partition-size-limit-per-response ${limit}: use a whole number above 0`)
   const run = { list, describe, create, alter, delete: remove }[chosen[0]!]
-  await withCluster(options, async (session) => {
+  return withCluster(io, options, async (session) => {
     try {
       return await run(session, options)
     } catch (error) {
       if (!(error instanceof BrokerError || error instanceof MissingTopic)) throw error
-      print(`Error while executing topic command : ${messageOf(error)}`)
-      process.stderr.write(`ERROR ${exceptionText(error)}\n`)
+      print(io, `Error while executing topic command : ${messageOf(error)}`)
+      io.stderr.write(`ERROR ${exceptionText(error)}\n`)
       return exitCodes.failed
     }
   })
@@ -71,14 +72,15 @@ async function meant({ admin }: Session, options: Options): Promise<string[]> {
 }
 
 async function list(session: Session, options: Options): Promise<undefined> {
-  for (const name of await meant(session, options)) print(name)
+  for (const name of await meant(session, options)) print(session.io, name)
   return undefined
 }
 
-async function create({ admin }: Session, options: Options): Promise<undefined> {
+async function create({ admin, io }: Session, options: Options): Promise<undefined> {
   const name = required(options, "topic")
   if (/[._]/.test(name))
     print(
+      io,
       "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.",
     )
   const topic: NewTopic = {
@@ -91,7 +93,7 @@ async function create({ admin }: Session, options: Options): Promise<undefined> 
   const [made] = await admin.createTopics([topic])
   const { error } = made!
   const isThere = error instanceof BrokerError && error.errorCode === Errors.TOPIC_ALREADY_EXISTS
-  if (error === undefined) print(`Created topic ${name}.`)
+  if (error === undefined) print(io, `Created topic ${name}.`)
   else if (!(isThere && options.has("if-not-exists"))) throw error
   return undefined
 }
@@ -174,12 +176,12 @@ async function describe(session: Session, options: Options): Promise<undefined> 
     if (options.has("topics-with-overrides") && !entries.some(({ source }) => source === "topic")) continue
     const settings = entries.map(({ name, value }) => `${name}=${value ?? ""}`).join(",")
     const firstMove = moving.find((each) => each.topic === topic.name && each.partition === 0)
-    if (chosen.length === 0) print(topicLine(topic.name, topic, settings, firstMove?.adding.length))
+    if (chosen.length === 0) print(session.io, topicLine(topic.name, topic, settings, firstMove?.adding.length))
     if (options.has("topics-with-overrides")) continue
     for (const partition of topic.partitions) {
       const move = moving.find((each) => each.topic === topic.name && each.partition === partition.partition)
       if (!chosen.every((isMeant) => isMeant(partition, minIsr, move?.adding.length ?? 0))) continue
-      print(partitionLine(topic.name, partition, move))
+      print(session.io, partitionLine(topic.name, partition, move))
     }
   }
   return undefined

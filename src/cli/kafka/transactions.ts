@@ -2,12 +2,13 @@
 import { ownValue } from "../../base/own-value.js"
 import type { Admin, HangingTransaction, TopicPartition } from "../../client/index.js"
 import { exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import { findHanging, partitionsOf } from "../transaction/hanging.js"
 import { visible } from "../text.js"
 import { numberOf, OptionError, type Options, readOptions, required } from "./options.js"
 import { print, withCluster } from "./tool.js"
 
-type Action = (admin: Admin, options: Options) => Promise<number | undefined>
+type Action = (io: Io, admin: Admin, options: Options) => Promise<number | undefined>
 
 const actions: Readonly<Record<string, Action>> = {
   list,
@@ -37,17 +38,17 @@ const minuteMs = 60_000
 /** In minutes. */
 const timeoutDefault = 15
 
-export async function transactions(args: readonly string[]): Promise<void> {
+export async function transactions(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const names = Object.keys(actions).join(", ")
   const [name = ""] = options.operands
   const action = ownValue(actions, name)
   if (action === undefined)
     throw new OptionError(name === "" ? `Write one of the commands ${names}` : `Invalid command ${name}: use ${names}`)
-  await withCluster(options, ({ admin }) => action(admin, options))
+  return withCluster(io, options, ({ admin }) => action(io, admin, options))
 }
 
-async function list(admin: Admin, options: Options): Promise<undefined> {
+async function list(io: Io, admin: Admin, options: Options): Promise<undefined> {
   const longerThanMs = numberOf(options, "duration-filter")
   const pattern = options.value("transactional-id-pattern")
   const listed = await admin.listTransactions({
@@ -55,6 +56,7 @@ async function list(admin: Admin, options: Options): Promise<undefined> {
     ...(pattern !== undefined && { pattern }),
   })
   printTable(
+    io,
     ["TransactionalId", "Coordinator", "ProducerId", "TransactionState"],
     listed.map(({ transactionalId, coordinator, producerId, state }) => [
       transactionalId,
@@ -65,19 +67,21 @@ async function list(admin: Admin, options: Options): Promise<undefined> {
   )
 }
 
-async function describe(admin: Admin, options: Options): Promise<number | undefined> {
+async function describe(io: Io, admin: Admin, options: Options): Promise<number | undefined> {
   const transactionalId = required(options, "transactional-id")
   const [found] = await admin.describeTransactions([transactionalId])
   if (found?.error !== undefined) {
     const what = `Failed to describe transaction state of transactional-id \`${transactionalId}\``
     return found.error.code === "TRANSACTIONAL_ID_NOT_FOUND"
       ? fail(
+          io,
           `${what}: DescribeTransactions request for transactionalId \`${transactionalId}\` failed because the ID could not be found.`,
         )
-      : fail(what, found.error)
+      : fail(io, what, found.error)
   }
   const { coordinator, producerId, producerEpoch, state, timeoutMs, startedMs, partitions } = found!
   printTable(
+    io,
     [
       "CoordinatorId",
       "TransactionalId",
@@ -106,15 +110,16 @@ async function describe(admin: Admin, options: Options): Promise<number | undefi
   return undefined
 }
 
-async function describeProducers(admin: Admin, options: Options): Promise<number | undefined> {
+async function describeProducers(io: Io, admin: Admin, options: Options): Promise<number | undefined> {
   const place = placeOf(options)
   const broker = numberOf(options, "broker-id")
   const [found] = await admin.describeProducers([place], broker === undefined ? {} : { broker })
   if (found?.error !== undefined) {
     const asked = broker === undefined ? "leader" : `broker ${broker}`
-    return fail(`Failed to describe producers for partition ${nameOf(place)} on ${asked}`, found.error)
+    return fail(io, `Failed to describe producers for partition ${nameOf(place)} on ${asked}`, found.error)
   }
   printTable(
+    io,
     [
       "ProducerId",
       "ProducerEpoch",
@@ -135,21 +140,23 @@ async function describeProducers(admin: Admin, options: Options): Promise<number
   return undefined
 }
 
-async function abort(admin: Admin, options: Options): Promise<number | undefined> {
+async function abort(io: Io, admin: Admin, options: Options): Promise<number | undefined> {
   const place = placeOf(options)
   const startOffset = numberOf(options, "start-offset")
   const transaction = startOffset === undefined ? named(place, options) : await openAt(admin, place, startOffset)
-  if (typeof transaction === "string") return fail(transaction)
+  if (typeof transaction === "string") return fail(io, transaction)
   const [result] = await admin.abortHangingTransactions([transaction])
-  return result?.error === undefined ? undefined : fail(`Failed to abort transaction in ${nameOf(place)}`, result.error)
+  return result?.error === undefined
+    ? undefined
+    : fail(io, `Failed to abort transaction in ${nameOf(place)}`, result.error)
 }
 
-async function forceTerminate(admin: Admin, options: Options): Promise<number | undefined> {
+async function forceTerminate(io: Io, admin: Admin, options: Options): Promise<number | undefined> {
   const transactionalId = required(options, "transactionalId")
   const [result] = await admin.fenceProducers([transactionalId])
   return result?.error === undefined
     ? undefined
-    : fail(`Failed to force terminate transactionalId \`${transactionalId}\``, result.error)
+    : fail(io, `Failed to force terminate transactionalId \`${transactionalId}\``, result.error)
 }
 
 /** The transaction that the options describe. */
@@ -175,14 +182,17 @@ async function openAt(admin: Admin, place: TopicPartition, offset: number): Prom
     : { ...place, ...producer }
 }
 
-async function printHanging(admin: Admin, options: Options): Promise<number | undefined> {
+async function printHanging(io: Io, admin: Admin, options: Options): Promise<number | undefined> {
   const topic = options.value("topic")
   const broker = numberOf(options, "broker-id")
   const partition = numberOf(options, "partition")
   if (topic === undefined && broker === undefined)
-    return fail("The `find-hanging` command requires either --topic or --broker-id to limit the scope of the search")
+    return fail(
+      io,
+      "The `find-hanging` command requires either --topic or --broker-id to limit the scope of the search",
+    )
   if (topic === undefined && partition !== undefined)
-    return fail("The --partition argument requires --topic to be provided")
+    return fail(io, "The --partition argument requires --topic to be provided")
   const places = (await partitionsOf(admin, topic === undefined ? undefined : [topic])).filter(
     (each) => partition === undefined || each.partition === partition,
   )
@@ -190,6 +200,7 @@ async function printHanging(admin: Admin, options: Options): Promise<number | un
   const timeoutMs = (numberOf(options, "max-transaction-timeout") ?? timeoutDefault) * minuteMs
   const hanging = await findHanging(admin, places, broker === undefined ? {} : { broker })
   printTable(
+    io,
     [
       "Topic",
       "Partition",
@@ -224,14 +235,14 @@ function placeOf(options: Options): TopicPartition {
 
 const nameOf = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`
 
-function fail(what: string, error?: Error): number {
-  process.stderr.write(`${error === undefined ? what : `${what}: ${error.message}`}\n`)
+function fail(io: Io, what: string, error?: Error): number {
+  io.stderr.write(`${error === undefined ? what : `${what}: ${error.message}`}\n`)
   return exitCodes.failed
 }
 
 /** Each cell is filled with spaces and ends with a tab, as in Kafka's tables. */
-function printTable(head: readonly string[], rows: readonly (readonly (string | number | bigint)[])[]): void {
+function printTable(io: Io, head: readonly string[], rows: readonly (readonly (string | number | bigint)[])[]): void {
   const lines = [head, ...rows.map((row) => row.map((cell) => visible(String(cell))))]
   const widths = head.map((_, index) => Math.max(...lines.map((line) => line[index]!.length)))
-  for (const line of lines) print(line.map((cell, index) => `${cell.padEnd(widths[index]!)}\t`).join(""))
+  for (const line of lines) print(io, line.map((cell, index) => `${cell.padEnd(widths[index]!)}\t`).join(""))
 }

@@ -5,6 +5,7 @@
  * Test harnesses parse these lines, so their format must not change.
  */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { Io } from "../io.js"
 import type { Session } from "../session.js"
 import { clientProperties, consumerConfigOf, groupConfigOf, createsTopics } from "./client-properties.js"
 import { numberOf, OptionError, readOptions, required } from "./options.js"
@@ -40,12 +41,12 @@ const shortForms = {
 const pollMs = 100
 const recordsMax = 500
 
-export async function verifiableConsumer(args: readonly string[]): Promise<void> {
+export async function verifiableConsumer(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const topic = required(options, "topic")
   const groupId = required(options, "group-id")
   const max = numberOf(options, "max-messages") ?? -1
-  const properties = new Map([createsTopics, ...clientProperties(options, { files: ["consumer.config"] })])
+  const properties = new Map([createsTopics, ...clientProperties(io, options, { files: ["consumer.config"] })])
   if (options.value("group-instance-id") === "None") throw new OptionError("--group-instance-id None: omit this option")
   for (const [option, property] of Object.entries(shortForms))
     if (options.has(option)) properties.set(property, required(options, option))
@@ -66,9 +67,9 @@ export async function verifiableConsumer(args: readonly string[]): Promise<void>
   const consume = async ({ client, env }: Session) => {
     const stopping = new AbortController()
     const event = (name: string, more: object = {}) =>
-      print(JSON.stringify({ timestamp: env.clock.wallMs(), name, ...more }))
+      print(io, JSON.stringify({ timestamp: env.clock.wallMs(), name, ...more }))
     for (const signal of stopSignals)
-      process.once(signal, () => {
+      io.once(signal, () => {
         event("shutdown_requested")
         stopping.abort()
       })
@@ -109,7 +110,7 @@ export async function verifiableConsumer(args: readonly string[]): Promise<void>
     event("shutdown_complete")
     return undefined
   }
-  await withCluster(options, consume, properties)
+  return withCluster(io, options, consume, properties)
 }
 
 /** Summarizes the records of each partition, in the order in which the partitions first occur. */

@@ -4,6 +4,7 @@
  * Test harnesses parse these lines, so their format must not change.
  */
 import { BrokerError } from "../../client/index.js"
+import type { Io } from "../io.js"
 import { PacedSender } from "../records/paced-sender.js"
 import type { Session } from "../session.js"
 import { clientProperties, producerConfigOf, createsTopics } from "./client-properties.js"
@@ -22,7 +23,7 @@ const spec = {
   "producer.config": "value",
 } as const
 
-export async function verifiableProducer(args: readonly string[]): Promise<void> {
+export async function verifiableProducer(args: readonly string[], io: Io): Promise<number> {
   const options = readOptions(spec, args)
   const topic = required(options, "topic")
   const max = numberOf(options, "max-messages") ?? -1
@@ -30,17 +31,17 @@ export async function verifiableProducer(args: readonly string[]): Promise<void>
   const createMs = numberOf(options, "message-create-time") ?? -1
   const keys = numberOf(options, "repeating-keys")
   const prefix = options.has("value-prefix") ? `${required(options, "value-prefix")}.` : ""
-  const properties = new Map([createsTopics, ...clientProperties(options, { files: ["producer.config"] })])
+  const properties = new Map([createsTopics, ...clientProperties(io, options, { files: ["producer.config"] })])
   properties.set("acks", options.value("acks") ?? properties.get("acks") ?? "-1")
   const config = producerConfigOf(properties)
   const produce = async ({ client, env }: Session) => {
     let isStopped = false
     for (const signal of stopSignals)
-      process.once(signal, () => {
+      io.once(signal, () => {
         isStopped = true
       })
     const event = (name: string, more: object = {}) =>
-      print(JSON.stringify({ timestamp: env.clock.wallMs(), name, ...more }))
+      print(io, JSON.stringify({ timestamp: env.clock.wallMs(), name, ...more }))
     const producer = client.producer(config)
     const sender = new PacedSender(producer, env, perSecond > 0 ? perSecond : undefined)
     let sent = 0
@@ -80,5 +81,5 @@ export async function verifiableProducer(args: readonly string[]): Promise<void>
     event("tool_data", { sent, acked, target_throughput: perSecond, avg_throughput: acked / seconds })
     return undefined
   }
-  await withCluster(options, produce, properties)
+  return withCluster(io, options, produce, properties)
 }

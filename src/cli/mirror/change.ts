@@ -5,6 +5,7 @@ import type { MirrorComparison, MirrorDescription, Mirrors } from "../../client/
 import { ClientError, ConfigError } from "../../client/errors.js"
 import { confirm } from "../confirm.js"
 import { CommandError, exitCodes, NotFoundError, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { runSession, type Session } from "../session.js"
 import { comparisonLines, printComparison, type SelectionFlags, selectionOf, topicPatterns } from "./compare.js"
 import { mirrorsWith } from "./modes.js"
@@ -56,7 +57,7 @@ function startNotes(mirror: MirrorDescription, patterns: readonly string[] | und
 }
 
 async function apply(
-  { say }: Session,
+  { say, io }: Session,
   mirrors: Mirrors,
   what: Change,
   flags: AnyFlags,
@@ -77,7 +78,7 @@ async function apply(
   const lines = [`mirror ${name}: ${counted(selected.length, "topic")}; partitions: ${states}`]
   lines.push(...report.problemLines(rows), ...report.skippedLines(mirror))
   const names = selected.map((topic) => topic.name)
-  printResult(flags.output, { ...mirror, comparison }, names, lines)
+  printResult(io, flags.output, { ...mirror, comparison }, names, lines)
   if (what === "start") for (const note of startNotes(mirror, topics)) say(note)
   for (const problem of new Set(what === "stop" ? [] : mirror.tasks.flatMap(({ problem }) => problem ?? []))) {
     const tasks = mirror.tasks.filter((each) => each.problem === problem).map(({ task }) => task)
@@ -91,8 +92,8 @@ async function apply(
   return failed < rows.length ? exitCodes.partial : exitCodes.failed
 }
 
-export const change = (what: Change, flags: AnyFlags, name: string): Promise<void> =>
-  runSession(flags, async (session) => {
+export const change = (io: Io, what: Change, flags: AnyFlags, name: string): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const mirrors = await mirrorsWith(session, name)
     if (what !== "start") requireTopics(await mirrors.describe(name), topicPatterns(flags))
     if (flags.failBack !== true) {
@@ -101,12 +102,12 @@ export const change = (what: Change, flags: AnyFlags, name: string): Promise<voi
     }
     if (mirrors !== session.admin.mirrors) throw new UsageError("--fail-back is only for exact mirrors")
     const comparison = await mirrors.compare(name, selectionOf(flags))
-    if (flags.dryRun) return void printComparison(flags, comparison)
+    if (flags.dryRun) return void printComparison(io, flags, comparison)
     for (const line of comparisonLines(comparison)) session.say(line)
     requireAccepted(comparison, comparisonRequest("failBack", selectionOf(flags)))
     const removed =
       "Their records, offsets, settings and ACLs that the source lacks are saved on the brokers, and removed."
-    await confirm(`Topics of this cluster become read-only copies. ${removed} Continue?`, flags.yes === true)
+    await confirm(io, `Topics of this cluster become read-only copies. ${removed} Continue?`, flags.yes === true)
     return apply(session, mirrors, what, flags, name, comparison)
   })
 
@@ -116,8 +117,8 @@ function refusedComparison(error: unknown): MirrorComparison {
   return notCompared(error.message, true)
 }
 
-export const end = (what: "promote" | "stop", flags: EndFlags & AnyFlags, name: string): Promise<void> =>
-  runSession(flags, async (session) => {
+export const end = (io: Io, what: "promote" | "stop", flags: EndFlags & AnyFlags, name: string): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const mirrors = await mirrorsWith(session, name)
     const mirror = await mirrors.describe(name)
     requireTopics(mirror, topicPatterns(flags))
@@ -142,7 +143,7 @@ export const end = (what: "promote" | "stop", flags: EndFlags & AnyFlags, name: 
             ? notCompared(mirror.sourceProblem, true)
             : await mirrors.compare(name, { ...selectionOf(flags), promotion: true }).catch(refusedComparison)
       if (comparison !== undefined) lines.push("", ...comparisonLines(comparison))
-      printResult(flags.output, { ...loss, comparison }, topics, lines)
+      printResult(io, flags.output, { ...loss, comparison }, topics, lines)
       return undefined
     }
     if (what === "stop" && topics.length > 0) {
@@ -151,7 +152,7 @@ export const end = (what: "promote" | "stop", flags: EndFlags & AnyFlags, name: 
         "open transactions are aborted here. A transaction can be complete in one partition and not in another",
       )
       const lost = `These stay only in the source: ${report.lossText(loss)}.`
-      await confirm(`${lost} Stop copying ${counted(topics.length, "topic")}?`, flags.yes === true)
+      await confirm(io, `${lost} Stop copying ${counted(topics.length, "topic")}?`, flags.yes === true)
     }
     const code = await apply(session, mirrors, what, flags, name)
     if (what === "promote") session.say(`move the clients now. Later records of the source are not copied. ${fence}`)

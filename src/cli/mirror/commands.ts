@@ -1,6 +1,8 @@
 /** Declares `ottla mirror`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { connection, dryRun, listing, listingAliases, parsed, text, texts, toggle, yes } from "../flags.js"
+import type { Io } from "../io.js"
 import { parseDuration, parseSize, within } from "../units.js"
 import type { Change, ChangeFlags, EndFlags } from "./change.js"
 import type { SelectionFlags } from "./compare.js"
@@ -46,7 +48,7 @@ const quietTime = parsed(
 )
 const changingAliases = { ...listingAliases, t: "topic" } as const
 
-const create = buildCommand({
+const create = defineCommand({
   docs: {
     brief: "Define a mirror of another cluster",
     fullDescription:
@@ -70,11 +72,11 @@ const create = buildCommand({
   },
   loader: async () => {
     const { create } = await import("./define.js")
-    return (flags: CreateFlags, name: string) => create(flags, name)
+    return (io: Io, flags: CreateFlags, name: string) => create(io, flags, name)
   },
 })
 
-const alter = buildCommand({
+const alter = defineCommand({
   docs: {
     brief: "Change the settings of a mirror, such as its password",
     fullDescription: "Example: ottla mirror alter east --source-config client.properties",
@@ -86,21 +88,21 @@ const alter = buildCommand({
   },
   loader: async () => {
     const { alter } = await import("./define.js")
-    return (flags: AlterFlags, name: string) => alter(flags, name)
+    return (io: Io, flags: AlterFlags, name: string) => alter(io, flags, name)
   },
 })
 
 const change = (what: Change, brief: string) =>
-  buildCommand({
+  defineCommand({
     docs: { brief, fullDescription: `Example: ottla mirror ${what} east --topic 'orders.*'` },
     parameters: { flags: changing, aliases: changingAliases, positional },
     loader: async () => {
       const { change } = await import("./change.js")
-      return (flags: ChangeFlags, name: string) => change(what, flags, name)
+      return (io: Io, flags: ChangeFlags, name: string) => change(io, what, flags, name)
     },
   })
 
-const start = buildCommand({
+const start = defineCommand({
   docs: {
     brief: "Copy the topics that match, also those that are created later",
     fullDescription:
@@ -119,14 +121,15 @@ const start = buildCommand({
   loader: async () => {
     const { change } = await import("./change.js")
     return (
+      io: Io,
       flags: ChangeFlags &
         Pick<SelectionFlags, "read" | "accept"> & { failBack: boolean; dryRun: boolean; yes: boolean },
       name: string,
-    ) => change("start", flags, name)
+    ) => change(io, "start", flags, name)
   },
 })
 
-const run = buildCommand({
+const run = defineCommand({
   docs: {
     brief: "Copy for a translated mirror until this process is stopped",
     fullDescription:
@@ -139,11 +142,11 @@ const run = buildCommand({
   },
   loader: async () => {
     const { run } = await import("./run.js")
-    return (flags: RunFlags, name: string) => run(flags, name)
+    return (io: Io, flags: RunFlags, name: string) => run(io, flags, name)
   },
 })
 
-const compare = buildCommand({
+const compare = defineCommand({
   docs: {
     brief: "List the differences between the two clusters that a client would notice",
     fullDescription:
@@ -156,11 +159,11 @@ const compare = buildCommand({
   },
   loader: async () => {
     const { compare } = await import("./compare.js")
-    return (flags: ChangeFlags & Pick<SelectionFlags, "read">, name: string) => compare(flags, name)
+    return (io: Io, flags: ChangeFlags & Pick<SelectionFlags, "read">, name: string) => compare(io, flags, name)
   },
 })
 
-const promote = buildCommand({
+const promote = defineCommand({
   docs: {
     brief: "Copy the last records and offsets, and make the topics writable",
     fullDescription:
@@ -169,11 +172,11 @@ const promote = buildCommand({
   parameters: { flags: { ...changing, ...gate, quietTime }, aliases: changingAliases, positional },
   loader: async () => {
     const { end } = await import("./change.js")
-    return (flags: EndFlags & Omit<SelectionFlags, "failBack">, name: string) => end("promote", flags, name)
+    return (io: Io, flags: EndFlags & Omit<SelectionFlags, "failBack">, name: string) => end(io, "promote", flags, name)
   },
 })
 
-const stop = buildCommand({
+const stop = defineCommand({
   docs: {
     brief: "Make the topics writable now, without the records that are not copied yet",
     fullDescription:
@@ -182,11 +185,11 @@ const stop = buildCommand({
   parameters: { flags: { ...changing, dryRun, yes }, aliases: { ...changingAliases, y: "yes" }, positional },
   loader: async () => {
     const { end } = await import("./change.js")
-    return (flags: EndFlags & { yes: boolean }, name: string) => end("stop", flags, name)
+    return (io: Io, flags: EndFlags & { yes: boolean }, name: string) => end(io, "stop", flags, name)
   },
 })
 
-const fence = buildCommand({
+const fence = defineCommand({
   docs: {
     brief: "Make the topics of a mirror read-only in its source",
     fullDescription:
@@ -199,11 +202,11 @@ const fence = buildCommand({
   },
   loader: async () => {
     const { fence } = await import("./fence.js")
-    return (flags: FenceFlags, name: string) => fence(flags, name)
+    return (io: Io, flags: FenceFlags, name: string) => fence(io, flags, name)
   },
 })
 
-const remove = buildCommand({
+const remove = defineCommand({
   docs: {
     brief: "Delete a mirror whose topics are stopped; the topics stay",
     fullDescription: "Example: ottla mirror delete east",
@@ -211,11 +214,11 @@ const remove = buildCommand({
   parameters: { flags: listing, aliases: listingAliases, positional },
   loader: async () => {
     const { remove } = await import("./define.js")
-    return (flags: ShowFlags, name: string) => remove(flags, name)
+    return (io: Io, flags: ShowFlags, name: string) => remove(io, flags, name)
   },
 })
 
-const describe = buildCommand({
+const describe = defineCommand({
   docs: {
     brief: "Show what is lost if the source fails now, and what is not copied",
     fullDescription: "Example: ottla mirror describe east",
@@ -227,16 +230,16 @@ const describe = buildCommand({
   },
   loader: async () => {
     const { describe } = await import("./show.js")
-    return (flags: DescribeFlags, name: string) => describe(flags, name)
+    return (io: Io, flags: DescribeFlags, name: string) => describe(io, flags, name)
   },
 })
 
-const list = buildCommand({
+const list = defineCommand({
   docs: { brief: "List the mirrors into this cluster", fullDescription: "Example: ottla mirror list -o json" },
   parameters: { flags: listing, aliases: listingAliases },
   loader: async () => {
     const { list } = await import("./show.js")
-    return (flags: ShowFlags) => list(flags)
+    return (io: Io, flags: ShowFlags) => list(io, flags)
   },
 })
 

@@ -2,6 +2,7 @@
 import { patternsOf } from "../../client/admin/mirror-rules.js"
 import type { MirrorComparison, MirrorSelection } from "../../client/admin/mirror-types.js"
 import { exitCodes, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { runSession } from "../session.js"
 import { visible } from "../text.js"
 import { mirrorsWith } from "./modes.js"
@@ -47,8 +48,9 @@ export function comparisonLines({ differences, omitted, compared }: MirrorCompar
   ]
 }
 
-export function printComparison({ output }: ShowFlags, comparison: MirrorComparison): void {
+export function printComparison(io: Io, { output }: ShowFlags, comparison: MirrorComparison): void {
   printResult(
+    io,
     output,
     comparison,
     [...new Set(comparison.differences.map(({ name }) => visible(name)))],
@@ -56,10 +58,10 @@ export function printComparison({ output }: ShowFlags, comparison: MirrorCompari
   )
 }
 
-export const compare = (flags: SelectionFlags, name: string): Promise<void> =>
-  runSession(flags, async (session) => {
+export const compare = (io: Io, flags: SelectionFlags, name: string): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const comparison = await (await mirrorsWith(session, name)).compare(name, selectionOf(flags))
-    printComparison(flags, comparison)
+    printComparison(io, flags, comparison)
     if (comparison.differences.length === 0) return exitCodes.ok
     return comparison.differences.some(({ isHarmful }) => isHarmful) ? exitCodes.failed : exitCodes.partial
   })

@@ -4,6 +4,7 @@ import { ClientError, ConfigError } from "../../client/errors.js"
 import { Client } from "../../client/index.js"
 import { clientOptionsFor } from "../connection/connection.js"
 import { CommandError, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { printChanges } from "../output.js"
 import { commandTimeoutMs, reasonOf, runSession, type Session } from "../session.js"
 import { allMirrors, mirrorsOf } from "../../mirror/modes.js"
@@ -24,13 +25,13 @@ export interface AlterFlags extends ShowFlags, SourceFlags {
 
 /** Runs `use` with a client of the source. Errors: CommandError, which names the source. */
 export async function withSource<T>(
-  { env }: Session,
+  { env, io }: Session,
   properties: ReadonlyMap<string, string>,
   use: (admin: Session["admin"]) => Promise<T>,
 ): Promise<T> {
   let client: Client | undefined
   try {
-    client = new Client({ clientId: "ottla-cli", logger: {}, ...(await clientOptionsFor(env, { properties })) })
+    client = new Client({ clientId: "ottla-cli", logger: {}, ...(await clientOptionsFor(io, env, { properties })) })
     return await use(client.admin({ timeoutMs: commandTimeoutMs }))
   } catch (error) {
     if (error instanceof ConfigError) throw new UsageError(error.message.replace(/^bootstrap:/, "--source:"))
@@ -58,10 +59,10 @@ async function checkSource(
     )
 }
 
-export const create = (flags: CreateFlags, name: string): Promise<void> =>
-  runSession(flags, async (session) => {
-    const { admin, env, say } = session
-    const settings = await portableSettings(env, sourceProperties(flags))
+export const create = (io: Io, flags: CreateFlags, name: string): Promise<number> =>
+  runSession(io, flags, async (session) => {
+    const { admin, env } = session
+    const settings = await portableSettings(env, sourceProperties(io, flags))
     const source = settings["bootstrap.servers"]
     if (!source) throw new UsageError("name the source with --source HOST:PORT, --source-profile or --source-config")
     const isOttla = await admin.mirrors.isSupported()
@@ -83,12 +84,12 @@ export const create = (flags: CreateFlags, name: string): Promise<void> =>
       ...(mode === "translated" ? [`Keep this running: ${run}`] : []),
       `To copy topics: ${mirrorCommand(flags, "start", name)}`,
     ].join("\n")
-    return printChanges([{ name, done, data: { mode, source } }], flags.output, say)
+    return printChanges(io, [{ name, done, data: { mode, source } }], flags.output)
   })
 
-export const alter = (flags: AlterFlags, name: string): Promise<void> =>
-  runSession(flags, async (session) => {
-    const given = sourceProperties(flags)
+export const alter = (io: Io, flags: AlterFlags, name: string): Promise<number> =>
+  runSession(io, flags, async (session) => {
+    const given = sourceProperties(io, flags)
     // With a protocol, the options describe the whole connection. Without one, they change single settings.
     const isConnection = given.has("security.protocol")
     const set = isConnection ? await portableSettings(session.env, given) : Object.fromEntries(given)
@@ -103,11 +104,11 @@ export const alter = (flags: AlterFlags, name: string): Promise<void> =>
       await checkSource(session, { "bootstrap.servers": source, ...set }, mirror)
     const removed = [...before, ...(flags.unset ?? [])].map((key) => [key, null])
     await mirrors.alter(name, { ...Object.fromEntries(removed), ...set })
-    return printChanges([{ name, done: `mirror ${name} was changed` }], flags.output, session.say)
+    return printChanges(io, [{ name, done: `mirror ${name} was changed` }], flags.output)
   })
 
-export const remove = (flags: ShowFlags, name: string): Promise<void> =>
-  runSession(flags, async (session) => {
+export const remove = (io: Io, flags: ShowFlags, name: string): Promise<number> =>
+  runSession(io, flags, async (session) => {
     await (await mirrorsWith(session, name)).delete(name)
-    return printChanges([{ name, done: `mirror ${name} was deleted; its topics stay` }], flags.output, session.say)
+    return printChanges(io, [{ name, done: `mirror ${name} was deleted; its topics stay` }], flags.output)
   })

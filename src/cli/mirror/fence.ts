@@ -4,6 +4,7 @@ import type { MirrorDescription } from "../../client/admin/mirror-types.js"
 import { type Acl, ClientError } from "../../client/index.js"
 import { confirm } from "../confirm.js"
 import { CommandError, NotFoundError } from "../errors.js"
+import type { Io } from "../io.js"
 import { printChanges } from "../output.js"
 import { runSession, type Session } from "../session.js"
 import { requireAnyTopic, requireTopics } from "./change.js"
@@ -56,13 +57,13 @@ async function mirrorToFence(
     return await (await mirrorsWith(session, name)).describe(name)
   } catch (error) {
     if (!(error instanceof NotFoundError && flags.undo)) throw error
-    if (flags.topic !== undefined && sourceProperties(flags).has("bootstrap.servers")) return undefined
+    if (flags.topic !== undefined && sourceProperties(session.io, flags).has("bootstrap.servers")) return undefined
     throw new NotFoundError(`${error.message}. If the mirror is deleted, add --source and --topic`)
   }
 }
 
-export const fence = (flags: FenceFlags, name: string): Promise<void> =>
-  runSession(flags, async (session) => {
+export const fence = (io: Io, flags: FenceFlags, name: string): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const patterns = topicPatterns(flags)
     const mirror = await mirrorToFence(session, flags, name)
     if (mirror !== undefined) {
@@ -71,11 +72,11 @@ export const fence = (flags: FenceFlags, name: string): Promise<void> =>
     }
     const selected = mirror === undefined ? [] : selectedTopics(mirror, patterns)
     const copying = selected.filter(({ partitions }) => partitions.some(({ state }) => state !== "STOPPED"))
-    const properties = new Map([["bootstrap.servers", mirror?.source ?? ""], ...sourceProperties(flags)])
+    const properties = new Map([["bootstrap.servers", mirror?.source ?? ""], ...sourceProperties(io, flags)])
     const source = properties.get("bootstrap.servers")
     const own = (await session.admin.describeCluster()).clusterId
     if (!flags.undo)
-      await confirm(`Refuse all producers of ${counted(selected.length, "topic")} in ${source}?`, flags.yes)
+      await confirm(io, `Refuse all producers of ${counted(selected.length, "topic")} in ${source}?`, flags.yes)
     return withSource(session, properties, async (admin) => {
       if (mirror !== undefined && (await admin.describeCluster()).clusterId === own)
         throw new CommandError(`${source} is the destination, not the source`)
@@ -88,7 +89,7 @@ export const fence = (flags: FenceFlags, name: string): Promise<void> =>
           : await denyWriting({ ...session, admin }, topics, new Set(copying.map(({ sourceName }) => sourceName)))
       const done = flags.undo ? "accepts records again" : "is read-only"
       const changes = topics.map((topic, at) => ({ name: topic, done: `${topic} ${done}`, error: results[at]!.error }))
-      return printChanges(changes, flags.output, session.say)
+      return printChanges(io, changes, flags.output)
     })
   })
 

@@ -11,6 +11,7 @@ import { Runner } from "../../mirror/translated/runner.js"
 import { exposition, Samples } from "../../observe/exposition.js"
 import { clientOptionsFor } from "../connection/connection.js"
 import { CommandError, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { ProcessMetrics } from "../process-metrics.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
 import { runSession, type SessionFlags } from "../session.js"
@@ -60,12 +61,13 @@ async function serveMetrics(
   return server
 }
 
-export const run = (flags: RunFlags, name: string): Promise<void> =>
+export const run = (io: Io, flags: RunFlags, name: string): Promise<number> =>
   runSession(
+    io,
     flags,
     async (session) => {
       const { env, client, say } = session
-      const local = [...sourceProperties(flags)].filter(([setting]) => !setting.startsWith("mirror."))
+      const local = [...sourceProperties(io, flags)].filter(([setting]) => !setting.startsWith("mirror."))
       if ((await mirrorsWith(session, name)) === session.admin.mirrors)
         throw new CommandError(`the mirror ${name} is exact: its brokers copy, so it needs no runner`)
       const runner = new Runner(client, name, async ({ settings, secrets }) => {
@@ -74,7 +76,7 @@ export const run = (flags: RunFlags, name: string): Promise<void> =>
             `${secrets.join(", ")} is not stored in the cluster. Add --source-config or --source-profile`,
           )
         const properties = new Map([...Object.entries(settings), ...local])
-        const options = await clientOptionsFor(env, { properties }).catch((error: unknown) => {
+        const options = await clientOptionsFor(io, env, { properties }).catch((error: unknown) => {
           throw error instanceof CommandError ? new ConfigError(`the source: ${error.message}`) : error
         })
         return new Client({
@@ -86,7 +88,7 @@ export const run = (flags: RunFlags, name: string): Promise<void> =>
         })
       })
       const server = flags.metrics === undefined ? undefined : await serveMetrics(env, flags.metrics, runner, say)
-      whenAskedToStop(() => runner.stop())
+      whenAskedToStop(io, () => runner.stop())
       await runner.run().finally(() => server?.close())
       return undefined
     },

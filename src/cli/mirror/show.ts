@@ -1,5 +1,6 @@
 /** `ottla mirror list` and `describe`. */
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { jsonText, printLines, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { allMirrors } from "../../mirror/modes.js"
@@ -16,13 +17,20 @@ export interface DescribeFlags extends ShowFlags {
   readonly partitions: boolean
 }
 
-export function printResult(form: OutputForm, data: object, names: readonly string[], lines: readonly string[]): void {
-  printLines(form === "table" ? lines : form === "name" ? names : [jsonText(data, form === "json" ? 2 : undefined)])
+export function printResult(
+  io: Io,
+  form: OutputForm,
+  data: object,
+  names: readonly string[],
+  lines: readonly string[],
+): void {
+  printLines(io, form === "table" ? lines : form === "name" ? names : [jsonText(data, form === "json" ? 2 : undefined)])
 }
 
-export const list = (flags: ShowFlags): Promise<void> =>
-  runSession(flags, async (session) => {
+export const list = (io: Io, flags: ShowFlags): Promise<number> =>
+  runSession(io, flags, async (session) => {
     printListing(
+      io,
       {
         rows: await allMirrors(session),
         columns: [
@@ -40,12 +48,12 @@ export const list = (flags: ShowFlags): Promise<void> =>
     return undefined
   })
 
-export const describe = (flags: DescribeFlags, name: string): Promise<void> =>
-  runSession(flags, async (session) => {
+export const describe = (io: Io, flags: DescribeFlags, name: string): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const mirror = await (await mirrorsWith(session, name)).describe(name)
     const { partitions: _, ...loss } = lossOf(mirror)
     const names = mirror.mirroredTopics.map((topic) => topic.name)
     const lines = describeLines(mirror, flags.partitions, `${mirrorCommand(flags, "start", name)} --topic PATTERN`)
-    printResult(flags.output, { loss, ...mirror }, names, lines)
+    printResult(io, flags.output, { loss, ...mirror }, names, lines)
     return undefined
   })

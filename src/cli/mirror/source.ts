@@ -7,6 +7,7 @@ import { bootstrapOf } from "../connection/connection.js"
 import { readProfile } from "../connection/profiles.js"
 import { protocolOf, securityOptionsOf } from "../connection/security-properties.js"
 import { UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { isKnown, propertiesFile, withProvided } from "../kafka/client-properties.js"
 import { parseSetting, settingValue } from "../units.js"
 
@@ -20,11 +21,14 @@ export interface SourceFlags {
 export const isSecuritySetting = (name: string): boolean => /^(security\.protocol$|(enable\.)?ssl\.|sasl\.)/.test(name)
 
 /** The default profile and `OTTLA_BOOTSTRAP` address the destination, so they are not used. Errors: CommandError. */
-export function sourceProperties({ source, sourceConfig, sourceProfile, set = [] }: SourceFlags): Map<string, string> {
+export function sourceProperties(
+  io: Io,
+  { source, sourceConfig, sourceProfile, set = [] }: SourceFlags,
+): Map<string, string> {
   if (sourceConfig !== undefined && sourceProfile !== undefined)
     throw new UsageError("use either --source-config or --source-profile")
-  const written = sourceProfile === undefined ? propertiesFile(sourceConfig) : readProfile(sourceProfile)
-  const saved = withProvided(written, (name) => isKnown(name) || name.startsWith("mirror."))
+  const written = sourceProfile === undefined ? propertiesFile(sourceConfig) : readProfile(io, sourceProfile)
+  const saved = withProvided(io, written, (name) => isKnown(name) || name.startsWith("mirror."))
   // A saved file also has settings of producers and consumers.
   const properties = new Map([...saved].filter(([name]) => isSecuritySetting(name) || name.startsWith("mirror.")))
   const bootstrap = source ?? bootstrapOf(saved)

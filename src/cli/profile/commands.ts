@@ -1,10 +1,11 @@
 /** Declares `ottla profile`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { connection, output, text, toggle } from "../flags.js"
 
 const name = { brief: "Name of the profile", parse: String, placeholder: "name" } as const
 
-const set = buildCommand({
+const set = defineCommand({
   docs: {
     brief: "Create or change a profile",
     fullDescription:
@@ -22,13 +23,13 @@ const set = buildCommand({
   loader: async () => (await import("./profile.js")).set,
 })
 
-const list = buildCommand({
+const list = defineCommand({
   docs: { brief: "List the profiles", fullDescription: "Example: ottla profile list" },
   parameters: { flags: { output }, aliases: { o: "output" } },
   loader: async () => (await import("./profile.js")).list,
 })
 
-const use = buildCommand({
+const use = defineCommand({
   docs: {
     brief: "Choose the default profile",
     fullDescription:
@@ -41,7 +42,7 @@ const use = buildCommand({
   loader: async () => (await import("./profile.js")).use,
 })
 
-const remove = buildCommand({
+const remove = defineCommand({
   docs: { brief: "Delete a profile", fullDescription: "Example: ottla profile delete production" },
   parameters: { positional: { kind: "tuple", parameters: [name] } },
   loader: async () => (await import("./profile.js")).remove,

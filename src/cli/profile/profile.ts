@@ -15,6 +15,7 @@ import {
 import { protocolOf } from "../connection/security-properties.js"
 import { UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { propertiesFile, withProvided } from "../kafka/client-properties.js"
 import { printLines, printListing } from "../output.js"
 import { registryProperty } from "../schema/registry.js"
@@ -26,10 +27,10 @@ export interface SetFlags {
   readonly registry?: string
 }
 
-export const set = ({ bootstrapServer, commandConfig, registry }: SetFlags, name: string): Promise<void> =>
-  runToExitCode(async () => {
-    const keepsOthers = commandConfig === undefined && profileNames().includes(name)
-    const properties = keepsOthers ? readProfile(name) : propertiesFile(commandConfig)
+export const set = (io: Io, { bootstrapServer, commandConfig, registry }: SetFlags, name: string): Promise<number> =>
+  runToExitCode(io, async () => {
+    const keepsOthers = commandConfig === undefined && profileNames(io).includes(name)
+    const properties = keepsOthers ? readProfile(io, name) : propertiesFile(commandConfig)
     const bootstrap = bootstrapServer ?? bootstrapOf(properties)
     if (bootstrap === undefined)
       throw new UsageError("a profile needs --bootstrap-server, or --command-config with bootstrap.servers")
@@ -39,9 +40,9 @@ export const set = ({ bootstrapServer, commandConfig, registry }: SetFlags, name
       properties.set(registryProperty, registry)
     }
     // The profile keeps the variables, because their values can be secret.
-    const provided = withProvided(properties)
+    const provided = withProvided(io, properties)
     parseBootstrap(bootstrapOf(provided) ?? "")
-    await clientOptionsFor(commandEnv(), { properties: provided })
+    await clientOptionsFor(io, commandEnv(io), { properties: provided })
     // A profile is used from any directory.
     for (const [key, value] of properties)
       if (
@@ -50,20 +51,27 @@ export const set = ({ bootstrapServer, commandConfig, registry }: SetFlags, name
         !["", "probe"].includes(value.trim())
       )
         properties.set(key, resolve(value.trim()))
-    writeProfile(name, properties)
-    printLines([`profile ${name} is in ${profilePath(name)}`])
+    writeProfile(io, name, properties)
+    printLines(io, [`profile ${name} is in ${profilePath(io, name)}`])
     return undefined
   })
 
-export const list = ({ output }: { readonly output: OutputForm }): Promise<void> =>
-  runToExitCode(async () => {
-    const chosen = defaultProfile()
-    const rows = profileNames().map((name) => {
-      const properties = readProfile(name)
+export const list = (io: Io, { output }: { readonly output: OutputForm }): Promise<number> =>
+  runToExitCode(io, async () => {
+    const chosen = defaultProfile(io)
+    const rows = profileNames(io).map((name) => {
+      const properties = readProfile(io, name)
       const bootstrap = bootstrapOf(properties) ?? null
-      return { name, isDefault: name === chosen, bootstrap, protocol: protocolOf(properties), path: profilePath(name) }
+      return {
+        name,
+        isDefault: name === chosen,
+        bootstrap,
+        protocol: protocolOf(properties),
+        path: profilePath(io, name),
+      }
     })
     printListing(
+      io,
       {
         rows,
         columns: [
@@ -80,17 +88,17 @@ export const list = ({ output }: { readonly output: OutputForm }): Promise<void>
     return undefined
   })
 
-export const use = ({ none }: { readonly none: boolean }, name?: string): Promise<void> =>
-  runToExitCode(async () => {
+export const use = (io: Io, { none }: { readonly none: boolean }, name?: string): Promise<number> =>
+  runToExitCode(io, async () => {
     if (none === (name !== undefined)) throw new UsageError("give either the name of a profile or --none")
-    setDefaultProfile(name)
-    printLines([name === undefined ? "no profile is the default" : `profile ${name} is the default`])
+    setDefaultProfile(io, name)
+    printLines(io, [name === undefined ? "no profile is the default" : `profile ${name} is the default`])
     return undefined
   })
 
-export const remove = (_flags: Record<never, never>, name: string): Promise<void> =>
-  runToExitCode(async () => {
-    deleteProfile(name)
-    printLines([`deleted profile ${name}`])
+export const remove = (io: Io, _flags: Record<never, never>, name: string): Promise<number> =>
+  runToExitCode(io, async () => {
+    deleteProfile(io, name)
+    printLines(io, [`deleted profile ${name}`])
     return undefined
   })

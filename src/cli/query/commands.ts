@@ -1,9 +1,10 @@
 /** Declares `ottla query`. */
-import { buildCommand } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { connection, listingAliases, output, registry, text, toggle } from "../flags.js"
+import type { Io } from "../io.js"
 import type { QueryFlags } from "./query.js"
 
-export const queryCommand = buildCommand({
+export const queryCommand = defineCommand({
   docs: {
     brief: "Run SQL on topics, in the syntax of ksqlDB",
     fullDescription:
@@ -27,6 +28,6 @@ export const queryCommand = buildCommand({
   },
   loader: async () => {
     const { query } = await import("./query.js")
-    return (flags: QueryFlags, sql?: string) => query(flags, sql)
+    return (io: Io, flags: QueryFlags, sql?: string) => query(io, flags, sql)
   },
 })

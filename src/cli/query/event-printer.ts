@@ -2,6 +2,7 @@
 import type { QueryEvent, QuerySettings } from "../../query/contract.js"
 import { CommandError, exitCodes } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { say } from "../text.js"
 import { RowPrinter } from "./row-printer.js"
 
@@ -17,6 +18,7 @@ export class EventPrinter {
   #rows: RowPrinter | undefined
 
   constructor(
+    private readonly io: Io,
     private readonly form: OutputForm,
     public settings: QuerySettings,
   ) {}
@@ -25,6 +27,7 @@ export class EventPrinter {
     switch (event.type) {
       case "columns":
         this.#rows = new RowPrinter(
+          this.io,
           this.form,
           event.columns.map(({ name }) => name),
         )
@@ -37,7 +40,7 @@ export class EventPrinter {
         this.#rows = undefined
         return
       case "note":
-        return say(event.message)
+        return say(this.io, event.message)
       case "settings":
         this.settings = event.settings
         return

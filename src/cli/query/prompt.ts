@@ -6,6 +6,7 @@ import { SqlError } from "../../streams/sql/errors.js"
 import { compactText, type Token, Tokens } from "../../streams/sql/tokens.js"
 import { exitCodes } from "../errors.js"
 import { configDirectory } from "../connection/profiles.js"
+import type { Io } from "../io.js"
 import { exitCodeOf, reasonOf, say } from "../session.js"
 import type { EventPrinter, Runner } from "./event-printer.js"
 
@@ -13,7 +14,7 @@ const historyMax = 1000
 const help =
   "End a statement with ;. Ctrl-C stops it, and exit or Ctrl-D leaves. Try SHOW TOPICS; or SELECT * FROM topic LIMIT 5;"
 
-const historyFile = (): string => join(configDirectory(), "query-history")
+const historyFile = (io: Io): string => join(configDirectory(io), "query-history")
 
 /** The prompt also works where it cannot read or write its history. */
 function withHistory<T>(work: () => T): T | undefined {
@@ -26,17 +27,17 @@ function withHistory<T>(work: () => T): T | undefined {
 }
 
 /** The newest is first. */
-const savedHistory = (): string[] =>
-  withHistory(() => readFileSync(historyFile(), "utf8").split("\n").filter(Boolean).reverse()) ?? []
+const savedHistory = (io: Io): string[] =>
+  withHistory(() => readFileSync(historyFile(io), "utf8").split("\n").filter(Boolean).reverse()) ?? []
 
 const withEntry = (history: readonly string[], entry: string): string[] =>
   [entry, ...history.filter((each) => each !== entry)].slice(0, historyMax)
 
 /** The file is read again, because other prompts also write it. */
-function saveEntry(entry: string): void {
+function saveEntry(io: Io, entry: string): void {
   withHistory(() => {
-    mkdirSync(dirname(historyFile()), { recursive: true, mode: 0o700 })
-    writeFileSync(historyFile(), `${withEntry(savedHistory(), entry).reverse().join("\n")}\n`, { mode: 0o600 })
+    mkdirSync(dirname(historyFile(io)), { recursive: true, mode: 0o700 })
+    writeFileSync(historyFile(io), `${withEntry(savedHistory(io), entry).reverse().join("\n")}\n`, { mode: 0o600 })
   })
 }
 
@@ -55,12 +56,12 @@ function finished(text: string): string | undefined {
   return compactText(words)
 }
 
-export async function prompt(runner: Runner, printer: EventPrinter): Promise<number> {
-  let history = savedHistory()
+export async function prompt(io: Io, runner: Runner, printer: EventPrinter): Promise<number> {
+  let history = savedHistory(io)
   const shown = [...history]
   const lines = createInterface({
-    input: process.stdin,
-    output: process.stderr,
+    input: io.stdin,
+    output: io.stderr,
     history: shown,
     historySize: historyMax,
   })
@@ -93,22 +94,22 @@ export async function prompt(runner: Runner, printer: EventPrinter): Promise<num
     // A text in quotes with several lines has no form of one line.
     if (!entry.includes("\n")) {
       history = withEntry(history, entry)
-      saveEntry(entry)
+      saveEntry(io, entry)
     }
     running = new AbortController()
     await runner([sql], printer, running.signal).catch((error: unknown) => {
       if (exitCodeOf(error) === undefined) throw error
-      say(reasonOf(error))
+      say(io, reasonOf(error))
     })
     running = undefined
   }
-  say(help)
+  say(io, help)
   ask()
   try {
     for await (const line of lines) {
       waiting--
       if (text === "" && /^\s*(exit|quit)[\s;]*$/i.test(line)) break
-      if (text === "" && /^\s*help[\s;]*$/i.test(line)) say(help)
+      if (text === "" && /^\s*help[\s;]*$/i.test(line)) say(io, help)
       else text += `${line}\n`
       const entry = finished(text)
       if (entry && entry !== ";") await run(text, entry)

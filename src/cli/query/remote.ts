@@ -116,7 +116,11 @@ export async function remoteRunner(session: Session, flags: QueryFlags): Promise
   const { server: named } = flags
   if (named !== undefined && !(/^https?:\/\//i.test(named) && URL.canParse(named)))
     throw new UsageError(`--server: give an http or https address, such as ${defaultRegistry}`)
-  const { url = defaultRegistry, properties, isTrusted } = chosenRegistry(named ? { ...flags, registry: named } : flags)
+  const {
+    url = defaultRegistry,
+    properties,
+    isTrusted,
+  } = chosenRegistry(session.io, named ? { ...flags, registry: named } : flags)
   const security = isTrusted ? await securityOf(session.env, properties) : {}
   const { base, authorization: own } = registryAddresses(url)[0]!
   const options = async (): Promise<RequestOptions> => {

@@ -5,6 +5,7 @@ import { jsonText } from "../../streams/sql/json.js"
 import type { SqlRow } from "../../streams/sql/queries.js"
 import { isTime, type Value } from "../../streams/sql/values.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { printLines } from "../output.js"
 import { visible } from "../text.js"
 
@@ -23,6 +24,7 @@ export class RowPrinter {
   #head = ""
 
   constructor(
+    private readonly io: Io,
     private readonly form: OutputForm,
     private readonly columns: readonly string[],
   ) {
@@ -31,9 +33,12 @@ export class RowPrinter {
 
   async print(rows: readonly SqlRow[]): Promise<void> {
     if (rows.length === 0) return
-    printLines(this.form === "table" ? this.#tableLines(rows) : rows.map((row, index) => this.#jsonLine(row, index)))
+    printLines(
+      this.io,
+      this.form === "table" ? this.#tableLines(rows) : rows.map((row, index) => this.#jsonLine(row, index)),
+    )
     this.count += rows.length
-    if (process.stdout.writableNeedDrain) await once(process.stdout, "drain")
+    if (this.io.stdout.writableNeedDrain) await once(this.io.stdout, "drain")
   }
 
   /** In an array, the comma starts the next line, so that each line is complete at once. */
@@ -70,8 +75,8 @@ export class RowPrinter {
   }
 
   end(): void {
-    if (this.form === "json") printLines([this.count === 0 ? "[]" : "]"])
+    if (this.form === "json") printLines(this.io, [this.count === 0 ? "[]" : "]"])
     if (this.form === "table" && this.count === 0 && this.columns.length > 0)
-      printLines([this.#line(visible).trimEnd()])
+      printLines(this.io, [this.#line(visible).trimEnd()])
   }
 }

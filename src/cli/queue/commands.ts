@@ -1,6 +1,8 @@
 /** Declares `ottla queue`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { type Context, defineCommand } from "../define-command.js"
 import { connection, dryRun, listing, listingAliases, oneName, parsed, text, texts } from "../flags.js"
+import type { Io } from "../io.js"
 import { parseDuration, wholeNumber, within } from "../units.js"
 import type { DescribeFlags, LetterFlags, RedriveFlags } from "./inspect.js"
 import type { WorkFlags } from "./work.js"
@@ -12,7 +14,7 @@ const max = (brief: string) => parsed(wholeNumber("--max", 1, 2 ** 31 - 1), "cou
 const duration = (flag: string, min: string, brief: string) =>
   parsed(within(flag, parseDuration, min, "1d"), "duration", brief)
 
-const work = buildCommand({
+const work = defineCommand({
   docs: {
     brief: "Run a program for each record of a queue",
     fullDescription:
@@ -58,11 +60,13 @@ const work = buildCommand({
   },
   loader: async () => {
     const { work } = await import("./work.js")
-    return (flags: WorkFlags, ...[groupId, ...command]: string[]) => work(flags, groupId!, command)
+    return function (this: Context, io: Io, flags: WorkFlags, ...[groupId, ...command]: string[]) {
+      return work(io, flags, groupId!, command, this.words)
+    }
   },
 })
 
-const describe = buildCommand({
+const describe = defineCommand({
   docs: {
     brief: "Count the ready, delayed, running and dead jobs of a queue",
     fullDescription:
@@ -71,11 +75,11 @@ const describe = buildCommand({
   parameters: { flags: listing, aliases: listingAliases, positional: group },
   loader: async () => {
     const { describe } = await import("./describe.js")
-    return (flags: DescribeFlags, groupId: string) => describe(flags, groupId)
+    return (io: Io, flags: DescribeFlags, groupId: string) => describe(io, flags, groupId)
   },
 })
 
-const peek = buildCommand({
+const peek = defineCommand({
   docs: {
     brief: "Show the dead letters of a group that were neither sent back nor dropped",
     fullDescription: "Changes nothing.\nExample: ottla queue peek resizers --max 10",
@@ -87,11 +91,11 @@ const peek = buildCommand({
   },
   loader: async () => {
     const { peek } = await import("./inspect.js")
-    return (flags: LetterFlags, groupId: string) => peek(flags, groupId)
+    return (io: Io, flags: LetterFlags, groupId: string) => peek(io, flags, groupId)
   },
 })
 
-const redrive = buildCommand({
+const redrive = defineCommand({
   docs: {
     brief: "Give the dead letters of a group to this group again",
     fullDescription:
@@ -104,11 +108,11 @@ const redrive = buildCommand({
   },
   loader: async () => {
     const { redrive } = await import("./inspect.js")
-    return (flags: RedriveFlags, groupId: string) => redrive(flags, groupId)
+    return (io: Io, flags: RedriveFlags, groupId: string) => redrive(io, flags, groupId)
   },
 })
 
-const drop = buildCommand({
+const drop = defineCommand({
   docs: {
     brief: "Close dead letters without sending them back",
     fullDescription: "Their records stay until retention deletes them.\nExample: ottla queue drop resizers --id 0:17",
@@ -116,7 +120,7 @@ const drop = buildCommand({
   parameters: { flags: { ...listing, deadLetterTopic, id, dryRun }, aliases: listingAliases, positional: group },
   loader: async () => {
     const { drop } = await import("./inspect.js")
-    return (flags: Omit<RedriveFlags, "max">, groupId: string) => drop(flags, groupId)
+    return (io: Io, flags: Omit<RedriveFlags, "max">, groupId: string) => drop(io, flags, groupId)
   },
 })
 

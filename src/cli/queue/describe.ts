@@ -3,6 +3,7 @@ import { jobFindings } from "../../client/admin/diagnosis/job-findings.js"
 import { ifUnsupported } from "../../client/admin/jobs.js"
 import type { TopicDeliveries, TopicJobs } from "../../client/index.js"
 import { CommandError } from "../errors.js"
+import type { Io } from "../io.js"
 import { type Column, printListing } from "../output.js"
 import { runSession } from "../session.js"
 import type { DescribeFlags } from "./inspect.js"
@@ -38,8 +39,8 @@ const columns: readonly Column<Row>[] = [
   ...jobColumns.map(({ head, of }) => ({ head, of: ({ jobs }: Row) => (jobs === null ? "?" : of(jobs)) })),
 ]
 
-export const describe = (flags: DescribeFlags, groupId: string): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const describe = (io: Io, flags: DescribeFlags, groupId: string): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
     const group = (await admin.describeGroups([groupId]))[0]!
     if (group.error !== undefined) throw group.error
     if (group.type !== "share") throw new CommandError(`${groupId} is a ${group.type} group, not a share group`)
@@ -52,7 +53,7 @@ export const describe = (flags: DescribeFlags, groupId: string): Promise<void> =
     }
     const rows = [...found.keys()].sort().map((topic) => found.get(topic)!)
     const none = "no member has fetched since the brokers started"
-    printListing({ rows, columns, nameOf: ({ topic }) => topic, none }, flags.output)
+    printListing(io, { rows, columns, nameOf: ({ topic }) => topic, none }, flags.output)
     if (flags.output === "table")
       for (const { title, tone, text } of jobFindings(counted, group.members.length > 0))
         if (tone === "warn" || tone === "bad") say(`${title}: ${text}`)

@@ -5,6 +5,7 @@ import type { DeadLetter, DeadLetters } from "../../client/index.js"
 import { findLetters } from "../../client/queue/find-letters.js"
 import { UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { printChanges, printListing } from "../output.js"
 import { runSession, type Session, type SessionFlags } from "../session.js"
 
@@ -62,13 +63,18 @@ async function lettersOf(session: Session, group: string, deadLetterTopic: strin
   return letters
 }
 
-export const peek = ({ deadLetterTopic, max, id: ids, ...flags }: LetterFlags, group: string): Promise<void> =>
-  runSession(flags, async (session) => {
+export const peek = (
+  io: Io,
+  { deadLetterTopic, max, id: ids, ...flags }: LetterFlags,
+  group: string,
+): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const { say } = session
     const open = await lettersOf(session, group, deadLetterTopic)
     const found = await open.peek({ ids, max: max ?? shownLettersDefault + 1 })
     const letters = found.slice(0, max ?? shownLettersDefault)
     printListing(
+      io,
       {
         rows: letters.map(rowOf),
         columns: [
@@ -93,10 +99,11 @@ export const peek = ({ deadLetterTopic, max, id: ids, ...flags }: LetterFlags, g
   })
 
 export const redrive = (
+  io: Io,
   { deadLetterTopic, max, id: ids, dryRun, ...flags }: RedriveFlags,
   group: string,
-): Promise<void> =>
-  runSession(flags, async (session) => {
+): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const { say } = session
     const letters = await lettersOf(session, group, deadLetterTopic)
     const plan = async () => {
@@ -111,16 +118,19 @@ export const redrive = (
     if (unreadable > 0) say(`letters without content, which cannot be sent back: ${unreadable}`)
     const verb = dryRun ? "would be" : sent === 1 ? "was" : "were"
     const done = `${sent} record${sent === 1 ? "" : "s"} of group ${group} ${verb} sent back`
-    return printChanges([{ name: group, done, data: { sent, unreadable, dryRun } }], flags.output, say)
+    return printChanges(io, [{ name: group, done, data: { sent, unreadable, dryRun } }], flags.output)
   })
 
-export const drop = ({ deadLetterTopic, id: ids = [], dryRun, ...flags }: RedriveFlags, group: string): Promise<void> =>
-  runSession(flags, async (session) => {
-    const { say } = session
+export const drop = (
+  io: Io,
+  { deadLetterTopic, id: ids = [], dryRun, ...flags }: RedriveFlags,
+  group: string,
+): Promise<number> =>
+  runSession(io, flags, async (session) => {
     if (ids.length === 0) throw new UsageError("name the letters with --id. ottla queue peek shows their ids")
     const letters = await lettersOf(session, group, deadLetterTopic)
     const dropped = dryRun ? await letters.count({ ids }) : (await letters.drop({ ids })).dropped
     const verb = dryRun ? "would be" : dropped === 1 ? "was" : "were"
     const done = `${dropped} letter${dropped === 1 ? "" : "s"} of group ${group} ${verb} dropped`
-    return printChanges([{ name: group, done, data: { dropped, dryRun } }], flags.output, say)
+    return printChanges(io, [{ name: group, done, data: { dropped, dryRun } }], flags.output)
   })

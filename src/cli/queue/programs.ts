@@ -7,6 +7,7 @@ import { delimiter, join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import type { ConsumerRecord, QueueContext } from "../../client/index.js"
 import { CommandError } from "../errors.js"
+import type { Io } from "../io.js"
 
 /** The end of a program's standard error that a dead letter gets as its reason. */
 const reasonBytesMax = 500
@@ -17,9 +18,9 @@ const lastWordsMs = 100
 /** In its own process group a program gets no Ctrl-C from the terminal, and its children can be killed with it. */
 const detached = process.platform !== "win32"
 
-export function isProgram(name: string): boolean {
+export function isProgram(io: Io, name: string): boolean {
   if (process.platform === "win32") return true
-  const paths = name.includes("/") ? [name] : (process.env.PATH ?? "").split(delimiter).map((each) => join(each, name))
+  const paths = name.includes("/") ? [name] : (io.env.PATH ?? "").split(delimiter).map((each) => join(each, name))
   return paths.some((path) => {
     try {
       accessSync(path, constants.X_OK)
@@ -34,6 +35,7 @@ export class Programs {
   readonly #running = new Set<ChildProcess>()
 
   constructor(
+    private readonly io: Io,
     private readonly command: readonly string[],
     private readonly timeoutMs: number | undefined,
   ) {}
@@ -50,7 +52,7 @@ export class Programs {
   async runFor(record: ConsumerRecord, { attempt, signal }: QueueContext): Promise<void> {
     const { timeoutMs } = this
     const [program, ...args] = this.command
-    const env = variablesOf(record, attempt)
+    const env = variablesOf(this.io, record, attempt)
     const child = spawn(program!, args, { env, stdio: ["pipe", "inherit", "pipe"], detached })
     if (child.pid === undefined) {
       const [{ code }] = await once(child, "error")
@@ -63,7 +65,7 @@ export class Programs {
     child.stdin.end(record.value ?? "")
     let errorText = Buffer.alloc(0)
     child.stderr.on("data", (bytes: Buffer) => {
-      process.stderr.write(bytes)
+      this.io.stderr.write(bytes)
       errorText = Buffer.concat([errorText, bytes]).subarray(-reasonBytesMax)
     })
     let killedFor: string | undefined
@@ -93,10 +95,10 @@ export class Programs {
   }
 }
 
-function variablesOf({ topic, partition, offset, key }: ConsumerRecord, attempt: number): NodeJS.ProcessEnv {
+function variablesOf(io: Io, { topic, partition, offset, key }: ConsumerRecord, attempt: number): NodeJS.ProcessEnv {
   const hasKey = key !== null && key.length <= keyBytesMax && !key.includes(0)
   return {
-    ...process.env,
+    ...io.env,
     OTTLA_TOPIC: topic,
     OTTLA_PARTITION: String(partition),
     OTTLA_OFFSET: String(offset),

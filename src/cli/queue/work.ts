@@ -2,6 +2,7 @@
 import type { ConsumerRecord, QueueContext } from "../../client/index.js"
 import { outliveReaders } from "../broken-pipe.js"
 import { CommandError, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { whenAskedToStop } from "../run-until-stopped.js"
 import { runSession, say, type SessionFlags } from "../session.js"
 import { isProgram, Programs } from "./programs.js"
@@ -24,27 +25,35 @@ const confirmationAgeMsMax = 2_000
 /** How long after `--idle` the worker waits for this confirmation. */
 const confirmationWaitMs = 15_000
 
-export const work = (flags: WorkFlags, group: string, command: readonly string[]): Promise<void> =>
+/** `words`: all arguments of the call. */
+export const work = (
+  io: Io,
+  flags: WorkFlags,
+  group: string,
+  command: readonly string[],
+  words: readonly string[],
+): Promise<number> =>
   runSession(
+    io,
     flags,
     async ({ client, admin }) => {
       const { topic: topics = [], from, concurrency = 1, attempts, delay, idle, deadLetterTopic } = flags
       if (topics.length === 0) throw new UsageError("name the topic of the queue with --topic")
       if (command.length === 0) throw new UsageError("name the program after --, such as: -- ./resize.sh")
       // The parser does not report where "--" was.
-      if (process.argv.indexOf("--") === process.argv.length - command.length - 2)
+      if (words.indexOf("--") === words.length - command.length - 2)
         throw new UsageError("name the share group before --")
       // Otherwise a wrong name would turn every record into a dead letter.
-      if (!isProgram(command[0]!)) throw new UsageError(`${command[0]} is not a program that can be run`)
+      if (!isProgram(io, command[0]!)) throw new UsageError(`${command[0]} is not a program that can be run`)
       for (const { error } of await admin.describeTopics(topics)) if (error !== undefined) throw error
       outliveReaders()
       const stop = new AbortController()
-      const programs = new Programs(command, flags.timeout)
-      whenAskedToStop(() => {
+      const programs = new Programs(io, command, flags.timeout)
+      whenAskedToStop(io, () => {
         if (stop.signal.aborted) return
         stop.abort()
-        if (programs.count > 0) say("waiting for the running programs; a second Ctrl-C kills them")
-        whenAskedToStop(() => {
+        if (programs.count > 0) say(io, "waiting for the running programs; a second Ctrl-C kills them")
+        whenAskedToStop(io, () => {
           programs.killAll()
           process.exit(1)
         })
@@ -78,26 +87,30 @@ export const work = (flags: WorkFlags, group: string, command: readonly string[]
           stop.abort()
         }
       }
+      let idleCheck: NodeJS.Timeout | undefined
       const announce = (): void => {
-        say(`group ${group} waits for records of ${topics.join(", ")}`)
+        say(io, `group ${group} waits for records of ${topics.join(", ")}`)
         busyMs = performance.now()
-        if (idle !== undefined) setInterval(stopIfIdle, idleCheckMs).unref()
+        if (idle !== undefined) idleCheck = setInterval(stopIfIdle, idleCheckMs).unref()
       }
       // The run reports the same errors.
       queue.ready({ signal: stop.signal }).then(announce, () => {})
-      await run
+      await run.finally(() => clearInterval(idleCheck))
       if (failure !== undefined) throw failure
       return undefined
     },
-    { allowAutoTopicCreation: true, logger: { info: say, warn, error: warn } },
+    {
+      allowAutoTopicCreation: true,
+      logger: { info: (line) => say(io, line), warn: warn.bind(undefined, io), error: warn.bind(undefined, io) },
+    },
   )
 
 /** Prints a line of the client with the record and the error that it is about. */
-function warn(line: string, fields: object = {}): void {
+function warn(io: Io, line: string, fields: object = {}): void {
   const { topic, partition, offset, attempt, error, reason } = fields as Record<string, string | number | undefined>
   const subject = topic === undefined || reason === undefined ? "" : `: ${topic}`
   const place = offset === undefined ? subject : `: ${topic}-${partition}@${offset}`
   const why = error ?? reason
   const cause = why === undefined ? "" : `: ${String(why).split("\n")[0]}`
-  say(`${line}${place}${attempt === undefined ? "" : `, attempt ${attempt}`}${cause}`)
+  say(io, `${line}${place}${attempt === undefined ? "" : `, attempt ${attempt}`}${cause}`)
 }

@@ -1,6 +1,8 @@
 /** Declares `ottla quota`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { dryRun, listing, listingAliases, text } from "../flags.js"
+import type { Io } from "../io.js"
 import type { ChangeFlags, EntityFlags, ListFlags } from "./quotas.js"
 
 const each = (what: string) =>
@@ -16,7 +18,7 @@ const entity = {
   defaultIp: each("IP address"),
 } as const
 
-const set = buildCommand({
+const set = defineCommand({
   docs: {
     brief: "Set quotas of a user, a client id or an IP address",
     fullDescription: [
@@ -39,11 +41,11 @@ const set = buildCommand({
   },
   loader: async () => {
     const { set } = await import("./quotas.js")
-    return (flags: ChangeFlags, ...settings: string[]) => set(flags, settings)
+    return (io: Io, flags: ChangeFlags, ...settings: string[]) => set(io, flags, settings)
   },
 })
 
-const remove = buildCommand({
+const remove = defineCommand({
   docs: {
     brief: "Delete quotas of a user, a client id or an IP address",
     fullDescription: "Example: ottla quota delete --user alice producer_byte_rate",
@@ -55,20 +57,20 @@ const remove = buildCommand({
   },
   loader: async () => {
     const { remove } = await import("./quotas.js")
-    return (flags: ChangeFlags, ...names: string[]) => remove(flags, names)
+    return (io: Io, flags: ChangeFlags, ...names: string[]) => remove(io, flags, names)
   },
 })
 
-const list = buildCommand({
+const list = defineCommand({
   docs: { brief: "List quotas", fullDescription: "Example: ottla quota list --user alice" },
   parameters: { flags: entity, aliases: listingAliases },
   loader: async () => {
     const { list } = await import("./quotas.js")
-    return (flags: EntityFlags) => list(flags)
+    return (io: Io, flags: EntityFlags) => list(io, flags)
   },
 })
 
-const throttled = buildCommand({
+const throttled = defineCommand({
   docs: {
     brief: "Show which clients are throttled now, and by which quota",
     fullDescription: "Lists the clients that had to wait in the last ten seconds.\nExample: ottla quota throttled",
@@ -76,7 +78,7 @@ const throttled = buildCommand({
   parameters: { flags: listing, aliases: listingAliases },
   loader: async () => {
     const { throttled } = await import("./quotas.js")
-    return (flags: ListFlags) => throttled(flags)
+    return (io: Io, flags: ListFlags) => throttled(io, flags)
   },
 })
 

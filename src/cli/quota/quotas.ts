@@ -3,6 +3,7 @@ import type { QuotaChange } from "../../client/admin/quotas.js"
 import { entityText, partsOf, type QuotaEntity, type QuotaName, quotaKinds } from "../../protocol/quotas.js"
 import { NotFoundError, UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { exitCodeOfAll, printChanges, printListing } from "../output.js"
 import { runSession, type Session, type SessionFlags } from "../session.js"
 import { parseRate, parseSize } from "../units.js"
@@ -66,7 +67,7 @@ function rateText(name: string, value: number): string {
   return `${rounded(value / 1000 ** power)} ${["B", "kB", "MB", "GB"][power]}/s`
 }
 
-async function apply({ admin, say }: Session, flags: ChangeFlags, change: QuotaChange): Promise<number> {
+async function apply({ admin, io }: Session, flags: ChangeFlags, change: QuotaChange): Promise<number> {
   const [result] = await admin.alterQuotas([change], { validateOnly: flags.dryRun })
   const name = entityText(change.entity)
   const parts = Object.entries(change.values).map(
@@ -74,14 +75,14 @@ async function apply({ admin, say }: Session, flags: ChangeFlags, change: QuotaC
       `${quota} ${flags.dryRun ? "would be" : "is"} ${limit === null ? "deleted" : rateText(quota, limit)}`,
   )
   return printChanges(
+    io,
     [{ name, done: `${name}: ${parts.join(", ")}`, data: change, error: result!.error }],
     flags.output,
-    say,
   )
 }
 
-export const set = (flags: ChangeFlags, settings: readonly string[]): Promise<void> =>
-  runSession(flags, async (session) => {
+export const set = (io: Io, flags: ChangeFlags, settings: readonly string[]): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const entity = entityOf(flags)
     const values = settings.map((setting) => {
       const [, name, limit] = /^([^=]+)=(.+)$/.exec(setting) ?? []
@@ -91,8 +92,8 @@ export const set = (flags: ChangeFlags, settings: readonly string[]): Promise<vo
     return apply(session, flags, { entity, values: Object.fromEntries(values) })
   })
 
-export const remove = (flags: ChangeFlags, texts: readonly string[]): Promise<void> =>
-  runSession(flags, async (session) => {
+export const remove = (io: Io, flags: ChangeFlags, texts: readonly string[]): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const entity = entityOf(flags)
     const wanted: string[] = texts.map((text) => quotaName(text, entity))
     const [present] = await session.admin.describeQuotas({ ...entity, strict: true })
@@ -101,10 +102,11 @@ export const remove = (flags: ChangeFlags, texts: readonly string[]): Promise<vo
     return apply(session, flags, { entity, values: Object.fromEntries(names.map((name) => [name, null])) })
   })
 
-export const list = (flags: EntityFlags): Promise<void> =>
-  runSession(flags, async ({ admin }) => {
+export const list = (io: Io, flags: EntityFlags): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     const all = await admin.describeQuotas(filterOf(flags))
     printListing(
+      io,
       {
         rows: all.flatMap(({ entity, values }) =>
           Object.entries(values)
@@ -124,11 +126,12 @@ export const list = (flags: EntityFlags): Promise<void> =>
     return undefined
   })
 
-export const throttled = (flags: ListFlags): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const throttled = (io: Io, flags: ListFlags): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
     const brokers = await admin.listThrottledClients()
     for (const { error } of brokers) if (error !== undefined) say(error.message)
     printListing(
+      io,
       {
         rows: brokers.flatMap((each) =>
           each.error === undefined ? each.clients.map((client) => ({ broker: each.broker, ...client })) : [],

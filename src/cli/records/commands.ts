@@ -2,15 +2,16 @@
  * Declares `ottla produce`, `consume`, `cat` and `tail`: their options and help. Their work is loaded when they are
  * called.
  */
-import { buildCommand } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { connection, oneName, parsed, registry, text, texts, toggle } from "../flags.js"
+import type { Io } from "../io.js"
 import { parseDuration, parsePartitions, parseRate, schemaNumber, wholeNumber } from "../units.js"
 import type { ConsumeFlags, ReadingFlags } from "./consume.js"
 import type { ProduceFlags } from "./produce.js"
 
 const topic = oneName("topic", "Name of the topic")
 
-export const produceCommand = buildCommand({
+export const produceCommand = defineCommand({
   docs: {
     brief: "Store records from standard input, one per line",
     fullDescription:
@@ -65,7 +66,7 @@ export const produceCommand = buildCommand({
   },
   loader: async () => {
     const { produce } = await import("./produce.js")
-    return (flags: ProduceFlags, name: string) => produce(flags, name)
+    return (io: Io, flags: ProduceFlags, name: string) => produce(io, flags, name)
   },
 })
 
@@ -105,7 +106,7 @@ const reading = {
 
 const readingAliases = { b: "bootstrapServer", f: "format", p: "partition", n: "count" } as const
 
-export const consumeCommand = buildCommand({
+export const consumeCommand = defineCommand({
   docs: {
     brief: "Print the records of a topic",
     fullDescription:
@@ -125,11 +126,11 @@ export const consumeCommand = buildCommand({
   },
   loader: async () => {
     const { consume } = await import("./consume.js")
-    return (flags: ConsumeFlags, name: string) => consume(flags, name)
+    return (io: Io, flags: ConsumeFlags, name: string) => consume(io, flags, name)
   },
 })
 
-export const catCommand = buildCommand({
+export const catCommand = defineCommand({
   docs: {
     brief: "Print all records of a topic: consume -o earliest --end",
     fullDescription: "Example: ottla cat orders -f json > orders.jsonl",
@@ -137,12 +138,12 @@ export const catCommand = buildCommand({
   parameters: { flags: reading, aliases: readingAliases, positional: topic },
   loader: async () => {
     const { consume } = await import("./consume.js")
-    return (flags: ReadingFlags & Pick<ConsumeFlags, "count">, name: string) =>
-      consume({ ...flags, offset: "earliest", end: true, follow: false }, name)
+    return (io: Io, flags: ReadingFlags & Pick<ConsumeFlags, "count">, name: string) =>
+      consume(io, { ...flags, offset: "earliest", end: true, follow: false }, name)
   },
 })
 
-export const tailCommand = buildCommand({
+export const tailCommand = defineCommand({
   docs: {
     brief: "Print the last records of each partition, and new ones",
     fullDescription: "Example: ottla tail orders -n 20",
@@ -167,7 +168,7 @@ export const tailCommand = buildCommand({
   },
   loader: async () => {
     const { consume } = await import("./consume.js")
-    return (flags: ReadingFlags & { readonly lines: number }, name: string) =>
-      consume({ ...flags, offset: `-${flags.lines}`, end: false, follow: true }, name)
+    return (io: Io, flags: ReadingFlags & { readonly lines: number }, name: string) =>
+      consume(io, { ...flags, offset: `-${flags.lines}`, end: false, follow: true }, name)
   },
 })

@@ -13,6 +13,7 @@ test("with --end, a group commits only printed records, not those that arrived a
       const client = new ClientCore(env, { bootstrap: `${t.node.address}:9092` })
       const run = async (whenOpen: () => Promise<unknown> = async () => {}) => {
         const reading = await readAsMember(
+          process,
           { client, admin: client.admin(), env },
           { group: "g", offset: "earliest" },
           "t",

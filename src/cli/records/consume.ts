@@ -5,6 +5,7 @@ import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { Env } from "../../env/env.js"
 import { CommandError, exitCodes, UsageError } from "../errors.js"
 import { locate, type LocatedPartition } from "../../client/admin/positions.js"
+import type { Io } from "../io.js"
 import { parsePosition } from "../position.js"
 import type { DecodingFlags } from "../schema/records.js"
 import { runSession, type Session } from "../session.js"
@@ -33,8 +34,8 @@ export interface ConsumeFlags extends ReadingFlags {
 /** Time between two checks whether to stop. */
 const lookIntervalMs = 200
 
-export const consume = (flags: ConsumeFlags, topic: string): Promise<void> =>
-  runSession(flags, async (session) => {
+export const consume = (io: Io, flags: ConsumeFlags, topic: string): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const format = parseFormat(flags.format, { key: flags.keySchema, value: flags.schema })
     if (flags.end && flags.follow) throw new UsageError("--end and --follow cannot be used together")
     const hasSchema = flags.schema || flags.keySchema
@@ -42,17 +43,17 @@ export const consume = (flags: ConsumeFlags, topic: string): Promise<void> =>
     if (!hasSchema && flags.logicalTypes) throw new UsageError("--logical-types needs --schema or --key-schema")
     const decode = hasSchema && (await (await import("../schema/records.js")).recordDecoder(session, flags))
     const stopping = new AbortController()
-    whenAskedToStop(() => stopping.abort())
+    whenAskedToStop(io, () => stopping.abort())
     const reading =
       flags.group === undefined
         ? await readAlone(session, flags, topic)
-        : await readAsMember(session, flags, topic, () => createIfMissing(session, topic))
+        : await readAsMember(io, session, flags, topic, () => createIfMissing(session, topic))
     const counts = { printed: 0, skipped: 0 }
     const isInTime = await printRecords(session.env, reading, flags, stopping.signal, async (given) => {
       const records = decode ? await decodeAll(given, decode, reading, session) : given
       counts.printed += records.length
       counts.skipped += given.length - records.length
-      if (!process.stdout.write(Buffer.concat(records.map(format)))) await once(process.stdout, "drain")
+      if (!io.stdout.write(Buffer.concat(records.map(format)))) await once(io.stdout, "drain")
     })
     if (!isInTime) session.say(`no records within ${flags.timeout} ms`)
     await reading.finish()
@@ -125,8 +126,8 @@ export interface Reading {
   finish(): Promise<void>
 }
 
-async function readAlone({ client, admin, env }: Session, flags: ConsumeFlags, topic: string): Promise<Reading> {
-  const position = parsePosition(flags.offset ?? "latest", env.clock.wallMs())
+async function readAlone({ client, admin, env, io }: Session, flags: ConsumeFlags, topic: string): Promise<Reading> {
+  const position = parsePosition(io, flags.offset ?? "latest", env.clock.wallMs())
   const partitions = await partitionsOf({ admin }, topic, flags.partition)
   const { isolation: isolationLevel = "read_uncommitted" } = flags
   const located = await locate(admin, partitions, position, isolationLevel === "read_committed")
@@ -146,6 +147,7 @@ async function readAlone({ client, admin, env }: Session, flags: ConsumeFlags, t
 
 /** `prepareTopic` runs when the flags are checked. */
 export async function readAsMember(
+  io: Io,
   { client, admin, env }: Pick<Session, "admin" | "env"> & { readonly client: Pick<Session["client"], "consumer"> },
   flags: Pick<ConsumeFlags, "group" | "offset" | "partition" | "isolation">,
   topic: string,
@@ -153,7 +155,7 @@ export async function readAsMember(
 ): Promise<Reading> {
   if (flags.partition !== undefined)
     throw new UsageError("--partition: the members of a group cannot choose partitions")
-  const position = parsePosition(flags.offset ?? "latest", env.clock.wallMs())
+  const position = parsePosition(io, flags.offset ?? "latest", env.clock.wallMs())
   if ("count" in position)
     throw new UsageError(
       `--offset ${flags.offset} cannot be used with --group. Use earliest, latest or @time, which apply where the group has no committed offset. To change committed offsets, use ottla group seek`,

@@ -4,6 +4,7 @@ import { once } from "node:events"
 import type { ProducerRecord } from "../../client/index.js"
 import { ClientError } from "../../client/errors.js"
 import { CommandError, exitCodes, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { readLimited } from "../limited-input.js"
 import { readText } from "../kafka/client-properties.js"
 import { jsonText } from "../output.js"
@@ -29,8 +30,8 @@ export interface ProduceFlags extends EncodingFlags {
   readonly output: "none" | "jsonl"
 }
 
-export const produce = (flags: ProduceFlags, topic: string): Promise<void> =>
-  runSession(flags, async (session) => {
+export const produce = (io: Io, flags: ProduceFlags, topic: string): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const { client, admin, say, env } = session
     if (flags.key !== undefined && flags.keyDelimiter !== undefined)
       throw new UsageError(
@@ -49,25 +50,25 @@ export const produce = (flags: ProduceFlags, topic: string): Promise<void> =>
       maxBlockMs: 15_000,
     })
     const sender = new PacedSender(producer, env, flags.rate)
-    const progress = new Progress(env.clock, "bytes", inputBytes())
-    const sending = new Sending(sender, encode, flags.output, (line) => {
+    const progress = new Progress(env.clock, "bytes", inputBytes(io), io.stderr)
+    const sending = new Sending(io, sender, encode, flags.output, (line) => {
       progress.clear()
       say(line)
     })
     if (flags.file !== undefined)
       await sending.send(recordOf(flags.schema ? Buffer.from(readText(flags.file)) : readWhole(flags.file), false))
     else {
-      if (process.stdin.isTTY) say("write one record per line; Ctrl-D ends the input")
+      if (io.stdin.isTTY) say("write one record per line; Ctrl-D ends the input")
       // An empty line is not JSON. With --null and without a key in the line, it is a deletion.
       const skipsEmptyLines =
         flags.keyDelimiter === undefined ? flags.schema && !flags.null : flags.schema || flags.keySchema
       const input = new ReadBytes()
-      for await (const line of linesOf(input.of(process.stdin))) {
+      for await (const line of linesOf(input.of(io.stdin))) {
         if (sending.isOver) break
         if (line.length === 0 && skipsEmptyLines) continue
         const room = sending.send(recordOf(line, true))
         if (room !== undefined) await room
-        if (!process.stdin.isTTY) progress.reached(input.count)
+        if (!io.stdin.isTTY) progress.reached(input.count)
       }
     }
     progress.clear()
@@ -122,8 +123,10 @@ export function recordMaker(
 }
 
 /** Undefined unless stdin is a file. */
-function inputBytes(): number | undefined {
-  const input = fstatSync(0)
+function inputBytes(io: Io): number | undefined {
+  const { fd } = io.stdin
+  if (fd === undefined) return undefined
+  const input = fstatSync(fd)
   return input.isFile() ? input.size : undefined
 }
 
@@ -161,6 +164,7 @@ class Sending {
   #refusals = 0
 
   constructor(
+    private readonly io: Io,
     private readonly sender: PacedSender,
     private readonly encode: Encode,
     output: ProduceFlags["output"],
@@ -169,7 +173,7 @@ class Sending {
     this.#outcome = {
       stored: (metadata) => {
         this.stored++
-        if (output === "jsonl") process.stdout.write(`${jsonText(metadata)}\n`)
+        if (output === "jsonl") io.stdout.write(`${jsonText(metadata)}\n`)
       },
       failed: (error) => {
         // An error of the brokers is the same for many records.
@@ -194,6 +198,6 @@ class Sending {
       return undefined
     }
     const room = this.sender.send(encoded, this.#outcome)
-    return process.stdout.writableNeedDrain ? Promise.all([room, once(process.stdout, "drain")]) : room
+    return this.io.stdout.writableNeedDrain ? Promise.all([room, once(this.io.stdout, "drain")]) : room
   }
 }

@@ -1,6 +1,7 @@
 /** Declares `ottla schema`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
 import { compatibilityLevels } from "../../schema/compatibility.js"
+import { defineCommand } from "../define-command.js"
 import { UsageError } from "../errors.js"
 import { connection, dryRun, named, output, parsed, registry, text, texts, toggle, yes } from "../flags.js"
 import { schemaNumber } from "../units.js"
@@ -37,7 +38,7 @@ const subjectAndFile = {
   parameters: [subject, { parse: String, brief: "File with the schema; - is standard input", placeholder: "file" }],
 } as const
 
-const list = buildCommand({
+const list = defineCommand({
   docs: {
     brief: "List all subjects, or the versions of some",
     fullDescription: "Examples:\n  ottla schema list\n  ottla schema list orders-value",
@@ -50,7 +51,7 @@ const list = buildCommand({
   loader: async () => (await import("./subjects.js")).list,
 })
 
-const get = buildCommand({
+const get = defineCommand({
   docs: {
     brief: "Print a schema",
     fullDescription: "Examples:\n  ottla schema get orders-value > order.avsc\n  ottla schema get --id 7 -o json",
@@ -67,7 +68,7 @@ const get = buildCommand({
   loader: async () => (await import("./subjects.js")).get,
 })
 
-const register = buildCommand({
+const register = defineCommand({
   docs: {
     brief: "Add a schema to a subject",
     fullDescription:
@@ -77,7 +78,7 @@ const register = buildCommand({
   loader: async () => (await import("./register.js")).register,
 })
 
-const check = buildCommand({
+const check = defineCommand({
   docs: {
     brief: "Check whether a schema could be registered",
     fullDescription:
@@ -94,7 +95,7 @@ const check = buildCommand({
 const side = (placeholder: string) =>
   ({ parse: String, brief: "A version, latest, or a file", placeholder, optional: true }) as const
 
-const diff = buildCommand({
+const diff = defineCommand({
   docs: {
     brief: "Show the lines that differ between two versions, or a version and a file",
     fullDescription:
@@ -107,7 +108,7 @@ const diff = buildCommand({
   loader: async () => (await import("./diff.js")).diff,
 })
 
-const remove = buildCommand({
+const remove = defineCommand({
   docs: {
     brief: "Delete subjects, or one of their versions",
     fullDescription:
@@ -127,7 +128,7 @@ const remove = buildCommand({
   loader: async () => (await import("./subjects.js")).remove,
 })
 
-const types = buildCommand({
+const types = defineCommand({
   docs: {
     brief: "Write TypeScript types for the latest versions of subjects",
     fullDescription: "Example: ottla schema types 'orders*' payments-value --logical-types --file schemas.d.ts",
@@ -145,7 +146,7 @@ const types = buildCommand({
 
 const unset = toggle("Remove the own setting, so that the one of the registry or the default applies")
 
-const config = buildCommand({
+const config = defineCommand({
   docs: {
     brief: "Show or change the compatibility level of a subject or of the registry",
     fullDescription: "Example: ottla schema config orders-value --set FULL",
@@ -158,7 +159,7 @@ const config = buildCommand({
   loader: async () => (await import("./settings.js")).config,
 })
 
-const mode = buildCommand({
+const mode = defineCommand({
   docs: {
     brief: "Show or change the mode of a subject or of the registry",
     fullDescription: "Example: ottla schema mode --set READONLY",

@@ -5,6 +5,7 @@ import type { RegistryClient, SchemaText } from "../../client/schema/registry-cl
 import { formats } from "../../schema/formats.js"
 import { schemaLines } from "../../schema/schema-lines.js"
 import { NotFoundError } from "../errors.js"
+import type { Io } from "../io.js"
 import { printLines } from "../output.js"
 import { say } from "../session.js"
 import { parsing, type RegistryFlags, withRegistry } from "./registry.js"
@@ -22,14 +23,15 @@ async function sidesOf(registry: RegistryClient, subject: string, first?: string
 }
 
 export const diff = (
+  io: Io,
   flags: RegistryFlags & FileFlags,
   subject: string,
   first?: string,
   second?: string,
-): Promise<void> =>
-  withRegistry(flags, async (registry) => {
+): Promise<number> =>
+  withRegistry(io, flags, async (registry) => {
     const read = async (side: string): Promise<SchemaText & { readonly name: string }> => {
-      if (!isVersion(side)) return { ...(await schemaFile(registry, subject, side, flags)), name: side }
+      if (!isVersion(side)) return { ...(await schemaFile(io, registry, subject, side, flags)), name: side }
       const found = await registry.version(subject, side === "latest" ? side : Number(side))
       return { ...found, name: `${subject} version ${found.version}` }
     }
@@ -45,7 +47,7 @@ export const diff = (
     const [from, to] = await sidesOf(registry, subject, first, second)
     const [old, next] = [await laidOut(from!), await laidOut(to!)]
     const lines = diffLines(old.lines, next.lines)
-    if (lines.length === 0) say(`${old.name} and ${next.name} do not differ`)
-    else printLines([`--- ${old.name}`, `+++ ${next.name}`].concat(lines))
+    if (lines.length === 0) say(io, `${old.name} and ${next.name} do not differ`)
+    else printLines(io, [`--- ${old.name}`, `+++ ${next.name}`].concat(lines))
     return undefined
   })

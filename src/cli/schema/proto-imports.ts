@@ -9,6 +9,7 @@ import { builtInTexts } from "../../schema/protobuf/built-in.js"
 import { parseProtoOrEdition } from "../../schema/protobuf/parser.js"
 import { printProto } from "../../schema/protobuf/printer.js"
 import { CommandError } from "../errors.js"
+import type { Io } from "../io.js"
 import { readText } from "../kafka/client-properties.js"
 import { say } from "../session.js"
 import { visible } from "../text.js"
@@ -55,6 +56,7 @@ export class ProtoImports {
   readonly #open = new Set<string>()
 
   constructor(
+    private readonly io: Io,
     private readonly registry: RegistryClient,
     private readonly options: ImportOptions,
   ) {
@@ -82,7 +84,7 @@ export class ProtoImports {
       throw new CommandError(`there are more than ${referencesMax} imports`)
     const path = fileOf(name, importer)
     if (path === undefined) {
-      say(visible(`note: the import ${name} was not found. Name its subject with --reference ${name}=SUBJECT`))
+      say(this.io, visible(`note: the import ${name} was not found. Name its subject with --reference ${name}=SUBJECT`))
       return undefined
     }
     this.#open.add(name)
@@ -95,7 +97,7 @@ export class ProtoImports {
         throw new CommandError(
           visible(`the import ${path} is new or has changed. Register it as subject ${subject}, or use --reference`),
         )
-      say(visible(`registering the import ${path} as subject ${subject}`))
+      say(this.io, visible(`registering the import ${path} as subject ${subject}`))
       await registry.register(subject, schema, { normalize })
       found = await registry.lookUp(subject, schema, { normalize })
     }

@@ -26,12 +26,12 @@ export interface EncodingFlags extends DecodingFlags {
 
 type Part = "key" | "value"
 
-export async function serdeFor({ env, clientOptions, say }: Session, flags: RegistryFlags): Promise<Serde> {
+export async function serdeFor({ env, clientOptions, say, io }: Session, flags: RegistryFlags): Promise<Serde> {
   const isLocal = /^(127\.|localhost\b|\[::1\])/.test(String(clientOptions.bootstrap))
   // Each registry has its own ids.
-  if (!isLocal && chosenRegistry(flags).url === undefined)
+  if (!isLocal && chosenRegistry(io, flags).url === undefined)
     say(`note: the schemas come from ${defaultRegistry}; name the registry of this cluster with --registry`)
-  return new Serde(await registryFor(env, flags))
+  return new Serde(await registryFor(io, env, flags))
 }
 
 function encoded(writer: SchemaWriter | undefined, part: Part, given: Bytes): Bytes {
@@ -69,7 +69,7 @@ export async function recordDecoder(
   flags: DecodingFlags,
 ): Promise<(record: ConsumerRecord) => Promise<ConsumerRecord>> {
   const serde = await serdeFor(session, flags)
-  const { logicalTypes = process.stdout.isTTY === true } = flags
+  const { logicalTypes = session.io.stdout.isTTY === true } = flags
   const readers: Readonly<Record<Part, SchemaReader | undefined>> = {
     key: flags.keySchema ? serde.reader({ part: "key", logicalTypes }) : undefined,
     value: flags.schema ? serde.reader({ part: "value", logicalTypes }) : undefined,

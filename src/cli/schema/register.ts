@@ -2,6 +2,7 @@
 import { breaksOf, comparedIn } from "../../client/schema/breaks.js"
 import { SchemaRegistryError } from "../../client/schema/errors.js"
 import { CommandError, exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import { jsonText, printChanges, printLines } from "../output.js"
 import { say } from "../session.js"
 import { visible } from "../text.js"
@@ -18,10 +19,10 @@ function refusalLines(subject: string, file: string, messages: readonly string[]
   ].map(visible)
 }
 
-export const register = (flags: PrintingFlags & FileFlags, subject: string, file: string): Promise<void> =>
-  withRegistry(flags, async (registry) => {
+export const register = (io: Io, flags: PrintingFlags & FileFlags, subject: string, file: string): Promise<number> =>
+  withRegistry(io, flags, async (registry) => {
     const options = { normalize: flags.normalize }
-    const schema = await schemaFile(registry, subject, file, flags, "register")
+    const schema = await schemaFile(io, registry, subject, file, flags, "register")
     const id = await registry.register(subject, schema, options).catch(async (error) => {
       if (!(error instanceof SchemaRegistryError) || error.code !== "INCOMPATIBLE_SCHEMA") throw error
       const { messages } = await registry.compatibility(subject, schema, options).catch(() => ({ messages: [] }))
@@ -32,27 +33,32 @@ export const register = (flags: PrintingFlags & FileFlags, subject: string, file
     const done = visible(
       `subject ${subject} has the schema${version === null ? "" : ` as version ${version}`} with id ${id}`,
     )
-    return printChanges([{ name: subject, done, data: { version, id } }], flags.output, say)
+    return printChanges(io, [{ name: subject, done, data: { version, id } }], flags.output)
   })
 
 export const check = (
+  io: Io,
   flags: PrintingFlags & FileFlags & { readonly version?: number },
   subject: string,
   file: string,
-): Promise<void> =>
-  withRegistry(flags, async (registry) => {
+): Promise<number> =>
+  withRegistry(io, flags, async (registry) => {
     const { output, normalize, version } = flags
-    const schema = await schemaFile(registry, subject, file, flags)
+    const schema = await schemaFile(io, registry, subject, file, flags)
     const { isCompatible, messages } = await registry.compatibility(subject, schema, { normalize, version })
     const breaks = isCompatible ? [] : breaksOf(messages)
-    if (output === "name") printLines(breaks.flatMap(({ path }) => path ?? []))
+    if (output === "name")
+      printLines(
+        io,
+        breaks.flatMap(({ path }) => path ?? []),
+      )
     else if (output !== "table")
-      printLines([jsonText({ subject, isCompatible, breaks }, output === "json" ? 2 : undefined)])
-    else if (isCompatible) printLines([visible(`${file} is compatible with subject ${subject}`)])
-    else printLines(refusalLines(subject, file, messages))
+      printLines(io, [jsonText({ subject, isCompatible, breaks }, output === "json" ? 2 : undefined)])
+    else if (isCompatible) printLines(io, [visible(`${file} is compatible with subject ${subject}`)])
+    else printLines(io, refusalLines(subject, file, messages))
     // A misspelt subject accepts every schema.
     const isNew = (error: unknown): boolean => error instanceof SchemaRegistryError && error.status === 404
     if (isCompatible && (await registry.versions(subject).then(() => false, isNew)))
-      say(`note: subject ${subject} does not exist yet`)
+      say(io, `note: subject ${subject} does not exist yet`)
     return isCompatible ? exitCodes.ok : exitCodes.failed
   })

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 import { after, before, test } from "node:test"
 import { createAuthority, issueCertificate } from "../../security/tls/issue-certificates.js"
-import { type Ran, RunningBroker, runProgram } from "../fixtures/command.js"
+import { type Ran, RunningBroker, runOttla } from "../fixtures/command.js"
 import { freePort } from "../../../verify/harness/free-port.js"
 
 // These tests have their own folder of profiles.
@@ -21,7 +21,7 @@ function file(name: string, text: string): string {
 }
 
 const ottla = (line: string, input = "", env = {}): Promise<Ran> =>
-  runProgram(process.execPath, ["dist/ottla.js", ...line.split(" ")], {
+  runOttla(line.split(" "), {
     input,
     env: { XDG_CONFIG_HOME: broker.directory, OTTLA_BOOTSTRAP: broker.bootstrap, ...env },
   })

@@ -13,6 +13,7 @@ import { type ConnectionFlags, chosenProperties } from "../connection/connection
 import { httpLoginOf, securityOptionsOf } from "../connection/security-properties.js"
 import { CommandError, UsageError } from "../errors.js"
 import { defaultRegistry } from "../flags.js"
+import type { Io } from "../io.js"
 import type { ClientProperties } from "../kafka/client-properties.js"
 import { commandEnv, runToExitCode } from "../session.js"
 
@@ -33,12 +34,12 @@ interface Choice {
   readonly isTrusted: boolean
 }
 
-export function chosenRegistry(flags: RegistryFlags): Choice {
-  const properties = chosenProperties(flags)
+export function chosenRegistry(io: Io, flags: RegistryFlags): Choice {
+  const properties = chosenProperties(io, flags)
   const own = properties.get(registryProperty)?.trim() || undefined
-  const variable = process.env.OTTLA_REGISTRY || undefined
+  const variable = io.env.OTTLA_REGISTRY || undefined
   const isInFlags = (flags.commandConfig ?? flags.profile) !== undefined
-  const isDefaultProfile = !isInFlags && process.env.OTTLA_PROFILE === undefined
+  const isDefaultProfile = !isInFlags && io.env.OTTLA_PROFILE === undefined
   const url = flags.registry ?? (isDefaultProfile ? (variable ?? own) : (own ?? variable))
   const isOwn = own !== undefined && basesOf(url!).every((base) => basesOf(own).includes(base))
   return { url, properties, isTrusted: isOwn || (isInFlags && flags.registry !== undefined) }
@@ -66,12 +67,17 @@ const loginAdvice = `Credentials are sent only to the ${registryProperty} of a p
 type Limits = Pick<RegistryOptions, "timeoutMs" | "retries">
 
 /** Errors: CommandError, ConfigError. */
-export const registryFor = async (env: Env, flags: RegistryFlags, limits?: Limits): Promise<RegistryClient> =>
-  new RegistryClient(await transportFor(env, flags, limits))
+export const registryFor = async (io: Io, env: Env, flags: RegistryFlags, limits?: Limits): Promise<RegistryClient> =>
+  new RegistryClient(await transportFor(io, env, flags, limits))
 
 /** Errors: as `registryFor`. */
-export async function transportFor(env: Env, flags: RegistryFlags, limits: Limits = {}): Promise<RegistryTransport> {
-  const { url = defaultRegistry, properties, isTrusted } = chosenRegistry(flags)
+export async function transportFor(
+  io: Io,
+  env: Env,
+  flags: RegistryFlags,
+  limits: Limits = {},
+): Promise<RegistryTransport> {
+  const { url = defaultRegistry, properties, isTrusted } = chosenRegistry(io, flags)
   const security = isTrusted ? await securityOf(env, properties) : {}
   const hasOwnLogin = registryAddresses(url).some(({ authorization }) => authorization !== undefined)
   const transport = webTransport(env, { url, ...limits, ...(hasOwnLogin ? { tls: security.tls } : security) })
@@ -87,9 +93,10 @@ export async function transportFor(env: Env, flags: RegistryFlags, limits: Limit
 
 /** Like `runSession`, for a command that needs only the registry. */
 export const withRegistry = (
+  io: Io,
   flags: RegistryFlags,
   command: (registry: RegistryClient) => Promise<number | undefined>,
-): Promise<void> => runToExitCode(async () => command(await registryFor(commandEnv(), flags)))
+): Promise<number> => runToExitCode(io, async () => command(await registryFor(io, commandEnv(io), flags)))
 
 /** `what` names the schema that `work` parses. Errors: CommandError in place of InvalidSchemaError. */
 export async function parsing<T>(what: string, work: () => Promise<T>): Promise<T> {

@@ -6,6 +6,7 @@ import { inContextOf, type ReferenceChoice } from "../../client/schema/reference
 import type { RegistryClient, SchemaText } from "../../client/schema/registry-client.js"
 import type { SchemaReference, SchemaType } from "../../schema/format.js"
 import { CommandError, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { readText } from "../kafka/client-properties.js"
 import { readLimitedStream } from "../limited-input.js"
 
@@ -28,9 +29,9 @@ function referenceOf(text: string): ReferenceChoice {
   return { name, subject: subject!, version: Number(version) || undefined }
 }
 
-export async function standardInput(): Promise<string> {
+export async function standardInput(io: Io): Promise<string> {
   try {
-    return decodeText(await readLimitedStream(process.stdin))
+    return decodeText(await readLimitedStream(io.stdin))
   } catch (error) {
     throw new CommandError(`standard input cannot be read: ${(error as Error).message}`)
   }
@@ -41,6 +42,7 @@ const looksLikeAvro = (text: string): boolean => /"type"\s*:\s*"record"/.test(te
 
 /** `subject` is the one that the file is meant for. Errors: CommandError, SchemaRegistryError. */
 export async function schemaFile(
+  io: Io,
   registry: RegistryClient,
   subject: string,
   path: string,
@@ -50,7 +52,7 @@ export async function schemaFile(
   const schemaType = type ?? ownValue(typesByExtension, extname(path).toLowerCase())
   if (schemaType === undefined) throw new UsageError(`${path}: add --type avro, --type json or --type protobuf`)
   const choices = reference.map(referenceOf)
-  const schema = (path === "-" ? await standardInput() : readText(path)).replaceAll("\r\n", "\n")
+  const schema = (path === "-" ? await standardInput(io) : readText(path)).replaceAll("\r\n", "\n")
   // A registry would register the latest version again.
   if (schema.trim() === "") throw new CommandError(`${path} is empty`)
   if (type === undefined && schemaType === "JSON" && looksLikeAvro(schema))
@@ -64,5 +66,5 @@ export async function schemaFile(
   if (schemaType !== "PROTOBUF") return { schemaType, schema, references }
   const { ProtoImports } = await import("./proto-imports.js")
   const options = { subject, given: references, normalize, registers: imports === "register" }
-  return new ProtoImports(registry, options).schemaOf(schema, path, references)
+  return new ProtoImports(io, registry, options).schemaOf(schema, path, references)
 }

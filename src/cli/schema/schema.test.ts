@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { after, before, test } from "node:test"
 import { avroText, order } from "../../client/schema/fixtures/serde-world.js"
 import { SchemaRegistry } from "../../client/index.js"
-import { type Ran, RunningBroker, runProgram } from "../fixtures/command.js"
+import { type Ran, RunningBroker, runOttla, runProgram } from "../fixtures/command.js"
 import { freePort } from "../../../verify/harness/free-port.js"
 import { jsonKeys } from "../json-schema.js"
 
@@ -17,7 +17,7 @@ before(() =>
 after(() => broker.stop())
 
 const ottla = (line: string, input = ""): Promise<Ran> =>
-  runProgram(process.execPath, ["dist/ottla.js", ...line.split(" ")], {
+  runOttla(line.split(" "), {
     input,
     env: { OTTLA_BOOTSTRAP: broker.bootstrap, OTTLA_REGISTRY: url, OTTLA_PROFILE: "" },
   })

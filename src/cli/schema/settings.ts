@@ -5,6 +5,7 @@ import type { CompatibilityLevel } from "../../schema/compatibility.js"
 import { confirm } from "../confirm.js"
 import { UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { jsonText, printLines } from "../output.js"
 import { visible } from "../text.js"
 import { withRegistry } from "./registry.js"
@@ -24,31 +25,32 @@ async function unsetIfAsked({ set, unset }: SettingFlags<unknown>, remove: () =>
   })
 }
 
-const print = (output: OutputForm, word: string, data: object): void =>
-  printLines([output === "json" ? jsonText(data, 2) : output === "jsonl" ? jsonText(data) : visible(word)])
+const print = (io: Io, output: OutputForm, word: string, data: object): void =>
+  printLines(io, [output === "json" ? jsonText(data, 2) : output === "jsonl" ? jsonText(data) : visible(word)])
 
-export const config = (flags: SettingFlags<CompatibilityLevel>, subject?: string): Promise<void> =>
-  withRegistry(flags, async (registry) => {
+export const config = (io: Io, flags: SettingFlags<CompatibilityLevel>, subject?: string): Promise<number> =>
+  withRegistry(io, flags, async (registry) => {
     await unsetIfAsked(flags, () => registry.deleteConfig(subject))
     if (flags.set !== undefined) await registry.setConfig({ compatibilityLevel: flags.set }, subject)
     const { compatibilityLevel: own, ...others } = await registry.config(subject)
     const compatibilityLevel = own ?? (await registry.config()).compatibilityLevel
-    print(flags.output, String(compatibilityLevel), { subject: subject ?? null, compatibilityLevel, ...others })
+    print(io, flags.output, String(compatibilityLevel), { subject: subject ?? null, compatibilityLevel, ...others })
     return undefined
   })
 
 export const mode = (
+  io: Io,
   flags: SettingFlags<RegistryMode> & { readonly force: boolean; readonly yes: boolean },
   subject?: string,
-): Promise<void> =>
-  withRegistry(flags, async (registry) => {
+): Promise<number> =>
+  withRegistry(io, flags, async (registry) => {
     const { set, force } = flags
     await unsetIfAsked(flags, () => registry.deleteMode(subject))
     const scope = subject === undefined ? "the registry" : `subject ${visible(subject)}`
     if (set === "IMPORT")
-      await confirm(`IMPORT permanently removes the deleted schemas of ${scope}. Continue?`, flags.yes)
+      await confirm(io, `IMPORT permanently removes the deleted schemas of ${scope}. Continue?`, flags.yes)
     if (set !== undefined) await registry.setMode(set, subject, { force })
     const found = await registry.mode(subject)
-    print(flags.output, found, { subject: subject ?? null, mode: found })
+    print(io, flags.output, found, { subject: subject ?? null, mode: found })
     return undefined
   })

@@ -7,9 +7,9 @@ import { schemaLines } from "../../schema/schema-lines.js"
 import { confirm } from "../confirm.js"
 import { UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { jsonKeys } from "../json-schema.js"
 import { type Change, jsonText, printChanges, printLines, printListing } from "../output.js"
-import { say } from "../session.js"
 import { visible } from "../text.js"
 import { type RegistryFlags, withRegistry } from "./registry.js"
 
@@ -34,8 +34,12 @@ const rowOf = (subject: string, version: number | null = null): Row => ({
 const hasStatus = (error: unknown, ...statuses: number[]): error is SchemaRegistryError =>
   error instanceof SchemaRegistryError && statuses.includes(error.status ?? 0)
 
-export const list = (flags: PrintingFlags & { readonly deleted: boolean }, ...subjects: string[]): Promise<void> =>
-  withRegistry(flags, async (registry) => {
+export const list = (
+  io: Io,
+  flags: PrintingFlags & { readonly deleted: boolean },
+  ...subjects: string[]
+): Promise<number> =>
+  withRegistry(io, flags, async (registry) => {
     const { deleted, output } = flags
     const ofSubject = async (subject: string): Promise<Row[]> =>
       (await registry.versions(subject, { deleted })).map((version) => rowOf(subject, version))
@@ -54,6 +58,7 @@ export const list = (flags: PrintingFlags & { readonly deleted: boolean }, ...su
       }
     }
     printListing(
+      io,
       {
         rows: output === "name" ? names : await requestEach(names, completed),
         columns: [
@@ -71,18 +76,19 @@ export const list = (flags: PrintingFlags & { readonly deleted: boolean }, ...su
   })
 
 export const get = (
+  io: Io,
   flags: PrintingFlags & { readonly version?: number; readonly id?: number },
   subject?: string,
-): Promise<void> =>
-  withRegistry(flags, async (registry) => {
+): Promise<number> =>
+  withRegistry(io, flags, async (registry) => {
     const { id, version, output } = flags
     if (id === undefined ? subject === undefined : (subject ?? version) !== undefined)
       throw new UsageError("give either a subject or --id; --version needs a subject")
     const found = id === undefined ? await registry.version(subject!, version) : { id, ...(await registry.byId(id)) }
     const fields = new Map(Object.entries(found))
     const data = Object.fromEntries(jsonKeys["schema get"].map((key) => [key, fields.get(key) ?? null]))
-    if (output === "table") printLines(schemaLines(found))
-    else printLines([output === "name" ? String(found.id) : jsonText(data, output === "json" ? 2 : undefined)])
+    if (output === "table") printLines(io, schemaLines(found))
+    else printLines(io, [output === "name" ? String(found.id) : jsonText(data, output === "json" ? 2 : undefined)])
     return undefined
   })
 
@@ -111,13 +117,13 @@ async function deleteOne(registry: RegistryClient, subject: string, flags: Delet
   return remove(true)
 }
 
-export const remove = (flags: DeleteFlags, ...subjects: string[]): Promise<void> =>
-  withRegistry(flags, async (registry) => {
+export const remove = (io: Io, flags: DeleteFlags, ...subjects: string[]): Promise<number> =>
+  withRegistry(io, flags, async (registry) => {
     const { version, permanent, dryRun } = flags
     const nameOf = (subject: string): string =>
       visible(`${version === undefined ? "" : `version ${version} of `}subject ${subject}`)
     const consequence = permanent ? " Records with these schemas can then no longer be decoded." : ""
-    if (!dryRun) await confirm(`Delete ${subjects.map(nameOf).join(", ")}?${consequence}`, flags.yes)
+    if (!dryRun) await confirm(io, `Delete ${subjects.map(nameOf).join(", ")}?${consequence}`, flags.yes)
     const changes: Change[] = []
     for (const name of new Set(subjects)) {
       const done = `${dryRun ? "would delete" : "deleted"} ${nameOf(name)}${permanent ? " permanently" : ""}`
@@ -128,5 +134,5 @@ export const remove = (flags: DeleteFlags, ...subjects: string[]): Promise<void>
         changes.push({ name, done, data: { versions: [], permanent, dryRun }, error })
       }
     }
-    return printChanges(changes, flags.output, say)
+    return printChanges(io, changes, flags.output)
   })

@@ -6,6 +6,7 @@ import type { RegistryClient, SchemaVersion } from "../../client/schema/registry
 import { requestEach } from "../../client/schema/request-each.js"
 import { InvalidSchemaError } from "../../schema/format.js"
 import { CommandError, exitCodes, NotFoundError } from "../errors.js"
+import type { Io } from "../io.js"
 import { printLines } from "../output.js"
 import { say } from "../session.js"
 import { type RegistryFlags, withRegistry } from "./registry.js"
@@ -54,10 +55,11 @@ async function declarationsOf(
 }
 
 export const types = (
+  io: Io,
   flags: RegistryFlags & { readonly file?: string; readonly logicalTypes: boolean },
   ...patterns: string[]
-): Promise<void> =>
-  withRegistry(flags, async (registry) => {
+): Promise<number> =>
+  withRegistry(io, flags, async (registry) => {
     const subjects = await chosenSubjects(registry, patterns.length > 0 ? patterns : ["*"])
     const taken = new Set(globalNames)
     const parts: string[] = []
@@ -66,15 +68,15 @@ export const types = (
         parts.push(await declarationsOf(registry, found, taken, flags.logicalTypes))
       } catch (error) {
         if (!(error instanceof InvalidSchemaError)) throw error
-        say(`subject ${found.subject} gets no type: ${error.message}`)
+        say(io, `subject ${found.subject} gets no type: ${error.message}`)
       }
     }
     if (parts.length === 0) return exitCodes.failed
     const whole = ["// Written by `ottla schema types`. Do not edit.", ...parts].join("\n\n")
-    if (flags.file === undefined) printLines([whole])
+    if (flags.file === undefined) printLines(io, [whole])
     else {
       write(flags.file, `${whole}\n`)
-      say(`${flags.file} has the types of ${parts.length} ${parts.length === 1 ? "subject" : "subjects"}`)
+      say(io, `${flags.file} has the types of ${parts.length} ${parts.length === 1 ? "subject" : "subjects"}`)
     }
     return parts.length < subjects.length ? exitCodes.partial : exitCodes.ok
   })

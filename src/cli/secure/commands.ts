@@ -1,5 +1,6 @@
 /** Declares `ottla security`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { wholeNumber } from "../units.js"
 
 const days = {
@@ -18,7 +19,7 @@ const flags = { dir: folder("The folder that `ottla security init` has created")
 const one = (placeholder: string, brief: string) =>
   ({ kind: "tuple", parameters: [{ parse: String, brief, placeholder }] }) as const
 
-const init = buildCommand({
+const init = defineCommand({
   docs: {
     brief: "Create the certificates and settings of a secured cluster",
     fullDescription:
@@ -40,7 +41,7 @@ const init = buildCommand({
   loader: async () => (await import("./secure.js")).init,
 })
 
-const renew = buildCommand({
+const renew = defineCommand({
   docs: {
     brief: "Replace the keys and certificates of all nodes",
     fullDescription:
@@ -50,13 +51,13 @@ const renew = buildCommand({
   loader: async () => (await import("./secure.js")).renew,
 })
 
-const addNode = buildCommand({
+const addNode = defineCommand({
   docs: { brief: "Create the folder of a further broker", fullDescription: "Example: ottla security add-node kafka4" },
   parameters: { flags, positional: one("host", "Name or IP address, with an optional port") },
   loader: async () => (await import("./secure.js")).addNode,
 })
 
-const addClient = buildCommand({
+const addClient = defineCommand({
   docs: {
     brief: "Create a certificate and settings for a client",
     fullDescription:

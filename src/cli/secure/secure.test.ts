@@ -5,13 +5,13 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, test } from "node:test"
 import { loadServerConfig } from "../../config/server-config.js"
-import { runProgram } from "../fixtures/command.js"
+import { runOttla, runProgram } from "../fixtures/command.js"
 import { addressesOf, planNodes } from "./nodes.js"
 
 const root = mkdtempSync(join(tmpdir(), "ottla-secure-"))
 after(() => rmSync(root, { recursive: true }))
 const folder = join(root, "my cluster")
-const security = (...args: string[]) => runProgram(process.execPath, ["dist/ottla.js", "security", ...args])
+const security = (...args: string[]) => runOttla(["security", ...args])
 const read = (name: string): string => readFileSync(join(folder, name), "utf8")
 const modeOf = (name: string): number => statSync(join(folder, name)).mode & 0o777
 const created = await security("init", "--hosts", "a.test, a.test,[2001:db8::1]:7000,192.0.2.1", "--out", folder)

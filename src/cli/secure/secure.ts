@@ -11,6 +11,7 @@ import {
   type KeyAndCertificate,
 } from "../../security/tls/issue-certificates.js"
 import { CommandError, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { printLines } from "../output.js"
 import { runToExitCode } from "../session.js"
 import { type Cluster, createFolder, type Files, nodesText, readCluster, replaceFile } from "./cluster-folder.js"
@@ -30,8 +31,8 @@ interface Flags {
 
 const authorityDays = 20 * 365
 
-export const init = ({ hosts, out, days }: InitFlags): Promise<void> =>
-  report(async () => {
+export const init = (io: Io, { hosts, out, days }: InitFlags): Promise<number> =>
+  report(io, async () => {
     const nodes = planNodes(hosts)
     // With a name of its own, a client can trust the authorities of several clusters.
     const name = `Ottla CA ${randomBytes(4).toString("hex")}`
@@ -64,19 +65,19 @@ export const init = ({ hosts, out, days }: InitFlags): Promise<void> =>
     ]
   })
 
-export const renew = ({ dir, days }: Flags): Promise<void> =>
-  report(async () => {
+export const renew = (io: Io, { dir, days }: Flags): Promise<number> =>
+  report(io, async () => {
     const cluster = readCluster(dir)
     for (const node of cluster.nodes) {
       const path = join(dir, folderOf(node), "node.pem")
       replaceFile(path, await nodeKeyStore(cluster, node, days))
-      printLines([`Renewed ${path} for ${node.host} until ${expiryDate(days)}.`])
+      printLines(io, [`Renewed ${path} for ${node.host} until ${expiryDate(days)}.`])
     }
     return ["If a node runs in a copy of its folder, copy node.pem there. A restart is not needed."]
   })
 
-export const addNode = ({ dir, days }: Flags, host: string): Promise<void> =>
-  report(async () => {
+export const addNode = (io: Io, { dir, days }: Flags, host: string): Promise<number> =>
+  report(io, async () => {
     const cluster = readCluster(dir)
     const node = nextNode(cluster.nodes, host)
     createFolder(join(dir, folderOf(node)), await nodeFiles(cluster, node, days, undefined))
@@ -89,8 +90,8 @@ export const addNode = ({ dir, days }: Flags, host: string): Promise<void> =>
     ]
   })
 
-export const addClient = ({ dir, days }: Flags, name: string): Promise<void> =>
-  report(async () => {
+export const addClient = (io: Io, { dir, days }: Flags, name: string): Promise<number> =>
+  report(io, async () => {
     if (!/^[\p{L}\p{N}_.@-]{1,64}$/u.test(name))
       throw new UsageError(`${JSON.stringify(name)}: a name has 1 to 64 letters, digits and the characters _ . @ -`)
     if (name.toLowerCase() === nodeName)
@@ -111,13 +112,13 @@ export const addClient = ({ dir, days }: Flags, name: string): Promise<void> =>
   })
 
 /** Prints the lines of `work`, or its error. */
-const report = (work: () => Promise<string[]>): Promise<void> =>
-  runToExitCode(async () => {
+const report = (io: Io, work: () => Promise<string[]>): Promise<number> =>
+  runToExitCode(io, async () => {
     const lines = await work().catch((error: NodeJS.ErrnoException) => {
       if (error.syscall !== undefined) throw new CommandError(error.message)
       throw error instanceof SecuritySettingError ? new UsageError(error.message) : error
     })
-    printLines(lines)
+    printLines(io, lines)
     return undefined
   })
 

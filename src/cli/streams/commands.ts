@@ -1,6 +1,8 @@
 /** Declares `ottla streams`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { dryRun, listing, listingAliases, named, texts, yes } from "../flags.js"
+import type { Io } from "../io.js"
 import type { ResetFlags } from "./reset.js"
 import type { ShowFlags } from "./show.js"
 
@@ -9,16 +11,16 @@ const application = {
   parameters: [{ ...named("group", "Application id"), placeholder: "application" }],
 } as const
 
-const list = buildCommand({
+const list = defineCommand({
   docs: { brief: "List stream applications", fullDescription: "Example: ottla streams list -o json" },
   parameters: { flags: listing, aliases: listingAliases },
   loader: async () => {
     const { list } = await import("./show.js")
-    return (flags: ShowFlags) => list(flags)
+    return (io: Io, flags: ShowFlags) => list(io, flags)
   },
 })
 
-const describe = buildCommand({
+const describe = defineCommand({
   docs: {
     brief: "Show the members, tasks, lag and internal topics of an application",
     fullDescription: "Example: ottla streams describe word-count",
@@ -26,11 +28,11 @@ const describe = buildCommand({
   parameters: { flags: listing, aliases: listingAliases, positional: application },
   loader: async () => {
     const { describe } = await import("./show.js")
-    return (flags: ShowFlags, applicationId: string) => describe(flags, applicationId)
+    return (io: Io, flags: ShowFlags, applicationId: string) => describe(io, flags, applicationId)
   },
 })
 
-const reset = buildCommand({
+const reset = defineCommand({
   docs: {
     brief: "Delete the state of a stopped application, so that it processes its topics again",
     fullDescription:
@@ -56,7 +58,7 @@ const reset = buildCommand({
   },
   loader: async () => {
     const { reset } = await import("./reset.js")
-    return (flags: ResetFlags, applicationId: string) => reset(flags, applicationId)
+    return (io: Io, flags: ResetFlags, applicationId: string) => reset(io, flags, applicationId)
   },
 })
 

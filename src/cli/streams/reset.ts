@@ -3,6 +3,7 @@ import { locate } from "../../client/admin/positions.js"
 import { encodeCommitMetadata } from "../../streams/engine/commit-metadata.js"
 import { confirm } from "../confirm.js"
 import { CommandError, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { type Change, printChanges } from "../output.js"
 import { parsePosition } from "../position.js"
 import { runSession } from "../session.js"
@@ -27,10 +28,10 @@ const isRunning = (applicationId: string): CommandError =>
       "A process that was killed stays a member until its session ends, by default after 45 s",
   )
 
-export const reset = (flags: ResetFlags, applicationId: string): Promise<void> =>
-  runSession(flags, async ({ admin, env, say }) => {
+export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise<number> =>
+  runSession(io, flags, async ({ admin, env, say }) => {
     const { dryRun, keep = [], topic: further = [] } = flags
-    const position = parsePosition(flags.to, env.clock.wallMs())
+    const position = parsePosition(io, flags.to, env.clock.wallMs())
     const [group] = await describeGroups(admin, [applicationId])
     const topics = await topicsOf(admin, applicationId, group)
     const isKnown = group?.isApplication === true || topics.internal.length > 0
@@ -48,7 +49,7 @@ export const reset = (flags: ResetFlags, applicationId: string): Promise<void> =
     const committed = await admin.listGroupOffsets(applicationId)
     const moving = `move ${sources.join(", ") || "no topic"} to ${flags.to}`
     if (!dryRun)
-      await confirm(`Reset ${applicationId}: ${moving}, and delete ${deleted.join(", ") || "no topic"}?`, flags.yes)
+      await confirm(io, `Reset ${applicationId}: ${moving}, and delete ${deleted.join(", ") || "no topic"}?`, flags.yes)
 
     // A streams group keeps its topology until it is deleted. The coordinator refuses if a member has joined by now.
     const [removed] = dryRun || group === undefined ? [] : await admin.deleteGroups([applicationId])
@@ -83,7 +84,7 @@ export const reset = (flags: ResetFlags, applicationId: string): Promise<void> =
           error: deletions[index]?.error,
         })),
       ]
-      return printChanges(changes, flags.output, say)
+      return printChanges(io, changes, flags.output)
     } finally {
       if (!isComplete)
         say(`the reset is incomplete. Before you start the application, repeat it: ${again} --to=${flags.to}`)

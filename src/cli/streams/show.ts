@@ -1,6 +1,7 @@
 /** `ottla streams list` and `describe`. */
 import { NotFoundError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { jsonText, printLines, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { table, visible } from "../text.js"
@@ -13,13 +14,14 @@ export interface ShowFlags extends SessionFlags {
 export const noApplication = (applicationId: string): NotFoundError =>
   new NotFoundError(`there is no stream application ${applicationId}; ottla streams list shows all`)
 
-export const list = (flags: ShowFlags): Promise<void> =>
-  runSession(flags, async ({ admin }) => {
+export const list = (io: Io, flags: ShowFlags): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     const groupIds = (await admin.listGroups()).flatMap(({ groupId, type }) =>
       type === "consumer" || type === "share" ? [] : groupId,
     )
     const applications = (await describeGroups(admin, groupIds)).filter(({ isApplication }) => isApplication)
     printListing(
+      io,
       {
         rows: applications.map(({ applicationId, state, protocol, members }) => ({
           ...{ applicationId, state, protocol, members: members.length },
@@ -43,8 +45,8 @@ export const list = (flags: ShowFlags): Promise<void> =>
 const section = (head: readonly string[], rows: readonly (readonly string[])[]): string[] =>
   rows.length === 0 ? [] : ["", ...table(head, rows)]
 
-export const describe = (flags: ShowFlags, applicationId: string): Promise<void> =>
-  runSession(flags, async ({ admin }) => {
+export const describe = (io: Io, flags: ShowFlags, applicationId: string): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     const [group] = await describeGroups(admin, [applicationId])
     if (group === undefined) throw noApplication(applicationId)
     const topics = await topicsOf(admin, applicationId, group)
@@ -67,10 +69,10 @@ export const describe = (flags: ShowFlags, applicationId: string): Promise<void>
       lag: group.inputs.includes(topic) ? lagOf(topic) : null,
     }))
     const data = { applicationId, state, protocol, members, sources, internalTopics }
-    if (flags.output === "name") printLines([applicationId])
-    else if (flags.output !== "table") printLines([jsonText(data, flags.output === "json" ? 2 : undefined)])
+    if (flags.output === "name") printLines(io, [applicationId])
+    else if (flags.output !== "table") printLines(io, [jsonText(data, flags.output === "json" ? 2 : undefined)])
     else
-      printLines([
+      printLines(io, [
         `application ${visible(applicationId)}: ${state}, ${protocol} protocol, ${members.length} member${members.length === 1 ? "" : "s"}`,
         ...section(
           ["MEMBER", "HOST", "ENDPOINT", "ACTIVE", "STANDBY"],

@@ -1,10 +1,11 @@
 /** Declares `ottla tap`: its options and help. The work of the command is loaded when it is called. */
-import { buildCommand } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { connection, parsed, text, texts } from "../flags.js"
+import type { Io } from "../io.js"
 import { parseDuration, wholeNumber } from "../units.js"
 import type { TapFlags } from "./tap.js"
 
-export const tapCommand = buildCommand({
+export const tapCommand = defineCommand({
   docs: {
     brief: "Show the requests and responses between clients and brokers",
     fullDescription:
@@ -44,6 +45,6 @@ export const tapCommand = buildCommand({
   },
   loader: async () => {
     const { tap } = await import("./tap.js")
-    return (flags: TapFlags) => tap(flags)
+    return (io: Io, flags: TapFlags) => tap(io, flags)
   },
 })

@@ -6,7 +6,7 @@ import type { RunningTool } from "../../../verify/harness/running-tool.js"
 import { Client } from "../../client/index.js"
 import { type Broker, createBroker } from "../../testing/index.js"
 import { jsonKeys } from "../json-schema.js"
-import { runProgram } from "../fixtures/command.js"
+import { runOttla } from "../fixtures/command.js"
 import type { Exchange } from "./exchange.js"
 
 /** `ottla tap` as a child process. The brokers run in the process of the test. */
@@ -69,7 +69,7 @@ test("only exchanges that match the options are reported, and the tap ends after
 test("an unknown API, an address that clients cannot use and an unreachable broker cause an error", async () => {
   const nowhere = `127.0.0.1:${await freePort()}`
   const fails = async (code: number, pattern: RegExp, ...args: string[]) => {
-    const ran = await runProgram(process.execPath, ["dist/ottla.js", "tap", "-b", nowhere, ...args])
+    const ran = await runOttla(["tap", "-b", nowhere, ...args])
     assert.match(ran.err, pattern)
     assert.equal(ran.code, code)
   }

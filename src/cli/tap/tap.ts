@@ -14,8 +14,9 @@ import { apiNames } from "../../protocol/api-names.js"
 import type { ConnectionSecurity } from "../../security/connection-security.js"
 import { connectionOf } from "../connection/connection.js"
 import { CommandError, exitCodes, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { jsonText } from "../output.js"
-import { exitCodeOf, reasonOf, say, type SessionFlags } from "../session.js"
+import { exitCodeOf, logOptions, reasonOf, say, type SessionFlags } from "../session.js"
 import { addressText, BrokerPorts } from "./broker-ports.js"
 import type { Exchange } from "./exchange.js"
 import { exchangeLines } from "./exchange-lines.js"
@@ -46,28 +47,29 @@ const unreadTextMax = 16 << 20
 const receiveBufferBytes = 64 << 10
 const handshakeMsMax = 10_000
 
-export async function tap(flags: TapFlags): Promise<void> {
+export async function tap(io: Io, flags: TapFlags): Promise<number> {
   try {
     const listen = parseListen(flags)
     const isWanted = filterOf(flags)
-    const env = createNodeEnv({ json: false })
-    const { bootstrap, security, hasCertificate } = await connectionOf(env, flags)
+    const env = createNodeEnv(logOptions(io))
+    const { bootstrap, security, hasCertificate } = await connectionOf(io, env, flags)
     if (hasCertificate && !isLoopbackHost(listen.host))
       throw new UsageError(`--listen ${flags.listen}: other machines would use your client certificate; use 127.0.0.1`)
     if (security.encrypt !== undefined)
       say(
+        io,
         `the tap uses TLS to the brokers; its clients use ${security.login ? "SASL_PLAINTEXT and their own login" : "PLAINTEXT"}`,
       )
-    const run = new TapRun(env, flags, listen, isWanted, security.encrypt)
+    const run = new TapRun(io, env, flags, listen, isWanted, security.encrypt)
     await run.start(parseBootstrap(bootstrap))
     await run.ended
     await run.stop()
-    process.exitCode = exitCodes.ok
+    return exitCodes.ok
   } catch (error) {
     const code = exitCodeOf(error)
     if (code === undefined) throw error
-    say(reasonOf(error))
-    process.exitCode = code
+    say(io, reasonOf(error))
+    return code
   }
 }
 
@@ -116,6 +118,7 @@ class TapRun {
   #leftOut = 0
 
   constructor(
+    private readonly io: Io,
     private readonly env: Env,
     private readonly flags: TapFlags,
     private readonly listen: PeerAddress,
@@ -125,8 +128,13 @@ class TapRun {
     this.ended = new Promise((resolve) => {
       this.#end = resolve
     })
-    whenAskedToStop(this.#end)
-    this.#ports = new BrokerPorts(env.network, listen, (client, broker) => void this.#accept(client, broker), say)
+    whenAskedToStop(io, this.#end)
+    this.#ports = new BrokerPorts(
+      env.network,
+      listen,
+      (client, broker) => void this.#accept(client, broker),
+      (line) => say(io, line),
+    )
     this.#tap = {
       env,
       topicNames: new TopicNames(),
@@ -135,7 +143,7 @@ class TapRun {
       receiveBuffer: Buffer.allocUnsafeSlow(receiveBufferBytes),
       localOf: (broker) => this.#ports.localOf(broker),
       onExchange: (exchange) => this.#print(exchange),
-      say,
+      say: (line) => say(io, line),
     }
   }
 
@@ -144,7 +152,7 @@ class TapRun {
     const broker = await this.#firstThatAnswers(bootstrap)
     try {
       const local = await this.#ports.open(broker)
-      say(`tap is ready: connect to ${addressText(local)} for ${addressText(broker)}; Ctrl-C stops it`)
+      say(this.io, `tap is ready: connect to ${addressText(local)} for ${addressText(broker)}; Ctrl-C stops it`)
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error
       const why = error.code === "EADDRINUSE" ? "the port is in use" : error.code
@@ -193,7 +201,7 @@ class TapRun {
       this.#connections.add(connection)
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error
-      say(`${addressText(address)}: ${reasonText(error)}; the connection of a client was closed`)
+      say(this.io, `${addressText(address)}: ${reasonText(error)}; the connection of a client was closed`)
       client.destroy()
     }
   }
@@ -201,14 +209,15 @@ class TapRun {
   #print(exchange: Exchange): void {
     const { count = Number.POSITIVE_INFINITY, output } = this.flags
     if (this.#printed >= count || !this.isWanted(exchange)) return
-    if (process.stdout.writableLength > unreadTextMax) {
+    if (this.io.stdout.writableLength > unreadTextMax) {
       this.#leftOut++
       return
     }
-    if (this.#leftOut > 0) say(`${this.#leftOut} requests are not printed, because the output is read too slowly`)
+    if (this.#leftOut > 0)
+      say(this.io, `${this.#leftOut} requests are not printed, because the output is read too slowly`)
     this.#leftOut = 0
     const lines = output === "json" ? [jsonText(exchange)] : exchangeLines(exchange).map(visible)
-    process.stdout.write(`${lines.join("\n")}\n`)
+    this.io.stdout.write(`${lines.join("\n")}\n`)
     if (++this.#printed === count) this.#end()
   }
 }

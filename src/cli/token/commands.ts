@@ -1,5 +1,6 @@
 /** Declares `ottla token`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { listing, listingAliases, parsed, text, texts } from "../flags.js"
 import { parseDuration } from "../units.js"
 
@@ -9,7 +10,7 @@ const withPeriod = {
   positional: { kind: "tuple", parameters: [{ brief: "Id of the token", parse: String, placeholder: "id" }] },
 } as const
 
-const create = buildCommand({
+const create = defineCommand({
   docs: {
     brief: "Create a token with which a program logs in as its owner",
     fullDescription:
@@ -27,7 +28,7 @@ const create = buildCommand({
   loader: async () => (await import("./tokens.js")).create,
 })
 
-const list = buildCommand({
+const list = defineCommand({
   docs: { brief: "List tokens without their secrets", fullDescription: "Example: ottla token list" },
   parameters: {
     flags: { ...listing, owner: text("user", "Only tokens that this user owns or may renew") },
@@ -36,13 +37,13 @@ const list = buildCommand({
   loader: async () => (await import("./tokens.js")).list,
 })
 
-const renew = buildCommand({
+const renew = defineCommand({
   docs: { brief: "Extend a token", fullDescription: "Example: ottla token renew 7Kx2mQ0aT1uVb3cDe4FgHw --period 12h" },
   parameters: withPeriod,
   loader: async () => (await import("./tokens.js")).renew,
 })
 
-const expire = buildCommand({
+const expire = defineCommand({
   docs: {
     brief: "End a token now, or after a period",
     fullDescription: "Example: ottla token expire 7Kx2mQ0aT1uVb3cDe4FgHw",

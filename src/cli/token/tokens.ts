@@ -2,6 +2,7 @@
 import { principalOf } from "../../security/acl-rules.js"
 import { NotFoundError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { printChanges, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 
@@ -25,8 +26,8 @@ export interface PeriodFlags extends SessionFlags {
 /** A broker without a limit returns a time that no date can hold. */
 const timeText = (ms: number): string => new Date(ms).toJSON()?.replace(/\.\d+/, "") ?? "never"
 
-export const create = (flags: CreateFlags): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const create = (io: Io, flags: CreateFlags): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     const token = await admin.createDelegationToken({
       owner: flags.owner && principalOf(flags.owner),
       renewers: flags.renewer?.map(principalOf),
@@ -36,15 +37,16 @@ export const create = (flags: CreateFlags): Promise<void> =>
       `# token ${token.tokenId} of ${token.owner}, valid until ${timeText(token.expiresMs)}; use it with a SCRAM mechanism`,
       `sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="${token.tokenId}" password="${token.hmac}" tokenauth="true";`,
     ].join("\n")
-    return printChanges([{ name: token.tokenId, done, data: token }], flags.output, say)
+    return printChanges(io, [{ name: token.tokenId, done, data: token }], flags.output)
   })
 
-export const list = (flags: ListFlags): Promise<void> =>
-  runSession(flags, async ({ admin }) => {
+export const list = (io: Io, flags: ListFlags): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     const tokens = await admin.describeDelegationTokens(
       flags.owner === undefined ? undefined : [principalOf(flags.owner)],
     )
     printListing(
+      io,
       {
         rows: tokens.map(({ hmac: _, ...token }) => token).sort((a, b) => a.issuedMs - b.issuedMs),
         columns: [
@@ -64,17 +66,13 @@ export const list = (flags: ListFlags): Promise<void> =>
 
 const changeEnd =
   (method: "renewDelegationToken" | "expireDelegationToken") =>
-  (flags: PeriodFlags, name: string): Promise<void> =>
-    runSession(flags, async ({ admin, say }) => {
+  (io: Io, flags: PeriodFlags, name: string): Promise<number> =>
+    runSession(io, flags, async ({ admin }) => {
       const token = (await admin.describeDelegationTokens()).find(({ tokenId }) => tokenId === name)
       // The argument is not repeated, because Kafka's tool takes the secret in its place.
       if (token === undefined) throw new NotFoundError("there is no token with this id; see ottla token list")
       const data = await admin[method](token.hmac, { periodMs: flags.period })
-      return printChanges(
-        [{ name, done: `token ${name} ends at ${timeText(data.expiresMs)}`, data }],
-        flags.output,
-        say,
-      )
+      return printChanges(io, [{ name, done: `token ${name} ends at ${timeText(data.expiresMs)}`, data }], flags.output)
     })
 
 export const renew = changeEnd("renewDelegationToken")

@@ -8,6 +8,7 @@ import { sayMeant } from "../config/configs.js"
 import { changesOf, differences } from "../config/settings.js"
 import { confirm } from "../confirm.js"
 import { CommandError, NotFoundError, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 import { type Change, printChanges } from "../output.js"
 import { locate } from "../../client/admin/positions.js"
 import { parsePosition } from "../position.js"
@@ -15,8 +16,8 @@ import { runSession, type Session } from "../session.js"
 import { confirmTieringOff, mirrorsOfTopics, sayHowToTier, sayOverwritten, switchesTieringOff } from "./consequences.js"
 import type { AlterFlags, DeleteFlags, TrimFlags } from "./topics.js"
 
-export const alter = (flags: AlterFlags, name: string): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const alter = (io: Io, flags: AlterFlags, name: string): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
     const { partitions: count, config = [], unset = [], dryRun } = flags
     if (count === undefined && config.length === 0 && unset.length === 0)
       throw new UsageError("give at least one of --partitions, --config name=value and --unset name")
@@ -41,7 +42,7 @@ export const alter = (flags: AlterFlags, name: string): Promise<void> =>
     // If the partitions cannot be changed, the settings must not change either.
     let error = await change({ validateOnly: true })
     if (error === undefined && !dryRun) {
-      if (switchesTieringOff(before!.configs, changes)) await confirmTieringOff(name, flags.yes)
+      if (switchesTieringOff(before!.configs, changes)) await confirmTieringOff(io, name, flags.yes)
       error = await change({ validateOnly: false })
     }
     const done = [`topic ${name} ${dryRun ? "would be" : "was"} changed:`, ...lines].join("\n")
@@ -50,7 +51,7 @@ export const alter = (flags: AlterFlags, name: string): Promise<void> =>
       configs: Object.fromEntries(diff.map(({ setting, before: was, after }) => [setting, { before: was, after }])),
       dryRun,
     }
-    const exitCode = printChanges([{ name, done, data, error }], flags.output, say)
+    const exitCode = printChanges(io, [{ name, done, data, error }], flags.output)
     if (error !== undefined) await sayMeant("topic", changes, say)
     else {
       await sayOverwritten({ admin, say }, before!.configs, changes)
@@ -61,14 +62,14 @@ export const alter = (flags: AlterFlags, name: string): Promise<void> =>
     return exitCode
   })
 
-export const remove = (flags: DeleteFlags, names: readonly string[]): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const remove = (io: Io, flags: DeleteFlags, names: readonly string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
     const { dryRun, ifExists } = flags
     const isGone = (error: ClientError | undefined) =>
       error instanceof BrokerError && error.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION
     for (const [name, mirror] of await mirrorsOfTopics(admin, names))
       say(`the mirror ${mirror} copies ${name} again after a deletion, unless it is in its mirror.topics.exclude`)
-    if (!dryRun) await confirm(`Delete ${names.join(", ")} with all records?`, flags.yes)
+    if (!dryRun) await confirm(io, `Delete ${names.join(", ")} with all records?`, flags.yes)
     const results = dryRun ? await admin.describeTopics(names) : await admin.deleteTopics(names)
     const changes = results.map(({ name, error }): Change => {
       const missing = isGone(error)
@@ -79,20 +80,20 @@ export const remove = (flags: DeleteFlags, names: readonly string[]): Promise<vo
         error: ifExists && missing ? undefined : error,
       }
     })
-    return printChanges(changes, flags.output, say)
+    return printChanges(io, changes, flags.output)
   })
 
-export const trim = (flags: TrimFlags, topic: string): Promise<void> =>
-  runSession(flags, async (session) => {
-    const { admin, env, say } = session
+export const trim = (io: Io, flags: TrimFlags, topic: string): Promise<number> =>
+  runSession(io, flags, async (session) => {
+    const { admin, env } = session
     const { dryRun } = flags
-    const position = parsePosition(flags.before, env.clock.wallMs())
+    const position = parsePosition(io, flags.before, env.clock.wallMs())
     const located = await locate(admin, await partitionsOf(session, topic, flags.partition), position)
     const mirror = (await mirrorsOfTopics(admin, [topic])).get(topic)
     if (mirror !== undefined)
       throw new CommandError(`${topic} is read-only, because the mirror ${mirror} copies it. Trim it in the source`)
     const records = located.reduce((sum, { offset, start }) => sum + (offset - start), 0n)
-    if (!dryRun) await confirm(`Delete ${records} records of ${topic}?`, flags.yes)
+    if (!dryRun) await confirm(io, `Delete ${records} records of ${topic}?`, flags.yes)
     const results = dryRun
       ? undefined
       : await admin.deleteRecords(located.map((each) => ({ ...each, before: each.offset })))
@@ -105,7 +106,7 @@ export const trim = (flags: TrimFlags, topic: string): Promise<void> =>
         error: results?.[index]?.error,
       }
     })
-    return printChanges(changes, flags.output, say)
+    return printChanges(io, changes, flags.output)
   })
 
 /** The given partitions of a topic, or all. Errors: NotFoundError. */

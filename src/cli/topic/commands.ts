@@ -1,12 +1,14 @@
 /** Declares `ottla topic`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { dryRun, listing, listingAliases, names, oneName, parsed, text, texts, yes } from "../flags.js"
+import type { Io } from "../io.js"
 import { parsePartitions, parseSetting, wholeNumber } from "../units.js"
 import type { AlterFlags, CreateFlags, DeleteFlags, DescribeFlags, ListFlags, TrimFlags } from "./topics.js"
 
 const partitions = parsed(wholeNumber("--partitions", 1, 1_000_000), "count", "Number of partitions")
 
-const list = buildCommand({
+const list = defineCommand({
   docs: {
     brief: "List topics",
     fullDescription: "Example: ottla topic list -o json",
@@ -21,11 +23,11 @@ const list = buildCommand({
   },
   loader: async () => {
     const { list } = await import("./topics.js")
-    return (flags: ListFlags) => list(flags)
+    return (io: Io, flags: ListFlags) => list(io, flags)
   },
 })
 
-const create = buildCommand({
+const create = defineCommand({
   docs: {
     brief: "Create topics",
     fullDescription:
@@ -45,11 +47,11 @@ const create = buildCommand({
   },
   loader: async () => {
     const { create } = await import("./topics.js")
-    return (flags: CreateFlags, ...topics: string[]) => create(flags, topics)
+    return (io: Io, flags: CreateFlags, ...topics: string[]) => create(io, flags, topics)
   },
 })
 
-const describe = buildCommand({
+const describe = defineCommand({
   docs: {
     brief: "Show the partitions of a topic, their offsets and the settings",
     fullDescription: "Example: ottla topic describe orders",
@@ -57,11 +59,11 @@ const describe = buildCommand({
   parameters: { flags: listing, aliases: listingAliases, positional: names("topic", "Name of the topic") },
   loader: async () => {
     const { describe } = await import("./topics.js")
-    return (flags: DescribeFlags, ...topics: string[]) => describe(flags, topics)
+    return (io: Io, flags: DescribeFlags, ...topics: string[]) => describe(io, flags, topics)
   },
 })
 
-const alter = buildCommand({
+const alter = defineCommand({
   docs: {
     brief: "Change the number of partitions or the settings of a topic",
     fullDescription:
@@ -81,11 +83,11 @@ const alter = buildCommand({
   },
   loader: async () => {
     const { alter } = await import("./change.js")
-    return (flags: AlterFlags, topic: string) => alter(flags, topic)
+    return (io: Io, flags: AlterFlags, topic: string) => alter(io, flags, topic)
   },
 })
 
-const remove = buildCommand({
+const remove = defineCommand({
   docs: {
     brief: "Delete topics with all records",
     fullDescription:
@@ -103,11 +105,11 @@ const remove = buildCommand({
   },
   loader: async () => {
     const { remove } = await import("./change.js")
-    return (flags: DeleteFlags, ...topics: string[]) => remove(flags, topics)
+    return (io: Io, flags: DeleteFlags, ...topics: string[]) => remove(io, flags, topics)
   },
 })
 
-const trim = buildCommand({
+const trim = defineCommand({
   docs: {
     brief: "Delete the oldest records of a topic",
     fullDescription:
@@ -126,11 +128,11 @@ const trim = buildCommand({
   },
   loader: async () => {
     const { trim } = await import("./change.js")
-    return (flags: TrimFlags, topic: string) => trim(flags, topic)
+    return (io: Io, flags: TrimFlags, topic: string) => trim(io, flags, topic)
   },
 })
 
-const tier = buildCommand({
+const tier = defineCommand({
   docs: {
     brief: "Show which records of a topic are on the disks and in tiered storage",
     fullDescription:
@@ -139,7 +141,7 @@ const tier = buildCommand({
   parameters: { flags: listing, aliases: listingAliases, positional: oneName("topic", "Name of the topic") },
   loader: async () => {
     const { tier } = await import("./tier.js")
-    return (flags: DescribeFlags, topic: string) => tier(flags, topic)
+    return (io: Io, flags: DescribeFlags, topic: string) => tier(io, flags, topic)
   },
 })
 

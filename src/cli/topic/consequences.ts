@@ -2,6 +2,7 @@
 import { matching, ownedSettings, patternsOf } from "../../client/admin/mirror-rules.js"
 import type { ClientError, ConfigChange, ConfigEntry } from "../../client/index.js"
 import { confirm } from "../confirm.js"
+import type { Io } from "../io.js"
 import type { Session } from "../session.js"
 
 const settingOf = (configs: readonly ConfigEntry[], name: string): string | undefined =>
@@ -12,8 +13,8 @@ export const switchesTieringOff = (before: readonly ConfigEntry[], changes: read
   changes.some(({ name, value }) => name === "remote.storage.enable" && value?.trim().toLowerCase() !== "true")
 
 /** Errors: as `confirm`. */
-export const confirmTieringOff = (topic: string, yes: boolean): Promise<void> =>
-  confirm(`Delete the records of ${topic} that are only in the object store?`, yes)
+export const confirmTieringOff = (io: Io, topic: string, yes: boolean): Promise<void> =>
+  confirm(io, `Delete the records of ${topic} that are only in the object store?`, yes)
 
 /** Kafka's text of this refusal does not name the setting. */
 export function sayHowToTier(errors: readonly (ClientError | undefined)[], say: Session["say"]): void {

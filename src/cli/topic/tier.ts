@@ -1,6 +1,7 @@
 /** `ottla topic tier`: shows which records of a topic are on the leaders' disks, and which in the object store. */
 import { offsetRange, type RemoteLog, usesStore } from "../../client/admin/remote-logs.js"
 import { CommandError, exitCodes } from "../errors.js"
+import type { Io } from "../io.js"
 import { type Column, exitCodeOfAll, listingLines, printLines } from "../output.js"
 import { runSession } from "../session.js"
 import { sizeText } from "../text.js"
@@ -25,8 +26,8 @@ const columns: readonly Column<Row>[] = [
 ]
 
 /** The exit code is 1 if a leader reports a problem. */
-export const tier = (flags: DescribeFlags, topic: string): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const tier = (io: Io, flags: DescribeFlags, topic: string): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
     const [described] = await admin.describeTopics([topic])
     if (described!.error !== undefined) throw described!.error
     if (!(await admin.mirrors.isSupported()))
@@ -34,7 +35,7 @@ export const tier = (flags: DescribeFlags, topic: string): Promise<void> =>
     const logs = await admin.describeRemoteLogs(described!.partitions.map(({ partition }) => ({ topic, partition })))
     const rows = logs.flatMap((each) => (each.error === undefined ? [each] : []))
     const nameOf = ({ partition }: Row) => `${topic}-${partition}`
-    printLines([
+    printLines(io, [
       ...(flags.output === "table" && rows.length > 0 ? [summary(topic, rows)] : []),
       ...listingLines({ rows, columns, nameOf, none: "" }, flags.output),
     ])

@@ -3,6 +3,7 @@ import { BrokerError, type ConfigEntry, type NewTopic, type PartitionDescription
 import { Errors } from "../../protocol/errors.js"
 import { sayMeant } from "../config/configs.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { exitCodeOfAll, jsonText, printLines, printListing, printChanges } from "../output.js"
 import { runSession, type Session, type SessionFlags } from "../session.js"
 import { table } from "../text.js"
@@ -46,10 +47,11 @@ export interface TrimFlags extends DescribeFlags {
   readonly dryRun: boolean
 }
 
-export const list = (flags: ListFlags): Promise<void> =>
-  runSession(flags, async ({ admin }) => {
+export const list = (io: Io, flags: ListFlags): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     const topics = await admin.listTopics({ includeInternal: flags.internal })
     printListing(
+      io,
       {
         rows: topics.filter(({ name }) => flags.match === undefined || name.includes(flags.match)),
         columns: [
@@ -65,8 +67,8 @@ export const list = (flags: ListFlags): Promise<void> =>
     return undefined
   })
 
-export const create = (flags: CreateFlags, names: readonly string[]): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const create = (io: Io, flags: CreateFlags, names: readonly string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
     const { partitions, replicas: replicationFactor, config = [], ifNotExists, dryRun } = flags
     const configs = Object.fromEntries(config.map(([name, value]) => [name, settingValue(name, value)]))
     const topics = names.map((name): NewTopic => ({ name, partitions, replicationFactor, configs }))
@@ -85,7 +87,7 @@ export const create = (flags: CreateFlags, names: readonly string[]): Promise<vo
         data: { partitions: each.partitions, replicationFactor: each.replicationFactor, dryRun },
       }
     })
-    const exitCode = printChanges(changes, flags.output, say)
+    const exitCode = printChanges(io, changes, flags.output)
     if (config.length > 0) {
       const { sayEffects } = await import("../config/effects.js")
       await sayEffects(
@@ -120,8 +122,8 @@ interface Described {
   readonly configs: Readonly<Record<string, string | null>>
 }
 
-export const describe = (flags: DescribeFlags, names: readonly string[]): Promise<void> =>
-  runSession(flags, async (session) => {
+export const describe = (io: Io, flags: DescribeFlags, names: readonly string[]): Promise<number> =>
+  runSession(io, flags, async (session) => {
     const described = await session.admin.describeTopics(names)
     for (const { error } of described) if (error !== undefined) session.say(error.message)
     const found = described.flatMap((each) => (each.error === undefined ? [each] : []))
@@ -136,10 +138,22 @@ export const describe = (flags: DescribeFlags, names: readonly string[]): Promis
         configs: overrides(configs[index]!.error === undefined ? configs[index]!.configs : []),
       }),
     )
-    if (flags.output === "json") printLines([jsonText(rows, 2)])
-    else if (flags.output === "jsonl") printLines(rows.map((row) => jsonText(row)))
-    else if (flags.output === "name") printLines(rows.map(({ name }) => name))
-    else printLines(rows.flatMap((row, index) => [...(index > 0 ? [""] : []), ...describedLines(row)]))
+    if (flags.output === "json") printLines(io, [jsonText(rows, 2)])
+    else if (flags.output === "jsonl")
+      printLines(
+        io,
+        rows.map((row) => jsonText(row)),
+      )
+    else if (flags.output === "name")
+      printLines(
+        io,
+        rows.map(({ name }) => name),
+      )
+    else
+      printLines(
+        io,
+        rows.flatMap((row, index) => [...(index > 0 ? [""] : []), ...describedLines(row)]),
+      )
     return exitCodeOfAll(described.map(({ error }) => error))
   })
 

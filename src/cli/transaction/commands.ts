@@ -1,13 +1,15 @@
 /** Declares `ottla transaction`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { listing, listingAliases, yes } from "../flags.js"
+import type { Io } from "../io.js"
 import type { AbortFlags, DescribeFlags, ListFlags } from "./transactions.js"
 
 const transactionalId = { brief: "Transactional id", parse: String, placeholder: "id" } as const
 
 const states = ["Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"] as const
 
-const list = buildCommand({
+const list = defineCommand({
   docs: {
     brief: "List transactional ids",
     fullDescription:
@@ -23,11 +25,11 @@ const list = buildCommand({
   },
   loader: async () => {
     const { list } = await import("./transactions.js")
-    return (flags: ListFlags) => list(flags)
+    return (io: Io, flags: ListFlags) => list(io, flags)
   },
 })
 
-const describe = buildCommand({
+const describe = defineCommand({
   docs: {
     brief: "Show the state and the partitions of transactions",
     fullDescription: "Example: ottla transaction describe payments",
@@ -39,11 +41,11 @@ const describe = buildCommand({
   },
   loader: async () => {
     const { describe } = await import("./transactions.js")
-    return (flags: DescribeFlags, ...ids: string[]) => describe(flags, ids)
+    return (io: Io, flags: DescribeFlags, ...ids: string[]) => describe(io, flags, ids)
   },
 })
 
-const abort = buildCommand({
+const abort = defineCommand({
   docs: {
     brief: "Abort open transactions",
     fullDescription:
@@ -60,7 +62,7 @@ const abort = buildCommand({
   },
   loader: async () => {
     const { abort } = await import("./transactions.js")
-    return (flags: AbortFlags, ...ids: string[]) => abort(flags, ids)
+    return (io: Io, flags: AbortFlags, ...ids: string[]) => abort(io, flags, ids)
   },
 })
 

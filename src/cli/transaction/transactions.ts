@@ -3,6 +3,7 @@ import { partitionsText } from "../../base/partitions-text.js"
 import { confirm } from "../confirm.js"
 import { UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { exitCodeOfAll, printChanges, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { durationText } from "../text.js"
@@ -22,10 +23,11 @@ export interface AbortFlags extends DescribeFlags {
   readonly hanging: boolean
 }
 
-export const list = (flags: ListFlags): Promise<void> =>
-  runSession(flags, async ({ admin }) => {
+export const list = (io: Io, flags: ListFlags): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     if (flags.hanging) {
       printListing(
+        io,
         {
           rows: await findAllHanging(admin),
           columns: [
@@ -42,6 +44,7 @@ export const list = (flags: ListFlags): Promise<void> =>
       return undefined
     }
     printListing(
+      io,
       {
         rows: await admin.listTransactions({ states: flags.state === undefined ? [] : [flags.state] }),
         columns: [
@@ -61,12 +64,13 @@ export const list = (flags: ListFlags): Promise<void> =>
     return undefined
   })
 
-export const describe = (flags: DescribeFlags, ids: readonly string[]): Promise<void> =>
-  runSession(flags, async ({ admin, env, say }) => {
+export const describe = (io: Io, flags: DescribeFlags, ids: readonly string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin, env, say }) => {
     const described = await admin.describeTransactions(ids)
     for (const { error } of described) if (error !== undefined) say(error.message)
     const nowMs = env.clock.wallMs()
     printListing(
+      io,
       {
         rows: described.flatMap((each) => (each.error === undefined ? [each] : [])),
         columns: [
@@ -89,14 +93,14 @@ export const describe = (flags: DescribeFlags, ids: readonly string[]): Promise<
     return exitCodeOfAll(described.map(({ error }) => error))
   })
 
-export const abort = (flags: AbortFlags, ids: readonly string[]): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const abort = (io: Io, flags: AbortFlags, ids: readonly string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
     if (flags.hanging === ids.length > 0) throw new UsageError("name transactional ids, or give --hanging")
     if (flags.hanging) {
       const hanging = await findAllHanging(admin)
       const places = hanging.map(({ topic, partition }) => `${topic}-${partition}`).join(", ")
       if (hanging.length === 0) say("no transaction hangs")
-      else await confirm(`Abort the open transactions in ${places}?`, flags.yes)
+      else await confirm(io, `Abort the open transactions in ${places}?`, flags.yes)
       const results = await admin.abortHangingTransactions(hanging)
       const changes = results.map(({ topic, partition, error }) => ({
         name: `${topic}-${partition}`,
@@ -104,12 +108,16 @@ export const abort = (flags: AbortFlags, ids: readonly string[]): Promise<void> 
         data: {},
         error,
       }))
-      return printChanges(changes, flags.output, say)
+      return printChanges(io, changes, flags.output)
     }
     const described = await admin.describeTransactions(ids)
     const open = described.flatMap((each) => (each.error === undefined && isOpen(each) ? [each.transactionalId] : []))
     if (open.length > 0)
-      await confirm(`Abort the transactions of ${open.join(", ")}? Their producers must be created again.`, flags.yes)
+      await confirm(
+        io,
+        `Abort the transactions of ${open.join(", ")}? Their producers must be created again.`,
+        flags.yes,
+      )
     const aborted = new Map((await admin.fenceProducers(open)).map((each) => [each.transactionalId, each]))
     const changes = described.map(({ transactionalId: name, error }) => ({
       name,
@@ -117,7 +125,7 @@ export const abort = (flags: AbortFlags, ids: readonly string[]): Promise<void> 
       data: {},
       error: error ?? aborted.get(name)?.error,
     }))
-    return printChanges(changes, flags.output, say)
+    return printChanges(io, changes, flags.output)
   })
 
 const isOpen = ({ state }: { readonly state: string }): boolean => state === "Ongoing"

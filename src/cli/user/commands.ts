@@ -1,5 +1,6 @@
 /** Declares `ottla user`: its commands, options and help. The work of a command is loaded when it is called. */
-import { buildCommand, buildRouteMap } from "@stricli/core"
+import { buildRouteMap } from "@stricli/core"
+import { defineCommand } from "../define-command.js"
 import { listing, listingAliases, parsed, toggle, yes } from "../flags.js"
 import { wholeNumber } from "../units.js"
 
@@ -20,7 +21,7 @@ const withPassword = {
   positional: { kind: "tuple", parameters: [user] },
 } as const
 
-const create = buildCommand({
+const create = defineCommand({
   docs: {
     brief: "Create a user",
     fullDescription:
@@ -30,7 +31,7 @@ const create = buildCommand({
   loader: async () => (await import("./users.js")).create,
 })
 
-const password = buildCommand({
+const password = defineCommand({
   docs: {
     brief: "Change the password of a user",
     fullDescription:
@@ -40,13 +41,13 @@ const password = buildCommand({
   loader: async () => (await import("./users.js")).password,
 })
 
-const list = buildCommand({
+const list = defineCommand({
   docs: { brief: "List the users", fullDescription: "Example: ottla user list" },
   parameters: { flags: listing, aliases: listingAliases },
   loader: async () => (await import("./users.js")).list,
 })
 
-const remove = buildCommand({
+const remove = defineCommand({
   docs: {
     brief: "Delete users",
     fullDescription: "Their ACLs stay. Remove them with `ottla acl delete`.\nExample: ottla user delete alice --yes",

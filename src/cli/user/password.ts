@@ -2,24 +2,25 @@
 import { createInterface } from "node:readline"
 import { decodeText } from "../../base/text-encoding.js"
 import { CommandError, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
 
 const passwordBytesMax = 4096
 
 /** Errors: CommandError. */
-export async function readPassword(): Promise<string> {
-  const password = process.stdin.isTTY ? await fromTerminal() : await fromInput()
+export async function readPassword(io: Io): Promise<string> {
+  const password = io.stdin.isTTY ? await fromTerminal(io) : await fromInput(io)
   if (password === "") throw new UsageError("the password is empty; pass it on standard input, or use --generate")
   return password
 }
 
-async function fromTerminal(): Promise<string> {
+async function fromTerminal(io: Io): Promise<string> {
   // Without an output, the typed characters are not shown.
-  const terminal = createInterface({ input: process.stdin, terminal: true, historySize: 0 })
+  const terminal = createInterface({ input: io.stdin, terminal: true, historySize: 0 })
   const lines = terminal[Symbol.asyncIterator]()
   const ask = async (question: string): Promise<string> => {
-    process.stderr.write(question)
+    io.stderr.write(question)
     const { done, value } = await lines.next()
-    process.stderr.write("\n")
+    io.stderr.write("\n")
     if (done) throw new CommandError("nothing was changed")
     return value
   }
@@ -32,9 +33,9 @@ async function fromTerminal(): Promise<string> {
   }
 }
 
-async function fromInput(): Promise<string> {
+async function fromInput(io: Io): Promise<string> {
   let bytes = Buffer.alloc(0)
-  for await (const piece of process.stdin) {
+  for await (const piece of io.stdin) {
     bytes = Buffer.concat([bytes, piece])
     if (bytes.length > passwordBytesMax) throw new UsageError(`the password has more than ${passwordBytesMax} bytes`)
   }

@@ -4,6 +4,7 @@ import { BrokerError, type ScramMechanismName } from "../../client/index.js"
 import { confirm } from "../confirm.js"
 import { CommandError, NotFoundError, UsageError } from "../errors.js"
 import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
 import { type Change, printChanges, printListing } from "../output.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { visible } from "../text.js"
@@ -30,8 +31,8 @@ const userName = (text: string): string => text.replace(/^User:/, "")
 
 const setPassword =
   (isNew: boolean) =>
-  (flags: PasswordFlags, given: string): Promise<void> =>
-    runSession(flags, async ({ admin, env, say }) => {
+  (io: Io, flags: PasswordFlags, given: string): Promise<number> =>
+    runSession(io, flags, async ({ admin, env }) => {
       const { generate, mechanism, iterations, output } = flags
       if (generate && output === "name") throw new UsageError("--output name would not show the generated password")
       const name = userName(given)
@@ -40,7 +41,7 @@ const setPassword =
       if (isNew && user.error === undefined)
         throw new CommandError(`user ${name} exists; change its password with ottla user password`)
       if (!isNew && user.error !== undefined) throw new NotFoundError(`there is no user ${name}`)
-      const password = generate ? env.random.bytes(generatedBytes).toString("hex") : await readPassword()
+      const password = generate ? env.random.bytes(generatedBytes).toString("hex") : await readPassword(io)
       await setEveryPassword(
         admin,
         { name, password, mechanism, iterations },
@@ -48,15 +49,16 @@ const setPassword =
       )
       const what = isNew ? `created user ${name}` : `changed the password of user ${name}`
       const done = generate ? `${what}\npassword: ${password}` : what
-      return printChanges([{ name, done, data: { password: generate ? password : null } }], output, say)
+      return printChanges(io, [{ name, done, data: { password: generate ? password : null } }], output)
     })
 
 export const create = setPassword(true)
 export const password = setPassword(false)
 
-export const list = (flags: ListFlags): Promise<void> =>
-  runSession(flags, async ({ admin }) => {
+export const list = (io: Io, flags: ListFlags): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     printListing(
+      io,
       {
         rows: (await admin.describeUsers()).filter((user) => user.error === undefined),
         columns: [
@@ -71,10 +73,10 @@ export const list = (flags: ListFlags): Promise<void> =>
     return undefined
   })
 
-export const remove = (flags: DeleteFlags, ...given: string[]): Promise<void> =>
-  runSession(flags, async ({ admin, say }) => {
+export const remove = (io: Io, flags: DeleteFlags, ...given: string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
     const names = given.map(userName)
-    await confirm(`Delete user ${visible(names.join(", "))}?`, flags.yes)
+    await confirm(io, `Delete user ${visible(names.join(", "))}?`, flags.yes)
     const changes: Change[] = []
     for (const name of names) {
       const change = { name, done: `deleted user ${name}` }
@@ -86,5 +88,5 @@ export const remove = (flags: DeleteFlags, ...given: string[]): Promise<void> =>
         changes.push({ ...change, error })
       }
     }
-    return printChanges(changes, flags.output, say)
+    return printChanges(io, changes, flags.output)
   })
