@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { renameSync, writeFileSync } from "node:fs"
 import { after, before, test } from "node:test"
+import { eventually } from "../../../verify/harness/until.js"
 import { type Ran, RunningBroker } from "../fixtures/command.js"
 import { jsonKeys } from "../json-schema.js"
 
@@ -18,14 +19,12 @@ before(() =>
 )
 after(() => broker.stop())
 
-const triesMax = 50
-
-async function tierUntil(isReached: (ran: Ran) => boolean): Promise<Ran> {
-  for (let tries = 1; ; tries++) {
+function tierUntil(isReached: (ran: Ran) => boolean): Promise<Ran> {
+  return eventually("the expected state of the topic", async () => {
     const ran = await broker.run(["topic", "tier", "events"])
-    if (isReached(ran)) return ran
-    assert.ok(tries < triesMax, ran.out + ran.err)
-  }
+    assert.ok(isReached(ran), ran.out + ran.err)
+    return ran
+  })
 }
 
 test("topic tier shows what is stored where, and why copying fails; switching off needs a confirmation", async () => {
