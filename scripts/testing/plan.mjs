@@ -14,7 +14,7 @@ export const firstRun = "verify/first-run.process.test.ts"
 /** Loading and compiling a node takes seconds, so groups are large. Several groups are needed to use all cores. */
 const filesPerGroupMax = 60
 
-/** `x.test.ts` is quick, and other kinds are named, as in `x.slow.test.ts`. The examples use the built package. */
+/** `*.test.ts` is quick, and other kinds are named, as in `*.slow.test.ts`. The examples use the built package. */
 export const kindOf = (file) =>
   /\.(slow|process|browser)\.test\.ts$/.exec(file)?.[1] ?? (file.startsWith("examples/") ? "slow" : "quick")
 

@@ -5,7 +5,7 @@
  */
 export const foundByTests: Readonly<Record<string, readonly string[]>> = {
   "src/broker/api/fetch.test.ts": ["replication: serves readers that know another epoch"],
-  "src/broker/api/produce.test.ts": ["replication: a retry is answered before what it repeats is safe"],
+  "src/broker/api/produce.slow.test.ts": ["replication: a retry is answered before what it repeats is safe"],
   "src/broker/producer-ids.test.ts": [
     "gives out producer ids without writing it down",
     "restore: producer ids continue from the old metadata",
@@ -29,17 +29,17 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
   "src/coordinator/share/state-shard.test.ts": ["share: does not fence a replaced leader"],
   "src/coordinator/transaction/marker-sender.test.ts": ["a transaction has ended with its first marker"],
   "src/metadata/restored.test.ts": ["restore: the old leaders and in-sync sets count"],
-  "src/mirror/translated/copying.test.ts": ["translated mirror: gives up a task after an error"],
+  "src/mirror/translated/copying.slow.test.ts": ["translated mirror: gives up a task after an error"],
   "src/net/lateness.test.ts": ["quorum: a node that is late itself judges the silence of others as usual"],
   "src/node/directory-lives.test.ts": ["disks: a life of the broker is not written down"],
   "src/node/groups.test.ts": ["returns assignments before they are written"],
-  "src/node/lasting-faults.test.ts": [
+  "src/node/lasting-faults.slow.test.ts": [
     "lasting: a broker without metadata keeps its clients",
     "lasting: health ignores the nodes",
   ],
   "src/node/producer-age.test.ts": ["clock: a producer's age is counted from the timestamps of its records"],
-  "src/node/share-fetch.test.ts": ["share: does not renew a lock"],
-  "src/node/tiered-faults.test.ts": [
+  "src/node/share-fetch.slow.test.ts": ["share: does not renew a lock"],
+  "src/node/tiered-faults.slow.test.ts": [
     "tiered: leaves the parts of unfinished uploads",
     "tiered: deletes an object before a late write arrives",
   ],
@@ -64,7 +64,7 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "replication: a deletion waits for no follower",
   ],
   "src/replication/replica-logs.test.ts": ["replication: what was moved away or deleted while a broker was down stays"],
-  "src/replication/replication.test.ts": [
+  "src/replication/replication.slow.test.ts": [
     "replication: a leader does not notice that a follower's log diverges",
     "replication: a follower goes on without cutting where its log diverges",
     "replication: an answer of another epoch is heard",
@@ -72,14 +72,14 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "replication: what waits while a leadership ends is acknowledged",
     "replication: a follower tells where its log starts before that is on the medium",
   ],
-  "src/storage/compaction/log-compaction.test.ts": ["restore: compacts beyond a cut"],
-  "src/storage/journal/journal.test.ts": [
+  "src/storage/compaction/log-compaction.slow.test.ts": ["restore: compacts beyond a cut"],
+  "src/storage/journal/journal.slow.test.ts": [
     "journal: accepts a torn round",
     "journal: uses a new file before its name is synced",
     "journal: a checkpoint gives up files that filled during it",
     "journal: replay trusts the page cache",
   ],
-  "src/storage/journal/replay.test.ts": [
+  "src/storage/journal/replay.slow.test.ts": [
     "journal: a new log gets the entries of a deleted one",
     "journal: a moved log gets the entries of an earlier one",
     "journal: a deleted folder keeps its entries",
@@ -98,7 +98,7 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
     "replication: a cut leaves what is in memory",
     "replication: a cut is not on the medium before what follows",
   ],
-  "src/storage/open-log.test.ts": ["trusts an index above the recovery point"],
+  "src/storage/open-log.slow.test.ts": ["trusts an index above the recovery point"],
   "src/storage/producer-state.test.ts": ["does not check sequences", "remembers one batch of a producer in a snapshot"],
   "src/storage/recovery.test.ts": ["trusts what the page cache shows after a failed sync and a restart"],
   "src/storage/refused-batches.test.ts": [
