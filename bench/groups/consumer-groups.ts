@@ -7,7 +7,7 @@
  */
 import { rmSync } from "node:fs"
 import { join } from "node:path"
-import { coordinatorPartition } from "../../src/coordinator/coordinator-key.js"
+import { coordinatorPartition } from "../../src/base/coordinator-key.js"
 import { Errors } from "../../src/protocol/errors.js"
 import { offsetFetch } from "../../src/protocol/messages/offset-fetch.js"
 import { WireClient } from "../../verify/harness/wire-client.js"

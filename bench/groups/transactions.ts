@@ -6,7 +6,7 @@
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
-import { coordinatorPartition } from "../../src/coordinator/coordinator-key.js"
+import { coordinatorPartition } from "../../src/base/coordinator-key.js"
 import { Errors } from "../../src/protocol/errors.js"
 import { describeTransactions } from "../../src/protocol/messages/describe-transactions.js"
 import { WireClient } from "../../verify/harness/wire-client.js"

@@ -6,7 +6,7 @@
  * which have added them themselves, it only checks this. Source: Kafka's AddPartitionsToTxnManager.
  */
 import type { BrokerId } from "../base/ids.js"
-import { coordinatorPartition } from "../coordinator/coordinator-key.js"
+import { coordinatorPartition } from "../base/coordinator-key.js"
 import type { ProducerIdentity, TopicPartitions } from "../coordinator/transaction/transaction.js"
 import { transactionStateTopic } from "../coordinator/transaction/transaction-coordinator.js"
 import type { MetadataImage } from "../metadata/image.js"

@@ -12,7 +12,7 @@ import type { MetadataImage } from "../metadata/image.js"
 import { Errors, type ErrorCode } from "../protocol/errors.js"
 import type { Partition } from "../replication/partition.js"
 import type { ReplicaManager } from "../replication/replica-manager.js"
-import { coordinatorPartition } from "./coordinator-key.js"
+import { coordinatorPartition } from "../base/coordinator-key.js"
 import { listInTurns } from "./list-in-turns.js"
 import { type Now, Shard, type ShardCodec, type ShardOutcome, type ShardRecord, type ShardState } from "./shard.js"
 

@@ -8,10 +8,11 @@ import type { Buffer } from "node:buffer"
 import { type HttpAllowed, nothingAllowed } from "../config/http-allowed.js"
 import { ConsoleMount } from "../console/mount.js"
 import type { ConsoleSettings } from "../console/options.js"
-import { KeyTable } from "../coordinator/keys/key-table.js"
+import { KeyTable } from "../protocol/key-table.js"
 import { KeyLog } from "./keys/key-log.js"
 import type { Env } from "../env/env.js"
 import { resultWithin } from "../env/waiting.js"
+import { clientErrors } from "../client/http-problems.js"
 import { HttpApi } from "../http/api.js"
 import type { MountedAnswer } from "../http/mount.js"
 import { Occupancy } from "../http/occupancy.js"
@@ -127,6 +128,7 @@ export class Gateway {
       options.console && new ConsoleMount(env, consoleOptions(options.console, options, this.#callers ?? this.#common))
     this.#api = new HttpApi(env, this.#common.routes, {
       version,
+      errors: clientErrors,
       isOnLoopback,
       allowed: options.allowed ?? nothingAllowed,
       bodyBytesMax,

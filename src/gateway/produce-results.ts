@@ -1,6 +1,7 @@
 import * as v from "valibot"
 import type { RecordMetadata } from "../client/producer/producer.js"
-import { storingProblem, problemSchema } from "../http/problem.js"
+import { problemSchema } from "../http/problem.js"
+import { storingProblem } from "../client/http-problems.js"
 
 const integer = v.pipe(v.number(), v.integer())
 export const resultSchema = v.strictObject({

@@ -33,7 +33,8 @@ import {
   type TypesQuery,
 } from "./payload.js"
 import { strictObject } from "../http/objects.js"
-import { badField, Problem, storedOf, storingProblem, unknownPartition } from "../http/problem.js"
+import { badField, Problem, unknownPartition } from "../http/problem.js"
+import { storedOf, storingProblem } from "../client/http-problems.js"
 import { type SimpleAnswer, headerOf, type SimpleRequest } from "../http/simple-requests.js"
 import { responseOf, type Route, route } from "../http/route.js"
 import { type Place, resultOf, resultSchema } from "./produce-results.js"

@@ -18,7 +18,8 @@ import {
   topicNameSchema,
   valueForms,
 } from "./payload.js"
-import { badField, type ProblemBody, problemOf, defect } from "../http/problem.js"
+import { badField, type ProblemBody, defect } from "../http/problem.js"
+import { problemOf } from "../client/http-problems.js"
 import { accepts, integerText, type Route, route, textAnswer } from "../http/route.js"
 import type { Services } from "./services.js"
 import { streamHeaders, streamOf } from "../http/streams.js"

@@ -1,6 +1,7 @@
 /** Declares the route that runs SQL and streams its results. */
 import * as v from "valibot"
-import { badField, Problem, problemOf } from "../http/problem.js"
+import { badField, Problem } from "../http/problem.js"
+import { problemOf } from "../client/http-problems.js"
 import { type Route, route } from "../http/route.js"
 import { streamHeaders, streamOf } from "../http/streams.js"
 import { properties } from "../query/settings.js"

@@ -8,7 +8,7 @@ import { ClientError, TimeoutError } from "../client/errors.js"
 import type { JobAction, JobOutcome, JobSettler } from "../client/queue/settle-jobs.js"
 import type { Env } from "../env/env.js"
 import { resultWithin } from "../env/waiting.js"
-import { problemOf } from "../http/problem.js"
+import { problemOf } from "../client/http-problems.js"
 import { type Job, lockEnded } from "./queue-job.js"
 import type { Receipt } from "./receipt-token.js"
 

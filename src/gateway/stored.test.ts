@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { ClientError } from "../client/errors.js"
-import { storedOf, storingProblem } from "../http/problem.js"
+import { storedOf, storingProblem } from "../client/http-problems.js"
 import { Errors } from "../protocol/errors.js"
 import { refusingStored } from "../sim/refused-answers.js"
 import { GatewayWorld, inGatewayWorld } from "./fixtures/gateway-world.js"

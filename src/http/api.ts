@@ -18,7 +18,7 @@ import type { Occupancy } from "./occupancy.js"
 import { openApiDocument } from "./openapi.js"
 import { checkOrigin, type OriginRules, routedPath } from "./origin.js"
 import { headerOf, senderOf, type SimpleAnswer, type SimpleRequest, SimpleRoutes } from "./simple-requests.js"
-import { defect, Problem, problemOf, stopping, storedOf, storingProblem } from "./problem.js"
+import { defect, type KnownErrors, Problem, stopping } from "./problem.js"
 import { cutBody, readWhole } from "./request-body.js"
 import { plainProblem, problemAnswer, responseOf, type Route } from "./route.js"
 
@@ -29,6 +29,7 @@ const dotName = /^[^?]*\/(%2e){1,2}([/?]|$)/i
 
 export interface HttpApiOptions extends OriginRules {
   readonly version: string
+  readonly errors: KnownErrors
   /** For the OpenAPI document. Default: those of the gateway. */
   readonly about?: { readonly title: string; readonly description: string }
   readonly bodyBytesMax: number
@@ -144,12 +145,15 @@ export class HttpApi {
     work: (own: Route, taken: Taken) => Promise<A>,
     answerOf: (problem: SimpleAnswer) => A,
   ): Promise<A> {
+    const { errors } = this.options
     return this.#counted(
       route,
       route.isOpen === true ? undefined : sender,
       (admission, taken) => work(admission?.routes[this.routes.indexOf(route)] ?? route, taken),
       (problem, error) =>
-        answerOf(plainProblem(route.isStoring === true ? storingProblem(problem, storedOf(error)) : problem)),
+        answerOf(
+          plainProblem(route.isStoring === true ? errors.storingProblem(problem, errors.storedOf(error)) : problem),
+        ),
     )
   }
 
@@ -237,7 +241,7 @@ export class HttpApi {
   }
 
   #problemOf(error: unknown): Problem {
-    const problem = problemOf(error)
+    const problem = this.options.errors.problemOf(error)
     if (problem !== undefined) return problem
     this.env.log.log("error", "an HTTP request failed", {
       error: error instanceof Error ? (error.stack ?? error.message) : String(error),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { acknowledgeTypes } from "../broker/share/delivery-window.js"
-import { coordinatorPartition } from "../coordinator/coordinator-key.js"
+import { coordinatorPartition } from "../base/coordinator-key.js"
 import { coordinatorKeyOf, shareStateTopic } from "../coordinator/share/contract.js"
 import { WireClient } from "../net/wire-client.js"
 import { exposition } from "../observe/exposition.js"

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { inReplicationWorld } from "./fixtures/replication-test.js"
-import { ByteBudget, ReplicationQuota } from "./replication-quota.js"
+import { ReplicationQuota } from "./replication-quota.js"
+import { ByteBudget } from "../base/byte-budget.js"
 
 test("a budget is used at its rate, and excess bytes are subtracted from the next seconds", () => {
   let nowMs = 0

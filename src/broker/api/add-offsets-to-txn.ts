@@ -3,7 +3,7 @@
  *
  * Behaviour: clients with transaction version 2 do not send it, because TxnOffsetCommit adds it.
  */
-import { coordinatorPartition } from "../../coordinator/coordinator-key.js"
+import { coordinatorPartition } from "../../base/coordinator-key.js"
 import { consumerOffsetsTopic } from "../../coordinator/group/group-coordinator.js"
 import { Errors } from "../../protocol/errors.js"
 import { addOffsetsToTxn } from "../../protocol/messages/add-offsets-to-txn.js"

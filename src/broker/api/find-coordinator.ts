@@ -6,7 +6,7 @@
  *            coordinator too, for commits without a group.
  * Versions: v1+ has key types and error messages (KIP-98), v4+ several keys (KIP-699), v6+ share groups (KIP-932).
  */
-import { coordinatorPartition } from "../../coordinator/coordinator-key.js"
+import { coordinatorPartition } from "../../base/coordinator-key.js"
 import { consumerOffsetsTopic } from "../../coordinator/group/group-coordinator.js"
 import { shareStateTopic } from "../../coordinator/share/contract.js"
 import { transactionStateTopic } from "../../coordinator/transaction/transaction-coordinator.js"

@@ -1,6 +1,6 @@
 /** SyncKey: passes the request to the coordinator of idempotency keys. The first request creates its topic. */
 import { idempotencyKeysTopic } from "../../coordinator/keys/key-coordinator.js"
-import { refusedKey } from "../../coordinator/keys/key-table.js"
+import { refusedKey } from "../../protocol/key-table.js"
 import { Errors } from "../../protocol/errors.js"
 import { syncKey } from "../../protocol/messages/sync-key.js"
 import { handler } from "../services.js"

@@ -8,7 +8,7 @@
  * Versions: v3+ checks the member of the group (KIP-447), v5+ adds the group to the transaction (KIP-890).
  */
 import { zeroUuid } from "../../base/ids.js"
-import { coordinatorPartition } from "../../coordinator/coordinator-key.js"
+import { coordinatorPartition } from "../../base/coordinator-key.js"
 import { consumerOffsetsTopic } from "../../coordinator/group/group-coordinator.js"
 import type { CommitRequest } from "../../coordinator/group/offset-requests.js"
 import { Errors, type ErrorCode } from "../../protocol/errors.js"

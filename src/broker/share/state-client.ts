@@ -5,7 +5,7 @@
  * moves. Source: Kafka's PersisterStateManager.
  */
 import type { BrokerId, LeaderEpoch, Offset } from "../../base/ids.js"
-import { coordinatorPartition } from "../../coordinator/coordinator-key.js"
+import { coordinatorPartition } from "../../base/coordinator-key.js"
 import {
   coordinatorKeyOf,
   failure,

@@ -6,7 +6,7 @@ import { Budget, type BudgetClient } from "../../observe/budget.js"
 import { Errors } from "../../protocol/errors.js"
 import type { ShardCodec, ShardState, ShardTimers } from "../shard.js"
 import { Shards, type ShardsOptions } from "../shards.js"
-import { type KeyRecord, type KeyRequest, type KeyResponse, KeyTable, refusedKey } from "./key-table.js"
+import { type KeyRecord, type KeyRequest, type KeyResponse, KeyTable, refusedKey } from "../../protocol/key-table.js"
 
 export const idempotencyKeysTopic = "__idempotency_keys"
 

@@ -6,9 +6,10 @@
  */
 import { Buffer } from "node:buffer"
 import { ClientError, TimeoutError } from "../../client/errors.js"
-import type { KeyRequest, KeyResponse } from "../../coordinator/keys/key-table.js"
+import type { KeyRequest, KeyResponse } from "../../protocol/key-table.js"
 import { otherBody } from "../../http/idempotency.js"
-import { Problem, storingProblem } from "../../http/problem.js"
+import { Problem } from "../../http/problem.js"
+import { storingProblem } from "../../client/http-problems.js"
 import type { Place } from "../produce-results.js"
 import { type BatchEnd, decodeEntry, encodeEntry, type KeyEntry, type NewEntry } from "./key-entries.js"
 

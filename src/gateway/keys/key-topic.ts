@@ -6,7 +6,7 @@ import type { ClientError } from "../../client/errors.js"
 import type { Lookup } from "../../client/lookup.js"
 import type { Producer } from "../../client/producer/producer.js"
 import { mayRead, mayWrite, permitted } from "../../client/queue/retry-topics.js"
-import { keyLifeMs } from "../../coordinator/keys/key-table.js"
+import { keyLifeMs } from "../../protocol/key-table.js"
 import { Errors } from "../../protocol/errors.js"
 import { type KeyLogAccess, keyLogTopic, wrongSetting } from "./key-log.js"
 

@@ -23,7 +23,7 @@ import {
 import { errorByCode, Errors } from "../../protocol/errors.js"
 import { fetch } from "../../protocol/messages/fetch.js"
 import { batchEnd, hasValidChecksum } from "../../protocol/record-batch.js"
-import { ByteBudget } from "../../replication/replication-quota.js"
+import { ByteBudget } from "../../base/byte-budget.js"
 import type { Copy, Fetched } from "./copy.js"
 import type { Link } from "./link.js"
 

@@ -1,7 +1,7 @@
 /** Creates a broker's side of exact mirrors: the copying of records, and the links that copy everything else. */
 import { hasOwnRetention } from "../../client/admin/mirror-rules.js"
 import { Mirroring, type MirroringOptions } from "../../replication/mirror/mirroring.js"
-import { ByteBudget } from "../../replication/replication-quota.js"
+import { ByteBudget } from "../../base/byte-budget.js"
 import type { ConnectionSecurity } from "../../security/connection-security.js"
 import { MirrorLinks } from "../../mirror/exact/links.js"
 import { replaceFile } from "../../storage/checkpoint-files.js"

@@ -14,7 +14,7 @@ import type { RequestInputOf, ResponseOf } from "../../protocol/message.js"
 import { fetch } from "../../protocol/messages/fetch.js"
 import { initialSessionEpoch, nextSessionEpoch } from "../../protocol/session-epochs.js"
 import { type PartitionData, SharedRelease } from "../fetch-answers.js"
-import type { ByteBudget } from "../replication-quota.js"
+import type { ByteBudget } from "../../base/byte-budget.js"
 import { peerSetback, type Setback, sourceError } from "./setback.js"
 
 /** While a partition is about to return, requests wait only this long for records of the others. */

@@ -2,6 +2,7 @@
 import { createHash, timingSafeEqual } from "node:crypto"
 import * as v from "valibot"
 import { ConfigError } from "../../client/errors.js"
+import { clientErrors } from "../../client/http-problems.js"
 import { thrownText } from "../../client/thrown-text.js"
 import { isLoopbackHost } from "../../config/http-listeners.js"
 import type { Env } from "../../env/env.js"
@@ -109,6 +110,7 @@ export async function serve({ env, app, router, http, advertised }: ServerParts)
     routes.map((each) => withToken(each, token)),
     {
       ...{ version: "1", bodyBytesMax, occupancy, mount: undefined, isOnLoopback, settingNames },
+      errors: clientErrors,
       allowed: { ...allowed, hosts },
       about: {
         title: "Ottla stream application",

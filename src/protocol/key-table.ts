@@ -4,10 +4,10 @@
  * The age of a key is monotonic time, which starts again when it is loaded. So no wrong clock ends a key early.
  */
 import { Buffer } from "node:buffer"
-import type { Clock } from "../../env/env.js"
-import { type ErrorCode, Errors } from "../../protocol/errors.js"
-import type { RequestOf, ResponseOf } from "../../protocol/message.js"
-import type { syncKey } from "../../protocol/messages/sync-key.js"
+import type { Clock } from "../env/env.js"
+import { type ErrorCode, Errors } from "./errors.js"
+import type { RequestOf, ResponseOf } from "./message.js"
+import type { syncKey } from "./messages/sync-key.js"
 
 export type KeyRequest = RequestOf<typeof syncKey>
 export type KeyResponse = ResponseOf<typeof syncKey>
