@@ -1,5 +1,5 @@
 /** Visits the batches in the records of a fetch response without decoding their records. */
-import { batchBytes, batchHeaderBytes, batchLastOffset } from "../src/protocol/batch-header.js"
+import { batchBytes, batchHeaderBytes, batchLastOffset } from "../src/core/protocol/batch-header.js"
 
 /** Leaves out a last batch that is cut. Returns the offset after the last whole batch, or undefined without one. */
 export function visitBatches(

@@ -4,7 +4,7 @@
  * Sends prepared batches, and decodes only the headers of the batches that it reads. Takes a task as JSON and prints
  * the rate as JSON. A failed request or a missing record ends the process with an error.
  */
-import { batchRecordCount } from "../src/protocol/batch-header.js"
+import { batchRecordCount } from "../src/core/protocol/batch-header.js"
 import { WireClient } from "../verify/harness/wire-client.js"
 import { visitBatches } from "./fetched-batches.js"
 import type { LoadResult, WorkerTask } from "./generator.js"

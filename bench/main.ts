@@ -3,7 +3,7 @@
  *
  * The header of each suite's file has its options.
  */
-import { ownValue } from "../src/base/own-value.js"
+import { ownValue } from "../src/core/base/own-value.js"
 
 const suites: Readonly<Record<string, () => Promise<unknown>>> = {
   clients: () => import("./clients/main.js"),

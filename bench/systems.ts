@@ -8,7 +8,7 @@
 import type { SpawnOptions } from "node:child_process"
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { formatProperties } from "../src/config/properties.js"
+import { formatProperties } from "../src/core/config/properties.js"
 import { type Settings, type BrokerOptions, BrokerProcess, settingsOf } from "../verify/harness/broker-process.js"
 import { freePort } from "../verify/harness/free-port.js"
 import {

@@ -5,7 +5,7 @@
  * filled, so that every run finds the same free memory and disk.
  */
 import { readdirSync } from "node:fs"
-import { deleteTopics } from "../src/protocol/messages/delete-topics.js"
+import { deleteTopics } from "../src/core/protocol/messages/delete-topics.js"
 import { until } from "../verify/harness/until.js"
 import { BrokerError, type WireClient } from "../verify/harness/wire-client.js"
 import { byTurns, type Context, reportFailure } from "./context.js"

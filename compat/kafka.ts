@@ -8,7 +8,7 @@ import { AsyncLocalStorage } from "node:async_hooks"
 import { randomBytes } from "node:crypto"
 import { chmodSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs"
 import { join, relative } from "node:path"
-import { formatProperties } from "../src/config/properties.js"
+import { formatProperties } from "../src/core/config/properties.js"
 import type { Settings } from "../verify/harness/broker-process.js"
 import {
   KafkaProcess,

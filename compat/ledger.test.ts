@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { batchesIn, type RecordView, recordsOf } from "../src/protocol/record-batch.js"
+import { batchesIn, type RecordView, recordsOf } from "../src/core/protocol/record-batch.js"
 import { type Findings, isClean, noFindings, PartitionLedger, VerifiedUpTo } from "./ledger.js"
 
 const producer = { producerId: 1, producerEpoch: 0 }

@@ -5,9 +5,9 @@
  * their sequence numbers, several at once. A plain writer drops batches whose outcome is unknown. An idempotent writer
  * sends them again, so every sequence number must be in the log exactly once.
  */
-import type { RecordView } from "../src/protocol/record-batch.js"
-import { crc32c } from "../src/base/crc32c.js"
-import { buildBatch } from "../src/protocol/record-batch.js"
+import type { RecordView } from "../src/core/protocol/record-batch.js"
+import { crc32c } from "../src/core/base/crc32c.js"
+import { buildBatch } from "../src/core/protocol/record-batch.js"
 
 export interface SentBatch {
   readonly firstSequence: number

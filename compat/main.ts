@@ -7,7 +7,7 @@
  * check itself is correct. A check that cannot run on this machine prints the reason. That is a failure if it was
  * selected by a name or a tier, unless `verify/skips.ts` allows it in a tier.
  */
-import { ownValue } from "../src/base/own-value.js"
+import { ownValue } from "../src/core/base/own-value.js"
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { inspect } from "node:util"

@@ -1,6 +1,6 @@
 /** Reads the journal of a log directory on a simulated disk from outside. Each round is decoded once. */
-import { Inode } from "../src/sim/inode.js"
-import type { Folder } from "../src/sim/names.js"
+import { Inode } from "../src/core/sim/inode.js"
+import type { Folder } from "../src/core/sim/names.js"
 import {
   isJournalFile,
   type JournalEntry,
@@ -8,7 +8,7 @@ import {
   type Round,
   roundAt,
   takeInRound,
-} from "../src/storage/journal/format.js"
+} from "../src/broker/storage/journal/format.js"
 
 interface ReadFile {
   readonly name: string

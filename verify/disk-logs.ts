@@ -13,18 +13,18 @@ import {
   batchHeaderBytes,
   batchLastOffset,
   batchLeaderEpoch,
-} from "../src/protocol/batch-header.js"
-import { parseSnapshotFileName } from "../src/raft/snapshot-file.js"
+} from "../src/core/protocol/batch-header.js"
+import { parseSnapshotFileName } from "../src/broker/raft/snapshot-file.js"
 import {
   decodeOffsetCheckpoint,
   decodePartitionMetadata,
   logStartOffsetFile,
   partitionMetadataFile,
-} from "../src/storage/checkpoint-files.js"
-import type { SimulatedDisk } from "../src/sim/disk.js"
-import { Inode } from "../src/sim/inode.js"
-import { Folder } from "../src/sim/names.js"
-import type { JournalEntry } from "../src/storage/journal/format.js"
+} from "../src/broker/storage/checkpoint-files.js"
+import type { SimulatedDisk } from "../src/core/sim/disk.js"
+import { Inode } from "../src/core/sim/inode.js"
+import { Folder } from "../src/core/sim/names.js"
+import type { JournalEntry } from "../src/broker/storage/journal/format.js"
 import { journalOf, placeOf } from "./disk-journal.js"
 
 export interface StoredBatch {

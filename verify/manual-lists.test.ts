@@ -2,7 +2,7 @@
 import assert from "node:assert/strict"
 import { readdirSync, readFileSync } from "node:fs"
 import { test } from "node:test"
-import { ottlaApis } from "../src/protocol/messages/index.js"
+import { ottlaApis } from "../src/core/protocol/messages/index.js"
 
 const read = (path: string): string => readFileSync(path, "utf8")
 const filesIn = (folder: string, ending: string): string[] =>

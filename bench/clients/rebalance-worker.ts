@@ -10,7 +10,7 @@ import { createRequire } from "node:module"
 import { join } from "node:path"
 import { setTimeout as delay } from "node:timers/promises"
 import { Client, type RequestEvent } from "../../src/client/index.js"
-import * as compatible from "../../src/kafkajs/index.js"
+import * as compatible from "../../src/client/kafkajs/index.js"
 
 const [library, port, topic = "", partitionsText, phaseText, modules = ""] = process.argv.slice(2)
 const partitions = Array.from({ length: Number(partitionsText) }, (_, partition) => partition)

@@ -1,6 +1,6 @@
 /** Measures pages of the console in Chromium. The times are taken in the page. */
 import type { Browser, Page } from "playwright-core"
-import { settled } from "../../src/console/browser/fixtures/chromium.js"
+import { settled } from "../../src/services/console/browser/fixtures/chromium.js"
 
 const viewport = { width: 1400, height: 900 }
 

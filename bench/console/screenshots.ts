@@ -1,8 +1,8 @@
 /** `npm run bench -- screenshots [-- SECONDS]`: writes the pictures in docs/images, after a load of this duration. */
 import { join } from "node:path"
 import { setTimeout as pause } from "node:timers/promises"
-import { launchChromium, settled } from "../../src/console/browser/fixtures/chromium.js"
-import { startBroker } from "../../src/console/browser/fixtures/servers.js"
+import { launchChromium, settled } from "../../src/services/console/browser/fixtures/chromium.js"
+import { startBroker } from "../../src/services/console/browser/fixtures/servers.js"
 import { openRecord } from "./browsing.js"
 import { runShop } from "./shop.js"
 

@@ -6,16 +6,16 @@
  * waits for the other members of its group. Therefore each member joins over its own connection, and the groups join in
  * waves. Afterwards a member can send heartbeats over any connection.
  */
-import { Writer } from "../../src/base/writer.js"
-import type { FileRegion } from "../../src/env/env.js"
-import { Errors } from "../../src/protocol/errors.js"
+import { Writer } from "../../src/core/base/writer.js"
+import type { FileRegion } from "../../src/core/env/env.js"
+import { Errors } from "../../src/core/protocol/errors.js"
 import {
   consumerProtocolAssignment,
   consumerProtocolSubscription,
-} from "../../src/protocol/messages/consumer-protocol.js"
-import { heartbeat } from "../../src/protocol/messages/heartbeat.js"
-import { joinGroup } from "../../src/protocol/messages/join-group.js"
-import { syncGroup } from "../../src/protocol/messages/sync-group.js"
+} from "../../src/core/protocol/messages/consumer-protocol.js"
+import { heartbeat } from "../../src/core/protocol/messages/heartbeat.js"
+import { joinGroup } from "../../src/core/protocol/messages/join-group.js"
+import { syncGroup } from "../../src/core/protocol/messages/sync-group.js"
 import { BrokerError, type WireClient } from "../../verify/harness/wire-client.js"
 import { connectMany, spread, whenReady } from "./coordinator.js"
 import type { HeartbeatTask } from "./tasks.js"

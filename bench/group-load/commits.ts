@@ -5,11 +5,11 @@
  * For `commits`, requests are encoded once, and only their offsets change. Responses are compared with the first one,
  * which was decoded. The load therefore needs much less CPU than the broker.
  */
-import { zeroUuid } from "../../src/base/ids.js"
-import { Reader } from "../../src/base/reader.js"
-import { Errors } from "../../src/protocol/errors.js"
-import { offsetCommit } from "../../src/protocol/messages/offset-commit.js"
-import { decodeResponseHeader, encodeRequest } from "../../src/protocol/request-header.js"
+import { zeroUuid } from "../../src/core/base/ids.js"
+import { Reader } from "../../src/core/base/reader.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import { offsetCommit } from "../../src/core/protocol/messages/offset-commit.js"
+import { decodeResponseHeader, encodeRequest } from "../../src/core/protocol/request-header.js"
 import { BrokerError } from "../../verify/harness/wire-client.js"
 import { host } from "../systems.js"
 import { ConsumerMember } from "./consumer-members.js"

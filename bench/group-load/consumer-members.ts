@@ -6,9 +6,9 @@
  * decides when a member sends a heartbeat. `groupStates` returns the states of groups.
  */
 import { randomBytes } from "node:crypto"
-import { Errors } from "../../src/protocol/errors.js"
-import { consumerGroupDescribe } from "../../src/protocol/messages/consumer-group-describe.js"
-import { consumerGroupHeartbeat } from "../../src/protocol/messages/consumer-group-heartbeat.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import { consumerGroupDescribe } from "../../src/core/protocol/messages/consumer-group-describe.js"
+import { consumerGroupHeartbeat } from "../../src/core/protocol/messages/consumer-group-heartbeat.js"
 import { BrokerError, errorName, type WireClient } from "../../verify/harness/wire-client.js"
 import { isEarly } from "./coordinator.js"
 

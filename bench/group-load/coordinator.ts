@@ -6,7 +6,7 @@
  */
 import { BrokerError, WireClient } from "../../verify/harness/wire-client.js"
 import { host } from "../systems.js"
-import { Errors } from "../../src/protocol/errors.js"
+import { Errors } from "../../src/core/protocol/errors.js"
 
 export const offsetsTopic = "__consumer_offsets"
 export const offsetsPartitions = 50

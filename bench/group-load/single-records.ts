@@ -4,10 +4,10 @@
  * The loop is open: a record is sent when it is due, also if earlier ones are not acknowledged. Its latency counts from
  * the planned time, which is in its value. So it includes up to 1 ms in which the timer of this process is late.
  */
-import { zeroUuid } from "../../src/base/ids.js"
-import { produce } from "../../src/protocol/messages/produce.js"
-import { sealBatch } from "../../src/protocol/record-batch.js"
-import { encodeRequest } from "../../src/protocol/request-header.js"
+import { zeroUuid } from "../../src/core/base/ids.js"
+import { produce } from "../../src/core/protocol/messages/produce.js"
+import { sealBatch } from "../../src/core/protocol/record-batch.js"
+import { encodeRequest } from "../../src/core/protocol/request-header.js"
 import { BrokerError, versions } from "../../verify/harness/wire-client.js"
 import { makeBatch } from "../make-batch.js"
 import { quantile } from "../../verify/harness/statistics.js"

@@ -5,9 +5,9 @@
  * a machine within a minute. Only Ottla is measured.
  */
 import { join } from "node:path"
-import { aclOf } from "../../src/broker/access/fixtures/acl-text.js"
-import { standardAuthorizer } from "../../src/config/security.js"
-import { createAcls } from "../../src/protocol/messages/create-acls.js"
+import { aclOf } from "../../src/broker/requests/access/fixtures/acl-text.js"
+import { standardAuthorizer } from "../../src/core/config/security.js"
+import { createAcls } from "../../src/core/protocol/messages/create-acls.js"
 import type { WireClient } from "../../verify/harness/wire-client.js"
 import { alternate, type Context, onFreshServer, warm } from "../context.js"
 import { inPhase } from "../measure.js"

@@ -7,9 +7,9 @@
  */
 import { rmSync } from "node:fs"
 import { join } from "node:path"
-import { coordinatorPartition } from "../../src/base/coordinator-key.js"
-import { Errors } from "../../src/protocol/errors.js"
-import { offsetFetch } from "../../src/protocol/messages/offset-fetch.js"
+import { coordinatorPartition } from "../../src/core/base/coordinator-key.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import { offsetFetch } from "../../src/core/protocol/messages/offset-fetch.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
 import { alternate, type Context, onFreshServer } from "../context.js"
 import { coordinatorReady, isEarly, offsetsPartitions, pause } from "../group-load/coordinator.js"

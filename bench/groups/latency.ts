@@ -6,7 +6,7 @@
  * records are sent at planned times (see `group-load/single-records.ts`). One warm broker of each system serves both.
  */
 import { setTimeout as pause } from "node:timers/promises"
-import { batchLastOffset } from "../../src/protocol/batch-header.js"
+import { batchLastOffset } from "../../src/core/protocol/batch-header.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
 import { type Context, onFreshServer } from "../context.js"
 import { coordinatorReady } from "../group-load/coordinator.js"

@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
-import { alterClientQuotas } from "../../src/protocol/messages/alter-client-quotas.js"
+import { alterClientQuotas } from "../../src/core/protocol/messages/alter-client-quotas.js"
 import { alternate, type Context, onFreshServer } from "../context.js"
 import { makeBatch } from "../make-batch.js"
 import { inPhase } from "../measure.js"

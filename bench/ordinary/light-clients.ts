@@ -5,8 +5,8 @@
  * three brokers fit on the same machine. The consumer has a fetch session with each leader, as Kafka's consumer has.
  */
 import { setTimeout as pause } from "node:timers/promises"
-import { zeroUuid } from "../../src/base/ids.js"
-import { fetch } from "../../src/protocol/messages/fetch.js"
+import { zeroUuid } from "../../src/core/base/ids.js"
+import { fetch } from "../../src/core/protocol/messages/fetch.js"
 import { BrokerError, versions, WireClient } from "../../verify/harness/wire-client.js"
 import { visitBatches } from "../fetched-batches.js"
 import { quantile } from "../../verify/harness/statistics.js"

@@ -1,6 +1,6 @@
 /** Generates orders in JSON, which compress like the records of an application, and batches of them. */
 import { SeededRandom } from "../../compat/random.js"
-import { buildBatch } from "../../src/protocol/record-batch.js"
+import { buildBatch } from "../../src/core/protocol/record-batch.js"
 import type { Shape } from "./shape.js"
 
 const words =

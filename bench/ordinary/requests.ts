@@ -1,7 +1,7 @@
 /** Encodes Produce requests with acks=all before a load begins, and sends them with little CPU. */
-import { zeroUuid } from "../../src/base/ids.js"
-import { produce } from "../../src/protocol/messages/produce.js"
-import { encodeRequest } from "../../src/protocol/request-header.js"
+import { zeroUuid } from "../../src/core/base/ids.js"
+import { produce } from "../../src/core/protocol/messages/produce.js"
+import { encodeRequest } from "../../src/core/protocol/request-header.js"
 import { BrokerError, versions, type WireClient } from "../../verify/harness/wire-client.js"
 
 /** In a response: correlation id, tags, number of topics, length of the name, number of partitions, partition. */

@@ -1,5 +1,5 @@
 /** Parses the name of an ordinary load, such as "flood/lz4/100/50", and defines what its generator gets and returns. */
-import { type CompressionType, compressionTypes } from "../../src/protocol/batch-header.js"
+import { type CompressionType, compressionTypes } from "../../src/core/protocol/batch-header.js"
 
 export const shapeSyntax = "[cloud/]flood|steady|group|replicated/CODEC/PARTITIONS/AMOUNT[/RECORD_BYTES]"
 

@@ -6,7 +6,7 @@ import { accept, batchOf, createQueue, joinGroup, leaveGroup, newMemberId, numbe
 import { lagOf, type Queue } from "../../compat/share/setup.js"
 import { type Acknowledgement, Worker } from "../../compat/share/worker.js"
 import { expect, expectEqual } from "../../compat/work.js"
-import { deleteTopics } from "../../src/protocol/messages/delete-topics.js"
+import { deleteTopics } from "../../src/core/protocol/messages/delete-topics.js"
 import { residentBytes, settleDisk } from "../../verify/harness/machine.js"
 import { host, type Server, withCpu } from "../systems.js"
 

@@ -1,6 +1,6 @@
 /** A program that answers the uploads of S3 on 127.0.0.1 and discards their bytes: PORT. Its bucket is always empty. */
 import { createServer } from "node:http"
-import { freeBuffer } from "../../src/env/node/objects/free-buffer.js"
+import { freeBuffer } from "../../src/core/env/node/objects/free-buffer.js"
 
 const document = (root: string, content = "") => `<${root}>${content}</${root}>`
 

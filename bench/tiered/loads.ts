@@ -1,6 +1,6 @@
 /** The loads of the suite: records of 1 KB for one partition, and reads from the broker and from the store. */
 import { setTimeout as sleep } from "node:timers/promises"
-import type { ListedObject, ObjectStore } from "../../src/env/objects.js"
+import type { ListedObject, ObjectStore } from "../../src/core/env/objects.js"
 import type { WireClient } from "../../verify/harness/wire-client.js"
 import { visitBatches } from "../fetched-batches.js"
 import { makeBatch } from "../make-batch.js"

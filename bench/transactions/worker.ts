@@ -3,8 +3,8 @@ import { Client } from "../../src/client/index.js"
 import { quantile } from "../../verify/harness/statistics.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
 import { host } from "../systems.js"
-import { Errors, errorByCode } from "../../src/protocol/errors.js"
-import { initProducerId } from "../../src/protocol/messages/init-producer-id.js"
+import { Errors, errorByCode } from "../../src/core/protocol/errors.js"
+import { initProducerId } from "../../src/core/protocol/messages/init-producer-id.js"
 import {
   type CommitTask,
   type CopyTask,

@@ -4,9 +4,9 @@
  * The scenarios define the requests. `differences.ts` lists the allowed differences and their reasons.
  * The check `answers-with-acls` sends the lists of topics again, to brokers whose authorizer hides some of the topics.
  */
-import { createAcls } from "../../src/protocol/messages/create-acls.js"
-import { findCoordinator } from "../../src/protocol/messages/find-coordinator.js"
-import { listGroups } from "../../src/protocol/messages/list-groups.js"
+import { createAcls } from "../../src/core/protocol/messages/create-acls.js"
+import { findCoordinator } from "../../src/core/protocol/messages/find-coordinator.js"
+import { listGroups } from "../../src/core/protocol/messages/list-groups.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
 import { type Address, WireClient } from "../../verify/harness/wire-client.js"

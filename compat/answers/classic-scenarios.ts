@@ -3,11 +3,11 @@
  *
  * `check.ts` sends them to Ottla and to Apache Kafka, and compares the responses.
  */
-import { consumerGroupHeartbeat } from "../../src/protocol/messages/consumer-group-heartbeat.js"
-import { heartbeat } from "../../src/protocol/messages/heartbeat.js"
-import { joinGroup } from "../../src/protocol/messages/join-group.js"
-import { leaveGroup } from "../../src/protocol/messages/leave-group.js"
-import { syncGroup } from "../../src/protocol/messages/sync-group.js"
+import { consumerGroupHeartbeat } from "../../src/core/protocol/messages/consumer-group-heartbeat.js"
+import { heartbeat } from "../../src/core/protocol/messages/heartbeat.js"
+import { joinGroup } from "../../src/core/protocol/messages/join-group.js"
+import { leaveGroup } from "../../src/core/protocol/messages/leave-group.js"
+import { syncGroup } from "../../src/core/protocol/messages/sync-group.js"
 import { deletes, describes, identitiesOf, unknownMembers, offsetsOf, otherTopic } from "./offsets.js"
 import {
   classicJoin,

@@ -3,7 +3,7 @@
  *
  * The check fails on any difference that is not in this list.
  */
-import { zeroUuid } from "../../src/base/ids.js"
+import { zeroUuid } from "../../src/core/base/ids.js"
 
 export interface KnownDifference {
   readonly reason: string

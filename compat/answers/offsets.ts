@@ -4,15 +4,15 @@
  * They are sent in all their versions and change nothing but offsets. Only `deletes` deletes the group, where that is
  * allowed.
  */
-import { zeroUuid, type Uuid } from "../../src/base/ids.js"
-import { consumerGroupDescribe } from "../../src/protocol/messages/consumer-group-describe.js"
-import { deleteGroups } from "../../src/protocol/messages/delete-groups.js"
-import { describeGroups } from "../../src/protocol/messages/describe-groups.js"
-import { listGroups } from "../../src/protocol/messages/list-groups.js"
-import { metadata } from "../../src/protocol/messages/metadata.js"
-import { offsetCommit } from "../../src/protocol/messages/offset-commit.js"
-import { offsetDelete } from "../../src/protocol/messages/offset-delete.js"
-import { offsetFetch } from "../../src/protocol/messages/offset-fetch.js"
+import { zeroUuid, type Uuid } from "../../src/core/base/ids.js"
+import { consumerGroupDescribe } from "../../src/core/protocol/messages/consumer-group-describe.js"
+import { deleteGroups } from "../../src/core/protocol/messages/delete-groups.js"
+import { describeGroups } from "../../src/core/protocol/messages/describe-groups.js"
+import { listGroups } from "../../src/core/protocol/messages/list-groups.js"
+import { metadata } from "../../src/core/protocol/messages/metadata.js"
+import { offsetCommit } from "../../src/core/protocol/messages/offset-commit.js"
+import { offsetDelete } from "../../src/core/protocol/messages/offset-delete.js"
+import { offsetFetch } from "../../src/core/protocol/messages/offset-fetch.js"
 import type { Session } from "./session.js"
 
 /** A topic that members subscribe to, a topic without subscribers, and a topic that does not exist. */

@@ -3,15 +3,15 @@
  *
  * `check.ts` sends them to Ottla and to Apache Kafka, and compares the responses.
  */
-import { zeroUuid } from "../../src/base/ids.js"
-import { Errors } from "../../src/protocol/errors.js"
-import { createTopics } from "../../src/protocol/messages/create-topics.js"
-import { deleteRecords } from "../../src/protocol/messages/delete-records.js"
-import { deleteTopics } from "../../src/protocol/messages/delete-topics.js"
-import { fetch } from "../../src/protocol/messages/fetch.js"
-import { incrementalAlterConfigs } from "../../src/protocol/messages/incremental-alter-configs.js"
-import { produce } from "../../src/protocol/messages/produce.js"
-import { batchesIn, buildBatch, recordsOf } from "../../src/protocol/record-batch.js"
+import { zeroUuid } from "../../src/core/base/ids.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import { createTopics } from "../../src/core/protocol/messages/create-topics.js"
+import { deleteRecords } from "../../src/core/protocol/messages/delete-records.js"
+import { deleteTopics } from "../../src/core/protocol/messages/delete-topics.js"
+import { fetch } from "../../src/core/protocol/messages/fetch.js"
+import { incrementalAlterConfigs } from "../../src/core/protocol/messages/incremental-alter-configs.js"
+import { produce } from "../../src/core/protocol/messages/produce.js"
+import { batchesIn, buildBatch, recordsOf } from "../../src/core/protocol/record-batch.js"
 import { until } from "../../verify/harness/until.js"
 import type { Scenario, Session } from "./session.js"
 

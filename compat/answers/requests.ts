@@ -3,18 +3,18 @@
  *
  * A scenario gives only the fields that differ from the defaults.
  */
-import type { RequestInputOf, ResponseOf } from "../../src/protocol/message.js"
-import { consumerGroupHeartbeat } from "../../src/protocol/messages/consumer-group-heartbeat.js"
+import type { RequestInputOf, ResponseOf } from "../../src/core/protocol/message.js"
+import { consumerGroupHeartbeat } from "../../src/core/protocol/messages/consumer-group-heartbeat.js"
 import {
   consumerProtocolAssignment,
   consumerProtocolSubscription,
-} from "../../src/protocol/messages/consumer-protocol.js"
-import { joinGroup } from "../../src/protocol/messages/join-group.js"
-import { syncGroup } from "../../src/protocol/messages/sync-group.js"
-import { Writer } from "../../src/base/writer.js"
-import type { Message } from "../../src/protocol/message.js"
-import type { FileRegion } from "../../src/env/env.js"
-import type { Fields, InputOf } from "../../src/protocol/field.js"
+} from "../../src/core/protocol/messages/consumer-protocol.js"
+import { joinGroup } from "../../src/core/protocol/messages/join-group.js"
+import { syncGroup } from "../../src/core/protocol/messages/sync-group.js"
+import { Writer } from "../../src/core/base/writer.js"
+import type { Message } from "../../src/core/protocol/message.js"
+import type { FileRegion } from "../../src/core/env/env.js"
+import type { Fields, InputOf } from "../../src/core/protocol/field.js"
 import { topic } from "./offsets.js"
 import type { Session } from "./session.js"
 

@@ -5,9 +5,9 @@
  * Ids that the broker generates are replaced by names, and lists without a defined order are sorted.
  * Invariant: two brokers with the same behaviour give the same transcript.
  */
-import type { Fields, InputOf, ValueOf } from "../../src/protocol/field.js"
-import { Errors } from "../../src/protocol/errors.js"
-import type { Api } from "../../src/protocol/message.js"
+import type { Fields, InputOf, ValueOf } from "../../src/core/protocol/field.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import type { Api } from "../../src/core/protocol/message.js"
 import { type Address, ConnectionLost, WireClient } from "../../verify/harness/wire-client.js"
 
 export interface Step {

@@ -1,14 +1,14 @@
 /** Scenarios for the members of share groups (KIP-932) and for their administration. */
-import type { RequestInputOf, ResponseOf } from "../../src/protocol/message.js"
-import { consumerGroupHeartbeat } from "../../src/protocol/messages/consumer-group-heartbeat.js"
-import { joinGroup } from "../../src/protocol/messages/join-group.js"
-import { shareGroupDescribe } from "../../src/protocol/messages/share-group-describe.js"
-import { shareGroupHeartbeat } from "../../src/protocol/messages/share-group-heartbeat.js"
+import type { RequestInputOf, ResponseOf } from "../../src/core/protocol/message.js"
+import { consumerGroupHeartbeat } from "../../src/core/protocol/messages/consumer-group-heartbeat.js"
+import { joinGroup } from "../../src/core/protocol/messages/join-group.js"
+import { shareGroupDescribe } from "../../src/core/protocol/messages/share-group-describe.js"
+import { shareGroupHeartbeat } from "../../src/core/protocol/messages/share-group-heartbeat.js"
 import {
   alterShareGroupOffsets,
   deleteShareGroupOffsets,
   describeShareGroupOffsets,
-} from "../../src/protocol/messages/share-group-offsets.js"
+} from "../../src/core/protocol/messages/share-group-offsets.js"
 import { deletes, describes, goneTopic, offsetsOf, otherTopic, topic, unknownMembers } from "./offsets.js"
 import { joining } from "./requests.js"
 import type { Scenario, Session } from "./session.js"

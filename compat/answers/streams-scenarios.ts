@@ -7,12 +7,12 @@ import {
   join,
   noTasks,
   topologyOf,
-} from "../../src/coordinator/group/streams/fixtures/requests.js"
-import type { ResponseOf } from "../../src/protocol/message.js"
-import { consumerGroupHeartbeat } from "../../src/protocol/messages/consumer-group-heartbeat.js"
-import { joinGroup } from "../../src/protocol/messages/join-group.js"
-import { streamsGroupDescribe } from "../../src/protocol/messages/streams-group-describe.js"
-import { streamsGroupHeartbeat } from "../../src/protocol/messages/streams-group-heartbeat.js"
+} from "../../src/broker/coordinator/group/streams/fixtures/requests.js"
+import type { ResponseOf } from "../../src/core/protocol/message.js"
+import { consumerGroupHeartbeat } from "../../src/core/protocol/messages/consumer-group-heartbeat.js"
+import { joinGroup } from "../../src/core/protocol/messages/join-group.js"
+import { streamsGroupDescribe } from "../../src/core/protocol/messages/streams-group-describe.js"
+import { streamsGroupHeartbeat } from "../../src/core/protocol/messages/streams-group-heartbeat.js"
 import { deletes, describes, goneTopic, identitiesOf, offsetsOf, otherTopic, topic, unknownMembers } from "./offsets.js"
 import { joining } from "./requests.js"
 import type { Scenario, Session } from "./session.js"

@@ -3,10 +3,10 @@
  *
  * Each entry has a name and an id, and an API takes the one that its version needs.
  */
-import { type Uuid, zeroUuid } from "../../src/base/ids.js"
-import { Errors } from "../../src/protocol/errors.js"
-import { createTopics } from "../../src/protocol/messages/create-topics.js"
-import { listOffsets } from "../../src/protocol/messages/list-offsets.js"
+import { type Uuid, zeroUuid } from "../../src/core/base/ids.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import { createTopics } from "../../src/core/protocol/messages/create-topics.js"
+import { listOffsets } from "../../src/core/protocol/messages/list-offsets.js"
 import type { Session } from "./session.js"
 
 export interface Entry {

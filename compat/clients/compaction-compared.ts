@@ -18,16 +18,16 @@ import {
   compressionTypes,
   isControlBatch,
   isTransactionalBatch,
-} from "../../src/protocol/batch-header.js"
-import { batchesIn, buildBatch, type RecordInput, recordsOf } from "../../src/protocol/record-batch.js"
-import { oldEntries } from "../../src/protocol/testdata/old-formats.js"
-import { cleanerOffsetFile, decodeOffsetCheckpoint } from "../../src/storage/checkpoint-files.js"
+} from "../../src/core/protocol/batch-header.js"
+import { batchesIn, buildBatch, type RecordInput, recordsOf } from "../../src/core/protocol/record-batch.js"
+import { oldEntries } from "../../src/core/protocol/testdata/old-formats.js"
+import { cleanerOffsetFile, decodeOffsetCheckpoint } from "../../src/broker/storage/checkpoint-files.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { eventually } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
 import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
 import { kafkaVersion, startKafka } from "../kafka.js"
-import { SeededRandom } from "../../src/sim/random.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
 import { expect, expectEqual, temporaryDirectory } from "../work.js"
 import { endOffset, TransactionalClient } from "./transactional-client.js"
 

@@ -4,7 +4,7 @@
  * OTTLA_CONSOLE_TESTS=WORD selects the test files whose name contains the word.
  */
 import { join } from "node:path"
-import { withoutChromium } from "../../src/console/browser/fixtures/chromium.js"
+import { withoutChromium } from "../../src/services/console/browser/fixtures/chromium.js"
 import type { Check } from "../check.js"
 import { kafkaVersion, startKafka } from "../kafka.js"
 import { expect, repository, run, Skip, temporaryDirectory } from "../work.js"

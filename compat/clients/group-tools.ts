@@ -4,7 +4,7 @@
  * Covers the console consumer as a group member, and the commands that list, describe, reset and delete groups. It also
  * covers the verifiable consumer, whose output is checked like that of any other client.
  */
-import { buildBatch } from "../../src/protocol/record-batch.js"
+import { buildBatch } from "../../src/core/protocol/record-batch.js"
 import type { Check, CheckContext } from "../check.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
 import { type Entry, Journal } from "../groups/journal.js"

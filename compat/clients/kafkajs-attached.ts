@@ -7,7 +7,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { createRequire } from "node:module"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import * as facade from "../../src/kafkajs/index.js"
+import * as facade from "../../src/client/kafkajs/index.js"
 import type { Check, CheckContext } from "../check.js"
 import { npmPackages, repository, run, runOk } from "../work.js"
 

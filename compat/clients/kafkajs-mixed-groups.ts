@@ -3,7 +3,7 @@
  *
  * Each library is the leader once: in a rolling deployment, and with different subscriptions.
  */
-import type * as Library from "../../src/kafkajs/index.js"
+import type * as Library from "../../src/client/kafkajs/index.js"
 import { until } from "../../verify/harness/until.js"
 import type { CheckContext } from "../check.js"
 import { expectEqual } from "../work.js"

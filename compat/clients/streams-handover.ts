@@ -6,7 +6,7 @@
  */
 import { join } from "node:path"
 import { Client } from "../../src/client/index.js"
-import { SeededRandom } from "../../src/sim/random.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
 import type { TableOf } from "../../src/streams/dsl/table.js"
 import {
   Streams,

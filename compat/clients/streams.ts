@@ -4,7 +4,7 @@
  */
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { buildBatch } from "../../src/protocol/record-batch.js"
+import { buildBatch } from "../../src/core/protocol/record-batch.js"
 import type { Check } from "../check.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
 import { kafkaVersion, startKafkaTool } from "../kafka.js"

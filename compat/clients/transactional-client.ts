@@ -5,26 +5,26 @@
  * epoch. `version` is the version of the transaction protocol: with 0 the client adds partitions by itself and keeps
  * its epoch, with 2 each transaction has an epoch of its own (KIP-890).
  */
-import { zeroUuid } from "../../src/base/ids.js"
+import { zeroUuid } from "../../src/core/base/ids.js"
 import {
   batchLastOffset,
   batchProducerId,
   type CompressionType,
   isControlBatch,
   isTransactionalBatch,
-} from "../../src/protocol/batch-header.js"
-import type { Fields, InputOf, ValueOf } from "../../src/protocol/field.js"
-import { Errors } from "../../src/protocol/errors.js"
-import type { Api } from "../../src/protocol/message.js"
-import { addOffsetsToTxn } from "../../src/protocol/messages/add-offsets-to-txn.js"
-import { addPartitionsToTxn } from "../../src/protocol/messages/add-partitions-to-txn.js"
-import { endTxn } from "../../src/protocol/messages/end-txn.js"
-import { fetch } from "../../src/protocol/messages/fetch.js"
-import { findCoordinator } from "../../src/protocol/messages/find-coordinator.js"
-import { initProducerId } from "../../src/protocol/messages/init-producer-id.js"
-import { listOffsets } from "../../src/protocol/messages/list-offsets.js"
-import { produce } from "../../src/protocol/messages/produce.js"
-import { txnOffsetCommit } from "../../src/protocol/messages/txn-offset-commit.js"
+} from "../../src/core/protocol/batch-header.js"
+import type { Fields, InputOf, ValueOf } from "../../src/core/protocol/field.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import type { Api } from "../../src/core/protocol/message.js"
+import { addOffsetsToTxn } from "../../src/core/protocol/messages/add-offsets-to-txn.js"
+import { addPartitionsToTxn } from "../../src/core/protocol/messages/add-partitions-to-txn.js"
+import { endTxn } from "../../src/core/protocol/messages/end-txn.js"
+import { fetch } from "../../src/core/protocol/messages/fetch.js"
+import { findCoordinator } from "../../src/core/protocol/messages/find-coordinator.js"
+import { initProducerId } from "../../src/core/protocol/messages/init-producer-id.js"
+import { listOffsets } from "../../src/core/protocol/messages/list-offsets.js"
+import { produce } from "../../src/core/protocol/messages/produce.js"
+import { txnOffsetCommit } from "../../src/core/protocol/messages/txn-offset-commit.js"
 import {
   batchesIn,
   buildBatch,
@@ -32,7 +32,7 @@ import {
   controlRecordTypes,
   type RecordInput,
   recordsOf,
-} from "../../src/protocol/record-batch.js"
+} from "../../src/core/protocol/record-batch.js"
 import type { WireClient } from "../../verify/harness/wire-client.js"
 
 const settledMs = 60_000

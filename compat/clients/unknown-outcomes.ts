@@ -6,9 +6,9 @@
  * once, at its acknowledged offset. The broker is real; the test inserts the errors into its responses.
  */
 import { ClientCore } from "../../src/client/core.js"
-import { createNodeEnv } from "../../src/env/node/index.js"
-import { Errors } from "../../src/protocol/errors.js"
-import { refusingStored } from "../../src/sim/refused-answers.js"
+import { createNodeEnv } from "../../src/core/env/node/index.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import { refusingStored } from "../../src/core/sim/refused-answers.js"
 import type { Check } from "../check.js"
 import { expect, expectEqual } from "../work.js"
 

@@ -4,8 +4,8 @@
  */
 import type { Check } from "../check.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
-import { compressionTypes } from "../../src/protocol/batch-header.js"
-import { buildBatch } from "../../src/protocol/record-batch.js"
+import { compressionTypes } from "../../src/core/protocol/batch-header.js"
+import { buildBatch } from "../../src/core/protocol/record-batch.js"
 import { expectEqual } from "../work.js"
 
 const recordsPerBatch = 50

@@ -3,9 +3,9 @@
  *
  * It is the last reader of a run. The records that it reads are the final content of the topic.
  */
-import { crc32c } from "../../src/base/crc32c.js"
-import { batchBaseSequence, batchProducerEpoch, batchProducerId } from "../../src/protocol/batch-header.js"
-import { batchesIn, recordsOf } from "../../src/protocol/record-batch.js"
+import { crc32c } from "../../src/core/base/crc32c.js"
+import { batchBaseSequence, batchProducerEpoch, batchProducerId } from "../../src/core/protocol/batch-header.js"
+import { batchesIn, recordsOf } from "../../src/core/protocol/record-batch.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
 import type { ClusterNetwork } from "./network.js"
 import type { Recorder } from "./recorder.js"

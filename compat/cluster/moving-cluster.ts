@@ -5,8 +5,8 @@
  * than the bootstrap server is killed and restarted. Between checks no leader moves, and all replicas are in sync.
  */
 import { join } from "node:path"
-import { alterPartitionReassignments } from "../../src/protocol/messages/alter-partition-reassignments.js"
-import { metadata } from "../../src/protocol/messages/metadata.js"
+import { alterPartitionReassignments } from "../../src/core/protocol/messages/alter-partition-reassignments.js"
+import { metadata } from "../../src/core/protocol/messages/metadata.js"
 import { eventually } from "../../verify/harness/until.js"
 import type { WireClient } from "../../verify/harness/wire-client.js"
 import { Cluster, nodeCount } from "./cluster.js"

@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
-import { setBatchBaseOffset } from "../../src/protocol/batch-header.js"
-import { buildBatch } from "../../src/protocol/record-batch.js"
-import { encodeOffsetCheckpoint } from "../../src/storage/checkpoint-files.js"
+import { setBatchBaseOffset } from "../../src/core/protocol/batch-header.js"
+import { buildBatch } from "../../src/core/protocol/record-batch.js"
+import { encodeOffsetCheckpoint } from "../../src/broker/storage/checkpoint-files.js"
 import { compareReplicas } from "./replicas.js"
 
 /** Returns a batch of two records at `offset`. */

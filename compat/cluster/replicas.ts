@@ -5,9 +5,9 @@
  */
 import { readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { batchBaseOffset, batchLastOffset } from "../../src/protocol/batch-header.js"
-import { batchesIn } from "../../src/protocol/record-batch.js"
-import { decodeOffsetCheckpoint } from "../../src/storage/checkpoint-files.js"
+import { batchBaseOffset, batchLastOffset } from "../../src/core/protocol/batch-header.js"
+import { batchesIn } from "../../src/core/protocol/record-batch.js"
+import { decodeOffsetCheckpoint } from "../../src/broker/storage/checkpoint-files.js"
 
 export interface Comparison {
   readonly partitions: number

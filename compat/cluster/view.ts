@@ -4,8 +4,8 @@
  * `electPreferred` is the only function that changes the cluster. Each request goes to the first node that responds,
  * over a new connection, because a node may be killed at any time.
  */
-import { describeQuorum } from "../../src/protocol/messages/describe-quorum.js"
-import { electLeaders } from "../../src/protocol/messages/elect-leaders.js"
+import { describeQuorum } from "../../src/core/protocol/messages/describe-quorum.js"
+import { electLeaders } from "../../src/core/protocol/messages/elect-leaders.js"
 import { eventually } from "../../verify/harness/until.js"
 import { type Address, parseAddress, type WireClient, withClient } from "../../verify/harness/wire-client.js"
 

@@ -1,6 +1,6 @@
 /** Waits for a cluster that recovers from a crash: repeats requests that it refuses meanwhile. */
 import { setTimeout as pause } from "node:timers/promises"
-import { Errors } from "../../src/protocol/errors.js"
+import { Errors } from "../../src/core/protocol/errors.js"
 import { BrokerError, type WireClient } from "../../verify/harness/wire-client.js"
 
 const recoveryMsMax = 30_000

@@ -4,8 +4,8 @@
  *
  * A request that the crash interrupted may or may not have taken effect. The next check finds out which.
  */
-import { deleteRecords } from "../../src/protocol/messages/delete-records.js"
-import { deleteTopics } from "../../src/protocol/messages/delete-topics.js"
+import { deleteRecords } from "../../src/core/protocol/messages/delete-records.js"
+import { deleteTopics } from "../../src/core/protocol/messages/delete-topics.js"
 import type { WireClient } from "../../verify/harness/wire-client.js"
 import { addFinding, type Findings, type PartitionLedger, VerifiedUpTo } from "../ledger.js"
 import { createLedgers, Load, type LoadOptions } from "../load.js"

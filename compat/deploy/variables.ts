@@ -1,6 +1,6 @@
 /** Runs the image's command with the kinds of variables that the examples of apache/kafka use. */
 import assert from "node:assert/strict"
-import { createAuthority, issueCertificate } from "../../src/security/tls/issue-certificates.js"
+import { createAuthority, issueCertificate } from "../../src/core/security/tls/issue-certificates.js"
 import { readyLine } from "../../verify/harness/broker-process.js"
 import { imageCommand, withHosts } from "./hosts.js"
 import { toolCommand } from "./rolling-restart.js"

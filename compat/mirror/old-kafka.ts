@@ -1,7 +1,7 @@
 /** Runs the oldest Apache Kafka that a mirror can read, with its ZooKeeper. */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { formatProperties } from "../../src/config/properties.js"
+import { formatProperties } from "../../src/core/config/properties.js"
 import { jars, javaOptions } from "../kafka.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import { freePort, start, temporaryDirectory } from "../work.js"

@@ -1,9 +1,9 @@
 /** Makes moves that would lose or change data, with the commands. Each must be refused, or be made complete. */
 import { setTimeout as delay } from "node:timers/promises"
 import type { MirrorComparison } from "../../src/client/admin/mirror-types.js"
-import { versionsOf } from "../../src/mirror/compare/schema-merge.js"
-import { records } from "../../src/registry/records.js"
-import { RegistryStore } from "../../src/registry/store.js"
+import { versionsOf } from "../../src/services/mirror/compare/schema-merge.js"
+import { records } from "../../src/services/registry/records.js"
+import { RegistryStore } from "../../src/services/registry/store.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
 import { expect, expectEqual } from "../work.js"

@@ -1,11 +1,11 @@
 /** Checks that TLS accepts a trusted server and no untrusted certificate, with the runtime that runs this file. */
 import assert from "node:assert/strict"
-import { createNodeEnv } from "../../src/env/node/index.js"
-import { NodeTlsContext } from "../../src/env/node/tls-context.js"
-import type { ClientAuth, TlsMaterial } from "../../src/env/tls.js"
-import { createAuthority, dayMs, issueCertificate } from "../../src/security/tls/issue-certificates.js"
-import { CertificateStore } from "../../src/security/tls/certificate-store.js"
-import { createBroker } from "../../src/testing/index.js"
+import { createNodeEnv } from "../../src/core/env/node/index.js"
+import { NodeTlsContext } from "../../src/core/env/node/tls-context.js"
+import type { ClientAuth, TlsMaterial } from "../../src/core/env/tls.js"
+import { createAuthority, dayMs, issueCertificate } from "../../src/core/security/tls/issue-certificates.js"
+import { CertificateStore } from "../../src/core/security/tls/certificate-store.js"
+import { createBroker } from "../../src/programs/testing/index.js"
 
 const env = createNodeEnv()
 const { network } = env

@@ -1,7 +1,7 @@
 /** Lists the ways in which `exact-values` writes and reads values with Ottla. A value is one line of JSON. */
 import { Client, Decimal, schema, string, topic } from "../../src/client/index.js"
-import type { RecordPage } from "../../src/console/shared/records.js"
-import { exactNumber, parseJson, printJson } from "../../src/schema/typed/json.js"
+import type { RecordPage } from "../../src/services/console/shared/records.js"
+import { exactNumber, parseJson, printJson } from "../../src/core/schema/typed/json.js"
 import { ownProgram } from "../../verify/harness/broker-process.js"
 import { expect, runOk } from "../work.js"
 import type { Format } from "./schemas.js"

@@ -7,7 +7,7 @@
 import { rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { Client } from "../../src/client/index.js"
-import { FullDiskUser } from "../../src/node/fixtures/full-disk-user.js"
+import { FullDiskUser } from "../../src/programs/node/fixtures/full-disk-user.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"

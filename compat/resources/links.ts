@@ -1,7 +1,7 @@
 /** Checks deleted topics, dropped connections and slow links with real clients, and the topic of the registry. */
 import { randomBytes } from "node:crypto"
 import { setTimeout as sleep } from "node:timers/promises"
-import { Kafka } from "../../src/kafkajs/index.js"
+import { Kafka } from "../../src/client/kafkajs/index.js"
 import type { Check } from "../check.js"
 import { expect, expectEqual, freePort, runOk, temporaryDirectory } from "../work.js"
 import { FaultyProxy } from "./faulty-proxy.js"

@@ -1,9 +1,9 @@
 /** Uses up the budget of producer entries, and checks that refused clients lose and repeat no record. */
 import { createRequire } from "node:module"
 import { join } from "node:path"
-import type { WireClient } from "../../src/net/wire-client.js"
-import { batchOf, produceRequest } from "../../src/node/fixtures/broker-world.js"
-import { produce } from "../../src/protocol/messages/produce.js"
+import type { WireClient } from "../../src/core/net/wire-client.js"
+import { batchOf, produceRequest } from "../../src/programs/node/fixtures/broker-world.js"
+import { produce } from "../../src/core/protocol/messages/produce.js"
 import { ownProgram } from "../../verify/harness/broker-process.js"
 import { until } from "../../verify/harness/until.js"
 import { kafkaTool } from "../kafka.js"

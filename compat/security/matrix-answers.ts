@@ -1,6 +1,6 @@
 /** Reduces a response to the parts that the check `security-matrix` compares, and lists the intended differences. */
-import { zeroUuid } from "../../src/base/ids.js"
-import { Errors } from "../../src/protocol/errors.js"
+import { zeroUuid } from "../../src/core/base/ids.js"
+import { Errors } from "../../src/core/protocol/errors.js"
 import type { KnownDifference } from "../answers/differences.js"
 
 const refusals: readonly unknown[] = [

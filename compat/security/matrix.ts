@@ -10,7 +10,7 @@ import { AclBroker, type Product } from "./acl-broker.js"
 import { differences } from "./matrix-answers.js"
 import { MatrixSide } from "./matrix-side.js"
 import { matrixUsers } from "./matrix-users.js"
-import { apis } from "../../src/protocol/messages/index.js"
+import { apis } from "../../src/core/protocol/messages/index.js"
 
 const settings = {
   "offsets.topic.num.partitions": "1",

@@ -1,5 +1,5 @@
 /** Scenarios about which records a share group gets, and how often. */
-import { deleteRecords } from "../../src/protocol/messages/delete-records.js"
+import { deleteRecords } from "../../src/core/protocol/messages/delete-records.js"
 import type { Scenario } from "../answers/session.js"
 import { TransactionalClient } from "../clients/transactional-client.js"
 import { onQueue, type ScriptedQueue } from "./scripted-queue.js"

@@ -3,12 +3,12 @@
  *
  * Texts of errors, and the records of a response that are not acquired, are not recorded.
  */
-import type { RequestInputOf, ResponseOf } from "../../src/protocol/message.js"
-import { shareAcknowledge } from "../../src/protocol/messages/share-acknowledge.js"
-import { shareFetch } from "../../src/protocol/messages/share-fetch.js"
-import { describeShareGroupOffsets } from "../../src/protocol/messages/share-group-offsets.js"
-import { isControlBatch } from "../../src/protocol/batch-header.js"
-import { batchesIn, recordsOf } from "../../src/protocol/record-batch.js"
+import type { RequestInputOf, ResponseOf } from "../../src/core/protocol/message.js"
+import { shareAcknowledge } from "../../src/core/protocol/messages/share-acknowledge.js"
+import { shareFetch } from "../../src/core/protocol/messages/share-fetch.js"
+import { describeShareGroupOffsets } from "../../src/core/protocol/messages/share-group-offsets.js"
+import { isControlBatch } from "../../src/core/protocol/batch-header.js"
+import { batchesIn, recordsOf } from "../../src/core/protocol/record-batch.js"
 import { until } from "../../verify/harness/until.js"
 import type { Scenario, Session } from "../answers/session.js"
 import { type WireClient, withClient } from "../../verify/harness/wire-client.js"

@@ -1,15 +1,15 @@
 /** Scenarios about share sessions, the offsets of share groups, and the APIs of the share coordinator. */
 import { setTimeout as sleep } from "node:timers/promises"
-import { Errors } from "../../src/protocol/errors.js"
-import { deleteGroups } from "../../src/protocol/messages/delete-groups.js"
-import { alterShareGroupOffsets, deleteShareGroupOffsets } from "../../src/protocol/messages/share-group-offsets.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import { deleteGroups } from "../../src/core/protocol/messages/delete-groups.js"
+import { alterShareGroupOffsets, deleteShareGroupOffsets } from "../../src/core/protocol/messages/share-group-offsets.js"
 import {
   deleteShareGroupState,
   initializeShareGroupState,
   readShareGroupState,
   readShareGroupStateSummary,
   writeShareGroupState,
-} from "../../src/protocol/messages/share-state.js"
+} from "../../src/core/protocol/messages/share-state.js"
 import type { Scenario } from "../answers/session.js"
 import { onQueue, ScriptedMember } from "./scripted-queue.js"
 import { accept, coordinatorOf } from "./setup.js"

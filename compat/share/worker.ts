@@ -5,11 +5,11 @@
  * opens a new session. It sends no heartbeats.
  */
 import { setTimeout as sleep } from "node:timers/promises"
-import { batchBaseOffset, batchLastOffset } from "../../src/protocol/batch-header.js"
-import { Errors } from "../../src/protocol/errors.js"
-import { shareAcknowledge } from "../../src/protocol/messages/share-acknowledge.js"
-import { shareFetch } from "../../src/protocol/messages/share-fetch.js"
-import { batchesIn } from "../../src/protocol/record-batch.js"
+import { batchBaseOffset, batchLastOffset } from "../../src/core/protocol/batch-header.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import { shareAcknowledge } from "../../src/core/protocol/messages/share-acknowledge.js"
+import { shareFetch } from "../../src/core/protocol/messages/share-fetch.js"
+import { batchesIn } from "../../src/core/protocol/record-batch.js"
 import { type Address, ConnectionLost, WireClient, withClient } from "../../verify/harness/wire-client.js"
 import { expect } from "../work.js"
 import { newMemberId, numbers, type Queue, topicMetadata } from "./setup.js"

@@ -7,15 +7,15 @@
 import { readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
-import { Reader } from "../../src/base/reader.js"
+import { Reader } from "../../src/core/base/reader.js"
 import { Client } from "../../src/client/index.js"
-import { contentOf, listAll } from "../../src/env/objects.conformance.js"
+import { contentOf, listAll } from "../../src/core/env/objects.conformance.js"
 import {
   remoteLogSegmentMetadataRecord as added,
   remoteLogSegmentMetadataUpdateRecord as updated,
-} from "../../src/protocol/messages/remote-log-records.js"
-import { SeededRandom } from "../../src/sim/random.js"
-import { segmentStates } from "../../src/storage/tiered/remote-segment.js"
+} from "../../src/core/protocol/messages/remote-log-records.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
+import { segmentStates } from "../../src/broker/storage/tiered/remote-segment.js"
 import { eventually } from "../../verify/harness/until.js"
 import { Cluster, type ClusterNode } from "../cluster/cluster.js"
 import { plainNetwork } from "../cluster/open-network.js"

@@ -2,7 +2,7 @@
 import { once } from "node:events"
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, request, type ServerResponse } from "node:http"
 import { createServer as createTlsServer } from "node:https"
-import { signed } from "../../src/env/node/objects/signature.js"
+import { signed } from "../../src/core/env/node/objects/signature.js"
 import { freePort } from "../work.js"
 import type { S3Server } from "./s3-servers.js"
 

@@ -1,6 +1,6 @@
 /** Tests Ottla's S3 client with a real server: the rules of `ObjectStore`, and the names of errors. */
 import assert from "node:assert/strict"
-import { hasProblem, listAll, objectStoreRules, sourceOf } from "../../src/env/objects.conformance.js"
+import { hasProblem, listAll, objectStoreRules, sourceOf } from "../../src/core/env/objects.conformance.js"
 import type { S3Server } from "./s3-servers.js"
 
 /** Leaves the bucket empty. Resolves with the number of rules. */

@@ -6,7 +6,7 @@
  * broker has stored.
  */
 import { join } from "node:path"
-import { buildBatch } from "../../src/protocol/record-batch.js"
+import { buildBatch } from "../../src/core/protocol/record-batch.js"
 import type { Check, CheckContext } from "../check.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
 import { pythonWith } from "../clients/kafka-python.js"

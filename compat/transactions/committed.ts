@@ -5,8 +5,8 @@
  * A record without a transaction is added to the end of each partition, so that the reader knows when it has
  * everything. It arrives only if all transactions before it have ended.
  */
-import { offsetFetch } from "../../src/protocol/messages/offset-fetch.js"
-import { buildBatch } from "../../src/protocol/record-batch.js"
+import { offsetFetch } from "../../src/core/protocol/messages/offset-fetch.js"
+import { buildBatch } from "../../src/core/protocol/record-batch.js"
 import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
 import { startKafkaTool } from "../kafka.js"
 

@@ -5,7 +5,7 @@
  * One copier for each partition writes the records and its position in one transaction, and aborts a third of them. At
  * the end a consumer of committed records must read every record exactly once and in order.
  */
-import { buildBatch } from "../../src/protocol/record-batch.js"
+import { buildBatch } from "../../src/core/protocol/record-batch.js"
 import { until } from "../../verify/harness/until.js"
 import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
 import { startKafkaTool } from "../kafka.js"

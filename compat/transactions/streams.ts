@@ -7,7 +7,7 @@
  */
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { buildBatch } from "../../src/protocol/record-batch.js"
+import { buildBatch } from "../../src/core/protocol/record-batch.js"
 import { parseAddress, WireClient } from "../../verify/harness/wire-client.js"
 import { startKafkaTool } from "../kafka.js"
 import { positive } from "../options.js"

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { deferred } from "../env/waiting.js"
+import { deferred } from "../core/env/waiting.js"
 import { callAwaited, isInAwaitedCall } from "./awaited-calls.js"
 
 test("a call is recognised before and after its awaits, and code that runs meanwhile is not", async () => {

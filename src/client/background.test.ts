@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { test } from "node:test"
-import type { Env } from "../env/env.js"
+import type { Env } from "../core/env/env.js"
 import { inBackground } from "./background.js"
 
 test("an error of work that nothing awaits is logged and passed on, and does not end the process", async () => {

@@ -4,7 +4,7 @@
  * An unhandled rejection would end the user's process, and the user could not catch it. Here it is logged, and `failed`
  * informs the code that waits for a result.
  */
-import type { Env } from "../env/env.js"
+import type { Env } from "../core/env/env.js"
 
 /**
  * `what`: description of the work for the log. Such an error is a defect of Ottla, because work that can fail handles

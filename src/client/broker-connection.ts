@@ -5,11 +5,11 @@
  * The rest of the client writes all requests in the format of the latest version. If the broker only has an older one,
  * this class converts requests and responses (`version-conversion.ts`).
  */
-import { isTransfer } from "../net/link-progress.js"
-import { type PeerAddress, type PeerAnswer, PeerError } from "../net/peer.js"
-import type { ConnectionOptions } from "../net/open-connection.js"
-import { PeerConnection } from "../net/peer-connection.js"
-import type { Api, RequestInputOf } from "../protocol/message.js"
+import { isTransfer } from "../core/net/link-progress.js"
+import { type PeerAddress, type PeerAnswer, PeerError } from "../core/net/peer.js"
+import type { ConnectionOptions } from "../core/net/open-connection.js"
+import { PeerConnection } from "../core/net/peer-connection.js"
+import type { Api, RequestInputOf } from "../core/protocol/message.js"
 import { type VersionConversion, versionConversionOf } from "./version-conversion.js"
 import type { Observed, RequestEvent } from "./observer.js"
 import type { ResponseWatchdog } from "./response-watchdog.js"

@@ -6,13 +6,13 @@
  * requested again when it is too old or has proved wrong, by one request at a time, with a growing pause after
  * failures.
  */
-import type { Env, Logger, Timer } from "../env/env.js"
-import { backoffMs } from "../env/waiting.js"
-import { type PeerAddress, type PeerAnswer, PeerError } from "../net/peer.js"
-import { Errors } from "../protocol/errors.js"
-import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
-import { metadata } from "../protocol/messages/metadata.js"
-import type { ConnectionSecurity } from "../security/connection-security.js"
+import type { Env, Logger, Timer } from "../core/env/env.js"
+import { backoffMs } from "../core/env/waiting.js"
+import { type PeerAddress, type PeerAnswer, PeerError } from "../core/net/peer.js"
+import { Errors } from "../core/protocol/errors.js"
+import type { Api, RequestInputOf, ResponseOf } from "../core/protocol/message.js"
+import { metadata } from "../core/protocol/messages/metadata.js"
+import type { ConnectionSecurity } from "../core/security/connection-security.js"
 import { inBackground } from "./background.js"
 import type { BrokerConnection } from "./broker-connection.js"
 import { Connections } from "./connections.js"

@@ -3,7 +3,7 @@
  *
  * A codec is never called with null: missing keys and tombstones stay null.
  */
-import { parseJson, printJson } from "../schema/typed/json.js"
+import { parseJson, printJson } from "../core/schema/typed/json.js"
 import { jsonCodecs } from "./codec-origins.js"
 import type { ConsumerRecord } from "./consumer/record.js"
 import type { Headers } from "./producer/producer-batch.js"

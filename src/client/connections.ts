@@ -8,14 +8,14 @@
  * A proxy can forget an idle connection without closing it. So after a pause, a request that needs no work is sent
  * ahead of the next one. If the broker passes the check and has still not answered it, the connection is replaced.
  */
-import type { Env } from "../env/env.js"
-import { pause } from "../env/waiting.js"
-import { FramePool } from "../net/frame-pool.js"
-import { SharedReceiveBuffer } from "../net/frame-reader.js"
-import type { PeerAddress, PeerError } from "../net/peer.js"
-import type { ConnectionOptions } from "../net/open-connection.js"
-import { PeerConnection } from "../net/peer-connection.js"
-import type { ConnectionSecurity } from "../security/connection-security.js"
+import type { Env } from "../core/env/env.js"
+import { pause } from "../core/env/waiting.js"
+import { FramePool } from "../core/net/frame-pool.js"
+import { SharedReceiveBuffer } from "../core/net/frame-reader.js"
+import type { PeerAddress, PeerError } from "../core/net/peer.js"
+import type { ConnectionOptions } from "../core/net/open-connection.js"
+import { PeerConnection } from "../core/net/peer-connection.js"
+import type { ConnectionSecurity } from "../core/security/connection-security.js"
 import { inBackground } from "./background.js"
 import { BrokerConnection, checkedIdleMs } from "./broker-connection.js"
 import type { Observer } from "./observer.js"

@@ -5,11 +5,11 @@
  * have joined too. So commits have a connection of their own and do not wait for this response.
  * Invariant: after `close` no request is in flight.
  */
-import type { Env } from "../env/env.js"
-import { type Peer, type PeerAddress, PeerError } from "../net/peer.js"
-import { Errors, errorByCode } from "../protocol/errors.js"
-import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
-import { findCoordinator } from "../protocol/messages/find-coordinator.js"
+import type { Env } from "../core/env/env.js"
+import { type Peer, type PeerAddress, PeerError } from "../core/net/peer.js"
+import { Errors, errorByCode } from "../core/protocol/errors.js"
+import type { Api, RequestInputOf, ResponseOf } from "../core/protocol/message.js"
+import { findCoordinator } from "../core/protocol/messages/find-coordinator.js"
 import type { Cluster } from "./cluster.js"
 import { denialOf } from "./denial.js"
 import { BrokerError, type ClientError, ClosedError, ConnectionError, GroupError } from "./errors.js"

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { inBrokerWorld } from "../node/fixtures/broker-world.js"
+import { inBrokerWorld } from "../programs/node/fixtures/broker-world.js"
 import { ClientCore } from "./core.js"
 import { ConfigError } from "./errors.js"
 

@@ -5,8 +5,8 @@
  * access to the outside world goes through `env`.
  */
 import { inspect } from "node:util"
-import type { Env, Logger } from "../env/env.js"
-import type { ConnectionSecurity } from "../security/connection-security.js"
+import type { Env, Logger } from "../core/env/env.js"
+import type { ConnectionSecurity } from "../core/security/connection-security.js"
 import { Admin } from "./admin/admin.js"
 import { isInAwaitedCall } from "./awaited-calls.js"
 import { inBackground } from "./background.js"

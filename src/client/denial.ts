@@ -1,5 +1,5 @@
 /** Recognises errors that mean that TLS or the login has failed. */
-import { PeerError } from "../net/peer.js"
+import { PeerError } from "../core/net/peer.js"
 import { AuthenticationError } from "./errors.js"
 
 /** Pause of a consumer before its next attempt. A broker may block an address that has many failed logins. */

@@ -1,5 +1,5 @@
 /** Checks the durations of options, such as "8 days", "1h 30m" or "250 ms". A number means milliseconds. */
-import { durationMs as textDurationMs } from "../base/units.js"
+import { durationMs as textDurationMs } from "../core/base/units.js"
 import { ConfigError } from "./errors.js"
 
 export type Duration = number | string

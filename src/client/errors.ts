@@ -4,8 +4,8 @@
  * `code` is stable and meant for programs. `retriable` tells whether the same call may succeed later. The client has
  * already retried what can be retried.
  */
-import type { Denial } from "../net/peer.js"
-import { errorByCode } from "../protocol/errors.js"
+import type { Denial } from "../core/net/peer.js"
+import { errorByCode } from "../core/protocol/errors.js"
 import type { RecordMetadata } from "./producer/producer.js"
 
 /** Whether the topic may contain a record whose call has failed. "no": it does not and never will. */

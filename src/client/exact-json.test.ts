@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { Decimal } from "../schema/typed/decimal.js"
+import { Decimal } from "../core/schema/typed/decimal.js"
 import { json } from "./codecs.js"
 
 test("json with logicalTypes keeps the digits that a number would lose", () => {

@@ -1,6 +1,6 @@
 /** Converts errors of the client and of brokers to problems of an HTTP API. */
-import { defect, type KnownErrors, Problem, type Stored } from "../http/problem.js"
-import { type ErrorName, Errors } from "../protocol/errors.js"
+import { defect, type KnownErrors, Problem, type Stored } from "../core/http/problem.js"
+import { type ErrorName, Errors } from "../core/protocol/errors.js"
 import { BrokerError, ClientError, UnreadableError } from "./errors.js"
 
 interface Mapping {

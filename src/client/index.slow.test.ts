@@ -4,7 +4,7 @@ import { test } from "node:test"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { hangMs } from "../../verify/harness/until.js"
-import { createBroker } from "../testing/index.js"
+import { createBroker } from "../programs/testing/index.js"
 
 const entry = fileURLToPath(new URL("./index.js", import.meta.url))
 

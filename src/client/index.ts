@@ -4,10 +4,10 @@
  * Requests, sent records and read batches are published on the channels `ottla:client:request` (RequestEvent),
  * `ottla:producer:send` (SendEvent) and `ottla:consumer:batch` (BatchEvent) of `node:diagnostics_channel`.
  */
-import type { Env, LogLevel } from "../env/env.js"
-import { createNodeEnv } from "../env/node/index.js"
-import type { AvroInput, AvroValue } from "../schema/avro/infer.js"
-import type { JsonSchemaValue } from "../schema/json/infer.js"
+import type { Env, LogLevel } from "../core/env/env.js"
+import { createNodeEnv } from "../core/env/node/index.js"
+import type { AvroInput, AvroValue } from "../core/schema/avro/infer.js"
+import type { JsonSchemaValue } from "../core/schema/json/infer.js"
 import type { Codec } from "./codecs.js"
 import { ClientCore } from "./core.js"
 import { channels } from "./channels.js"
@@ -57,13 +57,13 @@ export function schema(options: SchemaOptions): Codec<unknown> {
 type AvroPrimitive = "null" | "boolean" | "int" | "long" | "float" | "double" | "bytes" | "string"
 
 export type { AvroInput, AvroValue, JsonSchemaValue, RegistryOptions, SchemaOptions }
-export type { CompatibilityLevel } from "../schema/compatibility.js"
-export type { SchemaReference, SchemaType } from "../schema/format.js"
-export { Decimal } from "../schema/typed/decimal.js"
-export { CalendarDate, TimeOfDay, Timestamp } from "../schema/typed/times.js"
-export type { SaslExchange, SaslLogin } from "../security/connection-security.js"
-export type { OauthOptions, PasswordOptions, SaslOptions } from "../security/sasl/logins.js"
-export type { BearerToken, TokenProvider } from "../security/sasl/oauth-client.js"
+export type { CompatibilityLevel } from "../core/schema/compatibility.js"
+export type { SchemaReference, SchemaType } from "../core/schema/format.js"
+export { Decimal } from "../core/schema/typed/decimal.js"
+export { CalendarDate, TimeOfDay, Timestamp } from "../core/schema/typed/times.js"
+export type { SaslExchange, SaslLogin } from "../core/security/connection-security.js"
+export type { OauthOptions, PasswordOptions, SaslOptions } from "../core/security/sasl/logins.js"
+export type { BearerToken, TokenProvider } from "../core/security/sasl/oauth-client.js"
 export type * from "./admin/acls.js"
 export type { Admin } from "./admin/admin.js"
 export type * from "./admin/cluster.js"

@@ -4,7 +4,7 @@ import { Writable } from "node:stream"
 import { test } from "node:test"
 import { pino } from "pino"
 import winston from "winston"
-import { inBrokerWorld } from "../node/fixtures/broker-world.js"
+import { inBrokerWorld } from "../programs/node/fixtures/broker-world.js"
 import { ClientCore } from "./core.js"
 import type { ClientLogger } from "./options.js"
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { connectionIdleMsMax } from "../net/peer-connection.js"
-import { type BrokerWorld, brokerPort, inBrokerWorld } from "../node/fixtures/broker-world.js"
-import { Errors } from "../protocol/errors.js"
+import { connectionIdleMsMax } from "../core/net/peer-connection.js"
+import { type BrokerWorld, brokerPort, inBrokerWorld } from "../programs/node/fixtures/broker-world.js"
+import { Errors } from "../core/protocol/errors.js"
 import { ClientCore } from "./core.js"
 import { topicIdleMsMax } from "./topic-interest.js"
-import { simulate } from "../testing/index.js"
+import { simulate } from "../programs/testing/index.js"
 
 const withClient = (story: (t: BrokerWorld, client: ClientCore, warnings: string[]) => Promise<void>): Promise<void> =>
   inBrokerWorld(

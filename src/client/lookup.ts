@@ -3,20 +3,20 @@
  *
  * Requests to a leader that has moved are repeated a limited number of times.
  */
-import { backoffMs, pause } from "../env/waiting.js"
+import { backoffMs, pause } from "../core/env/waiting.js"
 import { Cluster, type ClusterOptions, type TopicView } from "./cluster.js"
 import { AuthenticationError, BrokerError, ClosedError, ConnectionError, TimeoutError } from "./errors.js"
 import { denialOf } from "./denial.js"
 import { Position } from "./consumer/position.js"
 import type { ConsumerRecord } from "./consumer/record.js"
-import type { Env } from "../env/env.js"
-import { PeerError } from "../net/peer.js"
-import { Errors, errorByCode } from "../protocol/errors.js"
-import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
-import { fetch } from "../protocol/messages/fetch.js"
-import { metadata } from "../protocol/messages/metadata.js"
-import { listOffsets } from "../protocol/messages/list-offsets.js"
-import type { ConnectionSecurity } from "../security/connection-security.js"
+import type { Env } from "../core/env/env.js"
+import { PeerError } from "../core/net/peer.js"
+import { Errors, errorByCode } from "../core/protocol/errors.js"
+import type { Api, RequestInputOf, ResponseOf } from "../core/protocol/message.js"
+import { fetch } from "../core/protocol/messages/fetch.js"
+import { metadata } from "../core/protocol/messages/metadata.js"
+import { listOffsets } from "../core/protocol/messages/list-offsets.js"
+import type { ConnectionSecurity } from "../core/security/connection-security.js"
 
 /** Attempts to reach a leader that has moved or failed. */
 const attemptsMax = 5

@@ -4,7 +4,7 @@
  * `Client` publishes them on channels of `node:diagnostics_channel`. An event is only created while a channel has
  * subscribers. Subscribers must not change it.
  */
-import type { RequestWatcher } from "../net/request-watcher.js"
+import type { RequestWatcher } from "../core/net/request-watcher.js"
 
 /** `ottla:client:request`: a request has finished, successfully or not. */
 export interface RequestEvent {

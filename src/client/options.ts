@@ -3,8 +3,8 @@
  *
  * Most defaults match Kafka's Java client.
  */
-import { type CompressionType, compressionTypes } from "../protocol/batch-header.js"
-import type { PeerAddress } from "../net/peer.js"
+import { type CompressionType, compressionTypes } from "../core/protocol/batch-header.js"
+import type { PeerAddress } from "../core/net/peer.js"
 import type { Until } from "./consumer/fetcher.js"
 import { ConfigError } from "./errors.js"
 import type { SecurityOptions } from "./security-options.js"

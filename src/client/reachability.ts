@@ -3,7 +3,7 @@
  *
  * The warning appears within three seconds, long before the calls of the program time out. It appears once per outage.
  */
-import type { Clock, Logger, Timer, Timers } from "../env/env.js"
+import type { Clock, Logger, Timer, Timers } from "../core/env/env.js"
 
 /**
  * How long no broker must have responded before the warning. Requests that fail immediately are retried every second,

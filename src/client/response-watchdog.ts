@@ -4,7 +4,7 @@
  * One timer serves all requests of a connection. The caller decides what the silence means, because a response may be
  * slow.
  */
-import type { Env, Timer } from "../env/env.js"
+import type { Env, Timer } from "../core/env/env.js"
 
 /** While the silence continues, the calls become rarer. This is the longest interval, as a multiple of `quietMs`. */
 const longestFactor = 16

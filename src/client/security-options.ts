@@ -1,10 +1,10 @@
 /** Converts the options `tls` and `sasl` to the steps that secure a connection. */
 import { X509Certificate } from "node:crypto"
-import type { Env } from "../env/env.js"
-import type { TlsContext, TlsMaterial } from "../env/tls.js"
-import type { ConnectionSecurity } from "../security/connection-security.js"
-import { type SaslOptions, saslLogin } from "../security/sasl/logins.js"
-import { SecuritySettingError } from "../security/settings.js"
+import type { Env } from "../core/env/env.js"
+import type { TlsContext, TlsMaterial } from "../core/env/tls.js"
+import type { ConnectionSecurity } from "../core/security/connection-security.js"
+import { type SaslOptions, saslLogin } from "../core/security/sasl/logins.js"
+import { SecuritySettingError } from "../core/security/settings.js"
 import { ConfigError } from "./errors.js"
 import { refuseUnknownOptions } from "./option-names.js"
 

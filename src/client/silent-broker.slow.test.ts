@@ -1,9 +1,9 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { byTier } from "../../verify/harness/series.js"
-import { type ClusterWorld, clientPort, inClusterWorld } from "../node/fixtures/cluster-world.js"
-import { createTopics } from "../protocol/messages/create-topics.js"
-import { simulate } from "../testing/index.js"
+import { type ClusterWorld, clientPort, inClusterWorld } from "../programs/node/fixtures/cluster-world.js"
+import { createTopics } from "../core/protocol/messages/create-topics.js"
+import { simulate } from "../programs/testing/index.js"
 import { ClientCore } from "./core.js"
 
 const ids = [1, 2, 3]

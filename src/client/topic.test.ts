@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import * as v from "valibot"
-import { inBrokerWorld, type BrokerWorld } from "../node/fixtures/broker-world.js"
+import { inBrokerWorld, type BrokerWorld } from "../programs/node/fixtures/broker-world.js"
 import { bytes, type Codec, json, string } from "./codecs.js"
 import { ClientCore } from "./core.js"
 import type { StandardSchema } from "./standard-schema.js"

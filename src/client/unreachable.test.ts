@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { inBrokerWorld } from "../node/fixtures/broker-world.js"
-import type { Connection } from "../env/env.js"
+import { inBrokerWorld } from "../programs/node/fixtures/broker-world.js"
+import type { Connection } from "../core/env/env.js"
 import { ClientCore } from "./core.js"
 
 const closes = (connection: Connection) => connection.end()

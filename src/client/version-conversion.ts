@@ -5,14 +5,14 @@
  * field is left in the request, and encoding fails. A few fields are omitted instead, such as `requireStable` of
  * OffsetFetch; see the conversion of each API.
  */
-import { PeerError } from "../net/peer.js"
-import type { Api, RequestInputOf, ResponseOf } from "../protocol/message.js"
-import { deleteTopics } from "../protocol/messages/delete-topics.js"
-import { fetch } from "../protocol/messages/fetch.js"
-import { findCoordinator } from "../protocol/messages/find-coordinator.js"
-import { leaveGroup } from "../protocol/messages/leave-group.js"
-import { listOffsets } from "../protocol/messages/list-offsets.js"
-import { offsetFetch } from "../protocol/messages/offset-fetch.js"
+import { PeerError } from "../core/net/peer.js"
+import type { Api, RequestInputOf, ResponseOf } from "../core/protocol/message.js"
+import { deleteTopics } from "../core/protocol/messages/delete-topics.js"
+import { fetch } from "../core/protocol/messages/fetch.js"
+import { findCoordinator } from "../core/protocol/messages/find-coordinator.js"
+import { leaveGroup } from "../core/protocol/messages/leave-group.js"
+import { listOffsets } from "../core/protocol/messages/list-offsets.js"
+import { offsetFetch } from "../core/protocol/messages/offset-fetch.js"
 
 const noTopicId = "AAAAAAAAAAAAAAAAAAAAAA"
 

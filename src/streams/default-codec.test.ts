@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { Decimal } from "../schema/typed/decimal.js"
-import { CalendarDate, TimeOfDay, Timestamp } from "../schema/typed/times.js"
+import { Decimal } from "../core/schema/typed/decimal.js"
+import { CalendarDate, TimeOfDay, Timestamp } from "../core/schema/typed/times.js"
 import fc from "fast-check"
 import { defaultCodec } from "./default-codec.js"
 

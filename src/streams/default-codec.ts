@@ -6,8 +6,8 @@
  */
 import { isUtf8 } from "node:buffer"
 import { types } from "node:util"
-import { Decimal } from "../schema/typed/decimal.js"
-import { CalendarDate, type TimeDigits, TimeOfDay, Timestamp } from "../schema/typed/times.js"
+import { Decimal } from "../core/schema/typed/decimal.js"
+import { CalendarDate, type TimeDigits, TimeOfDay, Timestamp } from "../core/schema/typed/times.js"
 import { type Binary, binaryOf, bytesOf, textOf } from "./binary.js"
 import { type DirectCodec, directCodec } from "./codecs.js"
 

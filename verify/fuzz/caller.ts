@@ -5,10 +5,10 @@
  * what is sent, and check the content of the responses.
  */
 import { connect, type Socket } from "node:net"
-import { MalformedError, Reader } from "../../src/base/reader.js"
-import type { Fields, InputOf, ValueOf } from "../../src/protocol/field.js"
-import type { Api } from "../../src/protocol/message.js"
-import { decodeResponseHeader, encodeRequest } from "../../src/protocol/request-header.js"
+import { MalformedError, Reader } from "../../src/core/base/reader.js"
+import type { Fields, InputOf, ValueOf } from "../../src/core/protocol/field.js"
+import type { Api } from "../../src/core/protocol/message.js"
+import { decodeResponseHeader, encodeRequest } from "../../src/core/protocol/request-header.js"
 import { type Address, frameOf } from "./exchange.js"
 
 export const callMs = 10_000

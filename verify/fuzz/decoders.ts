@@ -5,30 +5,30 @@
  * decoder breaks its rules. Refusing damaged bytes is correct.
  */
 import { gunzipSync } from "node:zlib"
-import { MalformedError, Reader } from "../../src/base/reader.js"
-import { loadServerConfig } from "../../src/config/server-config.js"
-import { decodeGroupRecord, encodeGroupRecord } from "../../src/coordinator/group/group-records.js"
-import { FramePool } from "../../src/net/frame-pool.js"
-import { FrameReader, SharedReceiveBuffer } from "../../src/net/frame-reader.js"
-import { type CompressionType, compressionTypes } from "../../src/protocol/batch-header.js"
-import { type RefusedBatch, type ValidBatch, validateBatches } from "../../src/protocol/batch-validator.js"
+import { MalformedError, Reader } from "../../src/core/base/reader.js"
+import { loadServerConfig } from "../../src/core/config/server-config.js"
+import { decodeGroupRecord, encodeGroupRecord } from "../../src/broker/coordinator/group/group-records.js"
+import { FramePool } from "../../src/core/net/frame-pool.js"
+import { FrameReader, SharedReceiveBuffer } from "../../src/core/net/frame-reader.js"
+import { type CompressionType, compressionTypes } from "../../src/core/protocol/batch-header.js"
+import { type RefusedBatch, type ValidBatch, validateBatches } from "../../src/core/protocol/batch-validator.js"
 import {
   compress,
   DecompressError,
   decompress,
   decompressPieces,
   type ReadLimits,
-} from "../../src/protocol/compression/compression.js"
-import { type NextInt, randomMessage } from "../../src/protocol/generate.js"
-import type { Message, RecordMessage } from "../../src/protocol/message.js"
-import { groupRecords } from "../../src/protocol/messages/group-records.js"
-import { apis as kafkaApis, ottlaApis } from "../../src/protocol/messages/index.js"
-import { decodeMetadataRecord } from "../../src/protocol/metadata-record.js"
-import { mutate } from "../../src/protocol/mutate.js"
-import { batchesIn, buildBatch, type RecordInput, recordsOf, sealBatch } from "../../src/protocol/record-batch.js"
-import { decodeRequestHeader, encodeRequest } from "../../src/protocol/request-header.js"
-import { allMessages } from "../../src/protocol/testdata/all-messages.js"
-import { parseQuorumState } from "../../src/raft/quorum-state.js"
+} from "../../src/core/protocol/compression/compression.js"
+import { type NextInt, randomMessage } from "../../src/core/protocol/generate.js"
+import type { Message, RecordMessage } from "../../src/core/protocol/message.js"
+import { groupRecords } from "../../src/core/protocol/messages/group-records.js"
+import { apis as kafkaApis, ottlaApis } from "../../src/core/protocol/messages/index.js"
+import { decodeMetadataRecord } from "../../src/core/protocol/metadata-record.js"
+import { mutate } from "../../src/core/protocol/mutate.js"
+import { batchesIn, buildBatch, type RecordInput, recordsOf, sealBatch } from "../../src/core/protocol/record-batch.js"
+import { decodeRequestHeader, encodeRequest } from "../../src/core/protocol/request-header.js"
+import { allMessages } from "../../src/core/protocol/testdata/all-messages.js"
+import { parseQuorumState } from "../../src/broker/raft/quorum-state.js"
 import {
   decodeCleanShutdown,
   decodeLeaderEpochs,
@@ -40,10 +40,10 @@ import {
   encodeMetaProperties,
   encodeOffsetCheckpoint,
   encodePartitionMetadata,
-} from "../../src/storage/checkpoint-files.js"
-import { OffsetIndex } from "../../src/storage/offset-index.js"
-import { ProducerState } from "../../src/storage/producer-state.js"
-import { TimeIndex } from "../../src/storage/time-index.js"
+} from "../../src/broker/storage/checkpoint-files.js"
+import { OffsetIndex } from "../../src/broker/storage/offset-index.js"
+import { ProducerState } from "../../src/broker/storage/producer-state.js"
+import { TimeIndex } from "../../src/broker/storage/time-index.js"
 
 const apis = [...kafkaApis, ...ottlaApis]
 

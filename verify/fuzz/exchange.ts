@@ -3,10 +3,10 @@
  * tests share.
  */
 import { connect } from "node:net"
-import type { NextInt } from "../../src/protocol/generate.js"
-import { apiVersions } from "../../src/protocol/messages/api-versions.js"
-import { fetch } from "../../src/protocol/messages/fetch.js"
-import { encodeRequest } from "../../src/protocol/request-header.js"
+import type { NextInt } from "../../src/core/protocol/generate.js"
+import { apiVersions } from "../../src/core/protocol/messages/api-versions.js"
+import { fetch } from "../../src/core/protocol/messages/fetch.js"
+import { encodeRequest } from "../../src/core/protocol/request-header.js"
 
 /** Maximum wait for a response or the end of the connection. Requests that may take longer are exempt. */
 const answerMs = 10_000

@@ -5,7 +5,7 @@
  * Decoders run first, for part of the time; then a broker is tested over sockets. For a finding, it prints the command
  * that repeats it, and the exit code is 1.
  */
-import type { NextInt } from "../../src/protocol/generate.js"
+import type { NextInt } from "../../src/core/protocol/generate.js"
 import { FuzzedBroker, serveFuzzedBroker } from "./broker.js"
 import { decoderTargets, type FuzzTarget } from "./decoders.js"
 import { fuzzSockets, idleConnections } from "./sockets.js"

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs"
 import { resolve } from "node:path"
-import { decodeText } from "../../src/base/text-encoding.js"
+import { decodeText } from "../../src/core/base/text-encoding.js"
 import type { GoldenCase } from "./cases.js"
 import { runCase } from "./run-case.js"
 

@@ -4,10 +4,10 @@
  * Handles framing, correlation ids and time-outs. After a time-out the connection is closed, as real clients do, so
  * that a late response is never matched with another request.
  */
-import { Reader } from "../../src/base/reader.js"
-import type { Connection, Env, Payload, Receiver } from "../../src/env/env.js"
-import type { Api, RequestInputOf, ResponseOf } from "../../src/protocol/message.js"
-import { decodeResponseHeader, encodeRequest } from "../../src/protocol/request-header.js"
+import { Reader } from "../../src/core/base/reader.js"
+import type { Connection, Env, Payload, Receiver } from "../../src/core/env/env.js"
+import type { Api, RequestInputOf, ResponseOf } from "../../src/core/protocol/message.js"
+import { decodeResponseHeader, encodeRequest } from "../../src/core/protocol/request-header.js"
 import { ViolationError } from "../history.js"
 
 /** The reason for a missing response. The broker may have carried out the request or not. */

@@ -1,5 +1,5 @@
 /** Computes the availability over years from the figures of the scenarios. */
-import { SeededRandom } from "../../src/sim/random.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
 import { faultKinds, yearMs } from "./failure-rates.js"
 import { requestTimeoutMs } from "./light-client.js"
 import type { RunResult } from "./run.js"

@@ -6,7 +6,7 @@
 import { type ResourceLimits, Worker } from "node:worker_threads"
 import { machineLine } from "../harness/machine.js"
 import { writeSection } from "../harness/page.js"
-import { configEntry } from "../../src/config/config-tables.js"
+import { configEntry } from "../../src/core/config/config-tables.js"
 import { measureController, type Work } from "./controller-alone.js"
 import { reportText } from "./report.js"
 import type { RunOptions, RunResult } from "./run.js"

@@ -5,10 +5,10 @@
  * Here only the controller runs, with a log in memory. This module sends the requests of the brokers, and their time is
  * included.
  */
-import { type ControllerWorld, inControllerWorld } from "../../src/controller/fixtures/controller-world.js"
-import type { MetadataImage } from "../../src/metadata/image.js"
-import { alterPartition } from "../../src/protocol/messages/alter-partition.js"
-import { alterPartitionReassignments } from "../../src/protocol/messages/alter-partition-reassignments.js"
+import { type ControllerWorld, inControllerWorld } from "../../src/broker/controller/fixtures/controller-world.js"
+import type { MetadataImage } from "../../src/broker/metadata/image.js"
+import { alterPartition } from "../../src/core/protocol/messages/alter-partition.js"
+import { alterPartitionReassignments } from "../../src/core/protocol/messages/alter-partition-reassignments.js"
 import { partitionsPerTopic, racks, replicationFactor, sizeOf, topicsPerRequest } from "./size.js"
 import { partitionsOf, type Placed } from "./spread.js"
 import { startStopwatch } from "./stopwatch.js"

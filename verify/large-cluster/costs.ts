@@ -3,7 +3,7 @@
  *
  * A source in backticks is a figure of `npm run bench -- limits`. `report.ts` names its date and machine.
  */
-import type { WorldOptions } from "../../src/sim/world.js"
+import type { WorldOptions } from "../../src/core/sim/world.js"
 
 export interface Cost {
   readonly what: string

@@ -4,7 +4,7 @@
  * Measures how long partitions have no running leader, and asks for a probe whenever a partition loses a replica or
  * gets another leader. A leadership has moved when every running broker knows the new leader.
  */
-import { emptyImage, type MetadataImage } from "../../src/metadata/image.js"
+import { emptyImage, type MetadataImage } from "../../src/broker/metadata/image.js"
 import { partitionName } from "./ledger.js"
 import type { Member, Nodes } from "./nodes.js"
 import { type Placed, partitionsOf } from "./spread.js"

@@ -3,10 +3,10 @@
  *
  * The key of a record is its number.
  */
-import type { Uuid } from "../../src/base/ids.js"
-import type { RequestInputOf } from "../../src/protocol/message.js"
-import type { fetch } from "../../src/protocol/messages/fetch.js"
-import { batchesIn, recordsOf } from "../../src/protocol/record-batch.js"
+import type { Uuid } from "../../src/core/base/ids.js"
+import type { RequestInputOf } from "../../src/core/protocol/message.js"
+import type { fetch } from "../../src/core/protocol/messages/fetch.js"
+import { batchesIn, recordsOf } from "../../src/core/protocol/record-batch.js"
 
 /** Enough for all records of a partition. */
 const fetchBytesMax = 1 << 20

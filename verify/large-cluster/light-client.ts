@@ -5,10 +5,10 @@
  * It asks a bootstrap server for the metadata of its topic, and asks again after an error, when a response is late, and
  * when the metadata is old. It gives up a request as soon as it knows a newer leader.
  */
-import { type Uuid, zeroUuid } from "../../src/base/ids.js"
-import type { Env, Timer } from "../../src/env/env.js"
-import type { Api, RequestInputOf, ResponseOf } from "../../src/protocol/message.js"
-import { metadata } from "../../src/protocol/messages/metadata.js"
+import { type Uuid, zeroUuid } from "../../src/core/base/ids.js"
+import type { Env, Timer } from "../../src/core/env/env.js"
+import type { Api, RequestInputOf, ResponseOf } from "../../src/core/protocol/message.js"
+import { metadata } from "../../src/core/protocol/messages/metadata.js"
 import { WireConnection } from "../harness/wire-connection.js"
 import type { KnownLeader } from "../workloads/cluster/cluster-client.js"
 import { type Address, brokerPort } from "../workloads/cluster/model.js"

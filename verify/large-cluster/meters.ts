@@ -4,10 +4,10 @@
  * Simulated time does not contain CPU time, so each event of the controller is measured with `stopwatch.ts`. This
  * includes the controller's simulated disk and network. It has no effect on the run.
  */
-import { metadata } from "../../src/protocol/messages/metadata.js"
-import { fetch } from "../../src/protocol/messages/fetch.js"
-import { arrivalLabel } from "../../src/sim/connection.js"
-import type { FrameWatcher, WireFrame } from "../../src/sim/wire-tap.js"
+import { metadata } from "../../src/core/protocol/messages/metadata.js"
+import { fetch } from "../../src/core/protocol/messages/fetch.js"
+import { arrivalLabel } from "../../src/core/sim/connection.js"
+import type { FrameWatcher, WireFrame } from "../../src/core/sim/wire-tap.js"
 import type { Member, Nodes } from "./nodes.js"
 import { startStopwatch } from "./stopwatch.js"
 

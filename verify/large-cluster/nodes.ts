@@ -4,12 +4,12 @@
  * Starts, stops and kills them, and returns the metadata that they have. A node that ends by itself, or logs an error,
  * is a violation.
  */
-import type { ServerConfig } from "../../src/config/server-config.js"
-import { emptyImage, type MetadataImage } from "../../src/metadata/image.js"
-import { Node } from "../../src/node/node.js"
-import type { SimulatedNode } from "../../src/sim/node.js"
-import type { LogLine, World } from "../../src/sim/world.js"
-import { configOf } from "../../src/testing/cluster.js"
+import type { ServerConfig } from "../../src/core/config/server-config.js"
+import { emptyImage, type MetadataImage } from "../../src/broker/metadata/image.js"
+import { Node } from "../../src/programs/node/node.js"
+import type { SimulatedNode } from "../../src/core/sim/node.js"
+import type { LogLine, World } from "../../src/core/sim/world.js"
+import { configOf } from "../../src/programs/testing/cluster.js"
 import { untilSimulated } from "../harness/simulated-until.js"
 import { ViolationError } from "../history.js"
 import { type Address, brokerPort, controllerPort } from "../workloads/cluster/model.js"

@@ -3,7 +3,7 @@
  *
  * After the last scenario all records are read back. Seed and code determine every figure except the CPU times.
  */
-import { World } from "../../src/sim/world.js"
+import { World } from "../../src/core/sim/world.js"
 import { cpuMs } from "../harness/thread-cpu.js"
 import { Administrator } from "./administrator.js"
 import { worldWithCosts } from "./costs.js"

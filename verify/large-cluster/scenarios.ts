@@ -4,7 +4,7 @@
  * Each scenario begins and ends with all nodes running, all replicas in sync and the preferred leaders. So its figures
  * include the return of the lost nodes.
  */
-import type { SeededRandom } from "../../src/sim/random.js"
+import type { SeededRandom } from "../../src/core/sim/random.js"
 import type { Administrator } from "./administrator.js"
 import type { Leaderships } from "./leaderships.js"
 import type { Member, Nodes } from "./nodes.js"

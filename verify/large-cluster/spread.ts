@@ -1,5 +1,5 @@
 /** Lists the partitions of a metadata image, and computes how evenly they are spread over the brokers. */
-import type { MetadataImage, PartitionImage, TopicImage } from "../../src/metadata/image.js"
+import type { MetadataImage, PartitionImage, TopicImage } from "../../src/broker/metadata/image.js"
 
 export interface Placed {
   readonly topic: TopicImage

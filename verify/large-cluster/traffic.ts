@@ -4,10 +4,10 @@
  * Producers write with `acks=all` at a low rate, and at once when `probe` asks for it. So the time of a probe is the
  * time until the partition can be written again. `Ledger` stores what was acknowledged and read.
  */
-import { Errors } from "../../src/protocol/errors.js"
-import { fetch } from "../../src/protocol/messages/fetch.js"
-import { produce } from "../../src/protocol/messages/produce.js"
-import { buildBatch } from "../../src/protocol/record-batch.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import { fetch } from "../../src/core/protocol/messages/fetch.js"
+import { produce } from "../../src/core/protocol/messages/produce.js"
+import { buildBatch } from "../../src/core/protocol/record-batch.js"
 import { fetchRequest, type Ledger, numberedRecords, partitionName } from "./ledger.js"
 import { type ClientHome, LightClient, requestTimeoutMs } from "./light-client.js"
 

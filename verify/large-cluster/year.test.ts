@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { SeededRandom } from "../../src/sim/random.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
 import { faultKinds } from "./failure-rates.js"
 import { racks } from "./size.js"
 import { drawFaults, type Fault, outageOfChanges, outageOfOverlaps, type YearNode } from "./year.js"

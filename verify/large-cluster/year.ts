@@ -5,7 +5,7 @@
  * partition cannot be written if it has too few replicas, and no partition counts as writable without a majority of the
  * controllers.
  */
-import type { SeededRandom } from "../../src/sim/random.js"
+import type { SeededRandom } from "../../src/core/sim/random.js"
 import { burstMs, type FaultKind, faultKinds, yearMs } from "./failure-rates.js"
 import type { ScenarioName } from "./scenarios.js"
 import { minInsyncReplicas, racks } from "./size.js"

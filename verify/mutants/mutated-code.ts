@@ -7,7 +7,7 @@
  */
 import { readFileSync } from "node:fs"
 import ts from "typescript"
-import { groupBy } from "../../src/base/group-by.js"
+import { groupBy } from "../../src/core/base/group-by.js"
 import type { Mutant } from "./mutants.js"
 
 /** Source code by the URL of its module. */

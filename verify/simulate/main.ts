@@ -8,7 +8,7 @@
 import { writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
-import { loadMirrorLinks } from "../../src/mirror/exact/links.js"
+import { loadMirrorLinks } from "../../src/services/mirror/exact/links.js"
 import { cpuMs } from "../harness/thread-cpu.js"
 import { type LargeArguments, largeUsage, planOf, runLarge } from "../large-cluster/command.js"
 import { mutants } from "../mutants/mutants.js"

@@ -23,9 +23,9 @@ import { translatedMirrorWorkload } from "../workloads/translated-mirror-workloa
 import { failBackWorkload } from "../workloads/fail-back-workload.js"
 import { runSeed, type SeedResult, type Workload } from "../workloads/workload.js"
 import { readState } from "../../src/client/admin/placement/read-state.js"
-import { recover } from "../../src/cli/cluster/recover.js"
-import { warningsOf } from "../../src/cli/cluster/warnings.js"
-import { brokersOfMachine, brokersToRun } from "../../src/cli/machine-config.js"
+import { recover } from "../../src/programs/cli/cluster/recover.js"
+import { warningsOf } from "../../src/programs/cli/cluster/warnings.js"
+import { brokersOfMachine, brokersToRun } from "../../src/programs/server/machine-config.js"
 
 export const workloads: readonly Workload[] = [
   logWorkload,

@@ -1,5 +1,5 @@
 /** A process of `npm run simulate` that runs one seed after another for its parent process, and ends with it. */
-import { loadMirrorLinks } from "../../src/mirror/exact/links.js"
+import { loadMirrorLinks } from "../../src/services/mirror/exact/links.js"
 import type { JobAnswer } from "./jobs.js"
 import { runTask, type SeedTask } from "./seeds.js"
 

@@ -4,11 +4,11 @@
  * At the end the faults stop, clients finish their work, and everything is read back, once more after a power cut. The
  * broker is the real one on a simulated machine. It is checked only by its responses.
  */
-import { loadServerConfig, type ServerConfig } from "../../src/config/server-config.js"
-import { Errors } from "../../src/protocol/errors.js"
-import type { RequestInputOf } from "../../src/protocol/message.js"
-import { fetch } from "../../src/protocol/messages/fetch.js"
-import { listOffsets } from "../../src/protocol/messages/list-offsets.js"
+import { loadServerConfig, type ServerConfig } from "../../src/core/config/server-config.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import type { RequestInputOf } from "../../src/core/protocol/message.js"
+import { fetch } from "../../src/core/protocol/messages/fetch.js"
+import { listOffsets } from "../../src/core/protocol/messages/list-offsets.js"
 import {
   noOffset,
   offsetForTime,
@@ -17,9 +17,9 @@ import {
 } from "../checkers/timestamps-are-exact.js"
 import { answered, type WireConnection } from "../harness/wire-connection.js"
 import { ViolationError } from "../history.js"
-import type { SimulatedNode } from "../../src/sim/node.js"
-import { SeededRandom } from "../../src/sim/random.js"
-import type { World } from "../../src/sim/world.js"
+import type { SimulatedNode } from "../../src/core/sim/node.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
+import type { World } from "../../src/core/sim/world.js"
 import { Administrator, checkMetadata } from "./broker/administrator.js"
 import { SimulatedConsumer } from "./broker/consumer.js"
 import { Model, type TopicModel } from "./broker/model.js"

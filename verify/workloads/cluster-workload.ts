@@ -6,11 +6,11 @@
  * all nodes lose power at once, and everything is read again. The nodes are the real ones on simulated machines.
  * Clients check their responses, and checkers read the network and the disks.
  */
-import { loadServerConfig, type ServerConfig } from "../../src/config/server-config.js"
+import { loadServerConfig, type ServerConfig } from "../../src/core/config/server-config.js"
 import { ViolationError } from "../history.js"
-import type { SimulatedNode } from "../../src/sim/node.js"
-import { SeededRandom } from "../../src/sim/random.js"
-import type { World } from "../../src/sim/world.js"
+import type { SimulatedNode } from "../../src/core/sim/node.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
+import type { World } from "../../src/core/sim/world.js"
 import { ClusterAdministrator } from "./cluster/administrator.js"
 import { ClientProducer } from "./cluster/client-producer.js"
 import { ClusterConsumer } from "./cluster/consumer.js"

@@ -6,12 +6,12 @@
  * read back. After a power cut, the offsets are read back again and the groups must settle again. The broker is the
  * real one. The checkers for groups check the members' observations.
  */
-import { loadServerConfig, type ServerConfig } from "../../src/config/server-config.js"
+import { loadServerConfig, type ServerConfig } from "../../src/core/config/server-config.js"
 import type { WireConnection } from "../harness/wire-connection.js"
 import { ViolationError } from "../history.js"
-import type { SimulatedNode } from "../../src/sim/node.js"
-import { SeededRandom } from "../../src/sim/random.js"
-import type { World } from "../../src/sim/world.js"
+import type { SimulatedNode } from "../../src/core/sim/node.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
+import type { World } from "../../src/core/sim/world.js"
 import { Ending } from "./groups/ending.js"
 import { GroupAdministrator } from "./groups/group-administrator.js"
 import { GroupsModel } from "./groups/model.js"

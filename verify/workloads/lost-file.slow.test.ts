@@ -1,14 +1,14 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { MirrorSite } from "../../src/node/fixtures/mirror-site.js"
-import { tieredBrokerSettings } from "../../src/node/fixtures/tiered-site.js"
-import { World } from "../../src/sim/world.js"
+import { MirrorSite } from "../../src/programs/node/fixtures/mirror-site.js"
+import { tieredBrokerSettings } from "../../src/programs/node/fixtures/tiered-site.js"
+import { World } from "../../src/core/sim/world.js"
 import { byTier } from "../harness/series.js"
 import { type FileLoss, kindOfFile, loseFile } from "./lost-file.js"
 import { Writer } from "./mirror/writer.js"
 import { Reader } from "./tiered/reader.js"
-import { deleteRecords } from "../../src/protocol/messages/delete-records.js"
-import { incrementalAlterConfigs } from "../../src/protocol/messages/incremental-alter-configs.js"
+import { deleteRecords } from "../../src/core/protocol/messages/delete-records.js"
+import { incrementalAlterConfigs } from "../../src/core/protocol/messages/incremental-alter-configs.js"
 
 /** A cluster whose topic has aborted transactions and several local segments. Broker 1 loses files. */
 class Scene {

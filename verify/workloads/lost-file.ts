@@ -4,12 +4,12 @@
  * The node may repair itself, or refuse with a message. If it refuses to start, or the only replica of a partition
  * stays offline, the file is put back, as an operator would do. So afterwards no record may be missing.
  */
-import type { MirrorSite } from "../../src/node/fixtures/mirror-site.js"
-import { electLeaders } from "../../src/protocol/messages/elect-leaders.js"
-import type { SeededRandom } from "../../src/sim/random.js"
-import { replaceFile } from "../../src/storage/checkpoint-files.js"
-import { parseFolderName } from "../../src/storage/folder-names.js"
-import { folderOf } from "../../src/storage/log-common.js"
+import type { MirrorSite } from "../../src/programs/node/fixtures/mirror-site.js"
+import { electLeaders } from "../../src/core/protocol/messages/elect-leaders.js"
+import type { SeededRandom } from "../../src/core/sim/random.js"
+import { replaceFile } from "../../src/broker/storage/checkpoint-files.js"
+import { parseFolderName } from "../../src/broker/storage/folder-names.js"
+import { folderOf } from "../../src/broker/storage/log-common.js"
 
 export interface FileLoss {
   readonly stop: "clean" | "kill"

@@ -5,8 +5,8 @@
  * A run consists of the first start and one or two stories, with checks after each. Random crashes and disk faults
  * belong to the cluster workload. All steps here follow the documentation.
  */
-import { SeededRandom } from "../../src/sim/random.js"
-import type { World } from "../../src/sim/world.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
+import type { World } from "../../src/core/sim/world.js"
 import { Operator } from "./operations/operator.js"
 import { drawOperationsOptions, type OperationsOptions, storiesOf } from "./operations/options.js"
 import type { Tools } from "./operations/stories.js"

@@ -5,23 +5,23 @@
  * Each reader must receive every record in the final log unchanged, or an error with its offset. The broker is the real
  * one; the correct records are read from its disk.
  */
-import { Node } from "../../src/node/node.js"
+import { Node } from "../../src/programs/node/node.js"
 import { ClientCore } from "../../src/client/core.js"
 import type { Consumer } from "../../src/client/consumer/consumer.js"
 import type { GroupConsumer } from "../../src/client/consumer/group/group-consumer.js"
 import { UnreadableError } from "../../src/client/errors.js"
-import { loadServerConfig } from "../../src/config/server-config.js"
+import { loadServerConfig } from "../../src/core/config/server-config.js"
 import {
   batchHeaderBytes,
   batchLastOffset,
   type CompressionType,
   compressionTypes,
-} from "../../src/protocol/batch-header.js"
-import { batchesIn, recordsOf } from "../../src/protocol/record-batch.js"
+} from "../../src/core/protocol/batch-header.js"
+import { batchesIn, recordsOf } from "../../src/core/protocol/record-batch.js"
 import { ViolationError } from "../history.js"
-import type { SimulatedNode } from "../../src/sim/node.js"
-import { SeededRandom } from "../../src/sim/random.js"
-import type { World } from "../../src/sim/world.js"
+import type { SimulatedNode } from "../../src/core/sim/node.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
+import type { World } from "../../src/core/sim/world.js"
 import type { Workload } from "./workload.js"
 
 const port = 9092

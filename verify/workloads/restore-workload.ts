@@ -5,14 +5,14 @@
  * keys in its compacted topic, and whole transactions. An exactly-once application must continue without a gap or a
  * duplicate.
  */
-import { backupIntervalMs, StoreSite, tieredTopic } from "../../src/cli/cluster/fixtures/store-site.js"
+import { backupIntervalMs, StoreSite, tieredTopic } from "../../src/programs/cli/cluster/fixtures/store-site.js"
 import { ClientError } from "../../src/client/errors.js"
-import { healthyBucket } from "../../src/sim/objects.js"
-import { SeededRandom } from "../../src/sim/random.js"
-import type { World } from "../../src/sim/world.js"
+import { healthyBucket } from "../../src/core/sim/objects.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
+import type { World } from "../../src/core/sim/world.js"
 import { ViolationError } from "../history.js"
 import type { Workload } from "./workload.js"
-import { pause } from "../../src/env/waiting.js"
+import { pause } from "../../src/core/env/waiting.js"
 
 const drawOptions = (random: SeededRandom) => ({
   nodes: random.pick([1, 1, 3]),

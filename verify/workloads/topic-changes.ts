@@ -4,12 +4,12 @@
  * Sends the requests and reports the resulting facts: a requested change is possible from then on, an acknowledged one
  * is certain. The administrator decides when to send and repeat them.
  */
-import { Errors } from "../../src/protocol/errors.js"
-import type { Api, RequestInputOf, ResponseOf } from "../../src/protocol/message.js"
-import { createPartitions } from "../../src/protocol/messages/create-partitions.js"
-import { createTopics } from "../../src/protocol/messages/create-topics.js"
-import { deleteTopics } from "../../src/protocol/messages/delete-topics.js"
-import { incrementalAlterConfigs } from "../../src/protocol/messages/incremental-alter-configs.js"
+import { Errors } from "../../src/core/protocol/errors.js"
+import type { Api, RequestInputOf, ResponseOf } from "../../src/core/protocol/message.js"
+import { createPartitions } from "../../src/core/protocol/messages/create-partitions.js"
+import { createTopics } from "../../src/core/protocol/messages/create-topics.js"
+import { deleteTopics } from "../../src/core/protocol/messages/delete-topics.js"
+import { incrementalAlterConfigs } from "../../src/core/protocol/messages/incremental-alter-configs.js"
 import type { History } from "../history.js"
 
 /** Sends a request once. Undefined: no response. */

@@ -6,11 +6,11 @@
  */
 import assert from "node:assert/strict"
 import { ClientError } from "../../src/client/errors.js"
-import { Place, type Running } from "../../src/mirror/translated/fixtures/two-clusters.js"
-import { SeededRandom } from "../../src/sim/random.js"
-import type { World } from "../../src/sim/world.js"
-import type { FaultAction } from "../../src/testing/faults.js"
-import { WorldFaults } from "../../src/testing/world-faults.js"
+import { Place, type Running } from "../../src/services/mirror/translated/fixtures/two-clusters.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
+import type { World } from "../../src/core/sim/world.js"
+import type { FaultAction } from "../../src/programs/testing/faults.js"
+import { WorldFaults } from "../../src/programs/testing/world-faults.js"
 import { ViolationError } from "../history.js"
 import type { Workload } from "./workload.js"
 

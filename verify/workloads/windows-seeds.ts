@@ -1,7 +1,7 @@
 /** Chooses the seeds whose disks have the rules of Windows for open files. */
-import { SeededRandom } from "../../src/sim/random.js"
-import type { WindowsOptions } from "../../src/sim/windows-rules.js"
-import type { World } from "../../src/sim/world.js"
+import { SeededRandom } from "../../src/core/sim/random.js"
+import type { WindowsOptions } from "../../src/core/sim/windows-rules.js"
+import type { World } from "../../src/core/sim/world.js"
 
 const windowsChance = 0.15
 

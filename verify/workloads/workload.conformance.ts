@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { Inode } from "../../src/sim/inode.js"
+import { Inode } from "../../src/core/sim/inode.js"
 import { byTier } from "../harness/series.js"
 import { runSeed, type Workload } from "./workload.js"
 

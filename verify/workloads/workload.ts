@@ -1,6 +1,6 @@
 /** Runs one seed of one workload, from drawing the options to the result. */
-import { StuckError } from "../../src/sim/scheduler.js"
-import { type LogLine, World, type WorldOptions } from "../../src/sim/world.js"
+import { StuckError } from "../../src/core/sim/scheduler.js"
+import { type LogLine, World, type WorldOptions } from "../../src/core/sim/world.js"
 
 export interface Workload {
   readonly name: string

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { join } from "node:path"
-import { formatProperties } from "../../../src/config/properties.js"
+import { formatProperties } from "../../../src/core/config/properties.js"
 import type { Check } from "../../check.js"
 import { pythonWith } from "../../clients/kafka-python.js"
 import { confluentAddon, purePackages } from "../../groups/javascript.js"

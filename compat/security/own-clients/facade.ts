@@ -3,7 +3,7 @@ import assert from "node:assert/strict"
 import { createRequire } from "node:module"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
-import * as facade from "../../../src/kafkajs/index.js"
+import * as facade from "../../../src/client/kafkajs/index.js"
 import { npmPackages } from "../../work.js"
 import { root, type SecuredKafka, unsignedToken } from "./secured-kafka.js"
 

@@ -1,7 +1,7 @@
 /** Starts Apache Kafka with a plain listener, one for client certificates, and two with all SASL mechanisms. */
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { createAuthority, issueCertificate } from "../../../src/security/tls/issue-certificates.js"
+import { createAuthority, issueCertificate } from "../../../src/core/security/tls/issue-certificates.js"
 import { kafkaTool, startKafka, withOwnTools } from "../../kafka.js"
 import { freePort, temporaryDirectory } from "../../work.js"
 

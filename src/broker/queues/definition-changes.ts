@@ -3,8 +3,8 @@
  *
  * A worker only adds topics and raises the attempts, so different workers of a group do not undo each other.
  */
-import { defaultDeadLetterTopic, lettersSetting } from "../../config/letter-topics.js"
-import type { ConfigOverrides, MetadataImage } from "../../metadata/image.js"
+import { defaultDeadLetterTopic, lettersSetting } from "../../core/config/letter-topics.js"
+import type { ConfigOverrides, MetadataImage } from "../metadata/image.js"
 import {
   attemptsSetting,
   groupOverrides,
@@ -14,12 +14,12 @@ import {
   queueTopics,
   sourceSetting,
   topicsSetting,
-} from "../../metadata/queues.js"
-import type { RequestOf } from "../../protocol/message.js"
-import type { defineQueue } from "../../protocol/messages/queue-definitions.js"
-import type { Identity } from "../../security/identity.js"
-import type { Access } from "../access/access.js"
-import type { RequestContext } from "../services.js"
+} from "../metadata/queues.js"
+import type { RequestOf } from "../../core/protocol/message.js"
+import type { defineQueue } from "../../core/protocol/messages/queue-definitions.js"
+import type { Identity } from "../../core/security/identity.js"
+import type { Access } from "../requests/access/access.js"
+import type { RequestContext } from "../requests/services.js"
 
 /** Values by the name of the setting. An empty one removes it. */
 export type WantedSettings = ReadonlyMap<string, string>

@@ -1,8 +1,8 @@
 /** Finds the records of a partition that only queues still keep, and those that they may not keep any longer. */
-import type { Offset } from "../../base/ids.js"
-import type { Partition } from "../../replication/partition.js"
-import type { Tiering } from "../../replication/tiered/tiering.js"
-import { hasTieredRetention } from "../../storage/retention.js"
+import type { Offset } from "../../core/base/ids.js"
+import type { Partition } from "../replication/partition.js"
+import type { Tiering } from "../replication/tiered/tiering.js"
+import { hasTieredRetention } from "../storage/retention.js"
 
 /** Queues can keep a partition at this multiple of `retention.bytes`. */
 const retentionBytesFactor = 2

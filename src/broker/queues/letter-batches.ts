@@ -1,7 +1,7 @@
 /** Builds the batches with the dead letters of jobs. Source: KIP-1191 for the headers. */
-import type { Offset } from "../../base/ids.js"
-import { batchHeaderBytes } from "../../protocol/batch-header.js"
-import { buildBatch, type RecordInput } from "../../protocol/record-batch.js"
+import type { Offset } from "../../core/base/ids.js"
+import { batchHeaderBytes } from "../../core/protocol/batch-header.js"
+import { buildBatch, type RecordInput } from "../../core/protocol/record-batch.js"
 import type { DeadJob, JobContent } from "../share/letter-contract.js"
 
 export interface LetterOrigin {

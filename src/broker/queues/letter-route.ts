@@ -1,11 +1,11 @@
 /** Decides where the broker stores the dead letters of a queue's topic, and with whose permissions. */
-import { defaultDeadLetterTopic, lettersSetting } from "../../config/letter-topics.js"
-import { groupOverrides, type QueueSource, queueSource, queueTopics } from "../../metadata/queues.js"
-import { storeLetters } from "../../protocol/messages/queue-definitions.js"
-import { anonymous } from "../../security/identity.js"
-import { accessOf } from "../access/access.js"
-import { isInternalTopic } from "../internal-topics.js"
-import type { NodeServices } from "../services.js"
+import { defaultDeadLetterTopic, lettersSetting } from "../../core/config/letter-topics.js"
+import { groupOverrides, type QueueSource, queueSource, queueTopics } from "../metadata/queues.js"
+import { storeLetters } from "../../core/protocol/messages/queue-definitions.js"
+import { anonymous } from "../../core/security/identity.js"
+import { accessOf } from "../requests/access/access.js"
+import { isInternalTopic } from "../requests/internal-topics.js"
+import type { NodeServices } from "../requests/services.js"
 import { mayStoreLetters } from "./definition-changes.js"
 
 export type LetterRoute = Pick<QueueSource, "deadLetterTopic" | "author">

@@ -1,7 +1,7 @@
 /** Checks the results that members report for their records, and applies them to a window. */
-import type { Offset } from "../../base/ids.js"
-import { Errors } from "../../protocol/errors.js"
-import { jobActions, jobOutcomes } from "../../protocol/messages/queue-jobs.js"
+import type { Offset } from "../../core/base/ids.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { jobActions, jobOutcomes } from "../../core/protocol/messages/queue-jobs.js"
 import { type AcknowledgedRange, acknowledgeTypes, type DeliveryWindow, type Refusal } from "./delivery-window.js"
 import { isFinished, type Lock, type Run, sizeOf } from "./runs.js"
 

@@ -6,8 +6,8 @@
  * record that makes its member crash does not use up the deliveries of other records.
  * Source: KIP-932, KIP-1206; Kafka's SharePartition.
  */
-import type { Offset } from "../../base/ids.js"
-import { wholePayloadBytesMax } from "../../protocol/record-batch.js"
+import type { Offset } from "../../core/base/ids.js"
+import { wholePayloadBytesMax } from "../../core/protocol/record-batch.js"
 import type { Chunk, ChunkBatch, Delay, SearchedBatch } from "./chunk.js"
 import type { DeliveryWindow, WindowRules } from "./delivery-window.js"
 import { attemptsOf, type Lock, type Run, type Unit } from "./runs.js"

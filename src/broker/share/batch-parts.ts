@@ -1,6 +1,6 @@
 /** Cuts a record batch into batches that have only some of its records, as compaction does. */
-import type { Offset } from "../../base/ids.js"
-import { MalformedError, Reader } from "../../base/reader.js"
+import type { Offset } from "../../core/base/ids.js"
+import { MalformedError, Reader } from "../../core/base/reader.js"
 import {
   attributeBits,
   batchBaseOffset,
@@ -10,9 +10,9 @@ import {
   batchRecordCount,
   isOldFormat,
   setInt32,
-} from "../../protocol/batch-header.js"
-import { DecompressError } from "../../protocol/compression/compression.js"
-import { hasValidChecksum, recordsPayload, sealBatch, wholePayloadBytesMax } from "../../protocol/record-batch.js"
+} from "../../core/protocol/batch-header.js"
+import { DecompressError } from "../../core/protocol/compression/compression.js"
+import { hasValidChecksum, recordsPayload, sealBatch, wholePayloadBytesMax } from "../../core/protocol/record-batch.js"
 
 export interface OffsetRange {
   readonly firstOffset: Offset

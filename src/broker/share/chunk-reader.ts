@@ -3,15 +3,15 @@
  *
  * Members often acquire only a few records at a time. They are then served from memory.
  */
-import type { Offset } from "../../base/ids.js"
-import { MalformedError } from "../../base/reader.js"
-import { DiskError } from "../../env/env.js"
-import { type ErrorCode, Errors } from "../../protocol/errors.js"
-import type { Partition } from "../../replication/partition.js"
-import { inMemory } from "../../replication/replica-copy.js"
-import type { ConsumerIsolation } from "../../replication/tiered/remote-reads.js"
-import { readRemote } from "../remote-fetch.js"
-import type { Services } from "../services.js"
+import type { Offset } from "../../core/base/ids.js"
+import { MalformedError } from "../../core/base/reader.js"
+import { DiskError } from "../../core/env/env.js"
+import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
+import type { Partition } from "../replication/partition.js"
+import { inMemory } from "../replication/replica-copy.js"
+import type { ConsumerIsolation } from "../replication/tiered/remote-reads.js"
+import { readRemote } from "../requests/remote-fetch.js"
+import type { Services } from "../requests/services.js"
 import { Chunk, type ChunkBatch, type SearchedBatch } from "./chunk.js"
 import { largeDelays } from "./large-delays.js"
 

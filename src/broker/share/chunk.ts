@@ -1,16 +1,16 @@
 /** Consecutive record batches of a partition in memory, with what an acquisition must know about them. */
-import type { Offset } from "../../base/ids.js"
-import { MalformedError } from "../../base/reader.js"
-import { type AbortedTransaction, AbortedTransactions } from "../../protocol/aborted-transactions.js"
+import type { Offset } from "../../core/base/ids.js"
+import { MalformedError } from "../../core/base/reader.js"
+import { type AbortedTransaction, AbortedTransactions } from "../../core/protocol/aborted-transactions.js"
 import {
   batchBaseOffset,
   batchCompression,
   batchLastOffset,
   isControlBatch,
   isOldFormat,
-} from "../../protocol/batch-header.js"
-import { DecompressError } from "../../protocol/compression/compression.js"
-import { notBeforeHeader, parseNotBefore } from "../../protocol/not-before.js"
+} from "../../core/protocol/batch-header.js"
+import { DecompressError } from "../../core/protocol/compression/compression.js"
+import { notBeforeHeader, parseNotBefore } from "../../core/protocol/not-before.js"
 import {
   batchesIn,
   hasValidChecksum,
@@ -18,7 +18,7 @@ import {
   recordsOf,
   recordsPayload,
   wholePayloadBytesMax,
-} from "../../protocol/record-batch.js"
+} from "../../core/protocol/record-batch.js"
 import { BatchParts, type OffsetRange } from "./batch-parts.js"
 
 export interface ChunkBatch {

@@ -4,10 +4,10 @@
  * Invariant: a job of a queue is archived only after its letter is committed. A fail-over between both steps stores
  * the letter twice.
  */
-import type { Offset } from "../../base/ids.js"
-import type { Timer } from "../../env/env.js"
-import { backoffMs } from "../../env/waiting.js"
-import { errorByCode } from "../../protocol/errors.js"
+import type { Offset } from "../../core/base/ids.js"
+import type { Timer } from "../../core/env/env.js"
+import { backoffMs } from "../../core/env/waiting.js"
+import { errorByCode } from "../../core/protocol/errors.js"
 import { Chunk, notBeforeOf } from "./chunk.js"
 import { type DeadJob, type LetterWriter, OversizedLetters } from "./letter-contract.js"
 import type { LoadedPartition } from "./loaded-partition.js"

@@ -1,6 +1,6 @@
 /** Counts what happens to the records of share partitions on this broker, for metrics and DescribeQueues. */
-import type { ShareKey } from "../../coordinator/share/contract.js"
-import type { Timer, Timers } from "../../env/env.js"
+import type { ShareKey } from "../coordinator/share/contract.js"
+import type { Timer, Timers } from "../../core/env/env.js"
 
 /** Numbers of records. They never decrease. */
 export interface DeliveryCounts {

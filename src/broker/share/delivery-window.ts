@@ -5,11 +5,11 @@
  * It does no I/O. Each change that must survive a fail-over is added to a list, which `state-writer.ts` stores. An
  * acquisition is stored as "available" with its delivery count, so a release needs a write only in a queue.
  */
-import { invariant } from "../../base/assert.js"
-import type { Offset } from "../../base/ids.js"
-import { pageOfBatchesMax } from "../../coordinator/share/contract.js"
-import type { ErrorCode } from "../../protocol/errors.js"
-import type { ShareSettings } from "../share-settings.js"
+import { invariant } from "../../core/base/assert.js"
+import type { Offset } from "../../core/base/ids.js"
+import { pageOfBatchesMax } from "../coordinator/share/contract.js"
+import type { ErrorCode } from "../../core/protocol/errors.js"
+import type { ShareSettings } from "../requests/share-settings.js"
 import type { DeliveryCounts } from "./delivery-counts.js"
 import { attemptsOf, isFinished, type Lock, newLock, type Run, Runs, type RunState, sizeOf, type Unit } from "./runs.js"
 import type { StateBatch } from "./state-client.js"

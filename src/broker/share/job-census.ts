@@ -4,7 +4,7 @@
  * Only the log knows which records after the window are delayed or aborted. A call reads them for a limited time and
  * keeps what it has found, so the next call continues there.
  */
-import type { Offset } from "../../base/ids.js"
+import type { Offset } from "../../core/base/ids.js"
 import { Chunk, notBeforeOf } from "./chunk.js"
 import { waitingRecordsMax } from "./delivery-window.js"
 import type { LoadedPartition } from "./loaded-partition.js"

@@ -1,10 +1,10 @@
 /** Finds the delayed records of a batch that is too large to be decompressed at once. Keys and values are skipped. */
-import { MalformedError } from "../../base/reader.js"
-import { batchBaseOffset, batchRecordCount } from "../../protocol/batch-header.js"
-import { DecompressError } from "../../protocol/compression/compression.js"
-import { notBeforeBytesMax, notBeforeHeader, parseNotBefore } from "../../protocol/not-before.js"
-import { PieceReader } from "../../protocol/piece-reader.js"
-import { payloadPieces } from "../../protocol/record-batch.js"
+import { MalformedError } from "../../core/base/reader.js"
+import { batchBaseOffset, batchRecordCount } from "../../core/protocol/batch-header.js"
+import { DecompressError } from "../../core/protocol/compression/compression.js"
+import { notBeforeBytesMax, notBeforeHeader, parseNotBefore } from "../../core/protocol/not-before.js"
+import { PieceReader } from "../../core/protocol/piece-reader.js"
+import { payloadPieces } from "../../core/protocol/record-batch.js"
 import type { Delay } from "./chunk.js"
 
 /** Records and headers that one step reads at most. */

@@ -1,6 +1,6 @@
 /** Declares how a share partition has the dead letters of its jobs stored. */
-import type { Offset } from "../../base/ids.js"
-import type { Partition } from "../../replication/partition.js"
+import type { Offset } from "../../core/base/ids.js"
+import type { Partition } from "../replication/partition.js"
 
 export interface DeadJob {
   readonly offset: Offset

@@ -1,8 +1,8 @@
 /** Declares what the letters and the counts of a queue use of a loaded share partition. */
-import type { Offset } from "../../base/ids.js"
-import type { Env } from "../../env/env.js"
-import type { ErrorCode } from "../../protocol/errors.js"
-import type { Partition } from "../../replication/partition.js"
+import type { Offset } from "../../core/base/ids.js"
+import type { Env } from "../../core/env/env.js"
+import type { ErrorCode } from "../../core/protocol/errors.js"
+import type { Partition } from "../replication/partition.js"
 import type { Chunk } from "./chunk.js"
 import type { DeliveryWindow } from "./delivery-window.js"
 import type { StateWriter } from "./state-writer.js"

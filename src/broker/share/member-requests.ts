@@ -1,9 +1,9 @@
 /** Checks ShareFetch and ShareAcknowledge requests, and applies their acknowledgements. Source: Kafka's KafkaApis. */
-import type { Uuid } from "../../base/ids.js"
-import { topicById } from "../../metadata/image.js"
-import { Errors } from "../../protocol/errors.js"
-import type { Access } from "../access/access.js"
-import { endpointFor, type RequestContext, type Services } from "../services.js"
+import type { Uuid } from "../../core/base/ids.js"
+import { topicById } from "../metadata/image.js"
+import { Errors } from "../../core/protocol/errors.js"
+import type { Access } from "../requests/access/access.js"
+import { endpointFor, type RequestContext, type Services } from "../requests/services.js"
 import { type AcknowledgedRange, acknowledgeTypes, type Refusal } from "./delivery-window.js"
 import { partitionKey, type ShareSession } from "./share-sessions.js"
 

@@ -3,8 +3,8 @@
  *
  * Invariant: the runs cover `[start, end)` in order and without gaps. `delivery-window.ts` decides about the states.
  */
-import { invariant } from "../../base/assert.js"
-import type { Offset } from "../../base/ids.js"
+import { invariant } from "../../core/base/assert.js"
+import type { Offset } from "../../core/base/ids.js"
 
 /**
  * `unread`: no request has read these records since the state was loaded. They may be delayed or aborted. `dead`: jobs

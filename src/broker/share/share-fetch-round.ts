@@ -4,13 +4,13 @@
  * Partitions take turns in being first. A waiting fetch is woken alone and then wakes the next one, so a new record
  * costs the same with any number of members.
  */
-import type { Timer } from "../../env/env.js"
-import { Errors } from "../../protocol/errors.js"
-import type { RequestOf } from "../../protocol/message.js"
-import type { shareFetch } from "../../protocol/messages/share-fetch.js"
-import type { Access } from "../access/access.js"
-import type { Services } from "../services.js"
-import type { ShareSettings } from "../share-settings.js"
+import type { Timer } from "../../core/env/env.js"
+import { Errors } from "../../core/protocol/errors.js"
+import type { RequestOf } from "../../core/protocol/message.js"
+import type { shareFetch } from "../../core/protocol/messages/share-fetch.js"
+import type { Access } from "../requests/access/access.js"
+import type { Services } from "../requests/services.js"
+import type { ShareSettings } from "../requests/share-settings.js"
 import { keptChunkBytesMax } from "./chunk-reader.js"
 import type { Refusal } from "./delivery-window.js"
 import type { Delivery, SharePartition, Waiter } from "./share-partition.js"

@@ -5,13 +5,13 @@
  * The window changes at once, and a response waits until its changes are stored. The object lives for one leader epoch
  * at most. When it is dropped, all locks end and the next fetch loads the stored state.
  */
-import type { BagEntry } from "../../base/bag.js"
-import type { LeaderEpoch, Offset } from "../../base/ids.js"
-import type { Env, Timer } from "../../env/env.js"
-import { type ErrorCode, Errors } from "../../protocol/errors.js"
-import type { Partition } from "../../replication/partition.js"
-import type { AdvanceListener } from "../../replication/waiters.js"
-import type { ShareSettings, ShareSettingsOf } from "../share-settings.js"
+import type { BagEntry } from "../../core/base/bag.js"
+import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
+import type { Env, Timer } from "../../core/env/env.js"
+import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
+import type { Partition } from "../replication/partition.js"
+import type { AdvanceListener } from "../replication/waiters.js"
+import type { ShareSettings, ShareSettingsOf } from "../requests/share-settings.js"
 import { type AcquiredRange, Acquisition, type Demand } from "./acquisition.js"
 import { Chunk, type ChunkBatch, type SearchedBatch } from "./chunk.js"
 import type { ChunkReader } from "./chunk-reader.js"

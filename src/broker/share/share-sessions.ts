@@ -3,9 +3,9 @@
  *
  * A session ends with its last request or with its connection. Source: KIP-932; Kafka's ShareSessionCache.
  */
-import type { Uuid } from "../../base/ids.js"
-import { type ErrorCode, Errors } from "../../protocol/errors.js"
-import type { RequestConnection } from "../services.js"
+import type { Uuid } from "../../core/base/ids.js"
+import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
+import type { RequestConnection } from "../requests/services.js"
 import type { Refusal } from "./delivery-window.js"
 import type { SessionChange } from "./lock-ends.js"
 

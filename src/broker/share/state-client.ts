@@ -4,8 +4,8 @@
  * It creates `__share_group_state` when it is first needed, and repeats a call while its coordinator is missing or
  * moves. Source: Kafka's PersisterStateManager.
  */
-import type { BrokerId, LeaderEpoch, Offset } from "../../base/ids.js"
-import { coordinatorPartition } from "../../base/coordinator-key.js"
+import type { BrokerId, LeaderEpoch, Offset } from "../../core/base/ids.js"
+import { coordinatorPartition } from "../../core/base/coordinator-key.js"
 import {
   coordinatorKeyOf,
   failure,
@@ -16,18 +16,18 @@ import {
   type StateResult,
   type StateSummary,
   type StateWrite,
-} from "../../coordinator/share/contract.js"
-import type { Env } from "../../env/env.js"
-import { backoffMs } from "../../env/waiting.js"
-import { topicById } from "../../metadata/image.js"
-import { type ErrorCode, Errors } from "../../protocol/errors.js"
-import type { InternalTopicCreation } from "../internal-topic-creation.js"
-import type { PublishedMetadata } from "../published-metadata.js"
+} from "../coordinator/share/contract.js"
+import type { Env } from "../../core/env/env.js"
+import { backoffMs } from "../../core/env/waiting.js"
+import { topicById } from "../metadata/image.js"
+import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
+import type { InternalTopicCreation } from "../requests/internal-topic-creation.js"
+import type { PublishedMetadata } from "../requests/published-metadata.js"
 import { type StateOperation, stateOperations } from "./state-operations.js"
 import { StateRequests, type StateRequestsOptions } from "./state-requests.js"
 
-export type { ShareKey, StateBatch, StateRead, StateResult } from "../../coordinator/share/contract.js"
-export type { StateSummary, StateWrite } from "../../coordinator/share/contract.js"
+export type { ShareKey, StateBatch, StateRead, StateResult } from "../coordinator/share/contract.js"
+export type { StateSummary, StateWrite } from "../coordinator/share/contract.js"
 
 /** The errors of a missing coordinator are returned only after `stateCallDeadlineMs`, or when the broker stops. */
 export type ShareStateClient = ShareStates

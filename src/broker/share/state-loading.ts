@@ -1,7 +1,7 @@
 /** Reads the stored batches of a share partition into its window, one page at a time. */
-import type { Offset } from "../../base/ids.js"
-import type { Clock } from "../../env/env.js"
-import { Errors } from "../../protocol/errors.js"
+import type { Offset } from "../../core/base/ids.js"
+import type { Clock } from "../../core/env/env.js"
+import { Errors } from "../../core/protocol/errors.js"
 import type { DeliveryWindow, Refusal } from "./delivery-window.js"
 import type { StateRead } from "./state-client.js"
 import { notLeading, refusalOf } from "./state-writer.js"

@@ -1,5 +1,5 @@
 /** Translates between the calls of the share coordinator and the partitions in its requests and responses. */
-import type { LeaderEpoch, Offset } from "../../base/ids.js"
+import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
 import {
   failedRead,
   failedSummary,
@@ -10,7 +10,7 @@ import {
   type StateResult,
   type StateSummary,
   type StateWrite,
-} from "../../coordinator/share/contract.js"
+} from "../coordinator/share/contract.js"
 import {
   deleteShareGroupState,
   initializeShareGroupState,
@@ -18,7 +18,7 @@ import {
   readShareGroupStateSummary,
   type shareStateApis,
   writeShareGroupState,
-} from "../../protocol/messages/share-state.js"
+} from "../../core/protocol/messages/share-state.js"
 
 /** `Fields` are those of a partition in the request, without its number. */
 export interface StateOperation<Fields = object, Result extends StateResult = StateResult> {

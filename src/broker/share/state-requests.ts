@@ -2,13 +2,13 @@
  * Sends calls to the share coordinators of other brokers. Calls of one turn of the event loop share a request if they
  * have the same broker, API and group. A call is not repeated here.
  */
-import { Bag } from "../../base/bag.js"
-import type { BrokerId, Uuid } from "../../base/ids.js"
-import { failure, type ShareKey, type StateResult } from "../../coordinator/share/contract.js"
-import type { Env } from "../../env/env.js"
-import { BrokerPeers } from "../../net/broker-peers.js"
-import { type ConnectPeer, type PeerAddress, PeerError } from "../../net/peer.js"
-import { Errors } from "../../protocol/errors.js"
+import { Bag } from "../../core/base/bag.js"
+import type { BrokerId, Uuid } from "../../core/base/ids.js"
+import { failure, type ShareKey, type StateResult } from "../coordinator/share/contract.js"
+import type { Env } from "../../core/env/env.js"
+import { BrokerPeers } from "../../core/net/broker-peers.js"
+import { type ConnectPeer, type PeerAddress, PeerError } from "../../core/net/peer.js"
+import { Errors } from "../../core/protocol/errors.js"
 import type { StateOperation } from "./state-operations.js"
 
 export interface StateRequestsOptions {

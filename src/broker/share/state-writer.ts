@@ -4,9 +4,9 @@
  * Changes during a write share the next one. After a failed write the state in memory is not the stored one, so all
  * later calls fail and the share partition must be loaded again.
  */
-import { pageOfBatchesMax } from "../../coordinator/share/contract.js"
-import type { Timers } from "../../env/env.js"
-import { Errors } from "../../protocol/errors.js"
+import { pageOfBatchesMax } from "../coordinator/share/contract.js"
+import type { Timers } from "../../core/env/env.js"
+import { Errors } from "../../core/protocol/errors.js"
 import type { DeliveryWindow, Refusal, StateChanges } from "./delivery-window.js"
 import type { StateResult } from "./state-client.js"
 

@@ -1,5 +1,5 @@
 /** Translates the runs of a window into state batches, and collects those that are not stored yet. */
-import type { Offset } from "../../base/ids.js"
+import type { Offset } from "../../core/base/ids.js"
 import type { Run } from "./runs.js"
 import type { StateBatch } from "./state-client.js"
 

@@ -3,8 +3,8 @@
  *
  * They need no lock and no place in the window, and about ten bytes each. An offset is added only while it is absent.
  */
-import type { Offset } from "../../base/ids.js"
-import { StateBatches } from "../../coordinator/share/state-batches.js"
+import type { Offset } from "../../core/base/ids.js"
+import { StateBatches } from "../coordinator/share/state-batches.js"
 import type { StateBatch } from "./state-client.js"
 
 const countOf = ({ firstOffset, lastOffset }: StateBatch): number => lastOffset - firstOffset + 1

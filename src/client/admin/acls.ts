@@ -1,8 +1,8 @@
 /** Admin requests that create, describe and delete ACLs. */
-import { Errors } from "../../protocol/errors.js"
-import { createAcls as createAclsApi } from "../../protocol/messages/create-acls.js"
-import { deleteAcls as deleteAclsApi } from "../../protocol/messages/delete-acls.js"
-import { describeAcls as describeAclsApi } from "../../protocol/messages/describe-acls.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { createAcls as createAclsApi } from "../../core/protocol/messages/create-acls.js"
+import { deleteAcls as deleteAclsApi } from "../../core/protocol/messages/delete-acls.js"
+import { describeAcls as describeAclsApi } from "../../core/protocol/messages/describe-acls.js"
 import {
   clusterResource,
   Operation,
@@ -11,7 +11,7 @@ import {
   Permission,
   ResourceType,
   type ResourceTypeName,
-} from "../../security/acl.js"
+} from "../../core/security/acl.js"
 import { ConfigError } from "../errors.js"
 import { refuseUnknownOptions } from "../option-names.js"
 import { type CallOptions, type ItemOutcome, outcome, type Result, type Routing, results } from "./routing.js"

@@ -9,8 +9,8 @@
  * Errors: BrokerError if a broker refuses the request; ConnectionError if no broker can be reached;
  * AuthenticationError; ClosedError.
  */
-import type { Env } from "../../env/env.js"
-import type { PeerAddress } from "../../net/peer.js"
+import type { Env } from "../../core/env/env.js"
+import type { PeerAddress } from "../../core/net/peer.js"
 import type { BrokerConnection } from "../broker-connection.js"
 import type { Cluster } from "../cluster.js"
 import { ClosedError } from "../errors.js"

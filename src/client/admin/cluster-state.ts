@@ -1,5 +1,5 @@
 /** Defines the state of a cluster that `health.ts` evaluates: brokers, partitions and the quorum. */
-import type { BrokerId, Uuid } from "../../base/ids.js"
+import type { BrokerId, Uuid } from "../../core/base/ids.js"
 import type { QuorumDescription, QuorumMember } from "./cluster.js"
 
 export interface BrokerState {

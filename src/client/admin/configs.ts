@@ -1,8 +1,8 @@
 /** Admin requests that read and change the settings of topics, brokers and groups. */
-import type { ResponseOf } from "../../protocol/message.js"
-import { describeConfigs as describeConfigsApi } from "../../protocol/messages/describe-configs.js"
-import { incrementalAlterConfigs as incrementalAlterConfigsApi } from "../../protocol/messages/incremental-alter-configs.js"
-import { listConfigResources as listConfigResourcesApi } from "../../protocol/messages/list-config-resources.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { describeConfigs as describeConfigsApi } from "../../core/protocol/messages/describe-configs.js"
+import { incrementalAlterConfigs as incrementalAlterConfigsApi } from "../../core/protocol/messages/incremental-alter-configs.js"
+import { listConfigResources as listConfigResourcesApi } from "../../core/protocol/messages/list-config-resources.js"
 import { type CallOptions, matched, outcome, type ItemOutcome, type Result, results, type Routing } from "./routing.js"
 import type { ValidateOptions } from "./topics.js"
 

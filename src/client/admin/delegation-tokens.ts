@@ -1,10 +1,10 @@
 /** Admin requests that create, describe, renew and expire delegation tokens (KIP-48). */
-import type { ResponseOf } from "../../protocol/message.js"
-import { createDelegationToken as createApi } from "../../protocol/messages/create-delegation-token.js"
-import { describeDelegationToken as describeApi } from "../../protocol/messages/describe-delegation-token.js"
-import { expireDelegationToken as expireApi } from "../../protocol/messages/expire-delegation-token.js"
-import { renewDelegationToken as renewApi } from "../../protocol/messages/renew-delegation-token.js"
-import { splitPrincipal } from "../../security/identity.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { createDelegationToken as createApi } from "../../core/protocol/messages/create-delegation-token.js"
+import { describeDelegationToken as describeApi } from "../../core/protocol/messages/describe-delegation-token.js"
+import { expireDelegationToken as expireApi } from "../../core/protocol/messages/expire-delegation-token.js"
+import { renewDelegationToken as renewApi } from "../../core/protocol/messages/renew-delegation-token.js"
+import { splitPrincipal } from "../../core/security/identity.js"
 import { ConfigError } from "../errors.js"
 import { type CallOptions, outcome, type Routing } from "./routing.js"
 

@@ -1,5 +1,5 @@
 /** The admin request for the counts of a share group's deliveries. */
-import { describeDeliveries as describeApi } from "../../protocol/messages/describe-deliveries.js"
+import { describeDeliveries as describeApi } from "../../core/protocol/messages/describe-deliveries.js"
 import { type CallOptions, outcome, results, type Routing } from "./routing.js"
 import type { TopicDeliveries } from "./topic-deliveries.js"
 

@@ -1,7 +1,7 @@
 /** Asks leaders whether their logs still have records that a program has read or written (KIP-320). */
-import { byTopic } from "../../base/group-by.js"
-import { Errors } from "../../protocol/errors.js"
-import { offsetForLeaderEpoch } from "../../protocol/messages/offset-for-leader-epoch.js"
+import { byTopic } from "../../core/base/group-by.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { offsetForLeaderEpoch } from "../../core/protocol/messages/offset-for-leader-epoch.js"
 import { nameOf, outcome, type Routing, type TopicPartition } from "./routing.js"
 
 export interface KnownRecords extends TopicPartition {

@@ -1,11 +1,11 @@
 /** Describes classic groups, consumer groups, streams groups and share groups in one format. */
-import { MalformedError, Reader } from "../../base/reader.js"
-import { Errors } from "../../protocol/errors.js"
-import type { ResponseOf } from "../../protocol/message.js"
-import { consumerGroupDescribe } from "../../protocol/messages/consumer-group-describe.js"
-import { consumerProtocolAssignment, consumerProtocolSubscription } from "../../protocol/messages/consumer-protocol.js"
-import { describeGroups as describeGroupsApi } from "../../protocol/messages/describe-groups.js"
-import { shareGroupDescribe } from "../../protocol/messages/share-group-describe.js"
+import { MalformedError, Reader } from "../../core/base/reader.js"
+import { Errors } from "../../core/protocol/errors.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { consumerGroupDescribe } from "../../core/protocol/messages/consumer-group-describe.js"
+import { consumerProtocolAssignment, consumerProtocolSubscription } from "../../core/protocol/messages/consumer-protocol.js"
+import { describeGroups as describeGroupsApi } from "../../core/protocol/messages/describe-groups.js"
+import { shareGroupDescribe } from "../../core/protocol/messages/share-group-describe.js"
 import { BrokerError } from "../errors.js"
 import type { GroupDescription, GroupId, GroupMember } from "./groups.js"
 import {

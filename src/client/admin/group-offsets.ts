@@ -3,13 +3,13 @@
  *
  * Users name topics. Newer versions of the protocol use topic ids.
  */
-import { byTopic } from "../../base/group-by.js"
-import { Errors } from "../../protocol/errors.js"
-import type { ResponseOf } from "../../protocol/message.js"
-import { metadata } from "../../protocol/messages/metadata.js"
-import { offsetCommit } from "../../protocol/messages/offset-commit.js"
-import { offsetDelete } from "../../protocol/messages/offset-delete.js"
-import { offsetFetch } from "../../protocol/messages/offset-fetch.js"
+import { byTopic } from "../../core/base/group-by.js"
+import { Errors } from "../../core/protocol/errors.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { metadata } from "../../core/protocol/messages/metadata.js"
+import { offsetCommit } from "../../core/protocol/messages/offset-commit.js"
+import { offsetDelete } from "../../core/protocol/messages/offset-delete.js"
+import { offsetFetch } from "../../core/protocol/messages/offset-fetch.js"
 import { BrokerError } from "../errors.js"
 import {
   type Call,

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import type { BrokerWorld } from "../../node/fixtures/broker-world.js"
-import { GroupMember } from "../../node/fixtures/group-member.js"
-import { Writer } from "../../base/writer.js"
-import { consumerGroupHeartbeat } from "../../protocol/messages/consumer-group-heartbeat.js"
-import { consumerProtocolAssignment } from "../../protocol/messages/consumer-protocol.js"
-import { findCoordinator } from "../../protocol/messages/find-coordinator.js"
+import type { BrokerWorld } from "../../programs/node/fixtures/broker-world.js"
+import { GroupMember } from "../../programs/node/fixtures/group-member.js"
+import { Writer } from "../../core/base/writer.js"
+import { consumerGroupHeartbeat } from "../../core/protocol/messages/consumer-group-heartbeat.js"
+import { consumerProtocolAssignment } from "../../core/protocol/messages/consumer-protocol.js"
+import { findCoordinator } from "../../core/protocol/messages/find-coordinator.js"
 import { errorOf, inAdminWorld, inThreeNodes, refusal } from "./fixtures/admin-world.js"
 
 function assignment(topic: string, partitions: number[]): string {

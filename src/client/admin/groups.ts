@@ -3,12 +3,12 @@
  *
  * Groups of all protocols have the same format. For the offsets of a group, see `group-offsets.ts`.
  */
-import { Errors } from "../../protocol/errors.js"
-import type { ResponseOf } from "../../protocol/message.js"
-import { deleteGroups as deleteGroupsApi } from "../../protocol/messages/delete-groups.js"
-import { explainGroup as explainGroupApi } from "../../protocol/messages/explain-group.js"
-import { leaveGroup } from "../../protocol/messages/leave-group.js"
-import { listGroups as listGroupsApi } from "../../protocol/messages/list-groups.js"
+import { Errors } from "../../core/protocol/errors.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { deleteGroups as deleteGroupsApi } from "../../core/protocol/messages/delete-groups.js"
+import { explainGroup as explainGroupApi } from "../../core/protocol/messages/explain-group.js"
+import { leaveGroup } from "../../core/protocol/messages/leave-group.js"
+import { listGroups as listGroupsApi } from "../../core/protocol/messages/list-groups.js"
 import { absent, describeGroupDetails, ids, keyOf, what } from "./group-details.js"
 import {
   type CallOptions,

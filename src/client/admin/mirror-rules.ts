@@ -1,6 +1,6 @@
 /** Decides which topics, groups and topic settings a mirror copies. Exact and translated mirrors use the same rules. */
-import { compileRegex } from "../../base/bounded-regex.js"
-import { Operation, Permission, ResourceType } from "../../security/acl.js"
+import { compileRegex } from "../../core/base/bounded-regex.js"
+import { Operation, Permission, ResourceType } from "../../core/security/acl.js"
 import { ConfigError } from "../errors.js"
 import type { Acl } from "./acls.js"
 import type { ConfigChange, ConfigEntry } from "./configs.js"

@@ -3,9 +3,9 @@
  *
  * A mirror belongs to its destination cluster. States and terms are those of Kafka's KIP-1279.
  */
-import type { MirrorState } from "../../protocol/mirror-states.js"
+import type { MirrorState } from "../../core/protocol/mirror-states.js"
 
-export { type MirrorState, mirrorStates } from "../../protocol/mirror-states.js"
+export { type MirrorState, mirrorStates } from "../../core/protocol/mirror-states.js"
 
 export type MirrorMode = "exact" | "translated"
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { inTwoClusters, sourceNode } from "../../mirror/exact/fixtures/two-clusters.js"
-import { withTwoClusters } from "../../mirror/translated/fixtures/two-clusters.js"
+import { inTwoClusters, sourceNode } from "../../services/mirror/exact/fixtures/two-clusters.js"
+import { withTwoClusters } from "../../services/mirror/translated/fixtures/two-clusters.js"
 import { changeMirror } from "./mirror-requests.js"
 import { Routing } from "./routing.js"
 

@@ -1,8 +1,8 @@
 /** Manages exact mirrors. The brokers of the destination do the copying, so a call only changes states and waits. */
-import { backoffMs } from "../../env/waiting.js"
-import { Errors } from "../../protocol/errors.js"
-import type { RequestInputOf, ResponseOf } from "../../protocol/message.js"
-import { syncMirror, syncSteps } from "../../protocol/messages/sync-mirror.js"
+import { backoffMs } from "../../core/env/waiting.js"
+import { Errors } from "../../core/protocol/errors.js"
+import type { RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
+import { syncMirror, syncSteps } from "../../core/protocol/messages/sync-mirror.js"
 import { BrokerError, ClientError, ConfigError, ConnectionError, TimeoutError } from "../errors.js"
 import {
   type ComparisonRequest,

@@ -1,7 +1,7 @@
 /** Admin requests that read and change quotas, and list the clients that are throttled. */
-import { alterClientQuotas } from "../../protocol/messages/alter-client-quotas.js"
-import { describeClientQuotas } from "../../protocol/messages/describe-client-quotas.js"
-import { listThrottledClients as listThrottledClientsApi } from "../../protocol/messages/list-throttled-clients.js"
+import { alterClientQuotas } from "../../core/protocol/messages/alter-client-quotas.js"
+import { describeClientQuotas } from "../../core/protocol/messages/describe-client-quotas.js"
+import { listThrottledClients as listThrottledClientsApi } from "../../core/protocol/messages/list-throttled-clients.js"
 import {
   entityOf,
   entityText,
@@ -10,7 +10,7 @@ import {
   partsOf,
   type QuotaEntity,
   type QuotaName,
-} from "../../protocol/quotas.js"
+} from "../../core/protocol/quotas.js"
 import { type CallOptions, matched, outcome, type Result, results, type Routing } from "./routing.js"
 import type { ValidateOptions } from "./topics.js"
 

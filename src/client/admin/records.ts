@@ -1,8 +1,8 @@
 /** Admin requests about the records of partitions: offsets, producers and deletion. */
-import { byTopic } from "../../base/group-by.js"
-import { deleteRecords as deleteRecordsApi } from "../../protocol/messages/delete-records.js"
-import { describeProducers as describeProducersApi } from "../../protocol/messages/describe-producers.js"
-import { listOffsets as listOffsetsApi } from "../../protocol/messages/list-offsets.js"
+import { byTopic } from "../../core/base/group-by.js"
+import { deleteRecords as deleteRecordsApi } from "../../core/protocol/messages/delete-records.js"
+import { describeProducers as describeProducersApi } from "../../core/protocol/messages/describe-producers.js"
+import { listOffsets as listOffsetsApi } from "../../core/protocol/messages/list-offsets.js"
 import {
   type AskNode,
   type CallOptions,

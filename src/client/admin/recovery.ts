@@ -3,13 +3,13 @@
  *
  * Only Ottla's brokers support them.
  */
-import { byTopic } from "../../base/group-by.js"
-import { Errors } from "../../protocol/errors.js"
-import { describeReplicaLogs as describeReplicaLogsApi } from "../../protocol/messages/describe-replica-logs.js"
-import { readClusterMetadata as readClusterMetadataApi } from "../../protocol/messages/read-cluster-metadata.js"
+import { byTopic } from "../../core/base/group-by.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { describeReplicaLogs as describeReplicaLogsApi } from "../../core/protocol/messages/describe-replica-logs.js"
+import { readClusterMetadata as readClusterMetadataApi } from "../../core/protocol/messages/read-cluster-metadata.js"
 import { BrokerError } from "../errors.js"
 import { type CallOptions, outcome, type Result, results, type Routing, type TopicPartition } from "./routing.js"
-import { recoverFromStore as recoverFromStoreApi } from "../../protocol/messages/store-backup.js"
+import { recoverFromStore as recoverFromStoreApi } from "../../core/protocol/messages/store-backup.js"
 
 export interface ClusterMetadata {
   readonly clusterId: string

@@ -1,7 +1,7 @@
 /** The admin request about tiered storage: which records are on a leader's disk, and which in the object store. */
-import { byTopic } from "../../base/group-by.js"
-import type { ResponseOf } from "../../protocol/message.js"
-import { describeRemoteLogs as describeRemoteLogsApi } from "../../protocol/messages/describe-remote-logs.js"
+import { byTopic } from "../../core/base/group-by.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { describeRemoteLogs as describeRemoteLogsApi } from "../../core/protocol/messages/describe-remote-logs.js"
 import {
   type CallOptions,
   matched,

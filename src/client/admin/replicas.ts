@@ -1,11 +1,11 @@
 /** Admin requests about replicas: log directories, reassignments and elections of leaders. */
-import { byTopic } from "../../base/group-by.js"
-import { Errors } from "../../protocol/errors.js"
-import { alterPartitionReassignments as alterPartitionReassignmentsApi } from "../../protocol/messages/alter-partition-reassignments.js"
-import { alterReplicaLogDirs as alterReplicaLogDirsApi } from "../../protocol/messages/alter-replica-log-dirs.js"
-import { describeLogDirs as describeLogDirsApi } from "../../protocol/messages/describe-log-dirs.js"
-import { electLeaders as electLeadersApi } from "../../protocol/messages/elect-leaders.js"
-import { listPartitionReassignments as listPartitionReassignmentsApi } from "../../protocol/messages/list-partition-reassignments.js"
+import { byTopic } from "../../core/base/group-by.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { alterPartitionReassignments as alterPartitionReassignmentsApi } from "../../core/protocol/messages/alter-partition-reassignments.js"
+import { alterReplicaLogDirs as alterReplicaLogDirsApi } from "../../core/protocol/messages/alter-replica-log-dirs.js"
+import { describeLogDirs as describeLogDirsApi } from "../../core/protocol/messages/describe-log-dirs.js"
+import { electLeaders as electLeadersApi } from "../../core/protocol/messages/elect-leaders.js"
+import { listPartitionReassignments as listPartitionReassignmentsApi } from "../../core/protocol/messages/list-partition-reassignments.js"
 import { BrokerError } from "../errors.js"
 import {
   accept,

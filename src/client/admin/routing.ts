@@ -5,13 +5,13 @@
  * of groups. Several items are combined into one request per broker. Each item has its own outcome, and only items that
  * may still succeed are retried. Most requests use the "admin" connections of the client.
  */
-import type { Uuid } from "../../base/ids.js"
-import type { Env } from "../../env/env.js"
-import { backoffMs, pause } from "../../env/waiting.js"
-import { errorByCode, Errors } from "../../protocol/errors.js"
-import type { Api, RequestInputOf, ResponseOf } from "../../protocol/message.js"
-import { findCoordinator } from "../../protocol/messages/find-coordinator.js"
-import { metadata } from "../../protocol/messages/metadata.js"
+import type { Uuid } from "../../core/base/ids.js"
+import type { Env } from "../../core/env/env.js"
+import { backoffMs, pause } from "../../core/env/waiting.js"
+import { errorByCode, Errors } from "../../core/protocol/errors.js"
+import type { Api, RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
+import { findCoordinator } from "../../core/protocol/messages/find-coordinator.js"
+import { metadata } from "../../core/protocol/messages/metadata.js"
 import { type Abortable, unlessAborted } from "../abort.js"
 import type { Cluster } from "../cluster.js"
 import { AuthenticationError, BrokerError, ClientError, ClosedError, ConnectionError } from "../errors.js"

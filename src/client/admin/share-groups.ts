@@ -3,13 +3,13 @@
  *
  * The requests of `groups.ts` list, describe and delete share groups like other groups.
  */
-import { byTopic } from "../../base/group-by.js"
-import { Errors } from "../../protocol/errors.js"
+import { byTopic } from "../../core/base/group-by.js"
+import { Errors } from "../../core/protocol/errors.js"
 import {
   alterShareGroupOffsets as alterApi,
   deleteShareGroupOffsets as deleteApi,
   describeShareGroupOffsets as describeApi,
-} from "../../protocol/messages/share-group-offsets.js"
+} from "../../core/protocol/messages/share-group-offsets.js"
 import {
   accept,
   type CallOptions,

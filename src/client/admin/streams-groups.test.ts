@@ -6,14 +6,14 @@ import {
   countingTopology,
   join,
   topologyOf,
-} from "../../coordinator/group/streams/fixtures/requests.js"
-import type { BrokerWorld } from "../../node/fixtures/broker-world.js"
-import { Errors } from "../../protocol/errors.js"
-import { consumerGroupHeartbeat } from "../../protocol/messages/consumer-group-heartbeat.js"
-import { findCoordinator } from "../../protocol/messages/find-coordinator.js"
-import { joinGroup } from "../../protocol/messages/join-group.js"
-import { offsetCommit } from "../../protocol/messages/offset-commit.js"
-import { streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.js"
+} from "../../broker/coordinator/group/streams/fixtures/requests.js"
+import type { BrokerWorld } from "../../programs/node/fixtures/broker-world.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { consumerGroupHeartbeat } from "../../core/protocol/messages/consumer-group-heartbeat.js"
+import { findCoordinator } from "../../core/protocol/messages/find-coordinator.js"
+import { joinGroup } from "../../core/protocol/messages/join-group.js"
+import { offsetCommit } from "../../core/protocol/messages/offset-commit.js"
+import { streamsGroupHeartbeat } from "../../core/protocol/messages/streams-group-heartbeat.js"
 import { inAdminWorld, inThreeNodes, refusal } from "./fixtures/admin-world.js"
 
 const options = { settings: { "group.streams.initial.rebalance.delay.ms": "0" } }

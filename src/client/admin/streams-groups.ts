@@ -1,6 +1,6 @@
 /** Describes streams groups (KIP-1071): their topology, members and tasks. */
-import type { ResponseOf } from "../../protocol/message.js"
-import { streamsGroupDescribe } from "../../protocol/messages/streams-group-describe.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { streamsGroupDescribe } from "../../core/protocol/messages/streams-group-describe.js"
 import { BrokerError } from "../errors.js"
 import type { GroupId } from "./groups.js"
 import {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { initProducerId } from "../../protocol/messages/init-producer-id.js"
+import { initProducerId } from "../../core/protocol/messages/init-producer-id.js"
 import { errorOf, inAdminWorld, inThreeNodes, refusal } from "./fixtures/admin-world.js"
 
 test("topics are created independently: an invalid one has an error, and the others exist", () =>

@@ -1,10 +1,10 @@
 /** Admin requests that create, extend, delete and describe topics. */
-import { Errors } from "../../protocol/errors.js"
-import type { ResponseOf } from "../../protocol/message.js"
-import { createPartitions as createPartitionsApi } from "../../protocol/messages/create-partitions.js"
-import { createTopics as createTopicsApi } from "../../protocol/messages/create-topics.js"
-import { deleteTopics as deleteTopicsApi } from "../../protocol/messages/delete-topics.js"
-import { describeTopicPartitions } from "../../protocol/messages/describe-topic-partitions.js"
+import { Errors } from "../../core/protocol/errors.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { createPartitions as createPartitionsApi } from "../../core/protocol/messages/create-partitions.js"
+import { createTopics as createTopicsApi } from "../../core/protocol/messages/create-topics.js"
+import { deleteTopics as deleteTopicsApi } from "../../core/protocol/messages/delete-topics.js"
+import { describeTopicPartitions } from "../../core/protocol/messages/describe-topic-partitions.js"
 import { BrokerError } from "../errors.js"
 import { refuseUnknownOptions } from "../option-names.js"
 import {

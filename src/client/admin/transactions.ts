@@ -1,9 +1,9 @@
 /** Admin requests that list, describe and abort transactions (KIP-664). */
-import { Errors } from "../../protocol/errors.js"
-import { describeTransactions as describeTransactionsApi } from "../../protocol/messages/describe-transactions.js"
-import { initProducerId } from "../../protocol/messages/init-producer-id.js"
-import { listTransactions as listTransactionsApi } from "../../protocol/messages/list-transactions.js"
-import { writeTxnMarkers } from "../../protocol/messages/write-txn-markers.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { describeTransactions as describeTransactionsApi } from "../../core/protocol/messages/describe-transactions.js"
+import { initProducerId } from "../../core/protocol/messages/init-producer-id.js"
+import { listTransactions as listTransactionsApi } from "../../core/protocol/messages/list-transactions.js"
+import { writeTxnMarkers } from "../../core/protocol/messages/write-txn-markers.js"
 import {
   type CallOptions,
   matched,

@@ -3,10 +3,10 @@
  *
  * The password itself is not sent. A request can change only one credential of a user, so each mechanism has its own.
  */
-import { Errors } from "../../protocol/errors.js"
-import type { RequestInputOf } from "../../protocol/message.js"
-import { alterUserScramCredentials } from "../../protocol/messages/alter-user-scram-credentials.js"
-import { describeUserScramCredentials } from "../../protocol/messages/describe-user-scram-credentials.js"
+import { Errors } from "../../core/protocol/errors.js"
+import type { RequestInputOf } from "../../core/protocol/message.js"
+import { alterUserScramCredentials } from "../../core/protocol/messages/alter-user-scram-credentials.js"
+import { describeUserScramCredentials } from "../../core/protocol/messages/describe-user-scram-credentials.js"
 import {
   iterationsMax,
   iterationsMin,
@@ -14,8 +14,8 @@ import {
   saltOf,
   scramMechanismOf,
   scramMechanisms,
-} from "../../security/sasl/scram.js"
-import { saltInBackground } from "../../security/sasl/scram-client.js"
+} from "../../core/security/sasl/scram.js"
+import { saltInBackground } from "../../core/security/sasl/scram-client.js"
 import { BrokerError, ConfigError } from "../errors.js"
 import { numberOption } from "../options.js"
 import { type Call, type CallOptions, outcome, type Result, type Routing, results } from "./routing.js"

@@ -2,7 +2,7 @@
  * A consumer without a group: reads the given topics, including new partitions, or the given partitions, and commits
  * nothing.
  */
-import type { Env, Timer } from "../../env/env.js"
+import type { Env, Timer } from "../../core/env/env.js"
 import type { Cluster } from "../cluster.js"
 import type { FetcherOptions } from "./fetcher.js"
 import { MissingTopics } from "./missing-topics.js"

@@ -4,8 +4,8 @@
  * A request contains only the partitions that have changed since the last one. If the broker has no session, each
  * request contains all partitions.
  */
-import { Errors } from "../../protocol/errors.js"
-import { initialSessionEpoch, nextSessionEpoch } from "../../protocol/session-epochs.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { initialSessionEpoch, nextSessionEpoch } from "../../core/protocol/session-epochs.js"
 
 export interface Terms {
   readonly topic: string

@@ -4,15 +4,15 @@
  * At most one fetch is in flight to each broker, on a connection of its own. Invariant: the records of a partition are
  * returned in order and once after each seek, also if the leader changes. After `close` no request is in flight.
  */
-import { groupBy } from "../../base/group-by.js"
-import type { Env, Timer } from "../../env/env.js"
-import { backoffMs } from "../../env/waiting.js"
-import { type Peer, type PeerAddress, PeerError } from "../../net/peer.js"
+import { groupBy } from "../../core/base/group-by.js"
+import type { Env, Timer } from "../../core/env/env.js"
+import { backoffMs } from "../../core/env/waiting.js"
+import { type Peer, type PeerAddress, PeerError } from "../../core/net/peer.js"
 
-import { Errors, errorByCode } from "../../protocol/errors.js"
-import type { ResponseOf } from "../../protocol/message.js"
-import { fetch } from "../../protocol/messages/fetch.js"
-import { listOffsets } from "../../protocol/messages/list-offsets.js"
+import { Errors, errorByCode } from "../../core/protocol/errors.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { fetch } from "../../core/protocol/messages/fetch.js"
+import { listOffsets } from "../../core/protocol/messages/list-offsets.js"
 import type { Cluster } from "../cluster.js"
 import { inBackground } from "../background.js"
 import { brokerTimeoutMs } from "../broker-timeout.js"

@@ -3,8 +3,8 @@
  *
  * An invalid or forbidden topic is an error immediately. An unknown topic is an error after `maxBlockMs`.
  */
-import type { Env } from "../../env/env.js"
-import { Errors, errorByCode } from "../../protocol/errors.js"
+import type { Env } from "../../core/env/env.js"
+import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import type { Cluster } from "../cluster.js"
 import { type ClientError, ConfigError, TimeoutError } from "../errors.js"
 import { topicRefusal } from "../topic-refusal.js"

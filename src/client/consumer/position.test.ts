@@ -1,17 +1,17 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import fc from "fast-check"
-import type { AbortedTransaction } from "../../protocol/aborted-transactions.js"
-import { batchHeaderBytes, setInt32 } from "../../protocol/batch-header.js"
+import type { AbortedTransaction } from "../../core/protocol/aborted-transactions.js"
+import { batchHeaderBytes, setInt32 } from "../../core/protocol/batch-header.js"
 import {
   buildBatch,
   controlRecordKey,
   controlRecordTypes,
   endTransactionMarkerValue,
-} from "../../protocol/record-batch.js"
+} from "../../core/protocol/record-batch.js"
 import { UnreadableError } from "../errors.js"
 import { Position } from "./position.js"
-import { sealBatch } from "../../protocol/record-batch.js"
+import { sealBatch } from "../../core/protocol/record-batch.js"
 
 const batch = (baseOffset: number, count: number, producerId: number, isTransactional = producerId >= 0): Buffer =>
   buildBatch({

@@ -4,9 +4,9 @@
  * Records are decoded when they are returned. After a seek, responses to earlier requests are ignored. Invariant: an
  * error never moves the position. An unreadable record causes the same error until the next seek.
  */
-import { type AbortedTransaction, AbortedTransactions } from "../../protocol/aborted-transactions.js"
-import { DecompressError } from "../../protocol/compression/compression.js"
-import { batchEnd, hasValidChecksum, recordsOf } from "../../protocol/record-batch.js"
+import { type AbortedTransaction, AbortedTransactions } from "../../core/protocol/aborted-transactions.js"
+import { DecompressError } from "../../core/protocol/compression/compression.js"
+import { batchEnd, hasValidChecksum, recordsOf } from "../../core/protocol/record-batch.js"
 import {
   attributeBits,
   batchAttributes,
@@ -15,7 +15,7 @@ import {
   batchLastOffset,
   batchLeaderEpoch,
   isControlBatch,
-} from "../../protocol/batch-header.js"
+} from "../../core/protocol/batch-header.js"
 import { UnreadableError } from "../errors.js"
 import type { ConsumerRecord } from "./record.js"
 

@@ -4,7 +4,7 @@
  * Subclasses decide which partitions are read. Invariant: an iteration takes one record at a time, so `position` is
  * where a restart continues. After `close` no records are returned and no call waits.
  */
-import type { Env, Timer } from "../../env/env.js"
+import type { Env, Timer } from "../../core/env/env.js"
 import type { Cluster } from "../cluster.js"
 import { type ClientError, ClosedError, ConfigError } from "../errors.js"
 import type { BatchEvent, Observed } from "../observer.js"

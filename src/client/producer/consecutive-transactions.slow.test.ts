@@ -2,7 +2,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { byTier } from "../../../verify/harness/series.js"
-import { simulate } from "../../testing/index.js"
+import { simulate } from "../../programs/testing/index.js"
 
 test("transactions that follow each other at once all succeed, for several producers on the same brokers", async () => {
   await simulate({ seed: 1, seeds: 1, brokers: 3, topics: { t: 8 } }, async ({ client }) => {

@@ -3,10 +3,10 @@
  *
  * The settings of a topic are read at its first delayed record. If they cannot be read, its records are sent.
  */
-import { pause } from "../../env/waiting.js"
-import { Errors } from "../../protocol/errors.js"
-import { describeConfigs } from "../../protocol/messages/describe-configs.js"
-import { delaySettings } from "../../protocol/not-before.js"
+import { pause } from "../../core/env/waiting.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { describeConfigs } from "../../core/protocol/messages/describe-configs.js"
+import { delaySettings } from "../../core/protocol/not-before.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster.js"
 import { BrokerError, ClientError, ClosedError, ConfigError } from "../errors.js"

@@ -1,5 +1,5 @@
 /** Turns the fields `notBefore` and `delay` of a record into the header that queues obey. */
-import { notBeforeHeader } from "../../protocol/not-before.js"
+import { notBeforeHeader } from "../../core/protocol/not-before.js"
 import { durationMs } from "../duration.js"
 import type { ProducerRecord } from "./producer.js"
 import { listOf } from "./producer-batch.js"

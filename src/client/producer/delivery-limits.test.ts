@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { getEventListeners } from "node:events"
 import { test } from "node:test"
-import { simulate, type SimulatedWorld } from "../../testing/index.js"
+import { simulate, type SimulatedWorld } from "../../programs/testing/index.js"
 import { json, string } from "../codecs.js"
 import { BrokerError, type ClientError } from "../errors.js"
 import { topic } from "../topic.js"

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { byTier } from "../../../verify/harness/series.js"
-import { type SimulatedWorld, simulate } from "../../testing/index.js"
+import { type SimulatedWorld, simulate } from "../../programs/testing/index.js"
 import { TransactionError } from "../errors.js"
 
 const partitions = 3

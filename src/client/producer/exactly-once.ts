@@ -4,7 +4,7 @@
  * The results and the offsets of the records are committed in one transaction. After an abort, the consumer returns to
  * the committed offsets.
  */
-import type { Env } from "../../env/env.js"
+import type { Env } from "../../core/env/env.js"
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { limitOption } from "../options.js"

@@ -7,7 +7,7 @@
  * number follow all batches that have one.
  */
 import type { Lane as ConnectionLane } from "../cluster.js"
-import { sequencePlus } from "../../protocol/sequences.js"
+import { sequencePlus } from "../../core/protocol/sequences.js"
 import type { ProducerBatch } from "./producer-batch.js"
 
 export interface ProducerIdentity {

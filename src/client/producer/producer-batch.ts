@@ -4,11 +4,11 @@
  * Invariant: space for the batch header is reserved, and the header is written when the batch is sealed. Afterwards
  * only `number` changes the batch.
  */
-import { shortTextLength, utf8Bytes, varintBytes } from "../../base/writer.js"
-import { batchHeaderBytes, type CompressionType } from "../../protocol/batch-header.js"
-import { compress } from "../../protocol/compression/compression.js"
-import { recordsOf, sealBatch, setHeader } from "../../protocol/record-batch.js"
-import { sequencePlus } from "../../protocol/sequences.js"
+import { shortTextLength, utf8Bytes, varintBytes } from "../../core/base/writer.js"
+import { batchHeaderBytes, type CompressionType } from "../../core/protocol/batch-header.js"
+import { compress } from "../../core/protocol/compression/compression.js"
+import { recordsOf, sealBatch, setHeader } from "../../core/protocol/record-batch.js"
+import { sequencePlus } from "../../core/protocol/sequences.js"
 
 export type Bytes = string | Uint8Array | null | undefined
 export type HeaderValue = string | Uint8Array | null

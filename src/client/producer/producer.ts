@@ -5,14 +5,14 @@
  * sends the batches. Invariant with `idempotent`, the default: records with the same key are stored in the order in
  * which they are sent, also after retries.
  */
-import type { Env, Timer } from "../../env/env.js"
-import { resultWithin } from "../../env/waiting.js"
-import { Errors, errorByCode } from "../../protocol/errors.js"
+import type { Env, Timer } from "../../core/env/env.js"
+import { resultWithin } from "../../core/env/waiting.js"
+import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import { type Abortable, unlessAborted } from "../abort.js"
 import type { Cluster, TopicView } from "../cluster.js"
 import type { Duration } from "../duration.js"
 import { ClientError, ClosedError, ConfigError, notStored, TimeoutError } from "../errors.js"
-import { partitionOfKey } from "../../base/murmur2.js"
+import { partitionOfKey } from "../../core/base/murmur2.js"
 import { AbortedSends } from "./aborted-sends.js"
 import { DelayLimits } from "./delay-limits.js"
 import { isDelayed, withNotBefore } from "./delayed-records.js"

@@ -1,6 +1,6 @@
 /** The interface between the sender of batches and the transactions to which they belong. */
-import type { CompressionType } from "../../protocol/batch-header.js"
-import type { produce } from "../../protocol/messages/produce.js"
+import type { CompressionType } from "../../core/protocol/batch-header.js"
+import type { produce } from "../../core/protocol/messages/produce.js"
 import type { ClientError } from "../errors.js"
 import type { ProducerIdentity } from "./partition-queue.js"
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { simulate } from "../../testing/index.js"
+import { simulate } from "../../programs/testing/index.js"
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms))
 

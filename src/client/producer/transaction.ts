@@ -4,9 +4,9 @@
  * Invariant: after an error, nothing more is sent, and the transaction can only be aborted. A batch never gets a new
  * sequence number or epoch within its transaction.
  */
-import type { Env } from "../../env/env.js"
-import type { CompressionType } from "../../protocol/batch-header.js"
-import { Errors, errorByCode } from "../../protocol/errors.js"
+import type { Env } from "../../core/env/env.js"
+import type { CompressionType } from "../../core/protocol/batch-header.js"
+import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import { inBackground } from "../background.js"
 import type { OffsetAndMetadata } from "../consumer/group/commits.js"
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"

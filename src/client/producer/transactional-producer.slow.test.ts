@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { expiringIds, idExpiredMs } from "../fixtures/expiring-ids.js"
-import { type SimulatedWorld, simulate } from "../../testing/index.js"
+import { type SimulatedWorld, simulate } from "../../programs/testing/index.js"
 import { type Codec, string } from "../codecs.js"
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import { TransactionError } from "../errors.js"

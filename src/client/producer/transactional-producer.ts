@@ -4,9 +4,9 @@
  * `transaction.ts` has the rules of a transaction, `transaction-requests.ts` sends the requests. Invariant: after
  * another producer has taken over the transactional id, this one never sends again.
  */
-import { within } from "../../env/waiting.js"
+import { within } from "../../core/env/waiting.js"
 import { denialOf } from "../denial.js"
-import type { Env } from "../../env/env.js"
+import type { Env } from "../../core/env/env.js"
 import { callAwaited } from "../awaited-calls.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster.js"

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { buildBatch } from "../../protocol/record-batch.js"
+import { buildBatch } from "../../core/protocol/record-batch.js"
 import { readAcquired } from "./acquired-records.js"
 
 function batch(baseOffset: number, ...values: string[]): Buffer {

@@ -4,9 +4,9 @@
  * The batches also contain records of other members. Invariant: each acquired offset is reported once, in ascending
  * order: as a record, as part of a gap, or as unreadable.
  */
-import { attributeBits, batchAttributes, batchLastOffset, isControlBatch } from "../../protocol/batch-header.js"
-import { DecompressError } from "../../protocol/compression/compression.js"
-import { batchEnd, hasValidChecksum, recordsOf } from "../../protocol/record-batch.js"
+import { attributeBits, batchAttributes, batchLastOffset, isControlBatch } from "../../core/protocol/batch-header.js"
+import { DecompressError } from "../../core/protocol/compression/compression.js"
+import { batchEnd, hasValidChecksum, recordsOf } from "../../core/protocol/record-batch.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { ClientError } from "../errors.js"
 

@@ -1,5 +1,5 @@
 /** Shows, counts, sends back and drops the dead letters of a group. `redrive/` does the work. */
-import { defaultDeadLetterTopic } from "../../config/letter-topics.js"
+import { defaultDeadLetterTopic } from "../../core/config/letter-topics.js"
 import { isNotFound } from "../admin/routing.js"
 import type { ClientCore } from "../core.js"
 import { ConfigError } from "../errors.js"

@@ -4,11 +4,11 @@
  * A worker also runs without the definition: with Apache Kafka, during a rolling upgrade, and while there is no
  * controller. It sends the definition again from time to time, which changes nothing if the brokers have it.
  */
-import { pause } from "../../env/waiting.js"
-import { Errors } from "../../protocol/errors.js"
-import type { ResponseOf } from "../../protocol/message.js"
-import { describeCluster } from "../../protocol/messages/describe-cluster.js"
-import { defineQueue as defineApi, queueAttemptsMax } from "../../protocol/messages/queue-definitions.js"
+import { pause } from "../../core/env/waiting.js"
+import { Errors } from "../../core/protocol/errors.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { describeCluster } from "../../core/protocol/messages/describe-cluster.js"
+import { defineQueue as defineApi, queueAttemptsMax } from "../../core/protocol/messages/queue-definitions.js"
 import { outcome, Routing } from "../admin/routing.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster.js"

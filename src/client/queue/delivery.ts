@@ -1,5 +1,5 @@
 /** A record that a queue has received, with the methods that tell the broker what has happened to it. */
-import type { Env } from "../../env/env.js"
+import type { Env } from "../../core/env/env.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { durationMs } from "../duration.js"
 import { ClientError, ConfigError } from "../errors.js"

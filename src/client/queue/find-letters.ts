@@ -1,5 +1,5 @@
 /** Finds the dead-letter topic of a group, for the commands and the console. */
-import { lettersSetting } from "../../config/letter-topics.js"
+import { lettersSetting } from "../../core/config/letter-topics.js"
 import type { Admin } from "../admin/admin.js"
 import { isNotFound } from "../admin/routing.js"
 import type { ClientCore } from "../core.js"

@@ -2,8 +2,8 @@
  * Reads and changes the settings of a share group. Brokers apply them to all members, so a request of a member cannot
  * carry them.
  */
-import { pause } from "../../env/waiting.js"
-import { describeConfigs } from "../../protocol/messages/describe-configs.js"
+import { pause } from "../../core/env/waiting.js"
+import { describeConfigs } from "../../core/protocol/messages/describe-configs.js"
 import type { Admin } from "../admin/admin.js"
 import type { Cluster } from "../cluster.js"
 import { BrokerError, ClientError } from "../errors.js"

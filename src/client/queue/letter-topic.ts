@@ -1,6 +1,6 @@
 /** Creates a topic for the dead letters or the retries of a queue, as durable as the topics of its jobs. */
-import { letterTopicFor, type TopicDurability, weaknesses } from "../../config/letter-topics.js"
-import type { Env } from "../../env/env.js"
+import { letterTopicFor, type TopicDurability, weaknesses } from "../../core/config/letter-topics.js"
+import type { Env } from "../../core/env/env.js"
 import type { Admin } from "../admin/admin.js"
 import type { NewTopic } from "../admin/topics.js"
 import { ClientError } from "../errors.js"

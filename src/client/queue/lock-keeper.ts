@@ -4,7 +4,7 @@
  *
  * One timer serves all locks. Only a held record has a timer of its own.
  */
-import type { Env, Timer } from "../../env/env.js"
+import type { Env, Timer } from "../../core/env/env.js"
 import { Ack, type AckListener, type Lock } from "./lock.js"
 
 /** Longest time for which a record is held. */

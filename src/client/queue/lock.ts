@@ -3,7 +3,7 @@
  *
  * Invariant: a lock gets at most one final acknowledgement, and each listener of an acknowledgement is called once.
  */
-import { Errors } from "../../protocol/errors.js"
+import { Errors } from "../../core/protocol/errors.js"
 import { BrokerError, ClientError } from "../errors.js"
 import type { SharePartition } from "./share-partition.js"
 

@@ -1,5 +1,5 @@
 /** Repeats a step of a queue's start while the brokers are not available. An admin call fails at once then. */
-import { backoffMs, pause } from "../../env/waiting.js"
+import { backoffMs, pause } from "../../core/env/waiting.js"
 import type { Cluster } from "../cluster.js"
 import { ClientError } from "../errors.js"
 

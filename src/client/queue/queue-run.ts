@@ -5,8 +5,8 @@
  * Invariants: a record is accepted only after its handler has resolved, and rejected only after its dead letter is
  * stored. The run wants as many records as it has free handlers, and those of `fetch-ahead.ts`.
  */
-import type { Env } from "../../env/env.js"
-import { deferred, pause, within } from "../../env/waiting.js"
+import type { Env } from "../../core/env/env.js"
+import { deferred, pause, within } from "../../core/env/waiting.js"
 import { unlessAborted } from "../abort.js"
 import { inBackground } from "../background.js"
 import type { Admin } from "../admin/admin.js"

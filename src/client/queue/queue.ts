@@ -5,8 +5,8 @@
  * The queue joins its group at the first of these calls, because the group assigns partitions to each member, also to
  * one that does not read.
  */
-import type { Env } from "../../env/env.js"
-import { pause } from "../../env/waiting.js"
+import type { Env } from "../../core/env/env.js"
+import { pause } from "../../core/env/waiting.js"
 import { type Abortable, unlessAborted } from "../abort.js"
 import { Admin } from "../admin/admin.js"
 import type { Cluster } from "../cluster.js"

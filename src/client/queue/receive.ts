@@ -1,5 +1,5 @@
 /** One call of `receive`: waits until the member has records for it. */
-import type { Timer } from "../../env/env.js"
+import type { Timer } from "../../core/env/env.js"
 import type { LockedRecord } from "./delivery.js"
 import type { ShareMember, Taker } from "./share-member.js"
 

@@ -4,12 +4,12 @@
  * A group has one for each of its topics, because its workers may read different topics. Workers subscribe to the name,
  * and the first redrive creates the topic.
  */
-import { zeroUuid } from "../../base/ids.js"
-import { murmur2 } from "../../base/murmur2.js"
-import { metadata } from "../../protocol/messages/metadata.js"
+import { zeroUuid } from "../../core/base/ids.js"
+import { murmur2 } from "../../core/base/murmur2.js"
+import { metadata } from "../../core/protocol/messages/metadata.js"
 import type { Cluster } from "../cluster.js"
 import type { ConsumerRecord } from "../consumer/record.js"
-import { retryInfix } from "../../config/letter-topics.js"
+import { retryInfix } from "../../core/config/letter-topics.js"
 
 export type Place = Pick<ConsumerRecord, "topic" | "partition" | "offset">
 

@@ -1,6 +1,6 @@
 /** Keeps the attempts of a worker below the group's limit of deliveries, so that it can set a record aside in time. */
-import type { Env, Timer } from "../../env/env.js"
-import { queueAttemptsMax } from "../../protocol/messages/queue-definitions.js"
+import type { Env, Timer } from "../../core/env/env.js"
+import { queueAttemptsMax } from "../../core/protocol/messages/queue-definitions.js"
 import type { Admin } from "../admin/admin.js"
 import { BrokerError, ConfigError } from "../errors.js"
 import type { QueueDefiner } from "./define-queue.js"

@@ -4,7 +4,7 @@
  * After a lost lock, the broker can deliver such a job again. It then continues with the new lock and is not started
  * twice.
  */
-import type { Timer } from "../../env/env.js"
+import type { Timer } from "../../core/env/env.js"
 import type { LockedRecord } from "./delivery.js"
 import type { Ack } from "./lock.js"
 import type { QueueContext } from "./options.js"

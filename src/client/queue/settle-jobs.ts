@@ -4,13 +4,13 @@
  * Only Ottla's brokers have this request. Others close the connection, so a call ends with its time limit. Calls for
  * one job can pass each other: wait for the first one if their order matters.
  */
-import { groupBy } from "../../base/group-by.js"
-import type { Uuid } from "../../base/ids.js"
-import type { Timer } from "../../env/env.js"
-import { PeerError } from "../../net/peer.js"
-import { Errors } from "../../protocol/errors.js"
-import type { ResponseOf } from "../../protocol/message.js"
-import { jobActions, jobOutcomes, settleJobs } from "../../protocol/messages/queue-jobs.js"
+import { groupBy } from "../../core/base/group-by.js"
+import type { Uuid } from "../../core/base/ids.js"
+import type { Timer } from "../../core/env/env.js"
+import { PeerError } from "../../core/net/peer.js"
+import { Errors } from "../../core/protocol/errors.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { jobActions, jobOutcomes, settleJobs } from "../../core/protocol/messages/queue-jobs.js"
 import { inBackground } from "../background.js"
 import type { Cluster, Lane } from "../cluster.js"
 import { denialOf } from "../denial.js"

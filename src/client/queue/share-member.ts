@@ -5,9 +5,9 @@
  * All decisions are made in `#step`, at most once in a turn of the event loop, so that acknowledgements share requests.
  * Invariant: the member asks brokers for no more records than its takers want now or ahead.
  */
-import type { Env, Timer } from "../../env/env.js"
-import { type Deferred, deferred, within } from "../../env/waiting.js"
-import { notBeforeHeader, parseNotBefore } from "../../protocol/not-before.js"
+import type { Env, Timer } from "../../core/env/env.js"
+import { type Deferred, deferred, within } from "../../core/env/waiting.js"
+import { notBeforeHeader, parseNotBefore } from "../../core/protocol/not-before.js"
 import type { Cluster } from "../cluster.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import type { ConsumerRecord } from "../consumer/record.js"

@@ -4,11 +4,11 @@
  * The rules are those of the consumer protocol. A partition is given up at once, because locks do not depend on the
  * assignment.
  */
-import type { Uuid } from "../../base/ids.js"
-import type { Env } from "../../env/env.js"
-import { within } from "../../env/waiting.js"
-import { Errors } from "../../protocol/errors.js"
-import { shareGroupHeartbeat } from "../../protocol/messages/share-group-heartbeat.js"
+import type { Uuid } from "../../core/base/ids.js"
+import type { Env } from "../../core/env/env.js"
+import { within } from "../../core/env/waiting.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { shareGroupHeartbeat } from "../../core/protocol/messages/share-group-heartbeat.js"
 import type { Cluster } from "../cluster.js"
 import { ConsumerMembership } from "../consumer/group/consumer-membership.js"
 import { outgoing, partitionKey } from "../consumer/group/membership.js"

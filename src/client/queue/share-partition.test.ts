@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { Errors } from "../../protocol/errors.js"
+import { Errors } from "../../core/protocol/errors.js"
 import { Ack } from "./lock.js"
 import { SharePartition } from "./share-partition.js"
 

@@ -5,8 +5,8 @@
  * again in smaller sets, until the lost ones are found. In a queue, a lock that the session cannot serve is detached
  * instead.
  */
-import type { Uuid } from "../../base/ids.js"
-import { Errors, errorByCode } from "../../protocol/errors.js"
+import type { Uuid } from "../../core/base/ids.js"
+import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import { BrokerError } from "../errors.js"
 import { Ack, type AckListener, Lock, renewalRefusal } from "./lock.js"
 

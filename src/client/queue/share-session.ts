@@ -5,13 +5,13 @@
  * sent behind it on the same connection. Ottla's broker then ends the wait. Apache Kafka does not, so a fetch waits
  * only briefly while the session has locks. Invariant: at most one fetch and one set of acknowledgements are in flight.
  */
-import type { Uuid } from "../../base/ids.js"
-import type { Env } from "../../env/env.js"
-import { type Peer, type PeerAnswer, PeerError } from "../../net/peer.js"
-import { Errors, errorByCode } from "../../protocol/errors.js"
-import type { ResponseOf } from "../../protocol/message.js"
-import { shareAcknowledge } from "../../protocol/messages/share-acknowledge.js"
-import { shareFetch } from "../../protocol/messages/share-fetch.js"
+import type { Uuid } from "../../core/base/ids.js"
+import type { Env } from "../../core/env/env.js"
+import { type Peer, type PeerAnswer, PeerError } from "../../core/net/peer.js"
+import { Errors, errorByCode } from "../../core/protocol/errors.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { shareAcknowledge } from "../../core/protocol/messages/share-acknowledge.js"
+import { shareFetch } from "../../core/protocol/messages/share-fetch.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster.js"
 import { denialOf, denialPauseMs } from "../denial.js"

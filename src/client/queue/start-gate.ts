@@ -4,7 +4,7 @@
  * A suspect is a job in a late attempt whose last attempt has ended without a result. It runs alone, for a limited
  * time. Apache Kafka does not tell how an attempt has ended, so there only the first jobs of a run can be suspects.
  */
-import type { Timer } from "../../env/env.js"
+import type { Timer } from "../../core/env/env.js"
 import type { LockedRecord } from "./delivery.js"
 import { Ack } from "./lock.js"
 import type { ShareMember } from "./share-member.js"

@@ -1,6 +1,6 @@
 /** Implements `schema()`, the codec of a typed topic whose schemas are in a registry. */
-import type { Env } from "../../env/env.js"
-import { InvalidSchemaError, type SchemaSource, type ValueCodec } from "../../schema/format.js"
+import type { Env } from "../../core/env/env.js"
+import { InvalidSchemaError, type SchemaSource, type ValueCodec } from "../../core/schema/format.js"
 import { type LoadedCodec, type LoadRequest, registryCodecs } from "../codec-origins.js"
 import type { Codec, CodecContext, TopicCodec } from "../codecs.js"
 import { SchemaOptionError } from "./errors.js"

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { InvalidSchemaError, type SchemaSource, type ValueCodec } from "../../schema/format.js"
+import { InvalidSchemaError, type SchemaSource, type ValueCodec } from "../../core/schema/format.js"
 import { CompiledCodecs } from "./compiled-codecs.js"
 
 test("a schema is compiled again only if it or a reference differs, or if newer ones have taken its room", () => {

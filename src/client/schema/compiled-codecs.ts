@@ -12,7 +12,7 @@ import {
   type SchemaType,
   type ValueCodec,
   type ValueFormat,
-} from "../../schema/format.js"
+} from "../../core/schema/format.js"
 
 /** The texts of all kept schemas. Above it, those that were not used for the longest time are dropped. */
 const keptCharactersMax = 8 << 20

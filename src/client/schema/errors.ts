@@ -1,5 +1,5 @@
 /** Defines the errors of the registry client, and those of records that do not fit their schema. */
-import { ownValue } from "../../base/own-value.js"
+import { ownValue } from "../../core/base/own-value.js"
 import { ClientError, ConfigError } from "../errors.js"
 
 /** By `error_code`, or else by the HTTP status. */

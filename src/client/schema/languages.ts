@@ -1,5 +1,5 @@
 /** Loads the code of a schema language on first use, because it is large and most programs need none. */
-import { type SchemaFormat, type SchemaType, schemaTypes, type ValueFormat } from "../../schema/format.js"
+import { type SchemaFormat, type SchemaType, schemaTypes, type ValueFormat } from "../../core/schema/format.js"
 import { SchemaOptionError } from "./errors.js"
 import { LoadingCache } from "./loading-cache.js"
 
@@ -10,16 +10,16 @@ export interface Language {
 
 const loaders: Readonly<Record<SchemaType, () => Promise<Language>>> = {
   AVRO: async () => ({
-    format: (await import("../../schema/avro/format.js")).avroFormat,
-    values: (await import("../../schema/avro/values.js")).avroValues,
+    format: (await import("../../core/schema/avro/format.js")).avroFormat,
+    values: (await import("../../core/schema/avro/values.js")).avroValues,
   }),
   JSON: async () => ({
-    format: (await import("../../schema/json/format.js")).jsonFormat,
-    values: (await import("../../schema/json/values.js")).jsonValues,
+    format: (await import("../../core/schema/json/format.js")).jsonFormat,
+    values: (await import("../../core/schema/json/values.js")).jsonValues,
   }),
   PROTOBUF: async () => ({
-    format: (await import("../../schema/protobuf/format.js")).protobufFormat,
-    values: (await import("../../schema/protobuf/values.js")).protobufValues,
+    format: (await import("../../core/schema/protobuf/format.js")).protobufFormat,
+    values: (await import("../../core/schema/protobuf/values.js")).protobufValues,
   }),
 }
 

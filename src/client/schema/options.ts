@@ -1,5 +1,5 @@
 /** Declares and checks the options of `schema()`. */
-import { type ReadCheck, readChecks, type SchemaType } from "../../schema/format.js"
+import { type ReadCheck, readChecks, type SchemaType } from "../../core/schema/format.js"
 import type { CodecContext } from "../codecs.js"
 import { ConfigError } from "../errors.js"
 import { refuseUnknownOptions } from "../option-names.js"

@@ -1,5 +1,5 @@
 /** Fetches the texts that a schema refers to, directly or indirectly. */
-import { InvalidSchemaError, type SchemaReference, type SchemaSource } from "../../schema/format.js"
+import { InvalidSchemaError, type SchemaReference, type SchemaSource } from "../../core/schema/format.js"
 import { contextOf, type NewSchema, type RegistryClient } from "./registry-client.js"
 
 /** Different names that one schema refers to. */

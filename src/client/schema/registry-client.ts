@@ -3,9 +3,9 @@
  *
  * All methods reject with SchemaRegistryError, or with ConfigError for an impossible subject.
  */
-import type { WebMethod } from "../../env/env.js"
-import type { CompatibilityLevel } from "../../schema/compatibility.js"
-import { type SchemaReference, type SchemaType, schemaTypes } from "../../schema/format.js"
+import type { WebMethod } from "../../core/env/env.js"
+import type { CompatibilityLevel } from "../../core/schema/compatibility.js"
+import { type SchemaReference, type SchemaType, schemaTypes } from "../../core/schema/format.js"
 import { SchemaOptionError, SchemaRegistryError } from "./errors.js"
 import { LoadingCache } from "./loading-cache.js"
 import type { RegistryTransport } from "./transport.js"

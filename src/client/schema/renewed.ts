@@ -1,5 +1,5 @@
 /** Limits how long a server uses schemas that it has loaded. */
-import type { Clock } from "../../env/env.js"
+import type { Clock } from "../../core/env/env.js"
 
 /**
  * After this time a user asks the registry again, which checks the rights. The compiled schemas stay. Together with

@@ -5,7 +5,7 @@ import {
   type SchemaSource,
   type SchemaType,
   type ValueCodec,
-} from "../../schema/format.js"
+} from "../../core/schema/format.js"
 import { compiledCodecs } from "./compiled-codecs.js"
 import { languageOf } from "./languages.js"
 import { LoadingCache } from "./loading-cache.js"

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { NetworkError, type Random, type Timers, type WebRequest } from "../../env/env.js"
+import { NetworkError, type Random, type Timers, type WebRequest } from "../../core/env/env.js"
 import { type RegistryOptions, webTransport } from "./transport.js"
 
 /** `answer` returns a status, or undefined for a refused connection. */

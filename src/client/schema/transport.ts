@@ -1,6 +1,6 @@
 /** Sends the requests of the registry client by HTTP, with credentials, time limits, retries and several addresses. */
-import type { Env, NetworkError, WebMethod } from "../../env/env.js"
-import { backoffMs, pause } from "../../env/waiting.js"
+import type { Env, NetworkError, WebMethod } from "../../core/env/env.js"
+import { backoffMs, pause } from "../../core/env/waiting.js"
 import { ConfigError } from "../errors.js"
 import { refuseUnknownOptions } from "../option-names.js"
 import { checkTls, type TlsOptions } from "../security-options.js"

@@ -1,6 +1,6 @@
 /** Encodes values with one registered schema, and puts its id before them. */
-import { SchemaValueError, type ValueCodec } from "../../schema/format.js"
-import type { ValueType } from "../../schema/typed/types.js"
+import { SchemaValueError, type ValueCodec } from "../../core/schema/format.js"
+import type { ValueType } from "../../core/schema/typed/types.js"
 import { SchemaMismatchError, schemaName } from "./errors.js"
 import { prefixBytes, writePrefix } from "./wire-format.js"
 

@@ -1,6 +1,6 @@
 /** Reports a send, a poll or a handler as a span and as metrics, by OpenTelemetry's conventions for messaging. */
 import type { Attributes, Context, Counter, Histogram, MeterProvider, Span } from "@opentelemetry/api"
-import type { Clock } from "../../env/env.js"
+import type { Clock } from "../../core/env/env.js"
 import { ClientError } from "../errors.js"
 import { thrownText } from "../thrown-text.js"
 import { inContext, registered, withSpan } from "./registered.js"

@@ -4,7 +4,7 @@
  * Callers call `look` first, so that a program without an SDK creates no objects. The members are internal, because
  * the published types must not need `@opentelemetry/api`.
  */
-import type { Clock } from "../../env/env.js"
+import type { Clock } from "../../core/env/env.js"
 import type { ConsumerRecord } from "../consumer/record.js"
 import { ClosedError } from "../errors.js"
 import { listOf } from "../producer/producer-batch.js"

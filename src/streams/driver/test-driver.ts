@@ -3,14 +3,14 @@
  *
  * It commits after each record, and processes the records of internal topics before the next input.
  */
-import { configureTopics } from "../../assignment/streams-topology.js"
+import { configureTopics } from "../../core/assignment/streams-topology.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import { type Duration, durationMs } from "../../client/duration.js"
 import { ConfigError } from "../../client/errors.js"
-import { partitionOfKey } from "../../base/murmur2.js"
+import { partitionOfKey } from "../../core/base/murmur2.js"
 import { type Bytes, listOf } from "../../client/producer/producer-batch.js"
 import type { Topic, TypedProducerRecord, TypedRecord } from "../../client/topic.js"
-import type { Timers } from "../../env/env.js"
+import type { Timers } from "../../core/env/env.js"
 import { checkOptions, wholeNumber } from "../dsl/options.js"
 import type { Topology } from "../dsl/topology.js"
 import type { OutputRecord, TaskHost, TaskOffset, TaskOptions } from "../engine/contract.js"

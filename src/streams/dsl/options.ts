@@ -1,5 +1,5 @@
 /** Declares and checks the options of operators. */
-import { closestName } from "../../base/closest-name.js"
+import { closestName } from "../../core/base/closest-name.js"
 import type { Codec } from "../../client/codecs.js"
 import { type Duration, durationMs } from "../../client/duration.js"
 import type { CallSettings } from "../engine/ordered-calls.js"

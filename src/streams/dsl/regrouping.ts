@@ -1,6 +1,6 @@
 /** Adds the nodes that group the rows of a table by a new key and aggregate them. */
-import { Reader } from "../../base/reader.js"
-import { Writer } from "../../base/writer.js"
+import { Reader } from "../../core/base/reader.js"
+import { Writer } from "../../core/base/writer.js"
 import { binaryOfBytes, bytesOf } from "../binary.js"
 import { type BinaryCodec, directCodec } from "../codecs.js"
 import { defaultCodec } from "../default-codec.js"

@@ -1,5 +1,5 @@
 /** A topology: the sources of an application, and through them all its operators. */
-import type { Env } from "../../env/env.js"
+import type { Env } from "../../core/env/env.js"
 import { TopologyError } from "../errors.js"
 import { compile } from "../plan/compile.js"
 import { describe, type TopologyDescription } from "../plan/describe.js"

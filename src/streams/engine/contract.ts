@@ -2,7 +2,7 @@
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { ClientError } from "../../client/errors.js"
 import type { Header } from "../../client/producer/producer-batch.js"
-import type { Timer } from "../../env/env.js"
+import type { Timer } from "../../core/env/env.js"
 import type { ErrorPolicy } from "../errors.js"
 import type { Binary } from "../binary.js"
 import type { ByteStore } from "../state/byte-store.js"

@@ -6,8 +6,8 @@
  * operators stay synchronous.
  */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import type { Timer } from "../../env/env.js"
-import { backoffMs } from "../../env/waiting.js"
+import type { Timer } from "../../core/env/env.js"
+import { backoffMs } from "../../core/env/waiting.js"
 import { failureText, StreamsError } from "../errors.js"
 import { isThenable } from "../stores/store-codec.js"
 import type { Message, Step } from "./step.js"

@@ -1,6 +1,6 @@
 /** What the operators of one task share: stores, times, caches, timers, and the record in work. */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import { murmur2 } from "../../base/murmur2.js"
+import { murmur2 } from "../../core/base/murmur2.js"
 import { bytesOf } from "../binary.js"
 import { type ErrorPolicy, type Failure, TopologyError } from "../errors.js"
 import type { StoreSpec } from "../plan/graph.js"

@@ -2,7 +2,7 @@
 import type { Admin } from "../../client/admin/admin.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { ClientCore } from "../../client/core.js"
-import { within } from "../../env/waiting.js"
+import { within } from "../../core/env/waiting.js"
 import { decodeCommitMetadata } from "../engine/commit-metadata.js"
 import { StreamsError } from "../errors.js"
 import type { Settings } from "../runtime/options.js"

@@ -1,8 +1,8 @@
 /** The request with which one process of an application reads a page of a store from another one: both sides. */
 import * as v from "valibot"
-import type { Web } from "../../env/env.js"
-import { Problem } from "../../http/problem.js"
-import { jsonAnswer, type Route, route } from "../../http/route.js"
+import type { Web } from "../../core/env/env.js"
+import { Problem } from "../../core/http/problem.js"
+import { jsonAnswer, type Route, route } from "../../core/http/route.js"
 import type { Plan } from "../plan/plan.js"
 import { checkRead } from "../queries/app-reader.js"
 import { QueryError } from "../queries/local-stores.js"

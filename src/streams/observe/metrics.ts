@@ -1,5 +1,5 @@
 /** Takes the metrics of a thread as plain data, and adds up those of the threads of a process. */
-import type { Timer } from "../../env/env.js"
+import type { Timer } from "../../core/env/env.js"
 import type { DropReason } from "../engine/counts.js"
 import type { Plan } from "../plan/plan.js"
 import type { StreamsState } from "../runtime/options.js"

@@ -1,6 +1,6 @@
 /** Declares the metrics of a stream application for Prometheus, and formats them. */
-import { expositionOf, Samples } from "../../observe/exposition.js"
-import { metric } from "../../observe/metrics.js"
+import { expositionOf, Samples } from "../../core/observe/exposition.js"
+import { metric } from "../../core/observe/metrics.js"
 import type { StreamsMetrics } from "./metrics.js"
 
 /** Each series also has the label `application`. */

@@ -1,5 +1,5 @@
 /** Counts the records of an operator, and warns about those that it drops. */
-import type { Env } from "../../env/env.js"
+import type { Env } from "../../core/env/env.js"
 import { type DropCause, type DropReason, OperatorCounts } from "../engine/counts.js"
 import { failureText, recordText } from "../errors.js"
 

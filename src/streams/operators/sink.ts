@@ -1,6 +1,6 @@
 /** Encodes records and writes them to a topic. */
 import type { TopicCodec } from "../../client/codecs.js"
-import { partitionOfKey } from "../../base/murmur2.js"
+import { partitionOfKey } from "../../core/base/murmur2.js"
 import { inTopic } from "../../client/topic.js"
 import { windowBytesOf } from "../codecs.js"
 import { OrderedCalls } from "../engine/ordered-calls.js"

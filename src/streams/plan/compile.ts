@@ -1,5 +1,5 @@
 /** Splits the graph of a topology into sub-topologies, and names their topics. */
-import type { InternalTopic } from "../../assignment/streams-topology.js"
+import type { InternalTopic } from "../../core/assignment/streams-topology.js"
 import { TopologyError } from "../errors.js"
 import { type Graph, type GraphNode, internalName, type StoreSpec, sourcesOf, type TopicUse } from "./graph.js"
 import type { Plan, StorePlan, Subtopology } from "./plan.js"

@@ -1,5 +1,5 @@
 /** Declares a topology in the form in which it runs: sub-topologies with their nodes, stores and topics. */
-import type { SubtopologyTopics } from "../../assignment/streams-topology.js"
+import type { SubtopologyTopics } from "../../core/assignment/streams-topology.js"
 import type { ConsumerRecord } from "../../client/consumer/record.js"
 import type { ByteStore } from "../state/byte-store.js"
 import type { GraphNode, Start, StoreSpec } from "./graph.js"

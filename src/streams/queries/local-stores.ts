@@ -1,7 +1,7 @@
 /** Reads the stores of the tasks of one thread. A partition that cannot be read is an error, never a missing key. */
-import { inputTopicsOf } from "../../assignment/streams-topology.js"
+import { inputTopicsOf } from "../../core/assignment/streams-topology.js"
 import { ClientError } from "../../client/errors.js"
-import { partitionOfKey } from "../../base/murmur2.js"
+import { partitionOfKey } from "../../core/base/murmur2.js"
 import { bytesOf } from "../binary.js"
 import type { Windowed } from "../codecs.js"
 import { storedCodecOf } from "../formats/stored-codec.js"

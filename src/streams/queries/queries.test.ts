@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { partitionOfKey } from "../../base/murmur2.js"
+import { partitionOfKey } from "../../core/base/murmur2.js"
 import { topology } from "../dsl/topology.js"
 import { session, sliding, tumbling } from "../dsl/windows.js"
 import { type AppWorld, type Instance, inAppWorld, protocols } from "../runtime/fixtures/app-world.js"

@@ -1,8 +1,8 @@
 /** Collects a page of a store from the threads and processes that have its partitions, and waits while they move. */
 import { ClosedError } from "../../client/errors.js"
-import { partitionOfKey } from "../../base/murmur2.js"
+import { partitionOfKey } from "../../core/base/murmur2.js"
 import { thrownText } from "../../client/thrown-text.js"
-import { pause } from "../../env/waiting.js"
+import { pause } from "../../core/env/waiting.js"
 import { bytesOf } from "../binary.js"
 import type { Plan } from "../plan/plan.js"
 import type { Endpoint } from "../runtime/options.js"

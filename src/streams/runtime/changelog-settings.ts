@@ -1,8 +1,8 @@
 /** Compares the settings of existing changelogs with those that the stores of the topology need. */
-import type { InternalTopic } from "../../assignment/streams-topology.js"
+import type { InternalTopic } from "../../core/assignment/streams-topology.js"
 import type { Admin } from "../../client/admin/admin.js"
 import { thrownText } from "../../client/thrown-text.js"
-import type { Env } from "../../env/env.js"
+import type { Env } from "../../core/env/env.js"
 import { StreamsError } from "../errors.js"
 
 const policyKey = "cleanup.policy"

@@ -4,10 +4,10 @@
  * Subscriptions and assignments are JSON. The name of the protocol depends on the topology, so the coordinator refuses
  * a member whose task ids have another meaning. Invariant: a task is assigned only when no other member has it.
  */
-import type { Assignment } from "../../assignment/assignor.js"
-import { assignTasks, type Tasks } from "../../assignment/streams-sticky.js"
-import { inputTopicsOf } from "../../assignment/streams-topology.js"
-import { crc32c } from "../../base/crc32c.js"
+import type { Assignment } from "../../core/assignment/assignor.js"
+import { assignTasks, type Tasks } from "../../core/assignment/streams-sticky.js"
+import { inputTopicsOf } from "../../core/assignment/streams-topology.js"
+import { crc32c } from "../../core/base/crc32c.js"
 import { ClassicMembership } from "../../client/consumer/group/classic-membership.js"
 import { assignmentOf, partitionsOf } from "../../client/consumer/group/classic-payloads.js"
 import type { GroupAssignor, JoinedMember, MemberAssignment } from "../../client/consumer/group/group-assignor.js"

@@ -1,6 +1,6 @@
 /** Estimates whether a change of a store fits its changelog after compression. */
-import type { CompressionType } from "../../protocol/batch-header.js"
-import { compress } from "../../protocol/compression/compression.js"
+import type { CompressionType } from "../../core/protocol/batch-header.js"
+import { compress } from "../../core/protocol/compression/compression.js"
 import { type Binary, bytesOf } from "../binary.js"
 
 export interface Compression {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { runPromises, runWithin } from "../../env/node/run-within.js"
+import { runPromises, runWithin } from "../../core/env/node/run-within.js"
 import { StreamsCore } from "./core.js"
 import { inAppWorld, protocols } from "./fixtures/app-world.js"
 import { copy, joined, routed, wordCount } from "./fixtures/topologies.js"

@@ -1,9 +1,9 @@
 /** Chooses the guarantee and the group protocol from the options and from what the brokers support. */
 import type { Cluster } from "../../client/cluster.js"
 import { ConfigError } from "../../client/errors.js"
-import { apiVersions } from "../../protocol/messages/api-versions.js"
-import { streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.js"
-import { txnOffsetCommit } from "../../protocol/messages/txn-offset-commit.js"
+import { apiVersions } from "../../core/protocol/messages/api-versions.js"
+import { streamsGroupHeartbeat } from "../../core/protocol/messages/streams-group-heartbeat.js"
+import { txnOffsetCommit } from "../../core/protocol/messages/txn-offset-commit.js"
 import type { Settings } from "./options.js"
 
 export interface Features {

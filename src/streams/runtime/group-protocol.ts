@@ -7,7 +7,7 @@
 import type { MembershipOptions } from "../../client/consumer/group/membership.js"
 import type { TopicPartition } from "../../client/consumer/record-reader.js"
 import type { ClientError } from "../../client/errors.js"
-import type { Env } from "../../env/env.js"
+import type { Env } from "../../core/env/env.js"
 import type { Endpoint, Settings } from "./options.js"
 import type { Topics } from "./topics.js"
 

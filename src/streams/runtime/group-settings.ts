@@ -1,7 +1,7 @@
 /** Sets the options of an application that a streams group keeps as settings on the broker. */
 import type { Admin } from "../../client/admin/admin.js"
 import { thrownText } from "../../client/thrown-text.js"
-import type { Env } from "../../env/env.js"
+import type { Env } from "../../core/env/env.js"
 import type { Settings } from "./options.js"
 
 const delayName = "streams.initial.rebalance.delay.ms"

@@ -1,6 +1,6 @@
 /** Declares the options of a stream application, checks them and adds the defaults. */
-import { closestName } from "../../base/closest-name.js"
-import { isValidTopicName } from "../../base/ids.js"
+import { closestName } from "../../core/base/closest-name.js"
+import { isValidTopicName } from "../../core/base/ids.js"
 import { ConfigError } from "../../client/errors.js"
 import { clientOptionNames, refuseUnknownOptions } from "../../client/option-names.js"
 import {

@@ -3,7 +3,7 @@
  *
  * With the id of a killed process, the next one ends its transaction and takes its place in the group at once.
  */
-import { DiskError, type Env } from "../../env/env.js"
+import { DiskError, type Env } from "../../core/env/env.js"
 import { StreamsError } from "../errors.js"
 
 export interface ProcessId {

@@ -2,8 +2,8 @@
 import { AuthenticationError, ClientError } from "../../client/errors.js"
 import { SchemaRegistryError } from "../../client/schema/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
-import type { Env } from "../../env/env.js"
-import { backoffMs, Pauses } from "../../env/waiting.js"
+import type { Env } from "../../core/env/env.js"
+import { backoffMs, Pauses } from "../../core/env/waiting.js"
 import { StreamsError } from "../errors.js"
 
 const pauseMsMin = 100

@@ -1,5 +1,5 @@
 /** The tasks of a thread in all roles: follows the assignments of the group, and reports the progress of restores. */
-import type { Timer } from "../../env/env.js"
+import type { Timer } from "../../core/env/env.js"
 import { type AssignedTask, taskName } from "./group-protocol.js"
 import type { TaskLoop } from "./task-loop.js"
 import { type LocalTask, type SlotParts, TaskSlot } from "./task-slot.js"

@@ -3,14 +3,14 @@
  *
  * It shares nothing with other threads, so it can run in a worker.
  */
-import { inputTopicsOf } from "../../assignment/streams-topology.js"
+import { inputTopicsOf } from "../../core/assignment/streams-topology.js"
 import type { Admin } from "../../client/admin/admin.js"
 import { Fetcher } from "../../client/consumer/fetcher.js"
 import { ClientCore } from "../../client/core.js"
 import { thrownText } from "../../client/thrown-text.js"
-import type { Env, Timer } from "../../env/env.js"
-import type { ConnectionSecurity } from "../../security/connection-security.js"
-import { pause, within } from "../../env/waiting.js"
+import type { Env, Timer } from "../../core/env/env.js"
+import type { ConnectionSecurity } from "../../core/security/connection-security.js"
+import { pause, within } from "../../core/env/waiting.js"
 import type { OperatorCounts } from "../engine/counts.js"
 import { StreamsError } from "../errors.js"
 import { EarlierRun } from "../formats/earlier-run.js"

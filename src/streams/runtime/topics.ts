@@ -5,16 +5,16 @@ import {
   type InternalTopic,
   inputTopicsOf,
   type SubtopologyTopics,
-} from "../../assignment/streams-topology.js"
-import { zeroUuid } from "../../base/ids.js"
+} from "../../core/assignment/streams-topology.js"
+import { zeroUuid } from "../../core/base/ids.js"
 import type { Admin } from "../../client/admin/admin.js"
 import type { CallOptions } from "../../client/admin/routing.js"
 import type { Cluster } from "../../client/cluster.js"
 import { BrokerError, ClosedError } from "../../client/errors.js"
-import type { Env } from "../../env/env.js"
-import { pause } from "../../env/waiting.js"
-import { Errors, errorByCode } from "../../protocol/errors.js"
-import { metadata } from "../../protocol/messages/metadata.js"
+import type { Env } from "../../core/env/env.js"
+import { pause } from "../../core/env/waiting.js"
+import { Errors, errorByCode } from "../../core/protocol/errors.js"
+import { metadata } from "../../core/protocol/messages/metadata.js"
 import { StreamsError } from "../errors.js"
 import type { Plan } from "../plan/plan.js"
 import { checkChangelogs } from "./changelog-settings.js"

@@ -7,7 +7,7 @@
 import type { Admin } from "../../client/admin/admin.js"
 import { ClientError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
-import type { Timer } from "../../env/env.js"
+import type { Timer } from "../../core/env/env.js"
 import { decodeProgress, type Progress } from "../engine/commit-metadata.js"
 import { strideRecords } from "../engine/task-progress.js"
 import { type TimeFlow, timeFlowOf } from "../plan/time-flow.js"

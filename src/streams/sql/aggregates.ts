@@ -1,6 +1,6 @@
 /** Lists the aggregate functions of SQL. Each of their states has a bounded size. */
 import { createHash } from "node:crypto"
-import type { ExactNumber } from "../../schema/typed/json.js"
+import type { ExactNumber } from "../../core/schema/typed/json.js"
 import { type Aggregate, type AggregateFunction, complete, isIncomplete, limited } from "./aggregate.js"
 import { compare, distinct, identityOf } from "./comparisons.js"
 import { calculate, doubleOf, numberOf } from "./numbers.js"

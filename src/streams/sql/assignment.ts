@@ -1,6 +1,6 @@
 /** Decides which values and types an INSERT can write without changing them. */
-import { Decimal } from "../../schema/typed/decimal.js"
-import { dayNanos } from "../../schema/typed/times.js"
+import { Decimal } from "../../core/schema/typed/decimal.js"
+import { dayNanos } from "../../core/schema/typed/times.js"
 import { timestampOf } from "./times.js"
 import { type Column, columnsIn, findColumn, isKnown, itemOf, type Type, types, typeText } from "./types.js"
 import { isFields, isList, type Value } from "./values.js"

@@ -1,5 +1,5 @@
 /** Limits the size of the values that a query makes of one record. */
-import { Decimal } from "../../schema/typed/decimal.js"
+import { Decimal } from "../../core/schema/typed/decimal.js"
 import { Overflow } from "./numbers.js"
 import { isFields, isList, type Value } from "./values.js"
 

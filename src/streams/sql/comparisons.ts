@@ -1,5 +1,5 @@
 /** Compares the values of SQL. */
-import { CalendarDate, TimeOfDay, Timestamp } from "../../schema/typed/times.js"
+import { CalendarDate, TimeOfDay, Timestamp } from "../../core/schema/typed/times.js"
 import { booleanOf, bytesValue } from "./conversions.js"
 import { jsonText } from "./json.js"
 import { canonicalNumber, compareNumbers, isNumber, numberOf } from "./numbers.js"

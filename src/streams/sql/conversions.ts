@@ -1,7 +1,7 @@
 /** Converts values to the types of SQL. */
-import { doubleText } from "../../base/java-double.js"
-import { Decimal } from "../../schema/typed/decimal.js"
-import { TimeOfDay, Timestamp } from "../../schema/typed/times.js"
+import { doubleText } from "../../core/base/java-double.js"
+import { Decimal } from "../../core/schema/typed/decimal.js"
+import { TimeOfDay, Timestamp } from "../../core/schema/typed/times.js"
 import { jsonText } from "./json.js"
 import { compareNumbers, doubleOf, integerOf, isFiniteNumber, isNumber, numberOf } from "./numbers.js"
 import { asMessage } from "./protobuf-times.js"

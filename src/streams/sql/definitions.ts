@@ -1,5 +1,5 @@
 /** Turns declarations into definitions of streams and tables, which say how the records of a topic become rows. */
-import { isValidTopicName } from "../../base/ids.js"
+import { isValidTopicName } from "../../core/base/ids.js"
 import { advice, type Place, SqlError } from "./errors.js"
 import { withOptions } from "./format-options.js"
 import { fitsDelimited, fitsKafka, type Format, type Layout, type SchemaFormat } from "./formats.js"

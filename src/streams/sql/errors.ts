@@ -1,5 +1,5 @@
 /** Declares the error for a SQL text. Its message shows the line, with carets under the word. */
-import { closestName } from "../../base/closest-name.js"
+import { closestName } from "../../core/base/closest-name.js"
 import { ClientError } from "../../client/errors.js"
 
 /** A word of a text. */

@@ -1,6 +1,6 @@
 /** Parses expressions and types. */
-import { Decimal } from "../../schema/typed/decimal.js"
-import type { TimeDigits } from "../../schema/typed/times.js"
+import { Decimal } from "../../core/schema/typed/decimal.js"
+import type { TimeDigits } from "../../core/schema/typed/times.js"
 import { advice, SqlError, unsupported } from "./errors.js"
 import { integerOf } from "./numbers.js"
 import type { Expression, ExpressionKind } from "./syntax.js"

@@ -1,7 +1,7 @@
 /** Lists the scalar functions of SQL. */
 import { createHash } from "node:crypto"
-import type { Rounding } from "../../schema/typed/decimal.js"
-import type { ExactNumber } from "../../schema/typed/json.js"
+import type { Rounding } from "../../core/schema/typed/decimal.js"
+import type { ExactNumber } from "../../core/schema/typed/json.js"
 import { compare, distinct, identityOf } from "./comparisons.js"
 import { converted, textOf } from "./conversions.js"
 import { alsoForBytes, bytesFunctions } from "./functions/bytes.js"

@@ -1,7 +1,7 @@
 /** Reads and writes the values of SQL as JSON, with all digits. */
 import { isUtf8 } from "node:buffer"
-import { isPlain } from "../../schema/json/exact-json.js"
-import { parseJson as parseExactly, printJson } from "../../schema/typed/json.js"
+import { isPlain } from "../../core/schema/json/exact-json.js"
+import { parseJson as parseExactly, printJson } from "../../core/schema/typed/json.js"
 import { numberOfJson } from "./numbers.js"
 import { unitsOf } from "./times.js"
 import { digitsOf, type Type, types } from "./types.js"

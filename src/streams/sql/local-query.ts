@@ -5,8 +5,8 @@
  * and changelogs are not written.
  */
 import type { ConsumerRecord } from "../../client/consumer/record.js"
-import type { Env } from "../../env/env.js"
-import { pause } from "../../env/waiting.js"
+import type { Env } from "../../core/env/env.js"
+import { pause } from "../../core/env/waiting.js"
 import { Topology } from "../dsl/topology.js"
 import type { OutputRecord, TaskHost, TaskOptions } from "../engine/contract.js"
 import { OperatorCounts } from "../engine/counts.js"

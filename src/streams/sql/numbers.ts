@@ -4,8 +4,8 @@
  * A `number` that is a safe integer, or has at most 15 digits, means these digits. Any other `number` is a double. A
  * larger integer is a bigint, and a longer fraction is a Decimal.
  */
-import { Decimal, decimalDigitsMax } from "../../schema/typed/decimal.js"
-import { type ExactNumber, writtenNumber } from "../../schema/typed/json.js"
+import { Decimal, decimalDigitsMax } from "../../core/schema/typed/decimal.js"
+import { type ExactNumber, writtenNumber } from "../../core/schema/typed/json.js"
 import { commonType, type DecimalSize, isInteger, sized, sizeOf, type Type, types, wholeDigitsOf } from "./types.js"
 
 /** A result that its type cannot hold. It is the failure of a record, and never NULL. */

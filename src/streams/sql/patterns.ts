@@ -1,6 +1,6 @@
 /** Compiles regular expressions and the patterns of LIKE for an engine that needs linear time. */
-import { packages } from "../../base/packages.js"
-import { patternSize, patternSizeMax } from "../../schema/json/patterns.js"
+import { packages } from "../../core/base/packages.js"
+import { patternSize, patternSizeMax } from "../../core/schema/json/patterns.js"
 
 const rememberedMax = 100
 

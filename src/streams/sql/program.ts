@@ -1,6 +1,6 @@
 /** Compiles the statements of a SQL text, and builds the topology of their queries. */
-import { isPlain } from "../../schema/json/exact-json.js"
-import { Decimal } from "../../schema/typed/decimal.js"
+import { isPlain } from "../../core/schema/json/exact-json.js"
+import { Decimal } from "../../core/schema/typed/decimal.js"
 import { checkOptions } from "../dsl/options.js"
 import { Topology } from "../dsl/topology.js"
 import { countProperty, declared, type Definition, topicName, type TopicSchemas, undeclared } from "./definitions.js"

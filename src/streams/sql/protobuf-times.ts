@@ -1,5 +1,5 @@
 /** Converts DATE and TIME from and to the messages google.type.Date and google.type.TimeOfDay, which ksqlDB uses. */
-import { CalendarDate, TimeOfDay } from "../../schema/typed/times.js"
+import { CalendarDate, TimeOfDay } from "../../core/schema/typed/times.js"
 import type { Fields, Value } from "./values.js"
 
 const padded = (value: Value | undefined, length: number): string =>

@@ -1,6 +1,6 @@
 /** Rounds the numbers of SQL, for ABS, CEIL, FLOOR, ROUND and TRUNC. */
-import { Decimal, decimalDigitsMax, type Rounding } from "../../schema/typed/decimal.js"
-import type { ExactNumber } from "../../schema/typed/json.js"
+import { Decimal, decimalDigitsMax, type Rounding } from "../../core/schema/typed/decimal.js"
+import type { ExactNumber } from "../../core/schema/typed/json.js"
 import { checkedInteger, compareNumbers, simplest } from "./numbers.js"
 import { isInteger, sized, type Type, types, wholeDigitsOf } from "./types.js"
 import type { Value } from "./values.js"

@@ -1,6 +1,6 @@
 /** Gives sources the columns and the formats of their schemas in the registry. */
 import type { RecordHeaders } from "../../client/schema/wire-format.js"
-import type { ValueField, ValueType } from "../../schema/typed/types.js"
+import type { ValueField, ValueType } from "../../core/schema/typed/types.js"
 import type { Binary } from "../binary.js"
 import { typed } from "./conversions.js"
 import { type Definition, isRowKey, type Part, rowKey, schemaFormats, type TopicSchemas } from "./definitions.js"

@@ -1,5 +1,5 @@
 /** Finds the columns of the sources of a query by their names. */
-import type { Decimal } from "../../schema/typed/decimal.js"
+import type { Decimal } from "../../core/schema/typed/decimal.js"
 import { identityOf } from "./comparisons.js"
 import { type Definition, isRowKey, pseudoColumns, rowKey } from "./definitions.js"
 import { advice, type Place, SqlError } from "./errors.js"

@@ -1,6 +1,6 @@
 /** Lists the aggregates of SQL for deviations, correlations and frequencies. */
-import { Decimal } from "../../schema/typed/decimal.js"
-import type { ExactNumber } from "../../schema/typed/json.js"
+import { Decimal } from "../../core/schema/typed/decimal.js"
+import type { ExactNumber } from "../../core/schema/typed/json.js"
 import { type Aggregate, type AggregateFunction, complete, isIncomplete, limited } from "./aggregate.js"
 import { identityOf } from "./comparisons.js"
 import { textOf } from "./conversions.js"

@@ -1,7 +1,7 @@
 /** Converts between times, their numbers and their texts. */
-import { dateTimeMs } from "../../base/times.js"
-import { Decimal } from "../../schema/typed/decimal.js"
-import { CalendarDate, dayNanos, type TimeDigits, TimeOfDay, Timestamp } from "../../schema/typed/times.js"
+import { dateTimeMs } from "../../core/base/times.js"
+import { Decimal } from "../../core/schema/typed/decimal.js"
+import { CalendarDate, dayNanos, type TimeDigits, TimeOfDay, Timestamp } from "../../core/schema/typed/times.js"
 import { integerOf, isFiniteNumber, numberOf } from "./numbers.js"
 import { dateOfMessage, timeOfMessage } from "./protobuf-times.js"
 import { isFields, type Time, type Value } from "./values.js"

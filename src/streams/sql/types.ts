@@ -1,5 +1,5 @@
 /** Declares the types of SQL. They are JSON, because definitions are saved. */
-import type { TimeDigits } from "../../schema/typed/times.js"
+import type { TimeDigits } from "../../core/schema/typed/times.js"
 
 /** ANY is the type of a field of JSON that no statement has declared. NULL is the type of the literal. */
 export type Type =

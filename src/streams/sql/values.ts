@@ -1,7 +1,7 @@
 /** Declares the values of SQL, and finds their fields. */
-import { Decimal } from "../../schema/typed/decimal.js"
-import type { ExactNumber } from "../../schema/typed/json.js"
-import { CalendarDate, TimeOfDay, Timestamp } from "../../schema/typed/times.js"
+import { Decimal } from "../../core/schema/typed/decimal.js"
+import type { ExactNumber } from "../../core/schema/typed/json.js"
+import { CalendarDate, TimeOfDay, Timestamp } from "../../core/schema/typed/times.js"
 import { columnsIn, isSchemaName, itemOf, type Type } from "./types.js"
 
 export type Time = CalendarDate | TimeOfDay | Timestamp

@@ -3,7 +3,7 @@ import { inBackground } from "../../client/background.js"
 import type { Cluster } from "../../client/cluster.js"
 import { Fetcher } from "../../client/consumer/fetcher.js"
 import type { Position } from "../../client/consumer/position.js"
-import type { Env, Timer } from "../../env/env.js"
+import type { Env, Timer } from "../../core/env/env.js"
 import type { WriteBuffers } from "./write-buffers.js"
 
 export interface Reading {

@@ -8,7 +8,7 @@
  * journal, and synced once at the end. A mark tells the next start not to open it.
  */
 import { thrownText } from "../../client/thrown-text.js"
-import type { Env } from "../../env/env.js"
+import type { Env } from "../../core/env/env.js"
 import { DraftBuffer } from "./draft-buffer.js"
 import type { Checkpoint, KeptStore, StoreFiles } from "./kept-store.js"
 import { LayeredStore } from "./layered-store.js"

@@ -1,5 +1,5 @@
 /** Adds and checks the CRC-32C of key and value that follows each value in a file of lmdb. */
-import { crc32c } from "../../base/crc32c.js"
+import { crc32c } from "../../core/base/crc32c.js"
 import { type Binary, copyBinary } from "../binary.js"
 import { diskKeyBytesMax } from "./long-keys.js"
 

@@ -3,9 +3,9 @@
  *
  * Reads are synchronous. A thread of lmdb writes each batch in one transaction.
  */
-import { crc32c } from "../../base/crc32c.js"
+import { crc32c } from "../../core/base/crc32c.js"
 import { thrownText } from "../../client/thrown-text.js"
-import { type Disk, DiskError } from "../../env/env.js"
+import { type Disk, DiskError } from "../../core/env/env.js"
 import { type Binary, bytesOf, copyBinary } from "../binary.js"
 import { StreamsError } from "../errors.js"
 import type { Entry } from "./byte-store.js"

@@ -3,7 +3,7 @@
  *
  * It reads the file once from its start, because that is much faster than following the trees on a cloud disk.
  */
-import type { File } from "../../env/env.js"
+import type { File } from "../../core/env/env.js"
 import { newerDescription, pageBytesAt } from "./lmdb-size.js"
 
 /** Of `MDB_db` in the description: the tree of free pages and the tree of entries. */

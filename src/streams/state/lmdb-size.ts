@@ -3,7 +3,7 @@
  *
  * lmdb maps its file into memory. Reading a page beyond the end of the file would end the process with SIGBUS.
  */
-import type { File } from "../../env/env.js"
+import type { File } from "../../core/env/env.js"
 import { UnusableFile } from "./snapshot-file.js"
 
 const magic = Buffer.from(new Uint32Array([0xbeefc0de]).buffer)

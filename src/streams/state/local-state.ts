@@ -2,7 +2,7 @@
 import { getHeapStatistics } from "node:v8"
 import type { Cluster } from "../../client/cluster.js"
 import { ClosedError, ConfigError } from "../../client/errors.js"
-import type { Env } from "../../env/env.js"
+import type { Env } from "../../core/env/env.js"
 import { GlobalTableWriter } from "../engine/global-table.js"
 import type { Plan, StorePlan, Subtopology } from "../plan/plan.js"
 import type { ByteStore } from "./byte-store.js"

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { Names } from "../../sim/names.js"
-import { World } from "../../sim/world.js"
+import { Names } from "../../core/sim/names.js"
+import { World } from "../../core/sim/world.js"
 import { refuseSharedFiles } from "./shared-files.js"
 
 test("applications and stores whose names differ in case are refused only where they would share files", async () => {

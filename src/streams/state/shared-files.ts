@@ -1,7 +1,7 @@
 /** Refuses applications and stores that would share files, because the file system ignores letter case. */
 import { ConfigError } from "../../client/errors.js"
-import type { Disk } from "../../env/env.js"
-import { ignoresCase } from "../../env/letter-case.js"
+import type { Disk } from "../../core/env/env.js"
+import { ignoresCase } from "../../core/env/letter-case.js"
 
 /** Has the id of the application where case is ignored, and is empty elsewhere. */
 const ownerFile = "application-id"

@@ -4,8 +4,8 @@
  * The file consists of frames: length and CRC-32C of the content (4 bytes each, little-endian), and the content. The
  * first frame is the header in JSON. The others contain pages. The file gets its name after it was synced.
  */
-import { crc32c } from "../../base/crc32c.js"
-import { type Disk, DiskError, type File } from "../../env/env.js"
+import { crc32c } from "../../core/base/crc32c.js"
+import { type Disk, DiskError, type File } from "../../core/env/env.js"
 import type { Checkpoint, StoreFiles } from "./kept-store.js"
 import { Page, pageBytes } from "./page.js"
 

@@ -1,6 +1,6 @@
 /** Keeps a store in memory, and writes snapshots of its committed entries so that a restart reads less changelog. */
 import { thrownText } from "../../client/thrown-text.js"
-import type { Env } from "../../env/env.js"
+import type { Env } from "../../core/env/env.js"
 import { StreamsError } from "../errors.js"
 import type { Checkpoint, KeptStore, StoreFiles } from "./kept-store.js"
 import { readSnapshot, removeFile, writeSnapshot } from "./snapshot-file.js"

@@ -1,6 +1,6 @@
 /** Locks the state folder of a thread, and deletes the files of tasks that have moved away. */
 import { thrownText } from "../../client/thrown-text.js"
-import { DiskError, type Env, type Timer } from "../../env/env.js"
+import { DiskError, type Env, type Timer } from "../../core/env/env.js"
 import { StreamsError } from "../errors.js"
 
 const cleanupIntervalMsMax = 60_000

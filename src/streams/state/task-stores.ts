@@ -1,6 +1,6 @@
 /** Treats several stores as one: those of a task, or the global tables. */
 import { ClosedError } from "../../client/errors.js"
-import type { Clock } from "../../env/env.js"
+import type { Clock } from "../../core/env/env.js"
 import type { ByteStore } from "./byte-store.js"
 import type { RestoreProgress, TaskState } from "./contract.js"
 import type { StoreCopy } from "./store-copy.js"

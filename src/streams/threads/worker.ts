@@ -1,6 +1,6 @@
 /** The program of a worker thread: finds the topology in the module of the application, and runs one member. */
 import { ConfigError } from "../../client/errors.js"
-import type { Env, ThreadPort, Timer } from "../../env/env.js"
+import type { Env, ThreadPort, Timer } from "../../core/env/env.js"
 import { Topology } from "../dsl/topology.js"
 import { TopologyError } from "../errors.js"
 import { Meter } from "../observe/metrics.js"

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import type { MetadataRecord, ValueOf } from "../../../src/metadata/records.js"
+import type { MetadataRecord, ValueOf } from "../../../src/broker/metadata/records.js"
 import { type BatchList, type BatchSummary, CommittedRecords } from "./committed-records.js"
 import { whyMisshapen } from "./log-shape.js"
 import { PartitionStates } from "./partition-states.js"

@@ -5,7 +5,7 @@
  * Computes the state of each partition after each committed record. It has its own rules and shares no code with the
  * controller. An unclean election is a violation, except for topics whose acknowledged records may be lost.
  */
-import type { MetadataRecord } from "../../../src/metadata/records.js"
+import type { MetadataRecord } from "../../../src/broker/metadata/records.js"
 
 interface State {
   replicas: readonly number[]

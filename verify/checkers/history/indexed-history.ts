@@ -6,7 +6,7 @@
  * for later operations that contradict it. After a fault that may lose acknowledged records of a partition, its further
  * operations are left out.
  */
-import { invariant } from "../../../src/base/assert.js"
+import { invariant } from "../../../src/core/base/assert.js"
 import { type ClientHistory, operations } from "./client-history.js"
 
 /**

@@ -3,13 +3,13 @@
  *
  * Each connection behaves like another client: it uses another version, other partitions and other limits.
  */
-import type { Env } from "../../../src/env/env.js"
-import { Errors } from "../../../src/protocol/errors.js"
-import type { RequestInputOf, ResponseOf } from "../../../src/protocol/message.js"
-import { fetch } from "../../../src/protocol/messages/fetch.js"
-import { listOffsets } from "../../../src/protocol/messages/list-offsets.js"
+import type { Env } from "../../../src/core/env/env.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import type { RequestInputOf, ResponseOf } from "../../../src/core/protocol/message.js"
+import { fetch } from "../../../src/core/protocol/messages/fetch.js"
+import { listOffsets } from "../../../src/core/protocol/messages/list-offsets.js"
 import type { WireConnection } from "../../harness/wire-connection.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { requestTimeoutMs } from "../processes/process-model.js"
 import { type Model, serverWaitMsMax, type TopicModel } from "./model.js"
 import { takeIn } from "./reading.js"

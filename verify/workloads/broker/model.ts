@@ -3,7 +3,7 @@
  *
  * A topic that is created again counts as another topic with other partitions.
  */
-import type { FlushPolicy } from "../../../src/config/log-config.js"
+import type { FlushPolicy } from "../../../src/core/config/log-config.js"
 import { AcknowledgedReadBack } from "../../checkers/acknowledged-read-back.js"
 import { BytesNeverChange } from "../../checkers/bytes-never-change.js"
 import { MetadataSurvives } from "../../checkers/metadata-survives.js"
@@ -14,9 +14,9 @@ import { ReadsBelowHighWatermark } from "../../checkers/reads-below-high-waterma
 import { RetentionKeepsEnough } from "../../checkers/retention-keeps-enough.js"
 import { TimestampsAreExact } from "../../checkers/timestamps-are-exact.js"
 import { History } from "../../history.js"
-import type { SimulatedNode } from "../../../src/sim/node.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { World } from "../../../src/sim/world.js"
+import type { SimulatedNode } from "../../../src/core/sim/node.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { World } from "../../../src/core/sim/world.js"
 import { ProcessModel } from "../processes/process-model.js"
 import type { BrokerOptionsDrawn, TopicOptions } from "./options.js"
 

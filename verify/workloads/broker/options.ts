@@ -4,9 +4,9 @@
  * Chooses sizes that are difficult for the code (segments of a few batches, indexes of a few entries, no cache), the
  * kinds of faults and their frequency. A failure prints all values.
  */
-import type { FlushPolicy } from "../../../src/config/log-config.js"
-import type { CompressionType } from "../../../src/protocol/batch-header.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { FlushPolicy } from "../../../src/core/config/log-config.js"
+import type { CompressionType } from "../../../src/core/protocol/batch-header.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 
 const codecs: readonly CompressionType[] = ["none", "none", "gzip", "snappy", "lz4", "zstd"]
 

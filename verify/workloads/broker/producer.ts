@@ -5,14 +5,14 @@
  * With idempotence, batches with an unknown result are sent again in order, with the same sequence numbers. Without it,
  * nothing is sent again.
  */
-import type { Env } from "../../../src/env/env.js"
-import { Errors } from "../../../src/protocol/errors.js"
-import { initProducerId } from "../../../src/protocol/messages/init-producer-id.js"
-import { produce } from "../../../src/protocol/messages/produce.js"
-import { buildBatch } from "../../../src/protocol/record-batch.js"
-import type { ResponseOf } from "../../../src/protocol/message.js"
+import type { Env } from "../../../src/core/env/env.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import { initProducerId } from "../../../src/core/protocol/messages/init-producer-id.js"
+import { produce } from "../../../src/core/protocol/messages/produce.js"
+import { buildBatch } from "../../../src/core/protocol/record-batch.js"
+import type { ResponseOf } from "../../../src/core/protocol/message.js"
 import type { WireConnection } from "../../harness/wire-connection.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { requestTimeoutMs } from "../processes/process-model.js"
 import { type Model, serverWaitMsMax, type TopicModel } from "./model.js"
 import { hasDiskErrors, hasNetworkFaults } from "../processes/faults.js"

@@ -6,14 +6,14 @@
  * the correct metadata is known. If a change has no response, the old and the new value both count as correct, until a
  * repeated request for it is acknowledged.
  */
-import type { Env } from "../../../src/env/env.js"
-import { Errors } from "../../../src/protocol/errors.js"
-import type { Api, RequestInputOf, ResponseOf } from "../../../src/protocol/message.js"
-import { alterPartitionReassignments } from "../../../src/protocol/messages/alter-partition-reassignments.js"
-import { deleteRecords } from "../../../src/protocol/messages/delete-records.js"
-import { electLeaders } from "../../../src/protocol/messages/elect-leaders.js"
-import { metadata } from "../../../src/protocol/messages/metadata.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { Env } from "../../../src/core/env/env.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import type { Api, RequestInputOf, ResponseOf } from "../../../src/core/protocol/message.js"
+import { alterPartitionReassignments } from "../../../src/core/protocol/messages/alter-partition-reassignments.js"
+import { deleteRecords } from "../../../src/core/protocol/messages/delete-records.js"
+import { electLeaders } from "../../../src/core/protocol/messages/elect-leaders.js"
+import { metadata } from "../../../src/core/protocol/messages/metadata.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { TopicChanges } from "../topic-changes.js"
 import { ClusterClient } from "./cluster-client.js"
 import { type ClusterModel, ClusterTopic } from "./model.js"

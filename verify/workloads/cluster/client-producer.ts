@@ -8,10 +8,10 @@
  */
 import { ClientCore } from "../../../src/client/core.js"
 import type { ClientError } from "../../../src/client/errors.js"
-import type { Env } from "../../../src/env/env.js"
-import { Errors } from "../../../src/protocol/errors.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
-import { errorsAfterAppend, refusingStored } from "../../../src/sim/refused-answers.js"
+import type { Env } from "../../../src/core/env/env.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import { errorsAfterAppend, refusingStored } from "../../../src/core/sim/refused-answers.js"
 import type { ClusterModel, ClusterTopic } from "./model.js"
 
 const recordsOpenMax = 100

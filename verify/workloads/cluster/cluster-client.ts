@@ -4,12 +4,12 @@
  * Finds leaders as real clients do: with Metadata requests to any broker, repeated after an error or a closed
  * connection.
  */
-import type { Env } from "../../../src/env/env.js"
-import { Errors } from "../../../src/protocol/errors.js"
-import type { Api, RequestInputOf } from "../../../src/protocol/message.js"
-import { metadata } from "../../../src/protocol/messages/metadata.js"
+import type { Env } from "../../../src/core/env/env.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import type { Api, RequestInputOf } from "../../../src/core/protocol/message.js"
+import { metadata } from "../../../src/core/protocol/messages/metadata.js"
 import { type Answer, WireConnection } from "../../harness/wire-connection.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import type { Address, ClusterModel, ClusterTopic } from "./model.js"
 
 /** As `socket.connection.setup.timeout.ms` of real clients. */

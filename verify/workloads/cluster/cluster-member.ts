@@ -4,13 +4,13 @@
  *
  * Accepts failures of the process that a disk fault explains. `faults.ts` decides when a process ends.
  */
-import { Node } from "../../../src/node/node.js"
-import { StartError } from "../../../src/node/start-checks.js"
-import type { ServerConfig } from "../../../src/config/server-config.js"
+import { Node } from "../../../src/programs/node/node.js"
+import { StartError } from "../../../src/programs/node/start-checks.js"
+import type { ServerConfig } from "../../../src/core/config/server-config.js"
 import { ViolationError } from "../../history.js"
-import type { SimulatedNode } from "../../../src/sim/node.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { World } from "../../../src/sim/world.js"
+import type { SimulatedNode } from "../../../src/core/sim/node.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { World } from "../../../src/core/sim/world.js"
 import type { ClusterModel } from "./model.js"
 import type { NodeSpec } from "./options.js"
 

@@ -4,13 +4,13 @@
  *
  * Sends the leader epoch that it knows, as real consumers do (KIP-320), so that it does not follow a former leader.
  */
-import type { Env } from "../../../src/env/env.js"
-import { Errors } from "../../../src/protocol/errors.js"
-import type { RequestInputOf, ResponseOf } from "../../../src/protocol/message.js"
-import { fetch } from "../../../src/protocol/messages/fetch.js"
-import { listOffsets } from "../../../src/protocol/messages/list-offsets.js"
+import type { Env } from "../../../src/core/env/env.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import type { RequestInputOf, ResponseOf } from "../../../src/core/protocol/message.js"
+import { fetch } from "../../../src/core/protocol/messages/fetch.js"
+import { listOffsets } from "../../../src/core/protocol/messages/list-offsets.js"
 import type { WireConnection } from "../../harness/wire-connection.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { ClusterClient, type KnownLeader } from "./cluster-client.js"
 import { type ClusterModel, type ClusterTopic, serverWaitMsMax } from "./model.js"
 import { takeIn } from "./reading.js"

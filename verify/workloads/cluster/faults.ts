@@ -5,10 +5,10 @@
  * policy does not protect its records from a fault, the model is informed, and these records are no longer checked.
  * This is done here before a disk is replaced, and in `cluster-workload.ts` when a process ends.
  */
-import { Names } from "../../../src/sim/names.js"
-import type { SimulatedNode } from "../../../src/sim/node.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { World } from "../../../src/sim/world.js"
+import { Names } from "../../../src/core/sim/names.js"
+import type { SimulatedNode } from "../../../src/core/sim/node.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { World } from "../../../src/core/sim/world.js"
 import type { ClusterModel } from "./model.js"
 import type { ClusterMember } from "./cluster-member.js"
 import { beginOnMachine, capacityBytes } from "./machine-faults.js"

@@ -1,7 +1,7 @@
 /** Lists the faults that stay until an operator repairs them, and draws one of them for a seed. */
-import type { DiskOperationKind } from "../../../src/sim/disk.js"
-import type { SimulatedNode } from "../../../src/sim/node.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { DiskOperationKind } from "../../../src/core/sim/disk.js"
+import type { SimulatedNode } from "../../../src/core/sim/node.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import type { End } from "./partition-faults.js"
 
 interface LastingFault {

@@ -2,8 +2,8 @@
  * Starts a fault of one machine's disk or clock, and returns the function that ends it. `faults.ts` decides when a
  * fault begins and ends.
  */
-import type { SimulatedNode } from "../../../src/sim/node.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SimulatedNode } from "../../../src/core/sim/node.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import type { ClusterOptionsDrawn, FaultClass } from "./options.js"
 import type { End } from "./partition-faults.js"
 

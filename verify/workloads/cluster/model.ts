@@ -3,15 +3,15 @@
  *
  * A topic that is created again counts as another topic with other partitions.
  */
-import type { FlushPolicy } from "../../../src/config/log-config.js"
-import type { Env } from "../../../src/env/env.js"
+import type { FlushPolicy } from "../../../src/core/config/log-config.js"
+import type { Env } from "../../../src/core/env/env.js"
 import { ClientHistory } from "../../checkers/history/client-history.js"
 import { checkHistory } from "../../checkers/history/check-history.js"
 import { MetadataSurvives } from "../../checkers/metadata-survives.js"
 import { ProducerIdsNeverRepeat } from "../../checkers/producer-ids-never-repeat.js"
 import { History, ViolationError } from "../../history.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { World } from "../../../src/sim/world.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { World } from "../../../src/core/sim/world.js"
 import type { ClusterOptionsDrawn, ClusterTopicOptions } from "./options.js"
 
 export const brokerPort = 9092

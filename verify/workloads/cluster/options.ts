@@ -2,8 +2,8 @@
  * Draws the options of a seed of the cluster workload: the nodes, the work of the clients, the kinds of faults, their
  * frequency and duration. `simulate/seeds.ts` prints all values when a seed fails.
  */
-import type { FlushPolicy } from "../../../src/config/log-config.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { FlushPolicy } from "../../../src/core/config/log-config.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { drawLasting } from "./lasting-faults.js"
 
 export interface NodeSpec {

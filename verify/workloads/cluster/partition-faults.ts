@@ -5,8 +5,8 @@
  * Chooses the machines, the order and the pauses; `faults.ts` carries out the steps. Before a fault that the topic's
  * policy does not cover, the model is informed.
  */
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { World } from "../../../src/sim/world.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { World } from "../../../src/core/sim/world.js"
 import type { ClusterModel } from "./model.js"
 import type { ClusterMember } from "./cluster-member.js"
 

@@ -5,13 +5,13 @@
  * numbers, also to another leader, until their result is known, as by Kafka's producer. Without it, they are never sent
  * again.
  */
-import type { Env } from "../../../src/env/env.js"
-import { Errors } from "../../../src/protocol/errors.js"
-import { initProducerId } from "../../../src/protocol/messages/init-producer-id.js"
-import { produce } from "../../../src/protocol/messages/produce.js"
-import { buildBatch } from "../../../src/protocol/record-batch.js"
+import type { Env } from "../../../src/core/env/env.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import { initProducerId } from "../../../src/core/protocol/messages/init-producer-id.js"
+import { produce } from "../../../src/core/protocol/messages/produce.js"
+import { buildBatch } from "../../../src/core/protocol/record-batch.js"
 import type { WireConnection } from "../../harness/wire-connection.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { ClusterClient } from "./cluster-client.js"
 import { type ClusterModel, type ClusterTopic, serverWaitMsMax } from "./model.js"
 

@@ -4,8 +4,8 @@
  *
  * There is no leader then, so the controller that is behind is often the first to ask for votes. It must not get any.
  */
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { World } from "../../../src/sim/world.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { World } from "../../../src/core/sim/world.js"
 import type { End, Hands } from "./partition-faults.js"
 
 export async function controllerMissesNews(

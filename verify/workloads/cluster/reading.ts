@@ -4,9 +4,9 @@
  * The checks need no earlier operations: a batch is complete, its checksum is correct, the first one contains the
  * requested offset, and the others follow without gaps.
  */
-import { crc32c } from "../../../src/base/crc32c.js"
-import { batchBaseOffset, batchLastOffset, isControlBatch } from "../../../src/protocol/batch-header.js"
-import { batchesIn, hasValidChecksum, recordsOf } from "../../../src/protocol/record-batch.js"
+import { crc32c } from "../../../src/core/base/crc32c.js"
+import { batchBaseOffset, batchLastOffset, isControlBatch } from "../../../src/core/protocol/batch-header.js"
+import { batchesIn, hasValidChecksum, recordsOf } from "../../../src/core/protocol/record-batch.js"
 import type { ClusterModel, ClusterTopic } from "./model.js"
 
 export interface ReadPart {

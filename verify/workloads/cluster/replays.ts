@@ -4,10 +4,10 @@
  * Stores a limited number of requests unchanged. They are sent from a machine that is not a node, so that the checkers
  * do not attribute them to the original sender. Responses are ignored.
  */
-import type { Receiver } from "../../../src/env/env.js"
-import type { SimulatedNode } from "../../../src/sim/node.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { WireFrame } from "../../../src/sim/wire-tap.js"
+import type { Receiver } from "../../../src/core/env/env.js"
+import type { SimulatedNode } from "../../../src/core/sim/node.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { WireFrame } from "../../../src/core/sim/wire-tap.js"
 import { controllerPort } from "./model.js"
 
 /** Requests to controllers that are valid only when they are sent, and must have no effect later. */

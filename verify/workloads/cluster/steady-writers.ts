@@ -4,7 +4,7 @@
  */
 import { ClientCore } from "../../../src/client/core.js"
 import { ClientError } from "../../../src/client/errors.js"
-import type { Env } from "../../../src/env/env.js"
+import type { Env } from "../../../src/core/env/env.js"
 import type { ClusterModel } from "./model.js"
 
 const topic = "steady"

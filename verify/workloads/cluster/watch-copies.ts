@@ -6,9 +6,9 @@
  * voters. The committed metadata defines the in-sync replicas; while a change may be in flight, the old ones are not
  * checked.
  */
-import { decodeRecord } from "../../../src/metadata/records.js"
-import { isControlBatch } from "../../../src/protocol/batch-header.js"
-import { recordsOf } from "../../../src/protocol/record-batch.js"
+import { decodeRecord } from "../../../src/broker/metadata/records.js"
+import { isControlBatch } from "../../../src/core/protocol/batch-header.js"
+import { recordsOf } from "../../../src/core/protocol/record-batch.js"
 import type { CommittedRecords } from "../../checkers/cluster/committed-records.js"
 import type { PartitionStates } from "../../checkers/cluster/partition-states.js"
 import { type DiskLogs, isDurable, metadataTopic, type StoredLog } from "../../disk-logs.js"

@@ -5,15 +5,15 @@
  * process, leadership or partition state must have no effect, and an unfenced broker must have read its own
  * registration. Only the leader of the quorum is checked, because others may have older metadata.
  */
-import { Reader } from "../../../src/base/reader.js"
-import { Errors } from "../../../src/protocol/errors.js"
-import type { Api, RequestOf, ResponseOf } from "../../../src/protocol/message.js"
-import { alterPartition } from "../../../src/protocol/messages/alter-partition.js"
-import { assignReplicasToDirs } from "../../../src/protocol/messages/assign-replicas-to-dirs.js"
-import { brokerHeartbeat } from "../../../src/protocol/messages/broker-heartbeat.js"
-import { decodeRequestHeader, decodeResponseHeader } from "../../../src/protocol/request-header.js"
+import { Reader } from "../../../src/core/base/reader.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import type { Api, RequestOf, ResponseOf } from "../../../src/core/protocol/message.js"
+import { alterPartition } from "../../../src/core/protocol/messages/alter-partition.js"
+import { assignReplicasToDirs } from "../../../src/core/protocol/messages/assign-replicas-to-dirs.js"
+import { brokerHeartbeat } from "../../../src/core/protocol/messages/broker-heartbeat.js"
+import { decodeRequestHeader, decodeResponseHeader } from "../../../src/core/protocol/request-header.js"
 import type { PartitionStates } from "../../checkers/cluster/partition-states.js"
-import type { WireFrame } from "../../../src/sim/wire-tap.js"
+import type { WireFrame } from "../../../src/core/sim/wire-tap.js"
 import type { ClusterModel } from "./model.js"
 
 export function decodeRequest<A extends Api>(api: A, frame: WireFrame): RequestOf<A> {

@@ -2,12 +2,12 @@
  * Reads the votes for quorum leaders from the network (R1, R6), and passes them to the checker with the vote that the
  * voter's disk has then.
  */
-import { beginQuorumEpoch } from "../../../src/protocol/messages/begin-quorum-epoch.js"
-import { vote } from "../../../src/protocol/messages/vote.js"
-import { parseQuorumState, quorumStateFile } from "../../../src/raft/quorum-state.js"
+import { beginQuorumEpoch } from "../../../src/core/protocol/messages/begin-quorum-epoch.js"
+import { vote } from "../../../src/core/protocol/messages/vote.js"
+import { parseQuorumState, quorumStateFile } from "../../../src/broker/raft/quorum-state.js"
 import type { QuorumElections } from "../../checkers/cluster/quorum-elections.js"
 import type { DiskLogs } from "../../disk-logs.js"
-import type { WireFrame } from "../../../src/sim/wire-tap.js"
+import type { WireFrame } from "../../../src/core/sim/wire-tap.js"
 import type { ClusterMember } from "./cluster-member.js"
 import { decodeRequest, decodeResponse } from "./watch-requests.js"
 

@@ -2,8 +2,8 @@
 import type { Acl } from "../../../src/client/admin/acls.js"
 import type { TopicPartition } from "../../../src/client/admin/routing.js"
 import type { ProducerRecord } from "../../../src/client/producer/producer.js"
-import type { SimulatedNode } from "../../../src/sim/node.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SimulatedNode } from "../../../src/core/sim/node.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { loseAnyFile } from "../lost-file.js"
 import { consumerGroups, type Settings, type Site, shareGroup, succeeded } from "./site.js"
 

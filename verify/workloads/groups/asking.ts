@@ -1,8 +1,8 @@
 /** A client with one connection that sends one request at a time, and connects again when the connection is closed. */
-import type { Env } from "../../../src/env/env.js"
-import type { Api, RequestInputOf, ResponseOf } from "../../../src/protocol/message.js"
+import type { Env } from "../../../src/core/env/env.js"
+import type { Api, RequestInputOf, ResponseOf } from "../../../src/core/protocol/message.js"
 import type { WireConnection } from "../../harness/wire-connection.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { type ProcessModel, requestTimeoutMs } from "../processes/process-model.js"
 
 export class Asking {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { SeededRandom } from "../../../src/sim/random.js"
+import { SeededRandom } from "../../../src/core/sim/random.js"
 import {
   type Assignment,
   assignByRange,

@@ -6,12 +6,12 @@
  * only to members that subscribe to the topic. A cooperative leader does not assign a partition that another member
  * still claims.
  */
-import { type ErrorCode, Errors } from "../../../src/protocol/errors.js"
-import type { ResponseOf } from "../../../src/protocol/message.js"
-import { heartbeat } from "../../../src/protocol/messages/heartbeat.js"
-import { joinGroup } from "../../../src/protocol/messages/join-group.js"
-import { leaveGroup } from "../../../src/protocol/messages/leave-group.js"
-import { syncGroup } from "../../../src/protocol/messages/sync-group.js"
+import { type ErrorCode, Errors } from "../../../src/core/protocol/errors.js"
+import type { ResponseOf } from "../../../src/core/protocol/message.js"
+import { heartbeat } from "../../../src/core/protocol/messages/heartbeat.js"
+import { joinGroup } from "../../../src/core/protocol/messages/join-group.js"
+import { leaveGroup } from "../../../src/core/protocol/messages/leave-group.js"
+import { syncGroup } from "../../../src/core/protocol/messages/sync-group.js"
 import { type Assignment, assignByRange, assignCooperatively, type TopicPartition } from "./assignors.js"
 import { coordinatorErrors } from "./connections.js"
 import { GroupMember, type OwnedPartition } from "./member.js"

@@ -4,13 +4,13 @@
  * Finds the coordinator, connects again, and stores the known topics. As in Kafka's clients, a request that waits at
  * the coordinator does not block others.
  */
-import type { Env } from "../../../src/env/env.js"
-import { Errors } from "../../../src/protocol/errors.js"
-import type { Api, RequestInputOf, ResponseOf } from "../../../src/protocol/message.js"
-import { findCoordinator } from "../../../src/protocol/messages/find-coordinator.js"
-import { metadata } from "../../../src/protocol/messages/metadata.js"
+import type { Env } from "../../../src/core/env/env.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import type { Api, RequestInputOf, ResponseOf } from "../../../src/core/protocol/message.js"
+import { findCoordinator } from "../../../src/core/protocol/messages/find-coordinator.js"
+import { metadata } from "../../../src/core/protocol/messages/metadata.js"
 import type { WireConnection } from "../../harness/wire-connection.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { requestTimeoutMs } from "../processes/process-model.js"
 import type { GroupsModel } from "./model.js"
 import type { GroupOptions } from "./options.js"

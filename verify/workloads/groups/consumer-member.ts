@@ -6,9 +6,9 @@
  * them up, and then informs the broker. It owns new partitions as soon as the response arrives. Invariant: a change of
  * its partitions is in the history before the heartbeat that reports it is sent.
  */
-import { type ErrorCode, Errors } from "../../../src/protocol/errors.js"
-import type { ResponseOf } from "../../../src/protocol/message.js"
-import { consumerGroupHeartbeat } from "../../../src/protocol/messages/consumer-group-heartbeat.js"
+import { type ErrorCode, Errors } from "../../../src/core/protocol/errors.js"
+import type { ResponseOf } from "../../../src/core/protocol/message.js"
+import { consumerGroupHeartbeat } from "../../../src/core/protocol/messages/consumer-group-heartbeat.js"
 import { coordinatorErrors } from "./connections.js"
 import { GroupMember, type OwnedPartition } from "./member.js"
 

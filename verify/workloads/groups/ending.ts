@@ -4,16 +4,16 @@
  *
  * Members continue, but do not leave, crash or stall.
  */
-import { type ErrorCode, Errors } from "../../../src/protocol/errors.js"
-import type { RequestInputOf } from "../../../src/protocol/message.js"
-import { consumerGroupDescribe } from "../../../src/protocol/messages/consumer-group-describe.js"
-import { describeGroups } from "../../../src/protocol/messages/describe-groups.js"
-import { findCoordinator } from "../../../src/protocol/messages/find-coordinator.js"
-import { listOffsets } from "../../../src/protocol/messages/list-offsets.js"
+import { type ErrorCode, Errors } from "../../../src/core/protocol/errors.js"
+import type { RequestInputOf } from "../../../src/core/protocol/message.js"
+import { consumerGroupDescribe } from "../../../src/core/protocol/messages/consumer-group-describe.js"
+import { describeGroups } from "../../../src/core/protocol/messages/describe-groups.js"
+import { findCoordinator } from "../../../src/core/protocol/messages/find-coordinator.js"
+import { listOffsets } from "../../../src/core/protocol/messages/list-offsets.js"
 import { type Standing, whyNotSettled } from "../../checkers/group-settles.js"
 import { answered, type WireConnection } from "../../harness/wire-connection.js"
 import { ViolationError } from "../../history.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { requestTimeoutMs } from "../processes/process-model.js"
 import { coordinatorErrors } from "./connections.js"
 import type { GroupsModel, GroupTopic } from "./model.js"

@@ -4,14 +4,14 @@
  * Lists, describes and deletes groups, deletes and resets offsets, and commits as a consumer without group membership.
  * It sends these requests at any time: the broker must refuse those that are not allowed.
  */
-import type { Env } from "../../../src/env/env.js"
-import { type ErrorCode, Errors } from "../../../src/protocol/errors.js"
-import { consumerGroupDescribe } from "../../../src/protocol/messages/consumer-group-describe.js"
-import { deleteGroups } from "../../../src/protocol/messages/delete-groups.js"
-import { describeGroups } from "../../../src/protocol/messages/describe-groups.js"
-import { listGroups } from "../../../src/protocol/messages/list-groups.js"
-import { offsetCommit } from "../../../src/protocol/messages/offset-commit.js"
-import { offsetDelete } from "../../../src/protocol/messages/offset-delete.js"
+import type { Env } from "../../../src/core/env/env.js"
+import { type ErrorCode, Errors } from "../../../src/core/protocol/errors.js"
+import { consumerGroupDescribe } from "../../../src/core/protocol/messages/consumer-group-describe.js"
+import { deleteGroups } from "../../../src/core/protocol/messages/delete-groups.js"
+import { describeGroups } from "../../../src/core/protocol/messages/describe-groups.js"
+import { listGroups } from "../../../src/core/protocol/messages/list-groups.js"
+import { offsetCommit } from "../../../src/core/protocol/messages/offset-commit.js"
+import { offsetDelete } from "../../../src/core/protocol/messages/offset-delete.js"
 import { Asking } from "./asking.js"
 import type { GroupsModel, GroupTopic, OffsetWrite } from "./model.js"
 import { commitOutcome, fetchOffsets } from "./offsets.js"

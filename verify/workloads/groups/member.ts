@@ -5,13 +5,13 @@
  * checkers read contains the end of an ownership before the broker learns of it, and its start after the broker has
  * assigned the partition.
  */
-import type { Env } from "../../../src/env/env.js"
-import { batchLastOffset } from "../../../src/protocol/batch-header.js"
-import { type ErrorCode, Errors } from "../../../src/protocol/errors.js"
-import type { RequestInputOf } from "../../../src/protocol/message.js"
-import { fetch } from "../../../src/protocol/messages/fetch.js"
-import { offsetCommit } from "../../../src/protocol/messages/offset-commit.js"
-import { batchesIn } from "../../../src/protocol/record-batch.js"
+import type { Env } from "../../../src/core/env/env.js"
+import { batchLastOffset } from "../../../src/core/protocol/batch-header.js"
+import { type ErrorCode, Errors } from "../../../src/core/protocol/errors.js"
+import type { RequestInputOf } from "../../../src/core/protocol/message.js"
+import { fetch } from "../../../src/core/protocol/messages/fetch.js"
+import { offsetCommit } from "../../../src/core/protocol/messages/offset-commit.js"
+import { batchesIn } from "../../../src/core/protocol/record-batch.js"
 import { requestTimeoutMs } from "../processes/process-model.js"
 import { coordinatorErrors, MemberConnections } from "./connections.js"
 import type { GroupsModel, GroupTopic, OffsetWrite } from "./model.js"

@@ -4,10 +4,10 @@
  *
  * Members, administrators and the final checks use it.
  */
-import { type ErrorCode, Errors } from "../../../src/protocol/errors.js"
-import { offsetFetch } from "../../../src/protocol/messages/offset-fetch.js"
+import { type ErrorCode, Errors } from "../../../src/core/protocol/errors.js"
+import { offsetFetch } from "../../../src/core/protocol/messages/offset-fetch.js"
 import type { WireConnection } from "../../harness/wire-connection.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { requestTimeoutMs } from "../processes/process-model.js"
 import type { GroupsModel, GroupTopic } from "./model.js"
 

@@ -2,7 +2,7 @@
  * Draws the options of a seed of the groups workload: groups and members, short time-outs that expire often, and the
  * kinds of faults. A failure prints all values.
  */
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import type { FaultOptions } from "../processes/faults.js"
 
 /** `mixed`: one group with members of both protocols, which is converted as they join and leave. */

@@ -1,10 +1,10 @@
 /** Encodes and decodes subscriptions and assignments of classic groups, each in one version. */
-import { Reader } from "../../../src/base/reader.js"
-import { Writer } from "../../../src/base/writer.js"
+import { Reader } from "../../../src/core/base/reader.js"
+import { Writer } from "../../../src/core/base/writer.js"
 import {
   consumerProtocolAssignment,
   consumerProtocolSubscription,
-} from "../../../src/protocol/messages/consumer-protocol.js"
+} from "../../../src/core/protocol/messages/consumer-protocol.js"
 import type { TopicPartition } from "./assignors.js"
 
 const subscriptionVersion = 2

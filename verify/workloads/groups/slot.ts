@@ -4,8 +4,8 @@
  * The processes stall, crash, leave, change their subscriptions, return, or run twice at the same time. At the end of a
  * run these changes stop, but missing members may return.
  */
-import type { Env } from "../../../src/env/env.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { Env } from "../../../src/core/env/env.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { ClassicMember } from "./classic-member.js"
 import { ConsumerMember } from "./consumer-member.js"
 import type { GroupMember } from "./member.js"

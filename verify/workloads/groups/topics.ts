@@ -3,14 +3,14 @@
  *
  * Makes all changes of topics, so the workload knows them. Records are deleted only with the topic.
  */
-import type { Env } from "../../../src/env/env.js"
-import { Errors } from "../../../src/protocol/errors.js"
-import { createPartitions } from "../../../src/protocol/messages/create-partitions.js"
-import { createTopics } from "../../../src/protocol/messages/create-topics.js"
-import { deleteTopics } from "../../../src/protocol/messages/delete-topics.js"
-import { metadata } from "../../../src/protocol/messages/metadata.js"
-import { produce } from "../../../src/protocol/messages/produce.js"
-import { buildBatch } from "../../../src/protocol/record-batch.js"
+import type { Env } from "../../../src/core/env/env.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import { createPartitions } from "../../../src/core/protocol/messages/create-partitions.js"
+import { createTopics } from "../../../src/core/protocol/messages/create-topics.js"
+import { deleteTopics } from "../../../src/core/protocol/messages/delete-topics.js"
+import { metadata } from "../../../src/core/protocol/messages/metadata.js"
+import { produce } from "../../../src/core/protocol/messages/produce.js"
+import { buildBatch } from "../../../src/core/protocol/record-batch.js"
 import { Asking } from "./asking.js"
 import { type GroupsModel, GroupTopic } from "./model.js"
 

@@ -1,7 +1,7 @@
 /** Crashes nodes, moves leaders, and cuts the links between two clusters. Each fault ends by itself. */
-import type { MirrorSite } from "../../../src/node/fixtures/mirror-site.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { World } from "../../../src/sim/world.js"
+import type { MirrorSite } from "../../../src/programs/node/fixtures/mirror-site.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { World } from "../../../src/core/sim/world.js"
 
 export class Faults {
   readonly counts = { crashes: 0, elections: 0, cuts: 0 }

@@ -1,7 +1,7 @@
 /** Compares the logs of a source and a destination, and the replicas of one partition. */
-import { type MirrorSite, type ReadLog, topic } from "../../../src/node/fixtures/mirror-site.js"
-import { batchBaseOffset, batchLastOffset, isControlBatch } from "../../../src/protocol/batch-header.js"
-import { recordsOf } from "../../../src/protocol/record-batch.js"
+import { type MirrorSite, type ReadLog, topic } from "../../../src/programs/node/fixtures/mirror-site.js"
+import { batchBaseOffset, batchLastOffset, isControlBatch } from "../../../src/core/protocol/batch-header.js"
+import { recordsOf } from "../../../src/core/protocol/record-batch.js"
 import { DiskLogs } from "../../disk-logs.js"
 import { ViolationError } from "../../history.js"
 

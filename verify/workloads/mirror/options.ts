@@ -1,5 +1,5 @@
 /** Draws the options of one seed of the mirror workload. */
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 
 export interface Options {
   readonly sourceBrokers: number

@@ -1,14 +1,14 @@
 /** Writes records, transactions and committed offsets to a cluster. It tries each request once. */
-import { type MirrorSite, topic } from "../../../src/node/fixtures/mirror-site.js"
-import { Errors } from "../../../src/protocol/errors.js"
-import { deleteRecords } from "../../../src/protocol/messages/delete-records.js"
-import { endTxn } from "../../../src/protocol/messages/end-txn.js"
-import { findCoordinator } from "../../../src/protocol/messages/find-coordinator.js"
-import { initProducerId } from "../../../src/protocol/messages/init-producer-id.js"
-import { offsetCommit } from "../../../src/protocol/messages/offset-commit.js"
-import { offsetFetch } from "../../../src/protocol/messages/offset-fetch.js"
-import { type BatchInput, buildBatch } from "../../../src/protocol/record-batch.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import { type MirrorSite, topic } from "../../../src/programs/node/fixtures/mirror-site.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import { deleteRecords } from "../../../src/core/protocol/messages/delete-records.js"
+import { endTxn } from "../../../src/core/protocol/messages/end-txn.js"
+import { findCoordinator } from "../../../src/core/protocol/messages/find-coordinator.js"
+import { initProducerId } from "../../../src/core/protocol/messages/init-producer-id.js"
+import { offsetCommit } from "../../../src/core/protocol/messages/offset-commit.js"
+import { offsetFetch } from "../../../src/core/protocol/messages/offset-fetch.js"
+import { type BatchInput, buildBatch } from "../../../src/core/protocol/record-batch.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 
 /** Both clusters have a producer with this id. */
 export const sharedProducerId = 7

@@ -12,9 +12,9 @@ import {
   logStartOffsetFile,
   recoveryPointFile,
   replaceFile,
-} from "../../../src/storage/checkpoint-files.js"
-import { Inode } from "../../../src/sim/inode.js"
-import { Folder, type Names } from "../../../src/sim/names.js"
+} from "../../../src/broker/storage/checkpoint-files.js"
+import { Inode } from "../../../src/core/sim/inode.js"
+import { Folder, type Names } from "../../../src/core/sim/names.js"
 import type { OperatedNode } from "./operated-node.js"
 
 export const metadataFolder = "__cluster_metadata-0"

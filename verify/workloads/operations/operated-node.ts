@@ -4,11 +4,11 @@
  * Starts and stops the process, and stores the reason when it ends by itself. The story checks whether that was
  * correct.
  */
-import { Node } from "../../../src/node/node.js"
-import { StartError } from "../../../src/node/start-checks.js"
-import { loadServerConfig, type ServerConfig } from "../../../src/config/server-config.js"
+import { Node } from "../../../src/programs/node/node.js"
+import { StartError } from "../../../src/programs/node/start-checks.js"
+import { loadServerConfig, type ServerConfig } from "../../../src/core/config/server-config.js"
 import { ViolationError } from "../../history.js"
-import type { SimulatedNode } from "../../../src/sim/node.js"
+import type { SimulatedNode } from "../../../src/core/sim/node.js"
 import type { NodeSpec } from "./options.js"
 import type { Tools } from "./stories.js"
 

@@ -2,7 +2,7 @@
  * Draws the options of a seed of the operations workload: the nodes, how they find each other, the guarantees of their
  * topic, and the stories. Each story draws its own values from another part of the seed.
  */
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { type Story, stories } from "./stories.js"
 
 export interface NodeSpec {

@@ -4,18 +4,18 @@
  * Every record that was acknowledged with acks=all must be in its partition exactly once, at its offset. Each producer
  * sends one batch at a time and repeats it until it is acknowledged, as producers do when responses are lost.
  */
-import { zeroUuid } from "../../../src/base/ids.js"
-import { Errors } from "../../../src/protocol/errors.js"
-import { fetch } from "../../../src/protocol/messages/fetch.js"
-import { initProducerId } from "../../../src/protocol/messages/init-producer-id.js"
-import { metadata } from "../../../src/protocol/messages/metadata.js"
-import { produce } from "../../../src/protocol/messages/produce.js"
-import { batchesIn, buildBatch, recordsOf } from "../../../src/protocol/record-batch.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
+import { zeroUuid } from "../../../src/core/base/ids.js"
+import { Errors } from "../../../src/core/protocol/errors.js"
+import { fetch } from "../../../src/core/protocol/messages/fetch.js"
+import { initProducerId } from "../../../src/core/protocol/messages/init-producer-id.js"
+import { metadata } from "../../../src/core/protocol/messages/metadata.js"
+import { produce } from "../../../src/core/protocol/messages/produce.js"
+import { batchesIn, buildBatch, recordsOf } from "../../../src/core/protocol/record-batch.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import { ProducerIdsNeverRepeat } from "../../checkers/producer-ids-never-repeat.js"
 import { untilSimulated } from "../../harness/simulated-until.js"
 import { ViolationError } from "../../history.js"
-import type { World } from "../../../src/sim/world.js"
+import type { World } from "../../../src/core/sim/world.js"
 import { brokerPort, type OperatedNode } from "./operated-node.js"
 import type { Wires } from "./wires.js"
 

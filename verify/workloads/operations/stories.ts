@@ -5,8 +5,8 @@
  * again.
  */
 import type { Admin } from "../../../src/client/admin/admin.js"
-import type { ServerConfig } from "../../../src/config/server-config.js"
-import type { Env } from "../../../src/env/env.js"
+import type { ServerConfig } from "../../../src/core/config/server-config.js"
+import type { Env } from "../../../src/core/env/env.js"
 import type { Operator } from "./operator.js"
 import type { NodeSpec } from "./options.js"
 import { clockStories } from "./stories/clocks.js"

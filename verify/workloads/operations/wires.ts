@@ -3,9 +3,9 @@
  *
  * Uses one connection for each address. After a time-out the connection is closed.
  */
-import type { Env } from "../../../src/env/env.js"
-import { WireClient } from "../../../src/net/wire-client.js"
-import type { Api, RequestInputOf, ResponseOf } from "../../../src/protocol/message.js"
+import type { Env } from "../../../src/core/env/env.js"
+import { WireClient } from "../../../src/core/net/wire-client.js"
+import type { Api, RequestInputOf, ResponseOf } from "../../../src/core/protocol/message.js"
 
 const answerTimeoutMs = 8_000
 

@@ -4,12 +4,12 @@
  * Accepts failures of the process that a disk fault explains. The workload controls the clients, and is informed when a
  * process ends.
  */
-import { Node, StartError } from "../../../src/node/node.js"
-import type { ServerConfig } from "../../../src/config/server-config.js"
+import { Node, StartError } from "../../../src/programs/node/node.js"
+import type { ServerConfig } from "../../../src/core/config/server-config.js"
 import { ViolationError } from "../../history.js"
-import type { SimulatedNode } from "../../../src/sim/node.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { World } from "../../../src/sim/world.js"
+import type { SimulatedNode } from "../../../src/core/sim/node.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { World } from "../../../src/core/sim/world.js"
 import { capacityBytes, type FaultOptions, Faults, hasDiskErrors } from "./faults.js"
 import type { ProcessModel } from "./process-model.js"
 import { windowsOf } from "../windows-seeds.js"

@@ -4,9 +4,9 @@
  * The options decide the kinds of faults. A quarter of the processes start without new faults. Disk faults end with the
  * process. Network faults may continue during the next process, until `heal` ends them.
  */
-import type { SimulatedNode } from "../../../src/sim/node.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { World } from "../../../src/sim/world.js"
+import type { SimulatedNode } from "../../../src/core/sim/node.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { World } from "../../../src/core/sim/world.js"
 
 /** Kinds of faults and their frequency, drawn with the options of a seed. */
 export interface FaultOptions {

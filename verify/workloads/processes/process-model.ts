@@ -2,12 +2,12 @@
  * The state that clients of a restarting broker share: the number of its process, whether there are faults, names and
  * connections.
  */
-import type { Env } from "../../../src/env/env.js"
+import type { Env } from "../../../src/core/env/env.js"
 import { WireConnection } from "../../harness/wire-connection.js"
 import type { History } from "../../history.js"
-import type { SimulatedNode } from "../../../src/sim/node.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { World } from "../../../src/sim/world.js"
+import type { SimulatedNode } from "../../../src/core/sim/node.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { World } from "../../../src/core/sim/world.js"
 import { type FaultOptions, hasNetworkFaults } from "./faults.js"
 
 export const brokerPort = 9092

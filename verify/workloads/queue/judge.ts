@@ -7,7 +7,7 @@
  * holds through all faults. In a calm seed, each job has exactly the calls that its failures need.
  */
 import type { ConsumerRecord } from "../../../src/client/consumer/record.js"
-import type { World } from "../../../src/sim/world.js"
+import type { World } from "../../../src/core/sim/world.js"
 import { ViolationError } from "../../history.js"
 import type { QueueOptions } from "./options.js"
 

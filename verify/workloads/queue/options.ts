@@ -1,5 +1,5 @@
 /** Draws the options of a seed of the queue workload. */
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 
 export const topic = "jobs"
 export const group = "workers"

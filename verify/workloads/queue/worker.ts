@@ -1,10 +1,10 @@
 /** A machine that runs a queue's handler. Its process is started again after each crash or stop. */
 import { ClientCore } from "../../../src/client/core.js"
 import { unobserved } from "../../../src/client/observer.js"
-import type { Env } from "../../../src/env/env.js"
-import type { SimulatedNode } from "../../../src/sim/node.js"
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { TestCluster } from "../../../src/testing/cluster.js"
+import type { Env } from "../../../src/core/env/env.js"
+import type { SimulatedNode } from "../../../src/core/sim/node.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { TestCluster } from "../../../src/programs/testing/cluster.js"
 import type { Judge } from "./judge.js"
 import { group, type QueueOptions, topic } from "./options.js"
 

@@ -1,5 +1,5 @@
 /** Draws the options of one seed of the share workload. */
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 
 export function drawOptions(random: SeededRandom) {
   const story = random.pick(["plain", "plain", "transactions", "delays", "delete-records", "compaction"] as const)

@@ -4,7 +4,7 @@
  * The results do not depend on the order in which a task reads its topics: operators that close windows read one topic,
  * the join of two topics has a grace that is longer than the run, and of tables only the last rows count.
  */
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 import type { Part } from "./options.js"
 
 export const windowMs = 1_000

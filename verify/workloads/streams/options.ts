@@ -1,5 +1,5 @@
 /** Draws the options of a seed of the streams workload. */
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 
 const parts = ["unique", "counts", "windows", "pairs", "matches", "orders", "customers", "addresses"] as const
 /** A part of the topology. Its results have keys that begin with its name. */

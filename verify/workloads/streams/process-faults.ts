@@ -3,11 +3,11 @@
  *
  * A commit takes a small part of the time. So most faults wait until a broker receives a certain request.
  */
-import type { SeededRandom } from "../../../src/sim/random.js"
-import type { World } from "../../../src/sim/world.js"
-import type { TestCluster } from "../../../src/testing/cluster.js"
-import type { FaultAction, Faults } from "../../../src/testing/faults.js"
-import type { TestStreams } from "../../../src/testing/streams.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
+import type { World } from "../../../src/core/sim/world.js"
+import type { TestCluster } from "../../../src/programs/testing/cluster.js"
+import type { FaultAction, Faults } from "../../../src/programs/testing/faults.js"
+import type { TestStreams } from "../../../src/programs/testing/streams.js"
 import type { StreamsRunOptions } from "./options.js"
 
 const moments = [

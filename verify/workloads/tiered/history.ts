@@ -9,8 +9,8 @@ import {
   batchProducerId,
   isControlBatch,
   isTransactionalBatch,
-} from "../../../src/protocol/batch-header.js"
-import { markerIn } from "../../../src/storage/producer-state.js"
+} from "../../../src/core/protocol/batch-header.js"
+import { markerIn } from "../../../src/broker/storage/producer-state.js"
 import { expect } from "../mirror/model.js"
 
 export interface Aborted {

@@ -1,5 +1,5 @@
 /** Draws the options of one seed of the tiered workload. */
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 
 export const stories = [
   "plain",

@@ -1,5 +1,5 @@
 /** Draws the options of a seed of the transactions workload. */
-import type { SeededRandom } from "../../../src/sim/random.js"
+import type { SeededRandom } from "../../../src/core/sim/random.js"
 
 export interface TransactionsOptions {
   readonly brokers: 1 | 3

@@ -1,6 +1,6 @@
 /** Finds the reasons for the lag of one group, for `ottla group explain` and the console. */
-import { durationText } from "../../../base/format.js"
-import { notAwaited } from "../../../protocol/messages/explain-group.js"
+import { durationText } from "../../../core/base/format.js"
+import { notAwaited } from "../../../core/protocol/messages/explain-group.js"
 import { eventText, generationWord } from "../group-events.js"
 import type { GroupExplanation } from "../groups.js"
 import { nameOf } from "../routing.js"

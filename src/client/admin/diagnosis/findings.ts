@@ -3,8 +3,8 @@
  *
  * Each rule states only what its facts show. The rules are pure functions, in the order of their importance.
  */
-import { partitionsText } from "../../../base/partitions-text.js"
-import { countText, durationText, plural, rateText } from "../../../base/format.js"
+import { partitionsText } from "../../../core/base/partitions-text.js"
+import { countText, durationText, plural, rateText } from "../../../core/base/format.js"
 import type { Finding, Place } from "./types.js"
 import type { GroupFacts, PartitionFacts, Trend } from "./facts.js"
 import { jobFindings } from "./job-findings.js"

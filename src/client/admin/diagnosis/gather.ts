@@ -1,9 +1,9 @@
 /** Collects the facts of any number of groups, with a constant number of requests per broker. */
-import { partitionLag } from "../../../base/lag.js"
+import { partitionLag } from "../../../core/base/lag.js"
 import type { DetailedGroup } from "../group-details.js"
 import type { GroupMember, ListedGroup } from "../groups.js"
 import { nameOf, type Result } from "../routing.js"
-import { WorkTime } from "../../../observe/work-time.js"
+import { WorkTime } from "../../../core/observe/work-time.js"
 import { type Inquirer, perUser, quickAdmin } from "./inquirer.js"
 import type { Member, Place } from "./types.js"
 import type { GroupFacts, PartitionFacts } from "./facts.js"

@@ -4,8 +4,8 @@
  * A partition without a commit counts from its first record. Deleted records do not count. For a share group, the start
  * offset takes the place of the commit, and finished records after it do not count.
  */
-import { groupBy } from "../../../base/group-by.js"
-import { partitionLag } from "../../../base/lag.js"
+import { groupBy } from "../../../core/base/group-by.js"
+import { partitionLag } from "../../../core/base/lag.js"
 import type { ClientError } from "../../errors.js"
 import { listGroupOffsets } from "../group-offsets.js"
 import { describeGroups, type GroupMember } from "../groups.js"

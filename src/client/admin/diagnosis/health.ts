@@ -3,7 +3,7 @@
  *
  * Pure functions of a state. The worst problem comes first.
  */
-import type { BrokerId } from "../../../base/ids.js"
+import type { BrokerId } from "../../../core/base/ids.js"
 import type { ClusterState, PartitionState, QuorumState } from "../cluster-state.js"
 import { nameOf } from "../routing.js"
 

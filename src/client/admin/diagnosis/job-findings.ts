@@ -1,5 +1,5 @@
 /** Explains in sentences why the jobs of a queue are not finished. */
-import { countText, durationText, plural } from "../../../base/format.js"
+import { countText, durationText, plural } from "../../../core/base/format.js"
 import { sumOfJobs } from "../jobs.js"
 import type { TopicJobs } from "../topic-jobs.js"
 import type { Finding } from "./types.js"

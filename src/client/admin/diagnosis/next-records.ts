@@ -4,12 +4,12 @@
  * A broker returns nothing for a partition whose next batch is larger than the limit. So each round asks for more bytes
  * of fewer partitions. The results are kept, and a later call continues with the partitions that are left.
  */
-import { byTopic } from "../../../base/group-by.js"
+import { byTopic } from "../../../core/base/group-by.js"
 import { Position } from "../../consumer/position.js"
-import { Errors } from "../../../protocol/errors.js"
-import { fetch } from "../../../protocol/messages/fetch.js"
-import { batchEnd } from "../../../protocol/record-batch.js"
-import { WorkTime } from "../../../observe/work-time.js"
+import { Errors } from "../../../core/protocol/errors.js"
+import { fetch } from "../../../core/protocol/messages/fetch.js"
+import { batchEnd } from "../../../core/protocol/record-batch.js"
+import { WorkTime } from "../../../core/observe/work-time.js"
 import { askBroker, type Inquirer, perUser, withoutResult } from "./inquirer.js"
 import type { Log } from "./logs.js"
 

@@ -5,7 +5,7 @@
  * it can stop, although this is not true.
  */
 import { ClientError } from "../../errors.js"
-import { unusedName } from "../../../security/acl.js"
+import { unusedName } from "../../../core/security/acl.js"
 import type { Admin } from "../admin.js"
 
 /** It is no ClientError, because those who wait for a healthy cluster try again after one. */

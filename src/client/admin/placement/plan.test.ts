@@ -3,7 +3,7 @@ import { test } from "node:test"
 import fc from "fast-check"
 import type { ClusterState } from "../cluster-state.js"
 import { balancePlan, drainPlan, loadsOf, type Move, type Plan, placeTopic, target } from "./plan.js"
-import { broker, cluster, partition } from "../../../cli/cluster/fixtures/states.js"
+import { broker, cluster, partition } from "../../../programs/cli/cluster/fixtures/states.js"
 
 const movesOf = (plan: Plan): readonly Move[] => ("moves" in plan ? plan.moves : assert.fail(plan.impossible))
 

@@ -5,7 +5,7 @@
  * the partition, because the controller refuses this. Where possible, the replicas of a partition stay in as many racks
  * as before.
  */
-import type { BrokerId } from "../../../base/ids.js"
+import type { BrokerId } from "../../../core/base/ids.js"
 import type { Reassignment } from "../replicas.js"
 import type { BrokerState, ClusterState, PartitionState } from "../cluster-state.js"
 import { nameOf } from "./read-state.js"

@@ -3,7 +3,7 @@
  *
  * The parts come from several responses, which can be a moment apart. `health.ts` and `plan.ts` evaluate the state.
  */
-import type { BrokerId } from "../../../base/ids.js"
+import type { BrokerId } from "../../../core/base/ids.js"
 import {
   type BrokerState,
   type ClusterState,

@@ -1,5 +1,5 @@
 /** Starts and cancels moves of replicas. */
-import { Errors } from "../../../protocol/errors.js"
+import { Errors } from "../../../core/protocol/errors.js"
 import { BrokerError } from "../../errors.js"
 import type { Admin } from "../admin.js"
 import type { Reassignment } from "../replicas.js"

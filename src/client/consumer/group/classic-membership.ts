@@ -8,13 +8,13 @@
  * Source: KIP-62, KIP-345 (static members), KIP-394 (member id required), KIP-429 (cooperative), KIP-559, KIP-800,
  * KIP-814; Kafka's AbstractCoordinator, ConsumerCoordinator.
  */
-import { type Assignment, emptyAssignment } from "../../../assignment/assignor.js"
-import { Errors, errorByCode } from "../../../protocol/errors.js"
-import type { ResponseOf } from "../../../protocol/message.js"
-import { heartbeat } from "../../../protocol/messages/heartbeat.js"
-import { joinGroup } from "../../../protocol/messages/join-group.js"
-import { leaveGroup } from "../../../protocol/messages/leave-group.js"
-import { syncGroup } from "../../../protocol/messages/sync-group.js"
+import { type Assignment, emptyAssignment } from "../../../core/assignment/assignor.js"
+import { Errors, errorByCode } from "../../../core/protocol/errors.js"
+import type { ResponseOf } from "../../../core/protocol/message.js"
+import { heartbeat } from "../../../core/protocol/messages/heartbeat.js"
+import { joinGroup } from "../../../core/protocol/messages/join-group.js"
+import { leaveGroup } from "../../../core/protocol/messages/leave-group.js"
+import { syncGroup } from "../../../core/protocol/messages/sync-group.js"
 import { type ClientError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import { assignmentOf, partitionsOf, readAssignment, subscribedTopics } from "./classic-payloads.js"

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { classicAssignorNamed } from "../../../assignment/classic-assignors.js"
+import { classicAssignorNamed } from "../../../core/assignment/classic-assignors.js"
 import {
   readAssignment,
   readMember,

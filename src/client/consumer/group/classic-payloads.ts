@@ -5,18 +5,18 @@
  * without topics and partitions, not as an error of the group.
  * Source: ConsumerProtocol, StickyAssignor (user data 0 and 1), CooperativeStickyAssignor (user data 0).
  */
-import type { Assignment, GroupAssignment } from "../../../assignment/assignor.js"
-import { emptyAssignment } from "../../../assignment/assignor.js"
-import type { ClassicAssignor, ClassicAssignorMember } from "../../../assignment/classic-assignors.js"
-import { MalformedError, Reader } from "../../../base/reader.js"
-import { Writer } from "../../../base/writer.js"
-import type { FileRegion } from "../../../env/env.js"
-import { array, int32, string } from "../../../protocol/field.js"
-import { message } from "../../../protocol/message.js"
+import type { Assignment, GroupAssignment } from "../../../core/assignment/assignor.js"
+import { emptyAssignment } from "../../../core/assignment/assignor.js"
+import type { ClassicAssignor, ClassicAssignorMember } from "../../../core/assignment/classic-assignors.js"
+import { MalformedError, Reader } from "../../../core/base/reader.js"
+import { Writer } from "../../../core/base/writer.js"
+import type { FileRegion } from "../../../core/env/env.js"
+import { array, int32, string } from "../../../core/protocol/field.js"
+import { message } from "../../../core/protocol/message.js"
 import {
   consumerProtocolAssignment,
   consumerProtocolSubscription,
-} from "../../../protocol/messages/consumer-protocol.js"
+} from "../../../core/protocol/messages/consumer-protocol.js"
 import type { TopicPartition } from "../record-reader.js"
 
 const subscriptionVersion = 3

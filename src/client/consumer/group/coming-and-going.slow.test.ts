@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { byTier } from "../../../../verify/harness/series.js"
-import { seededInt } from "../../../protocol/testdata/random.js"
+import { seededInt } from "../../../core/protocol/testdata/random.js"
 import { type GroupConfig, type GroupWorld, inGroupWorld, type Member } from "./fixtures/group-world.js"
 
 // If a broker has read a group from its log, only the chosen assignor is known, as in Kafka. So all members prefer the

@@ -5,8 +5,8 @@
  * `offsets.ts` sends the requests. Invariant: a failed commit is not retried for a partition that was given up in the
  * meantime.
  */
-import type { Env, Timer } from "../../../env/env.js"
-import { Errors } from "../../../protocol/errors.js"
+import type { Env, Timer } from "../../../core/env/env.js"
+import { Errors } from "../../../core/protocol/errors.js"
 import { inBackground } from "../../background.js"
 import { BrokerError, ConfigError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type ErrorName, Errors } from "../../../protocol/errors.js"
-import type { RequestInputOf } from "../../../protocol/message.js"
-import { consumerGroupHeartbeat } from "../../../protocol/messages/consumer-group-heartbeat.js"
+import { type ErrorName, Errors } from "../../../core/protocol/errors.js"
+import type { RequestInputOf } from "../../../core/protocol/message.js"
+import { consumerGroupHeartbeat } from "../../../core/protocol/messages/consumer-group-heartbeat.js"
 import { ConsumerMembership } from "./consumer-membership.js"
 import type { Outgoing } from "./membership.js"
 

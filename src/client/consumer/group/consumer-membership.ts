@@ -5,10 +5,10 @@
  * This class does no I/O; see `membership.ts`. Invariant: a partition is reported as given up only when its records are
  * processed or a timeout is over. A fenced member joins again only when it has given up all partitions.
  */
-import type { Uuid } from "../../../base/ids.js"
-import { Errors, errorByCode } from "../../../protocol/errors.js"
-import type { RequestInputOf, ResponseOf } from "../../../protocol/message.js"
-import { consumerGroupHeartbeat } from "../../../protocol/messages/consumer-group-heartbeat.js"
+import type { Uuid } from "../../../core/base/ids.js"
+import { Errors, errorByCode } from "../../../core/protocol/errors.js"
+import type { RequestInputOf, ResponseOf } from "../../../core/protocol/message.js"
+import { consumerGroupHeartbeat } from "../../../core/protocol/messages/consumer-group-heartbeat.js"
 import { type ClientError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { byTier } from "../../../../verify/harness/series.js"
-import { simulate, type SimulatedWorld } from "../../../testing/index.js"
+import { simulate, type SimulatedWorld } from "../../../programs/testing/index.js"
 import type { ConsumerRecord } from "../record.js"
 import type { RunOptions } from "./group-consumer.js"
 

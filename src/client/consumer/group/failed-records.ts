@@ -5,8 +5,8 @@
  * Invariant: a record counts as finished only after its dead letter is stored.
  * Source: the headers are those of KIP-1191, which Kafka's brokers write for share groups.
  */
-import type { Env } from "../../../env/env.js"
-import { backoffMs } from "../../../env/waiting.js"
+import type { Env } from "../../../core/env/env.js"
+import { backoffMs } from "../../../core/env/waiting.js"
 import { ClientError, ConfigError } from "../../errors.js"
 import { refuseUnknownOptions } from "../../option-names.js"
 import { limitOption } from "../../options.js"

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import fc from "fast-check"
-import { seededInt } from "../../../protocol/testdata/random.js"
+import { seededInt } from "../../../core/protocol/testdata/random.js"
 import type { ConsumerRecord } from "../record.js"
 import { finishedIn, finishedText } from "./finished-records.js"
 import { type GroupConfig, type GroupWorld, inGroupWorld, type Member } from "./fixtures/group-world.js"

@@ -5,9 +5,9 @@
  * and for each range the number of offsets before it and in it. Invariant: a text that is damaged or belongs to another
  * offset can only cause records to be processed again.
  */
-import { MalformedError, Reader } from "../../../base/reader.js"
-import { Writer } from "../../../base/writer.js"
-import { crc32c } from "../../../base/crc32c.js"
+import { MalformedError, Reader } from "../../../core/base/reader.js"
+import { Writer } from "../../../core/base/writer.js"
+import { crc32c } from "../../../core/base/crc32c.js"
 import type { FinishedRecords, OffsetRange } from "../position.js"
 
 const prefix = "ottla-finished:1:"

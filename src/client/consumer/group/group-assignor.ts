@@ -4,8 +4,8 @@
  *
  * The built-in assignors and the custom assigners of kafkajs programs both have this interface.
  */
-import type { ClassicAssignor } from "../../../assignment/classic-assignors.js"
-import type { Env } from "../../../env/env.js"
+import type { ClassicAssignor } from "../../../core/assignment/classic-assignors.js"
+import type { Env } from "../../../core/env/env.js"
 import { ClientError } from "../../errors.js"
 import { readMember, type SubscriptionData, writeAssignments, writeSubscription } from "./classic-payloads.js"
 

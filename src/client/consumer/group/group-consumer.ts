@@ -5,8 +5,8 @@
  * predecessors are all processed. Records of `poll` or an iteration count as processed when the program asks for more
  * or calls `commit`. Records of `run` are processed when their handler has resolved.
  */
-import type { Env, Timer } from "../../../env/env.js"
-import { deferred, resultWithin, within } from "../../../env/waiting.js"
+import type { Env, Timer } from "../../../core/env/env.js"
+import { deferred, resultWithin, within } from "../../../core/env/waiting.js"
 import { type Abortable, unlessAborted } from "../../abort.js"
 import { isInAwaitedCall } from "../../awaited-calls.js"
 import type { Cluster } from "../../cluster.js"

@@ -3,7 +3,7 @@
  *
  * Errors: ConfigError, which names the option.
  */
-import { classicAssignorNamed, classicAssignorNames } from "../../../assignment/classic-assignors.js"
+import { classicAssignorNamed, classicAssignorNames } from "../../../core/assignment/classic-assignors.js"
 import { ConfigError } from "../../errors.js"
 import { type GroupConsumerConfig, limitOption, numberOption } from "../../options.js"
 import type { FetcherOptions } from "../fetcher.js"

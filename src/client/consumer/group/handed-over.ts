@@ -4,7 +4,7 @@
  * The next owner may have finished its own work and leave without reading such a partition, so this member must stay.
  * Members cannot wait for each other in a circle, because a later owner reads at least up to the same end.
  */
-import type { Env, Timer } from "../../../env/env.js"
+import type { Env, Timer } from "../../../core/env/env.js"
 import { inBackground } from "../../background.js"
 import { ClientError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"

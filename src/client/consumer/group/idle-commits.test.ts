@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { committedOffset } from "../../../node/fixtures/group-member.js"
+import { committedOffset } from "../../../programs/node/fixtures/group-member.js"
 import { type GroupWorld, inGroupWorld, type Member } from "./fixtures/group-world.js"
 
 const committed = async (t: GroupWorld) => (await committedOffset(t.world.client, "g", "t", 0)).offset

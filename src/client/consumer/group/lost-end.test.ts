@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type BrokerWorld, inBrokerWorld } from "../../../node/fixtures/broker-world.js"
+import { type BrokerWorld, inBrokerWorld } from "../../../programs/node/fixtures/broker-world.js"
 import { ClientCore } from "../../core.js"
 import type { GroupConsumer } from "./group-consumer.js"
 

@@ -5,8 +5,8 @@
  * There is one request in flight, one change of partitions and one timer at a time. Invariant: after `end` nothing is
  * sent and no timer runs.
  */
-import type { Env, Timer } from "../../../env/env.js"
-import { Errors } from "../../../protocol/errors.js"
+import type { Env, Timer } from "../../../core/env/env.js"
+import { Errors } from "../../../core/protocol/errors.js"
 import { inBackground } from "../../background.js"
 import type { Cluster } from "../../cluster.js"
 import { denialPauseMs } from "../../denial.js"

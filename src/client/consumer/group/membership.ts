@@ -5,7 +5,7 @@
  * partitions at a time. The current time is an argument of each call. Invariant: the program gets records of a
  * partition only between its `assign` and `revoke`.
  */
-import type { Api, RequestInputOf, ResponseOf } from "../../../protocol/message.js"
+import type { Api, RequestInputOf, ResponseOf } from "../../../core/protocol/message.js"
 import type { ClientError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { GroupAssignor, JoinedMember, MemberAssignment } from "./group-assignor.js"

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { listGroups } from "../../../protocol/messages/list-groups.js"
+import { listGroups } from "../../../core/protocol/messages/list-groups.js"
 import { type GroupWorld, inGroupWorld } from "./fixtures/group-world.js"
 
 const groupType = async (t: GroupWorld): Promise<string | undefined> => {

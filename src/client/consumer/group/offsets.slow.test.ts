@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { committedOffset } from "../../../node/fixtures/group-member.js"
+import { committedOffset } from "../../../programs/node/fixtures/group-member.js"
 import { GroupError } from "../../errors.js"
 import { type GroupConfig, type GroupWorld, inGroupWorld } from "./fixtures/group-world.js"
 

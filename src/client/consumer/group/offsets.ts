@@ -4,13 +4,13 @@
  * Invariant: commits of a consumer are sent one after the other, so a later one always replaces an earlier one. A
  * commit is not retried once its partitions may belong to another member.
  */
-import { byTopic } from "../../../base/group-by.js"
-import { zeroUuid } from "../../../base/ids.js"
-import type { Env } from "../../../env/env.js"
-import { Pauses } from "../../../env/waiting.js"
-import { Errors, errorByCode } from "../../../protocol/errors.js"
-import { offsetCommit } from "../../../protocol/messages/offset-commit.js"
-import { offsetFetch } from "../../../protocol/messages/offset-fetch.js"
+import { byTopic } from "../../../core/base/group-by.js"
+import { zeroUuid } from "../../../core/base/ids.js"
+import type { Env } from "../../../core/env/env.js"
+import { Pauses } from "../../../core/env/waiting.js"
+import { Errors, errorByCode } from "../../../core/protocol/errors.js"
+import { offsetCommit } from "../../../core/protocol/messages/offset-commit.js"
+import { offsetFetch } from "../../../core/protocol/messages/offset-fetch.js"
 import type { Cluster } from "../../cluster.js"
 import { BrokerError, ClosedError, ConnectionError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"

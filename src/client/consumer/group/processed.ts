@@ -3,8 +3,8 @@
  *
  * Invariant: `toCommit` never returns an offset after a record that the program is still processing.
  */
-import type { Env } from "../../../env/env.js"
-import { within } from "../../../env/waiting.js"
+import type { Env } from "../../../core/env/env.js"
+import { within } from "../../../core/env/waiting.js"
 import type { FinishedRecords, OffsetRange, Position } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import type { TopicPartition } from "../record-reader.js"

@@ -2,8 +2,8 @@
  * Calls the listeners for changes of the assignment and waits for them, for a limited time. Errors of listeners are
  * logged.
  */
-import type { Env } from "../../../env/env.js"
-import { within } from "../../../env/waiting.js"
+import type { Env } from "../../../core/env/env.js"
+import { within } from "../../../core/env/waiting.js"
 import { callAwaited } from "../../awaited-calls.js"
 import { thrownText } from "../../thrown-text.js"
 import type { TopicPartition } from "../record-reader.js"

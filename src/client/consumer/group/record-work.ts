@@ -5,8 +5,8 @@
  * A record that waits for its next attempt delays only the records that must follow it. Invariant: `unfinished`
  * contains every record whose handler has not resolved and that is not in a dead-letter topic.
  */
-import type { Clock, Env, Timer } from "../../../env/env.js"
-import { type Deferred, deferred, within } from "../../../env/waiting.js"
+import type { Clock, Env, Timer } from "../../../core/env/env.js"
+import { type Deferred, deferred, within } from "../../../core/env/waiting.js"
 import type { Position } from "../position.js"
 import type { ConsumerRecord } from "../record.js"
 import type { FailedRecords } from "./failed-records.js"

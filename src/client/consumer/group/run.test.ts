@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { committedOffset } from "../../../node/fixtures/group-member.js"
-import { seededInt } from "../../../protocol/testdata/random.js"
+import { committedOffset } from "../../../programs/node/fixtures/group-member.js"
+import { seededInt } from "../../../core/protocol/testdata/random.js"
 import type { ConsumerRecord } from "../record.js"
 import { type GroupConfig, type GroupWorld, inGroupWorld } from "./fixtures/group-world.js"
 

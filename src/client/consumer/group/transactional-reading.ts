@@ -4,8 +4,8 @@
  * Invariant: offsets are committed only if the consumer has had all partitions without interruption since it returned
  * their records. Otherwise another member may have processed the same records (KIP-447).
  */
-import { type Deferred, deferred } from "../../../env/waiting.js"
-import { Errors } from "../../../protocol/errors.js"
+import { type Deferred, deferred } from "../../../core/env/waiting.js"
+import { Errors } from "../../../core/protocol/errors.js"
 import { ConfigError, GroupError } from "../../errors.js"
 import type { Identity, Membership } from "./membership.js"
 import type { OffsetToCommit } from "./offsets.js"

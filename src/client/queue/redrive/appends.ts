@@ -4,8 +4,8 @@
  * A transaction would not help, because most consumers also read aborted records. So a call stores where it will
  * append, and the next call reads from there. Invariant: no record is sent later than `appendMsMax` after that.
  */
-import { groupBy } from "../../../base/group-by.js"
-import { pause } from "../../../env/waiting.js"
+import { groupBy } from "../../../core/base/group-by.js"
+import { pause } from "../../../core/env/waiting.js"
 import { isNotFound } from "../../admin/routing.js"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
 import { untraced } from "../../options.js"

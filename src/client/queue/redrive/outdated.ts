@@ -1,5 +1,5 @@
 /** Finds the letters that would replace a newer value of their key if they were appended to a compacted topic. */
-import { groupBy } from "../../../base/group-by.js"
+import { groupBy } from "../../../core/base/group-by.js"
 import { isNotFound } from "../../admin/routing.js"
 import { type DeadLetter, type LetterTopic, resultOf } from "./letters.js"
 import { untraced } from "../../options.js"

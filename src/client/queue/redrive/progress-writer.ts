@@ -4,7 +4,7 @@
  * All calls for a group have one transactional id. So a call that begins fences the one before it, and then reads a
  * progress that no other call can change.
  */
-import { pause } from "../../../env/waiting.js"
+import { pause } from "../../../core/env/waiting.js"
 import type { ClientError } from "../../errors.js"
 import type { ProducerRecord } from "../../producer/producer.js"
 import type { Transaction } from "../../producer/transaction.js"

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict"
-import type { SimulatedWorld } from "../../../testing/index.js"
+import type { SimulatedWorld } from "../../../programs/testing/index.js"
 import { json, string } from "../../codecs.js"
 import { topic } from "../../topic.js"
 import { type QueueWorld, receiveAll, seen, sleep, until } from "../fixtures/scenarios.js"

@@ -4,8 +4,8 @@
  * A job goes to the retry topic of its group, once. If the group does not read such a topic, the record is appended to
  * its own topic, and `appends.ts` finds it after a crash. Invariant: a letter is closed only with or after its job.
  */
-import { groupBy } from "../../../base/group-by.js"
-import { backoffMs, pause } from "../../../env/waiting.js"
+import { groupBy } from "../../../core/base/group-by.js"
+import { backoffMs, pause } from "../../../core/env/waiting.js"
 import { headerPrefix, isTooLarge } from "../../consumer/group/failed-records.js"
 import { ClientError, TransactionError } from "../../errors.js"
 import type { Producer, ProducerRecord } from "../../producer/producer.js"

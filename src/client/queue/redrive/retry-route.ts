@@ -3,8 +3,8 @@
  *
  * Invariant: a job is written to a retry topic only when the group cannot start behind it.
  */
-import { groupBy } from "../../../base/group-by.js"
-import { pause } from "../../../env/waiting.js"
+import { groupBy } from "../../../core/base/group-by.js"
+import { pause } from "../../../core/env/waiting.js"
 import { describeGroupDetails } from "../../admin/group-details.js"
 import { isNotFound, Routing } from "../../admin/routing.js"
 import { TimeoutError } from "../../errors.js"

@@ -1,5 +1,5 @@
 /** Lists the functions of SQL for DATE, TIME and TIMESTAMP. */
-import { type CalendarDate, Timestamp } from "../../../schema/typed/times.js"
+import { type CalendarDate, Timestamp } from "../../../core/schema/typed/times.js"
 import { parsedTime, timeText } from "../time-patterns.js"
 import { zoneOf } from "../time-zones.js"
 import { dateOf, timestampOf } from "../times.js"

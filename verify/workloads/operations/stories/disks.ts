@@ -4,8 +4,8 @@
  * A copy is restored only if the node has restarted since the copy was made. Otherwise the node cannot notice that its
  * disk has older contents (docs/internals/pitfalls.md).
  */
-import { replaceFile } from "../../../../src/storage/checkpoint-files.js"
-import { acceptMissingFile } from "../../../../src/storage/journal/missing-folders.js"
+import { replaceFile } from "../../../../src/broker/storage/checkpoint-files.js"
+import { acceptMissingFile } from "../../../../src/broker/storage/journal/missing-folders.js"
 import { returnMetadata } from "../copies.js"
 import type { OperatedNode } from "../operated-node.js"
 import type { NodeSpec } from "../options.js"

@@ -3,7 +3,7 @@
  *
  * Soon after there is free space, the quorum must accept changes and write metadata snapshots again.
  */
-import { snapshotRetryMs } from "../../../../src/raft/raft-log.js"
+import { snapshotRetryMs } from "../../../../src/broker/raft/raft-log.js"
 import { ViolationError } from "../../../history.js"
 import { metadataFolder } from "../copies.js"
 import type { OperatedNode } from "../operated-node.js"

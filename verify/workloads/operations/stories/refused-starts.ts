@@ -10,7 +10,7 @@ import type { Operator } from "../operator.js"
 import type { Story } from "../stories.js"
 import { hasThreeControllers } from "./disks.js"
 import { homeOf, tried } from "./restoring.js"
-import { allowMetadataFetch } from "../../../../src/node/restore/restore-metadata.js"
+import { allowMetadataFetch } from "../../../../src/programs/node/restore/restore-metadata.js"
 
 const always = () => true
 

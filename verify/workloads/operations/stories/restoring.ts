@@ -3,15 +3,15 @@
  *
  * The steps with `ottla cluster restore` and `recover` follow docs/operate/recovery.md.
  */
-import { writeBackup } from "../../../../src/node/restore/metadata-copy.js"
+import { writeBackup } from "../../../../src/programs/node/restore/metadata-copy.js"
 import {
   allowMetadataFetch,
   type RestoreOptions,
   restoreMetadata,
-} from "../../../../src/node/restore/restore-metadata.js"
-import { FramePool } from "../../../../src/net/frame-pool.js"
-import { SharedReceiveBuffer } from "../../../../src/net/frame-reader.js"
-import { PeerConnection } from "../../../../src/net/peer-connection.js"
+} from "../../../../src/programs/node/restore/restore-metadata.js"
+import { FramePool } from "../../../../src/core/net/frame-pool.js"
+import { SharedReceiveBuffer } from "../../../../src/core/net/frame-reader.js"
+import { PeerConnection } from "../../../../src/core/net/peer-connection.js"
 import { metadataFolder } from "../copies.js"
 import type { OperatedNode } from "../operated-node.js"
 import type { Story } from "../stories.js"

@@ -1,5 +1,0 @@
-/** Handles SyncMirror: passes it to the part that copies the metadata of the mirror. */
-import { syncMirror } from "../../protocol/messages/sync-mirror.js"
-import { handler } from "../services.js"
-
-export const syncMirrorHandler = handler(syncMirror, (services, request) => services.syncMirror(request))

@@ -1,0 +1,518 @@
+/**
+ * Handles the registration, heartbeats and removal of brokers, and fences brokers that send no heartbeats.
+ *
+ * `rules/` has the decisions and the sessions. Time in which this process was suspended does not count against a
+ * broker. Unlike in Kafka, the controller checks at once whether a broker's process has ended if its connection breaks,
+ * an unreachable broker is fenced before its session ends, and a broker that was stuck hands over its leaderships.
+ * Source: Kafka's QuorumController; KIP-631.
+ */
+import type { BrokerEpoch, BrokerId, Uuid } from "../../core/base/ids.js"
+import { pause } from "../../core/env/waiting.js"
+import { changesPerHeartbeat, fenceBroker, stepAside, unregisterBroker } from "./rules/broker-changes.js"
+import { BrokerClocks } from "./rules/broker-clocks.js"
+import { BrokerSessions } from "./rules/broker-sessions.js"
+import type { ControllerView } from "./rules/controller-view.js"
+import { type Handicap, Handicaps } from "./rules/handicaps.js"
+import {
+  type HeartbeatRequest,
+  type HeartbeatResult,
+  ignoresMirrors,
+  onHeartbeat,
+  staleEpoch,
+} from "./rules/heartbeat.js"
+import { type RegistrationRequest, registerBroker } from "./rules/registration.js"
+import type { Env, Timer } from "../../core/env/env.js"
+import type { SilentLeader } from "../raft/leading.js"
+import type { BrokerRegistration, Endpoint } from "../metadata/image.js"
+import type { MetadataRecord } from "../metadata/records.js"
+import { RareWarning } from "../../core/observe/rare-warning.js"
+import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
+import type { RequestOf, ResponseInputOf } from "../../core/protocol/message.js"
+import type { brokerHeartbeat } from "../../core/protocol/messages/broker-heartbeat.js"
+import type { brokerRegistration } from "../../core/protocol/messages/broker-registration.js"
+import type { unregisterBroker as unregisterBrokerApi } from "../../core/protocol/messages/unregister-broker.js"
+import { type Decisions, isRefused } from "./decisions.js"
+import type { ProbeResult } from "./probe.js"
+import { UnreachableBrokers } from "./unreachable-brokers.js"
+
+export interface BrokerLifeTiming {
+  /** `broker.session.timeout.ms` */
+  readonly sessionTimeoutMs: number
+  /** `ottla.broker.unreachable.timeout.ms`. 0: an unreachable broker keeps its session. */
+  readonly unreachableTimeoutMs: number
+  /** A broker that was stuck for this time loses its leaderships. */
+  readonly handOverStallMs: number
+  /** After it was stuck, a broker leads only partitions without other candidates for this time. */
+  readonly demotionMs: number
+}
+
+export interface BrokerLifeOptions {
+  readonly env: Env
+  readonly decisions: Decisions
+  readonly nodeId: BrokerId
+  readonly clusterId: string
+  readonly timing: BrokerLifeTiming
+  /** Runs the next step of long work. */
+  readonly later: (run: () => void) => void
+  /** Extra time for sessions, because this process is late itself. Absent: none. */
+  readonly patienceMs?: () => number
+  readonly interBrokerListenerName: string
+  /** The incarnation of the broker on this node, if there is one. An earlier one with the same id has ended. */
+  readonly ownIncarnationId: Uuid | undefined
+  /** Absent: broken connections have no effect, and only sessions count. */
+  readonly probe?: (endpoint: Endpoint) => Promise<ProbeResult>
+}
+
+/**
+ * Time between two refused connections that prove the end of a process. A process that restarts its listener has not
+ * ended.
+ */
+export const probeIntervalMs = 20
+/**
+ * Number of checks of a broker that still accepts connections, with pauses that double up to this value: the kernel
+ * closes the sockets of a killed process one by one, mostly connections before the listener.
+ */
+export const probesMax = 6
+export const probePauseMsMax = 100
+/** A timer that is later than this shows that the process was suspended. */
+const lateTimerMs = 50
+/** Partitions that change in one step of fencing a broker, and the number of steps before the rest is done at once. */
+const changesPerFenceStep = 500
+const fenceStepsMax = 100
+/** Time between the end of a session and the fencing. */
+const listenMs = 20
+/** Shortest time between two checks for silent brokers, also if the log accepts no decisions. */
+const sessionCheckMinMs = 50
+
+interface Probing {
+  left: number
+  pauseMs: number
+}
+
+const notController: { errorCode: ErrorCode } = { errorCode: Errors.NOT_CONTROLLER }
+
+export class BrokerLife {
+  readonly #env: Env
+  readonly #decisions: Decisions
+  /** Defined while this node is the active controller. */
+  #sessions: BrokerSessions | undefined
+  #unreachable: UnreachableBrokers | undefined
+  #handicaps = new Handicaps()
+  #timer: Timer | undefined
+  readonly #probings = new Map<BrokerId, Probing>()
+  readonly #clocks = new BrokerClocks()
+  /** Brokers whose wall clocks differ from most others. */
+  readonly #wrongClocks = new Set<BrokerId>()
+  readonly #withoutMirroring: RareWarning
+
+  constructor(private readonly options: BrokerLifeOptions) {
+    this.#env = options.env
+    this.#decisions = options.decisions
+    this.#withoutMirroring = new RareWarning(
+      options.env,
+      "a broker stays fenced, because it would accept writes to mirrored or read-only topics: upgrade it",
+    )
+  }
+
+  get demoted(): ReadonlySet<BrokerId> {
+    return this.#sessions?.demoted(this.#nowMs()) ?? new Set()
+  }
+
+  /** Brokers whose disk hangs, or that others cannot reach. They leave in-sync sets that have enough other members. */
+  get stuck(): ReadonlySet<BrokerId> {
+    return new Set([...(this.#sessions?.stuck() ?? []), ...this.#handicaps.isolated])
+  }
+
+  get handicaps(): ReadonlyMap<BrokerId, Handicap> {
+    return this.#handicaps.byBroker
+  }
+
+  /** A client has requested these leaders, so earlier reports that they were stuck are ignored. New reports count. */
+  pardon(brokerIds: ReadonlySet<BrokerId>): void {
+    const { stuck } = this
+    for (const brokerId of brokerIds) if (!stuck.has(brokerId)) this.#sessions?.pardon(brokerId)
+  }
+
+  /**
+   * Gives every serving broker a full session, and checks all of them: a broker that died together with the last
+   * controller has no other witness.
+   */
+  onLeadership(silent?: SilentLeader): void {
+    const { head } = this.#decisions
+    const sessions = new BrokerSessions(this.options.timing)
+    this.#sessions = sessions
+    this.#handicaps = new Handicaps()
+    sessions.begin(head, this.#nowMs())
+    // The last leader has been silent for this time, also as a broker.
+    if (silent !== undefined) sessions.wasSilent(silent.id, silent.silentMs)
+    this.#arm()
+    this.#watchReachability(sessions)
+    for (const { brokerId, brokerEpoch, fenced } of head.brokers.values())
+      if (!fenced && brokerId !== this.options.nodeId) void this.#fenceIfGone(brokerId, brokerEpoch)
+  }
+
+  #watchReachability(sessions: BrokerSessions): void {
+    const { env, nodeId, timing, probe } = this.options
+    this.#unreachable?.stop()
+    if (probe === undefined || timing.unreachableTimeoutMs === 0) return
+    this.#unreachable = new UnreachableBrokers({
+      env,
+      nodeId,
+      timeoutMs: timing.unreachableTimeoutMs,
+      sessions,
+      image: () => this.#decisions.head,
+      probe: async (broker) => {
+        const endpoint = this.#endpointOf(broker)
+        return endpoint === undefined ? "refused" : probe(endpoint)
+      },
+      found: ({ brokerId, brokerEpoch }) => {
+        const extraMs = Math.round(this.#patienceMs)
+        if (extraMs > 0)
+          env.log.log(
+            "warn",
+            "a broker does not respond, but keeps its session because this controller is overloaded",
+            {
+              brokerId,
+              extraMs,
+            },
+          )
+        else void this.#fence(brokerId, brokerEpoch, "it sends no heartbeat, and its address does not respond")
+      },
+    })
+    this.#unreachable.watch()
+  }
+
+  #endpointOf({ endPoints }: BrokerRegistration): Endpoint | undefined {
+    return endPoints.find(({ name }) => name === this.options.interBrokerListenerName) ?? endPoints[0]
+  }
+
+  onResigned(): void {
+    this.#sessions = undefined
+    this.#unreachable?.stop()
+    this.#unreachable = undefined
+    this.#disarm()
+  }
+
+  /** Differences between the wall clocks of brokers. */
+  clocks(): ReturnType<BrokerClocks["differences"]> {
+    return this.#clocks.differences(this.#nowMs())
+  }
+
+  async register(request: RegistrationRequest): Promise<ResponseInputOf<typeof brokerRegistration>> {
+    const sessions = this.#sessions
+    if (sessions === undefined) return { throttleTimeMs: 0, ...notController, brokerEpoch: -1 }
+    const done = await this.#decisions.submitParts((view, nextOffset) => {
+      const { records, result, warnings } = registerBroker(view, request, {
+        clusterId: this.options.clusterId,
+        hasValidSession: this.#hasValidSession(sessions, view, request.brokerId),
+        isQuiet: sessions.isQuiet(request.brokerId, this.#nowMs()),
+        nextOffset,
+      })
+      if ("ok" in result) sessions.heard(request.brokerId, result.ok, this.#nowMs())
+      return { records, response: { ...result, warnings } }
+    })
+    const failed = isRefused(done) ? done.refused : "failure" in done ? done.failure : undefined
+    if (failed !== undefined) {
+      this.#env.log.log("warn", "a broker cannot register", {
+        brokerId: request.brokerId,
+        incarnationId: request.incarnationId,
+        reason: failed.errorMessage,
+      })
+      const reason = failed.errorCode === Errors.INVALID_CONFIG ? failed.errorMessage : null
+      return { throttleTimeMs: 0, errorCode: failed.errorCode, brokerEpoch: -1, ...(reason && { warnings: [reason] }) }
+    }
+    const { ok: brokerEpoch, warnings } = done as { ok: BrokerEpoch; warnings: readonly string[] }
+    for (const warning of warnings) this.#env.log.log("warn", warning, {})
+    return { throttleTimeMs: 0, errorCode: Errors.NONE, brokerEpoch, ...(warnings.length > 0 && { warnings }) }
+  }
+
+  #hasValidSession(sessions: BrokerSessions, { image }: ControllerView, brokerId: BrokerId): boolean {
+    const { nodeId, ownIncarnationId } = this.options
+    const isEarlierOwn = brokerId === nodeId && image.brokers.get(brokerId)?.incarnationId !== ownIncarnationId
+    return !isEarlierOwn && sessions.hasValidSession(image, brokerId, this.#nowMs())
+  }
+
+  async heartbeat(request: HeartbeatRequest): Promise<ResponseInputOf<typeof brokerHeartbeat>> {
+    const sessions = this.#sessions
+    if (sessions === undefined) return heartbeatFailure(Errors.NOT_CONTROLLER)
+    const { brokerId, brokerEpoch } = request
+    const clockAheadMs = this.#compareClock(request)
+    const deciding = this.#decisions.submitParts<HeartbeatResult | { stale: ErrorCode }>((view, nextOffset) => {
+      const stale = staleEpoch(view, brokerId, brokerEpoch)
+      if (stale !== undefined) return { records: [], response: { stale: stale.errorCode } }
+      return this.#heard(sessions, view, request, nextOffset)
+    })
+    sessions.waits(brokerId, brokerEpoch)
+    const done = await deciding
+    sessions.answered(brokerId, brokerEpoch, this.#nowMs())
+    this.#arm()
+    this.#unreachable?.watch()
+    if (isRefused(done)) return heartbeatFailure(done.refused.errorCode)
+    if ("stale" in done) return heartbeatFailure(done.stale)
+    const { state, isCaughtUp } = done
+    return {
+      throttleTimeMs: 0,
+      errorCode: Errors.NONE,
+      isCaughtUp,
+      isFenced: state === "fenced" || state === "shutdown-now",
+      shouldShutDown: state === "shutdown-now",
+      clockAheadMs,
+      unreachableTimeoutMs: this.options.timing.unreachableTimeoutMs,
+      metadataOffset: this.#decisions.committed.offset,
+    }
+  }
+
+  /** The difference of the broker's wall clock from most others. */
+  #compareClock({ brokerId, wallMs }: HeartbeatRequest): number {
+    const aheadMs = wallMs < 0 ? 0 : this.#clocks.reported(brokerId, wallMs, this.#nowMs())
+    const isNew = aheadMs !== 0 && !this.#wrongClocks.has(brokerId)
+    if (isNew)
+      this.#env.log.log(
+        "warn",
+        "the clock of a broker differs from most others: check the time synchronization of all brokers",
+        {
+          brokerId,
+          aheadMs,
+        },
+      )
+    if (isNew) this.#wrongClocks.add(brokerId)
+    else if (aheadMs === 0) this.#wrongClocks.delete(brokerId)
+    return aheadMs
+  }
+
+  #heard(
+    sessions: BrokerSessions,
+    before: ControllerView,
+    request: HeartbeatRequest,
+    nextOffset: number,
+  ): { records: MetadataRecord[]; response: HeartbeatResult; isSettled: boolean } {
+    const { brokerId } = request
+    const nowMs = this.#nowMs()
+    sessions.heard(brokerId, request.brokerEpoch, nowMs, request.currentMetadataOffset)
+    this.#handicaps.reported(before.image, brokerId, request)
+    const isSlow = sessions.diskReported(brokerId, request.syncMs, nowMs)
+    const isStuck = sessions.stallReported(brokerId, request.stalledMs, this.options.timing.handOverStallMs, nowMs)
+    // If this process is constantly late, the others are late too, and their heartbeats may be in flight.
+    const isDemoted = (isSlow || isStuck) && Math.max(request.stalledMs, request.syncMs) >= this.#patienceMs
+    if (isDemoted || this.#handicaps.isolated.has(brokerId)) sessions.demote(brokerId, nowMs)
+    const view = this.#decisions.view(before.image)
+    const shutdownOffset = sessions.shutdownOffset(brokerId)
+    const { records, result } = onHeartbeat(view, request, {
+      shutdownOffset,
+      // It takes a visit to all brokers, and only a broker that stops needs it.
+      lowestActiveOffset: shutdownOffset === undefined ? -1 : sessions.lowestActiveOffset(view.image),
+    })
+    if (ignoresMirrors(view.image, request)) this.#withoutMirroring.log({ brokerId })
+    if (result.state === "controlled-shutdown") sessions.shutsDown(brokerId, nextOffset + records.length - 1)
+    this.#logChange(view.image.brokers.get(brokerId)!, result, request, isDemoted, records.length)
+    if (records.length === changesPerHeartbeat) this.options.later(() => void this.#handOverMore(sessions, request))
+    // A large change may be in progress, and a broker that waited for it would exceed its session.
+    const isKnown = this.#decisions.committed.brokers.get(brokerId) === view.image.brokers.get(brokerId)
+    const isSettled = isKnown && !request.wantShutDown && (result.state === "unfenced" || result.state === "fenced")
+    return { records, response: result, isSettled }
+  }
+
+  /** The roles of an impaired broker that the last decision has not moved. */
+  async #handOverMore(sessions: BrokerSessions, { brokerId, brokerEpoch }: HeartbeatRequest): Promise<void> {
+    if (this.#sessions !== sessions) return
+    await this.#decisions.submitParts((view) => {
+      const isPresent = staleEpoch(view, brokerId, brokerEpoch) === undefined
+      const records = isPresent ? stepAside(view, brokerId) : []
+      if (records.length === changesPerHeartbeat)
+        this.options.later(() => void this.#handOverMore(sessions, { brokerId, brokerEpoch } as HeartbeatRequest))
+      return { records, response: {} }
+    })
+  }
+
+  #logChange(
+    broker: BrokerRegistration,
+    { state }: HeartbeatResult,
+    { stalledMs, syncMs, fullLogDirs }: HeartbeatRequest,
+    isDemoted: boolean,
+    records: number,
+  ): void {
+    if (records === 0) return
+    const reason = this.#handicaps.isolated.has(broker.brokerId)
+      ? "its link to another broker is broken"
+      : fullLogDirs.length > 0 && "one of its log directories takes no records"
+    this.#env.log.log(isDemoted || reason ? "warn" : "info", "the state of a broker has changed", {
+      brokerId: broker.brokerId,
+      brokerEpoch: broker.brokerEpoch,
+      state,
+      records,
+      ...(reason && { reason }),
+      ...(isDemoted && { stalledMs, syncMs }),
+    })
+  }
+
+  async unregister({
+    brokerId,
+  }: RequestOf<typeof unregisterBrokerApi>): Promise<ResponseInputOf<typeof unregisterBrokerApi>> {
+    const done = await this.#decisions.submitParts((view) => {
+      const { records, result } = unregisterBroker(view, brokerId)
+      return { records, response: result }
+    })
+    if (isRefused(done)) return { throttleTimeMs: 0, ...done.refused }
+    return { throttleTimeMs: 0, errorCode: Errors.NONE, errorMessage: null, ...("failure" in done && done.failure) }
+  }
+
+  /**
+   * The connection of the broker has broken. If its process has ended it is fenced now; otherwise its session or its
+   * next process decides.
+   */
+  disconnected(brokerId: BrokerId, brokerEpoch: BrokerEpoch): Promise<void> {
+    this.#sessions?.disconnected(brokerId, brokerEpoch)
+    return this.#fenceIfGone(brokerId, brokerEpoch)
+  }
+
+  /** Fences the broker if its process has ended. */
+  async #fenceIfGone(brokerId: BrokerId, brokerEpoch: BrokerEpoch): Promise<void> {
+    const sessions = this.#sessions
+    const { probe } = this.options
+    const broker = this.#decisions.head.brokers.get(brokerId)
+    if (sessions === undefined || probe === undefined) return
+    if (broker === undefined || broker.brokerEpoch !== brokerEpoch || broker.fenced) return
+    const underWay = this.#probings.get(brokerId)
+    if (underWay !== undefined) {
+      Object.assign(underWay, { left: probesMax, pauseMs: probeIntervalMs })
+      return
+    }
+    const endpoint = this.#endpointOf(broker)
+    if (endpoint === undefined) return
+    const probing: Probing = { left: probesMax, pauseMs: probeIntervalMs }
+    this.#probings.set(brokerId, probing)
+    try {
+      if (!(await this.#isGone(sessions, brokerId, probing, () => probe(endpoint)))) {
+        this.#env.log.log("info", "a broker has disconnected, but its process may still run", {
+          brokerId,
+          brokerEpoch,
+        })
+        return
+      }
+    } finally {
+      this.#probings.delete(brokerId)
+    }
+    // Another leadership has other sessions.
+    if (this.#sessions === sessions) await this.#fence(brokerId, brokerEpoch, "its address has refused two connections")
+  }
+
+  /** Whether it refuses two connections without a heartbeat in between. */
+  async #isGone(
+    sessions: BrokerSessions,
+    brokerId: BrokerId,
+    probing: Probing,
+    probe: () => Promise<ProbeResult>,
+  ): Promise<boolean> {
+    let lastContactMs: number | undefined
+    for (;;) {
+      const result = await probe()
+      if (result === "unreachable") return false
+      const contactMs = sessions.lastContactMs(brokerId)
+      if (result === "refused") {
+        if (lastContactMs !== undefined) return lastContactMs === contactMs
+        // Not earlier, because messages from before its end may have been read just now.
+        lastContactMs = contactMs
+        probing.pauseMs = probeIntervalMs
+      } else if (lastContactMs !== undefined || --probing.left === 0) return false
+      await pause(this.#env.timers, probing.pauseMs)
+      probing.pauseMs = Math.min(2 * probing.pauseMs, probePauseMsMax)
+    }
+  }
+
+  async #fence(brokerId: BrokerId, brokerEpoch: BrokerEpoch, reason: string): Promise<void> {
+    let changes = 0
+    let isMore = true
+    for (let step = 1; isMore && this.#sessions !== undefined; step++) {
+      // It can return to in-sync sets between two steps, but not forever.
+      const changesMax = step < fenceStepsMax ? changesPerFenceStep : Number.POSITIVE_INFINITY
+      const deciding = this.#decisions.submitParts((view) => {
+        const broker = view.image.brokers.get(brokerId)
+        isMore = false
+        if (broker?.brokerEpoch !== brokerEpoch) return { records: [], response: { isFenced: false } }
+        const records = fenceBroker(view, brokerId, changesMax)
+        changes += records.length
+        isMore = records.length === changesMax
+        return { records, response: { isFenced: !isMore && records.length > 0 } }
+      })
+      // A controller that is cut off decides to fence all others, but cannot commit this.
+      void deciding.then((done) => {
+        if (!isRefused(done) && done.isFenced)
+          this.#env.log.log("warn", "a broker is fenced", { brokerId, brokerEpoch, reason, changes: changes - 1 })
+      })
+      if (isMore) await new Promise<void>((resolve) => this.options.later(resolve))
+    }
+  }
+
+  #nowMs(): number {
+    return this.#env.clock.monotonicMs()
+  }
+
+  #disarm(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  /** Heartbeats only store the new end of a session. The timer checks it when the old end is reached. */
+  #arm(): void {
+    if (this.#sessions === undefined || this.#timer !== undefined) return
+    const nowMs = this.#nowMs()
+    const endMs = this.#sessions.nextExpiryMs(this.#decisions.head, nowMs)
+    if (endMs === undefined || endMs === Number.POSITIVE_INFINITY) return
+    const delayMs = Math.max(sessionCheckMinMs, Math.ceil(endMs + this.#patienceMs - nowMs) + 1)
+    this.#timer = this.#env.timers.after(delayMs, () => this.#onTimer(nowMs + delayMs))
+  }
+
+  #onTimer(dueMs: number): void {
+    this.#timer = undefined
+    const sessions = this.#sessions
+    if (sessions === undefined) return
+    const nowMs = this.#nowMs()
+    // This process was suspended. Brokers that waited for its responses could not send heartbeats.
+    if (nowMs - dueMs > lateTimerMs) sessions.forgive(nowMs - dueMs, nowMs)
+    if (this.#silent(sessions).length > 0) this.#listen(listenMs)
+    else this.#arm()
+  }
+
+  get #patienceMs(): number {
+    return this.options.patienceMs?.() ?? 0
+  }
+
+  #silent(sessions: BrokerSessions): BrokerId[] {
+    return sessions.expired(this.#decisions.head, this.#nowMs(), this.#patienceMs)
+  }
+
+  /**
+   * Reads waiting messages before a broker is fenced: after a long turn of the event loop, timers run before sockets
+   * are read. The time starts again whenever this process was late.
+   */
+  #listen(ms: number): void {
+    const dueMs = this.#nowMs() + ms
+    this.#timer = this.#env.timers.after(ms, () => {
+      const lateMs = this.#nowMs() - dueMs
+      if (lateMs > lateTimerMs) this.#onTimer(dueMs)
+      else this.#env.timers.soon(() => this.#fenceSilent())
+    })
+  }
+
+  /** One by one, with other work in between, so that each decision knows the previous one and new heartbeats. */
+  #fenceSilent(): void {
+    this.#timer = undefined
+    const sessions = this.#sessions
+    if (sessions === undefined) return
+    const [brokerId, ...more] = this.#silent(sessions)
+    if (brokerId !== undefined) {
+      const broker = this.#decisions.head.brokers.get(brokerId)!
+      void this.#fence(brokerId, broker.brokerEpoch, "its session has expired")
+    }
+    if (more.length > 0) this.#listen(1)
+    else this.#arm()
+  }
+}
+
+const heartbeatFailure = (errorCode: ErrorCode): ResponseInputOf<typeof brokerHeartbeat> => ({
+  throttleTimeMs: 0,
+  errorCode,
+  isCaughtUp: false,
+  isFenced: true,
+  shouldShutDown: false,
+})

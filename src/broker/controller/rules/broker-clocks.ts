@@ -1,0 +1,55 @@
+/**
+ * Finds brokers whose wall clock differs from those of most brokers.
+ *
+ * Stores the last wall time that each broker reported, relative to the monotonic clock of this controller, and compares
+ * it with the median. Logs nothing. The controller cannot know which clock is right: if most clocks are behind, it
+ * reports the correct ones as ahead. With only two brokers, the one that is ahead is reported, because it would delete
+ * records too early. A broker whose clock is behind deletes records late, which loses nothing.
+ */
+import type { BrokerId } from "../../../core/base/ids.js"
+
+/**
+ * A broker whose clock differs from the median by more than this gets a warning. The delay of requests is a part of the
+ * difference.
+ */
+export const brokerClockSkewMsMax = 60_000
+/** Older reports do not count. */
+export const clockKnownForMs = 300_000
+
+export class BrokerClocks {
+  /** For each broker: the reported wall time minus the monotonic time here, and the time of the report. */
+  readonly #reports = new Map<BrokerId, { readonly offsetMs: number; readonly atMs: number }>()
+  /** All offsets, and so their median, are between these. If they are close, the median need not be computed. */
+  #leastMs = Number.POSITIVE_INFINITY
+  #mostMs = Number.NEGATIVE_INFINITY
+
+  /**
+   * Stores the time that a broker reports. Returns by how much it is ahead of the median (negative: behind), or 0 if
+   * they agree.
+   */
+  reported(brokerId: BrokerId, wallMs: number, nowMs: number): number {
+    const offsetMs = wallMs - nowMs
+    const isKnown = this.#reports.has(brokerId)
+    this.#reports.set(brokerId, { offsetMs, atMs: nowMs })
+    this.#leastMs = Math.min(this.#leastMs, offsetMs)
+    this.#mostMs = Math.max(this.#mostMs, offsetMs)
+    if (isKnown && this.#mostMs - this.#leastMs <= brokerClockSkewMsMax) return 0
+    this.#forget(nowMs)
+    const offsets = [...this.#reports.values()].map((each) => each.offsetMs).sort((a, b) => a - b)
+    this.#leastMs = offsets[0]!
+    this.#mostMs = offsets.at(-1)!
+    const aheadMs = offsetMs - offsets[(offsets.length - 1) >> 1]!
+    return Math.abs(aheadMs) > brokerClockSkewMsMax ? Math.round(aheadMs) : 0
+  }
+
+  /** By how much each broker's clock is ahead of the slowest one. */
+  differences(nowMs: number): { readonly brokerId: BrokerId; readonly aheadMs: number }[] {
+    this.#forget(nowMs)
+    const least = Math.min(...[...this.#reports.values()].map(({ offsetMs }) => offsetMs))
+    return [...this.#reports].map(([brokerId, { offsetMs }]) => ({ brokerId, aheadMs: Math.round(offsetMs - least) }))
+  }
+
+  #forget(nowMs: number): void {
+    for (const [id, { atMs }] of this.#reports) if (nowMs - atMs > clockKnownForMs) this.#reports.delete(id)
+  }
+}

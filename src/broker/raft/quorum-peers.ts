@@ -1,0 +1,101 @@
+/**
+ * The connections to the other nodes of the quorum, and their addresses.
+ *
+ * A connection returns responses in order, and a fetch waits at the leader. So fetches have a separate connection,
+ * because otherwise a vote would wait for them.
+ */
+import type { BrokerId } from "../../core/base/ids.js"
+import type { ConnectPeer, Peer, PeerAddress } from "../../core/net/peer.js"
+import type { VoterSet } from "./voter-set.js"
+
+const sameAddress = (a: PeerAddress | undefined, b: PeerAddress): boolean => a?.host === b.host && a.port === b.port
+
+export class QuorumPeers {
+  readonly #voters = new Map<BrokerId, Peer>()
+  #fetchPeer: Peer | undefined
+  #fetchInFlight = false
+  #leader: { readonly id: BrokerId; readonly epoch: number; readonly address: PeerAddress } | undefined
+  #nextServer = 0
+  #closed = false
+
+  constructor(
+    private readonly connect: ConnectPeer,
+    private readonly self: BrokerId,
+    private readonly listenerName: string,
+    private readonly bootstrapServers: readonly PeerAddress[],
+    private readonly voters: () => VoterSet,
+    private readonly hasSeveralListeners = false,
+  ) {}
+
+  /** A leader reports its own address. */
+  learn(id: BrokerId, epoch: number, address: PeerAddress | undefined): void {
+    if (address === undefined || address.port <= 0 || id < 0 || id === this.self) return
+    if (this.#leader === undefined || epoch >= this.#leader.epoch) this.#leader = { id, epoch, address }
+  }
+
+  addressOf(id: BrokerId): PeerAddress | undefined {
+    const recorded = this.voters().addressOf(id, this.listenerName)
+    const reported = this.#leader?.id === id ? this.#leader.address : undefined
+    // The address that the leader reports is newer than those in the settings and the log. But it may belong to another
+    // listener, which has another security protocol.
+    return this.hasSeveralListeners ? (recorded ?? reported) : (reported ?? recorded)
+  }
+
+  /** The connection for all requests except fetches. Undefined: the node's address is unknown. */
+  voter(id: BrokerId): Peer | undefined {
+    const address = this.addressOf(id)
+    if (address === undefined || this.#closed) return undefined
+    let peer = this.#voters.get(id)
+    if (peer !== undefined && !sameAddress(peer.address, address)) {
+      peer.close()
+      peer = undefined
+    }
+    peer ??= this.connect(address)
+    this.#voters.set(id, peer)
+    return peer
+  }
+
+  /**
+   * The connection for fetches to node `id`. -1: the next node that may know the leader. Cancels a fetch to another
+   * node.
+   */
+  fetchFrom(id: BrokerId): Peer | undefined {
+    if (this.#closed) return undefined
+    const address = id === -1 ? this.#nextCandidate() : this.addressOf(id)
+    if (address === undefined) return undefined
+    if (this.#fetchPeer !== undefined && (this.#fetchInFlight || !sameAddress(this.#fetchPeer.address, address))) {
+      this.#fetchPeer.close()
+      this.#fetchPeer = undefined
+    }
+    return (this.#fetchPeer ??= this.connect(address))
+  }
+
+  /** Runs one request on the connection for fetches. */
+  async duringFetch<T>(peer: Peer, request: () => Promise<T>): Promise<T> {
+    this.#fetchInFlight = true
+    try {
+      return await request()
+    } finally {
+      if (this.#fetchPeer === peer) this.#fetchInFlight = false
+    }
+  }
+
+  /** Voters and bootstrap servers in turn. */
+  #nextCandidate(): PeerAddress | undefined {
+    const known = this.voters()
+      .ids.filter((id) => id !== this.self)
+      .flatMap((id) => this.addressOf(id) ?? [])
+    const candidates = [...known]
+    for (const server of this.bootstrapServers)
+      if (!candidates.some((each) => sameAddress(each, server))) candidates.push(server)
+    return candidates[this.#nextServer++ % Math.max(1, candidates.length)]
+  }
+
+  close(): void {
+    this.#closed = true
+    for (const peer of this.#voters.values()) peer.close()
+    this.#voters.clear()
+    this.#fetchPeer?.close()
+    this.#fetchPeer = undefined
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * Handles CreateTopics on a controller: creates the topics, and returns their ids and effective settings. Brokers
+ * forward the request to it.
+ *
+ * Behaviour: each topic succeeds or fails separately (`controller/rules/topics.ts`). The response comes when the topics
+ *            are committed and the broker that the client uses serves its part of them. `validateOnly` changes nothing.
+ *            A retry by the client gets the first result. Versions: v4+ uses defaults for -1 (KIP-464), v5+ returns the
+ *            effective settings (KIP-525), v7+ the topic id.
+ */
+import { zeroUuid } from "../../../core/base/ids.js"
+import type { Outcome } from "../../controller/rules/outcome.js"
+import type { CreatedTopic } from "../../controller/rules/topics.js"
+import { resourceTypes } from "../../metadata/image.js"
+import { Errors } from "../../../core/protocol/errors.js"
+import type { ResponseInputOf } from "../../../core/protocol/message.js"
+import { createTopics } from "../../../core/protocol/messages/create-topics.js"
+import { type Access, accessOf } from "../access/access.js"
+import { refusals, unlessRefused } from "../access/refusals.js"
+import { isInternalTopic } from "../internal-topics.js"
+import { controllerHandler, type ControllerServices } from "../services.js"
+
+type TopicAnswer = ResponseInputOf<typeof createTopics>["topics"][number]
+
+export const createTopicsHandler = controllerHandler(createTopics, async (services, request, context) => {
+  // The client's id is the same if it repeats the request at another broker.
+  const requestId = request.requestId === zeroUuid ? (context.requestId ?? zeroUuid) : request.requestId
+  const access = accessOf(services, context)
+  const mayCreate = (name: string) =>
+    access.allowsCluster("create") ||
+    (context.identity.isNode && isInternalTopic(name)) ||
+    access.may("create", "topic", name)
+  const results = await unlessRefused(
+    request.topics,
+    ({ name }) => (mayCreate(name) ? undefined : { ...refusals.topic, errorMessage: "Authorization failed." }),
+    (allowed) =>
+      services.controller.createTopics(
+        allowed,
+        {
+          validateOnly: request.validateOnly,
+          ...(requestId !== zeroUuid && { requestId }),
+        },
+        context.admitPartitions,
+      ),
+  )
+  // Topics of a request often have the same settings, and describing them takes longer than the rest of the response.
+  const described = new Map<string, TopicAnswer["configs"]>()
+  const configsOf = (requested: readonly RequestedConfig[]) => {
+    const key = JSON.stringify(requested.map(({ name, value }) => [name, value]))
+    let configs = described.get(key)
+    if (configs === undefined) described.set(key, (configs = describe(services, requested)))
+    return configs
+  }
+  // A repeated name has one result, because the name is the key of the response.
+  const answers = new Map(
+    request.topics.map(({ name, configs }, index) => [
+      name,
+      answer(access, name, () => configsOf(configs), results[index]!),
+    ]),
+  )
+  return { topics: [...answers.values()] }
+})
+
+interface RequestedConfig {
+  readonly name: string
+  readonly value: string | null
+}
+
+function answer(
+  access: Access,
+  name: string,
+  configs: () => TopicAnswer["configs"],
+  result: Outcome<CreatedTopic>,
+): TopicAnswer {
+  if ("failure" in result) {
+    return {
+      name,
+      topicId: zeroUuid,
+      errorCode: result.failure.errorCode,
+      errorMessage: withoutHiddenTopic(access, result.failure.errorMessage),
+      configs: [],
+    }
+  }
+  const created = { name, topicId: result.ok.topicId, errorCode: Errors.NONE, errorMessage: null }
+  if (!access.allows("describeConfigs", "topic", name))
+    return { ...created, topicConfigErrorCode: Errors.TOPIC_AUTHORIZATION_FAILED, configs: [] }
+  return {
+    ...created,
+    numPartitions: result.ok.numPartitions,
+    replicationFactor: result.ok.replicationFactor,
+    configs: configs(),
+  }
+}
+
+/** The error of a name that differs from another one only in `.` and `_` contains the other name. */
+const withoutHiddenTopic = (access: Access, message: string | null): string | null =>
+  message?.replace(/(?<=collides with )existing topic: (\S+)$/, (text, name: string) =>
+    access.allows("describe", "topic", name) ? text : "an existing topic.",
+  ) ?? null
+
+/** The effective settings of the new topic. */
+function describe(services: ControllerServices, requested: readonly RequestedConfig[]): TopicAnswer["configs"] {
+  const topicOverrides = new Map(requested.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])))
+  return services.configs.describe(resourceTypes.topic, "", { topicOverrides }).map((entry) => ({
+    name: entry.name,
+    value: entry.isSensitive ? null : entry.value,
+    readOnly: entry.readOnly,
+    configSource: entry.source,
+    isSensitive: entry.isSensitive,
+  }))
+}

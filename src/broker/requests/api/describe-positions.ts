@@ -1,0 +1,36 @@
+/**
+ * DescribePositions: returns the ranges of logs, and the age of the records at offsets. An API of Ottla.
+ *
+ * Behaviour: a partition that this broker does not lead has -1 in all fields. So has that of a new leader which does
+ *            not know the high watermark yet. Ages can need the disk, so those that are not read in time are -1.
+ */
+import { WorkSlices } from "../../../core/observe/work-slices.js"
+import { Errors } from "../../../core/protocol/errors.js"
+import { describePositions } from "../../../core/protocol/messages/describe-positions.js"
+import { type DescribedPosition, lagStepMsMax, type Position, unknownPosition } from "../lag/leaders.js"
+import { recordAgeMs } from "../lag/record-age.js"
+import { handler, type Services } from "../services.js"
+
+export const describePositionsHandler = handler(describePositions, async (services, { positions }) => ({
+  errorCode: Errors.NONE,
+  positions: await describeLedPositions(services, positions),
+}))
+
+export async function describeLedPositions(
+  { env, replicas, tiered }: Services,
+  positions: readonly Position[],
+): Promise<DescribedPosition[]> {
+  const deadlineMs = env.clock.monotonicMs() + lagStepMsMax / 2
+  const slices = new WorkSlices(env.timers)
+  const described: DescribedPosition[] = []
+  for (const { topic, partition: index, offset } of positions) {
+    await slices.next()
+    const partition = replicas.partition(topic, index)
+    if (partition?.servesAsLeader && partition.offsets.knowsCommitted) {
+      const isMeasured = offset >= 0 && env.clock.monotonicMs() < deadlineMs
+      const ageMs = isMeasured ? await recordAgeMs(partition, offset, env.clock.wallMs(), tiered?.tiering) : -1
+      described.push({ start: partition.logStartOffset, end: partition.highWatermark, ageMs })
+    } else described.push(unknownPosition)
+  }
+  return described
+}

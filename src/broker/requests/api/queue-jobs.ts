@@ -1,0 +1,51 @@
+/**
+ * SettleJobs and DescribeJobs: change and count the jobs of a queue in the partitions that this broker leads.
+ *
+ * Behaviour: each partition succeeds or fails separately. Both work without a session, and load the state if
+ *            necessary. SettleJobs responds when its outcomes are stored.
+ */
+import { Errors } from "../../../core/protocol/errors.js"
+import { describeJobs, jobActions, settleJobs } from "../../../core/protocol/messages/queue-jobs.js"
+import { accessOf } from "../access/access.js"
+import { handler } from "../services.js"
+
+/** The time for which one DescribeJobs reads records that no member has fetched yet. */
+const examinationMs = 2000
+const countedAtOnce = 16
+const actions: readonly number[] = Object.values(jobActions)
+
+export const settleJobsHandler = handler(settleJobs, (services, { groupId, memberId, partitions }, context) => {
+  const { shares } = services
+  const access = accessOf(services, context)
+  const { lockMs, renewEnabled } = services.shareSettings(groupId)
+  const results = partitions.map(async ({ topicId, partition: index, jobs }) => {
+    const partition = shares.locate(access, topicId, index)
+    if ("errorCode" in partition) return { errorCode: partition.errorCode, outcomes: [] }
+    if (jobs.some(({ action }) => !actions.includes(action))) return { errorCode: Errors.INVALID_REQUEST, outcomes: [] }
+    if (!renewEnabled && jobs.some(({ action }) => action === jobActions.renew))
+      return { errorCode: Errors.INVALID_RECORD_STATE, outcomes: [] }
+    const result = await shares.settle(groupId, partition, memberId, jobs)
+    return "errorCode" in result
+      ? { errorCode: result.errorCode, outcomes: [] }
+      : { errorCode: Errors.NONE, outcomes: result }
+  })
+  const reply = Promise.all(results).then((all) => ({ errorCode: Errors.NONE, lockMs, partitions: all }))
+  return { accepted: true, reply }
+})
+
+export const describeJobsHandler = handler(describeJobs, async (services, { groupId, partitions }, context) => {
+  const { shares, env } = services
+  const access = accessOf(services, context)
+  const deadlineMs = env.clock.monotonicMs() + examinationMs
+  const results = []
+  for (let at = 0; at < partitions.length; at += countedAtOnce) {
+    const counting = partitions.slice(at, at + countedAtOnce).map(async ({ topicId, partition: index }) => {
+      const partition = shares.locate(access, topicId, index, "describe")
+      if ("errorCode" in partition) return partition
+      return { errorCode: Errors.NONE, ...(await shares.countJobs(groupId, partition, deadlineMs)) }
+    })
+    results.push(...(await Promise.all(counting)))
+  }
+  const deadLetterTopic = services.shareSettings(groupId).queue?.deadLetterTopic ?? null
+  return { errorCode: Errors.NONE, deadLetterTopic, partitions: results }
+})

@@ -1,0 +1,85 @@
+/**
+ * Refuses changes of another broker's settings, and key stores that this broker cannot use, before the rest of the
+ * request is forwarded to the controller.
+ *
+ * The settings of a broker are changed through that broker, as in Apache Kafka. Only the broker that receives the
+ * request can check this. `complete` adds the refusals to the response of the controller. Source: Kafka's
+ * ConfigAdminManager.preprocess.
+ */
+import type { BrokerId } from "../../core/base/ids.js"
+import { Reader } from "../../core/base/reader.js"
+import { resourceTypes } from "../metadata/image.js"
+import { Errors } from "../../core/protocol/errors.js"
+import type { Api, RequestOf, ResponseOf } from "../../core/protocol/message.js"
+import { alterConfigs } from "../../core/protocol/messages/alter-configs.js"
+import { incrementalAlterConfigs } from "../../core/protocol/messages/incremental-alter-configs.js"
+import { encodeRequest, encodeResponse, responseBody } from "../../core/protocol/request-header.js"
+import type { ForwardedRequest } from "./request-dispatch.js"
+
+type AlterApi = typeof alterConfigs | typeof incrementalAlterConfigs
+type Resource = RequestOf<AlterApi>["resources"][number]
+type Answer = ResponseOf<AlterApi>["responses"][number]
+
+export interface CheckedRequest {
+  /** The rest of the request for the controller, header and body. Undefined: nothing is left. */
+  readonly request: Buffer | undefined
+  /** Returns the complete response, header and body. */
+  complete(answer: Buffer | undefined): Buffer
+}
+
+/** Undefined: nothing is refused. Errors: MalformedError. */
+export async function checkConfigRequest(
+  { header, bytes, bodyOffset }: ForwardedRequest,
+  nodeId: BrokerId,
+  problemWith: (changes: ReadonlyMap<string, string | null>) => Promise<string | undefined>,
+): Promise<CheckedRequest | undefined> {
+  const { apiKey, apiVersion, correlationId, clientId } = header
+  const api = [alterConfigs, incrementalAlterConfigs].find(({ key }) => key === apiKey) as AlterApi | undefined
+  if (api === undefined) return undefined
+  const asked = api.request.read(new Reader(bytes, bodyOffset), apiVersion) as RequestOf<AlterApi>
+  const refused = new Map(asked.resources.flatMap((resource) => refusal(resource, nodeId) ?? []))
+  const own = asked.resources.find(
+    ({ resourceType, resourceName }) => resourceType === resourceTypes.broker && resourceName === String(nodeId),
+  )
+  const errorMessage = own && (await problemWith(changesOf(own)))
+  if (own && errorMessage) refused.set(own, { ...own, errorCode: Errors.INVALID_REQUEST, errorMessage })
+  if (refused.size === 0) return undefined
+  const left = asked.resources.filter((resource) => !refused.has(resource))
+  return {
+    request:
+      left.length === 0
+        ? undefined
+        : withoutSize(encodeRequest(api as Api, apiVersion, correlationId, clientId, { ...asked, resources: left })),
+    complete: (answer) => {
+      const others = answer === undefined ? [] : answersIn(answer, api, apiVersion)
+      let next = 0
+      const responses = asked.resources.map((resource) => refused.get(resource) ?? others[next++]!)
+      return withoutSize(encodeResponse(api as Api, apiVersion, correlationId, { throttleTimeMs: 0, responses }))
+    },
+  }
+}
+
+const deleteOperation = 1
+
+const changesOf = ({ configs }: Resource): Map<string, string | null> =>
+  new Map(
+    configs.map((each) => [
+      each.name,
+      "configOperation" in each && each.configOperation === deleteOperation ? null : each.value,
+    ]),
+  )
+
+function refusal(resource: Resource, nodeId: BrokerId): [[Resource, Answer]] | undefined {
+  const { resourceType, resourceName } = resource
+  if (resourceType !== resourceTypes.broker || !/^\d+$/.test(resourceName) || Number(resourceName) === nodeId)
+    return undefined
+  const errorMessage = `Unexpected broker id, expected ${nodeId}, but received ${resourceName}`
+  return [[resource, { errorCode: Errors.INVALID_REQUEST, errorMessage, resourceType, resourceName }]]
+}
+
+function answersIn(answer: Buffer, api: AlterApi, version: number): readonly Answer[] {
+  const reader = responseBody(answer, api as Api, version)
+  return (api.response.read(reader, version) as ResponseOf<AlterApi>).responses
+}
+
+const withoutSize = (payloads: readonly unknown[]): Buffer => Buffer.concat(payloads as Buffer[]).subarray(4)

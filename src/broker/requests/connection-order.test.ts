@@ -1,0 +1,23 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import type { RecordThreads } from "../../core/env/env.js"
+import { batchOf, inBrokerWorld } from "../../programs/node/fixtures/broker-world.js"
+import { maxTimestampIfValid } from "../../core/protocol/batch-validator.js"
+import { Errors } from "../../core/protocol/errors.js"
+
+test("requests keep their order when other threads finish their checks in the opposite one", () =>
+  inBrokerWorld(async (t) => {
+    await t.createTopic("t", 1, { "ottla.flush.policy": "memory" })
+    const delaysMs = [30, 20, 10]
+    const recordThreads: RecordThreads = {
+      takes: () => true,
+      check: (batch, rules) => t.world.sleep(delaysMs.shift()!).then(() => maxTimestampIfValid(batch, rules)),
+    }
+    Object.assign(t.node.env, { recordThreads })
+    const compressed = (value: string, more = {}) => batchOf([value], { compression: "lz4", ...more })
+    const batches = [compressed("a"), "b", compressed("in the future", { timestamp: 9e12 }), compressed("c")]
+    const answers = Promise.all(batches.map((batch) => t.produce(batch)))
+    assert.equal((await t.offsetAt(-1)).offset, 3)
+    assert.equal((await answers)[2]!.errorCode, Errors.INVALID_TIMESTAMP)
+    assert.deepEqual([await t.readAll(), delaysMs], [["a", "b", "c"], []])
+  }))

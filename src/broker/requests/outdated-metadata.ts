@@ -1,0 +1,160 @@
+/**
+ * Sends clients to other brokers while this broker gets no metadata, because of its disk or its link to the controller.
+ *
+ * Such a broker would not learn that it has lost its leaderships, and its clients would wait for their time limits. So
+ * it asks the other brokers. In a cluster without a controller none knows more, and all go on serving.
+ * This only refuses requests. No acknowledgement depends on it.
+ */
+import type { BrokerId, Offset } from "../../core/base/ids.js"
+import type { Env } from "../../core/env/env.js"
+import { backoffMs, Pauses } from "../../core/env/waiting.js"
+import type { BrokerPeers } from "../../core/net/broker-peers.js"
+import { PeerError } from "../../core/net/peer.js"
+import type { ResponseOf } from "../../core/protocol/message.js"
+import { describeLeaderships } from "../../core/protocol/messages/describe-leaderships.js"
+import type { Partition } from "../replication/partition.js"
+import type { PublishedMetadata } from "./published-metadata.js"
+
+/** Pauses between two questions. */
+const askMsMin = 50
+const askMsMax = 500
+const answerMs = 1000
+/** Brokers that are asked at the same time, because one of them may be unreachable. */
+const askedMax = 2
+/** How long a request waits until this broker has received the newer metadata. */
+const catchUpMs = 100
+
+export interface OutdatedMetadataOptions {
+  readonly env: Env
+  readonly nodeId: BrokerId
+  readonly metadata: PublishedMetadata
+  readonly peers: BrokerPeers
+  readonly partitions: () => Iterable<Partition>
+  /** Whether this broker may be missing metadata. */
+  readonly isInDoubt: () => boolean
+  /** False: this broker cannot store metadata, so the controller moves all leaderships that it can. */
+  readonly takesMetadata: () => boolean
+  /** Partitions were superseded, or no longer are. */
+  readonly onChanged: () => void
+  readonly onBroken: (error: unknown) => void
+}
+
+export class OutdatedMetadata {
+  /** The newest offset that another broker has reported during this doubt. */
+  #newestOffset: Offset = -1
+  readonly #asked = new Set<BrokerId>()
+  readonly #pauses: Pauses
+  #isWatching = false
+  /** Monotonic time of the last answer, or of the start of the doubt. */
+  #answeredMs = 0
+  #isAssumed = false
+
+  constructor(private readonly options: OutdatedMetadataOptions) {
+    this.#pauses = new Pauses(options.env.timers)
+  }
+
+  get isInDoubt(): boolean {
+    return this.options.metadata.image.brokers.size > 1 && this.options.isInDoubt()
+  }
+
+  get isOutdated(): boolean {
+    return this.#isAssumed || this.options.metadata.image.offset < this.#newestOffset
+  }
+
+  /**
+   * False: a request for leaders must close its connection. No error code makes all clients ask another broker.
+   */
+  async catchesUp(request: { closingReason?: string | undefined }): Promise<boolean> {
+    await this.options.metadata.until(() => !this.isOutdated, catchUpMs)
+    if (this.isOutdated) request.closingReason = "other brokers have newer metadata"
+    return !this.isOutdated
+  }
+
+  /** To be called regularly. */
+  check(): void {
+    if (!this.#isWatching && this.options.isInDoubt()) this.#watch().catch(this.options.onBroken)
+  }
+
+  /** A new image is published. */
+  onMetadata(): void {
+    if (!this.isOutdated) this.#forget()
+  }
+
+  stop(): void {
+    this.#pauses.end()
+    this.options.peers.close()
+  }
+
+  async #watch(): Promise<void> {
+    const { env, nodeId, metadata, isInDoubt, peers, onBroken } = this.options
+    this.#isWatching = true
+    this.#answeredMs = env.clock.monotonicMs()
+    for (let round = 1; !this.#pauses.isOver && isInDoubt(); round++) {
+      if (env.clock.monotonicMs() - this.#answeredMs > 2 * answerMs) this.#assumeIfUnfit()
+      const others = [...metadata.image.brokers.keys()].filter((id) => id !== nodeId)
+      for (let turn = 0; turn < Math.min(askedMax, others.length); turn++)
+        this.#ask(others[(round * askedMax + turn) % others.length]!).catch(onBroken)
+      await this.#pauses.pause(backoffMs(round, askMsMin, askMsMax))
+    }
+    this.#isWatching = false
+    peers.close()
+    if (!this.#pauses.isOver) this.#forget()
+  }
+
+  async #ask(brokerId: BrokerId): Promise<void> {
+    if (this.#asked.has(brokerId)) return
+    this.#asked.add(brokerId)
+    try {
+      const request = { brokerId: this.options.nodeId, metadataOffset: this.#knownOffset }
+      const answer = await this.options.peers
+        .of(brokerId)
+        ?.request(describeLeaderships, request, { timeoutMs: answerMs })
+      if (answer === undefined) return
+      this.#answeredMs = this.options.env.clock.monotonicMs()
+      if (this.#isAssumed) this.#forget()
+      const isNews = answer.response.metadataOffset > Math.max(request.metadataOffset, this.#knownOffset)
+      if (isNews && this.#isWatching && !this.#pauses.isOver) this.#learn(answer.response)
+      answer.release()
+    } catch (error) {
+      if (!(error instanceof PeerError)) throw error
+    } finally {
+      this.#asked.delete(brokerId)
+    }
+  }
+
+  get #knownOffset(): Offset {
+    return Math.max(this.#newestOffset, this.options.metadata.image.offset)
+  }
+
+  #learn({ metadataOffset, topics }: ResponseOf<typeof describeLeaderships>): void {
+    const { env, metadata } = this.options
+    if (!this.isOutdated)
+      env.log.log("warn", "other brokers have newer metadata: this broker sends its clients to them", {
+        offset: metadata.image.offset,
+        newestOffset: metadataOffset,
+      })
+    this.#newestOffset = metadataOffset
+    const led = new Map(topics.map(({ topicId, partitions }) => [topicId, new Set(partitions)]))
+    this.#supersede(({ topicId, partition }) => led.get(topicId)?.has(partition) !== true)
+  }
+
+  /** Without file descriptors, a broker can neither store metadata nor ask another one. */
+  #assumeIfUnfit(): void {
+    if (this.isOutdated || this.options.takesMetadata()) return
+    this.#isAssumed = true
+    this.options.env.log.log("warn", "this broker can neither store nor ask for metadata: it sends its clients away")
+    this.#supersede(({ state }) => state.isr.length > 1)
+  }
+
+  #forget(): void {
+    if (this.#newestOffset === -1 && !this.#isAssumed) return
+    this.#isAssumed = false
+    this.#newestOffset = -1
+    this.#supersede(() => false)
+  }
+
+  #supersede(isLedElsewhere: (partition: Partition) => boolean): void {
+    for (const partition of this.options.partitions()) partition.supersede(isLedElsewhere(partition))
+    this.options.onChanged()
+  }
+}

@@ -1,0 +1,383 @@
+/**
+ * Compacts one log: reads the keys of its dirty part, and then writes its segments again without the records that have
+ * a newer one with the same key.
+ *
+ * Appends and reads continue meanwhile. Only the replacement of finished segments waits for other background work of
+ * the log. After an interruption each segment is either as it was or compacted, and the next run begins at the same
+ * first dirty offset.
+ */
+import type { Env } from "../../../core/env/env.js"
+import { batchLastOffset, batchProducerId, isControlBatch, isTransactionalBatch } from "../../../core/protocol/batch-header.js"
+import { type LogCommon, nothing } from "../log-common.js"
+import type { LogMemory } from "../log-memory.js"
+import type { Segment } from "../segment.js"
+import type { SegmentDeletion } from "../segment-deletion.js"
+import type { SegmentIndexes } from "../segment-indexes.js"
+import type { AbortedTransaction } from "../transaction-index.js"
+import { BatchCleaner, type LastBatch, markerType } from "./batch-cleaner.js"
+import { BatchReader } from "./batch-reader.js"
+import { type CleaningPlan, firstDirtyOffsetOf, fitsBehind, planCleaning } from "./cleanable.js"
+import { CleaningPace } from "./cleaning-pace.js"
+import { KeyMap } from "./key-map.js"
+import { keysOf } from "./keys-of-batch.js"
+import { CleanedSegment, CleaningStopped, removeCleanedFiles, replaceSegments } from "./segment-replacement.js"
+import { TransactionWalk } from "./transaction-walk.js"
+
+/**
+ * A file is synced after this number of bytes. One sync of a whole segment would delay the syncs of other logs by
+ * seconds.
+ */
+export const syncedBytesMax = 512 * 1024
+
+export interface CleaningSettings {
+  /** `log.cleaner.dedupe.buffer.size` */
+  readonly keyBytesMax: number
+  /** `log.cleaner.io.buffer.load.factor` */
+  readonly keyLoadFactor: number
+  /** `log.cleaner.io.buffer.size` */
+  readonly chunkBytes: number
+  /** `log.cleaner.io.max.bytes.per.second` */
+  readonly bytesPerSecond: number
+}
+
+export interface CleaningResult {
+  readonly firstDirtyOffset: number
+  /** Everything below is compacted now. */
+  readonly endOffset: number
+  readonly bytesRead: number
+  /** Size of the compacted segments before and after the run. */
+  readonly bytesBefore: number
+  readonly bytesAfter: number
+  readonly keys: number
+  readonly tookMs: number
+}
+
+export interface CompactedParts {
+  readonly common: LogCommon
+  readonly indexes: SegmentIndexes
+  readonly memory: LogMemory
+  readonly deletion: SegmentDeletion
+  /** Resolves when all earlier appends are on the disk, or cannot be. */
+  readonly flush: () => Promise<boolean>
+  /** Records from here on may still be removed or aborted. */
+  readonly stableOffset: () => number
+  /** The aborted transactions with records in `[from, to)`. */
+  readonly abortedTransactions: (from: number, to: number) => Aborted | Promise<Aborted>
+}
+
+type Aborted = readonly AbortedTransaction[]
+
+export class LogCompaction {
+  /** No plan goes beyond it, because a backup reads the log. */
+  endOffsetMax = Number.POSITIVE_INFINITY
+  #areGapsStored = false
+  #isStopped = false
+  /** Number of truncations before the last plan. After another one, the plan is useless. */
+  #truncations = 0
+  #running: Promise<unknown> = Promise.resolve()
+
+  constructor(private readonly parts: CompactedParts) {}
+
+  /** The log is being closed or deleted. */
+  get isStopped(): boolean {
+    return this.#isStopped
+  }
+
+  /** Returns what the next run would do. Rejects with DiskError if a segment cannot be read. */
+  plan(nowMs: number): Promise<CleaningPlan> {
+    return this.#tracked(this.#plan(nowMs))
+  }
+
+  async #plan(nowMs: number): Promise<CleaningPlan> {
+    const { common, deletion } = this.parts
+    this.#truncations = common.truncations
+    // A start may open the log before it knows the topic's policy, and would take a gap for an incomplete write.
+    if (!this.#areGapsStored && common.firstDirtyOffset === 0 && common.segments.length > 1) {
+      await common.home.checkpoint()
+      this.#areGapsStored = true
+    }
+    await deletion.sizeBytes()
+    const { config, logStartOffset, logEndOffset } = common
+    const firstDirtyOffset = firstDirtyOffsetOf(common.firstDirtyOffset, logStartOffset, logEndOffset)
+    const segments = [...common.segments]
+    for (const segment of segments.slice(0, -1)) await this.#knowTimestamps(segment)
+    // The indexes and the producer snapshot of a full segment are written soon after it.
+    const unfinished = segments.find((segment) => !segment.indexesDurable) ?? common.active
+    return planCleaning(
+      {
+        segments: segments.map(({ baseOffset, size, maxTimestamp, rollTimestamp }) => ({
+          baseOffset,
+          size: Math.max(0, size),
+          maxTimestamp,
+          firstTimestamp: rollTimestamp,
+        })),
+        firstDirtyOffset,
+        stableOffset: Math.min(this.parts.stableOffset(), unfinished.baseOffset, common.keptFrom, this.endOffsetMax),
+        config,
+      },
+      nowMs,
+    )
+  }
+
+  /** Reads the timestamps that the limits of the topic need. */
+  async #knowTimestamps(segment: Segment): Promise<void> {
+    const { common, indexes } = this.parts
+    const { minCompactionLagMs, maxCompactionLagMs } = common.config
+    if (segment.size === 0) return
+    if (minCompactionLagMs > 0 && !segment.timestampKnown)
+      await common.withFile(segment, (file) => indexes.load(segment, file))
+    if (maxCompactionLagMs < Number.MAX_SAFE_INTEGER && segment.rollTimestamp < 0)
+      await common.withFile(segment, (file) => indexes.readRollTimestamp(segment, file))
+  }
+
+  /**
+   * Carries out the last plan, as far as the keys fit into memory.
+   *
+   * Errors: `CleaningStopped` if the log was closed or truncated; `UnreadableBatch` and `MalformedError` if records are
+   * damaged; `OversizedBatch`; `DiskError`.
+   */
+  run(plan: CleaningPlan, settings: CleaningSettings): Promise<CleaningResult> {
+    const check = () => this.#check()
+    return this.#tracked(new CleaningRun(this.parts, plan, settings, check).run())
+  }
+
+  /** Errors: CleaningStopped if the run must not continue. */
+  #check(): void {
+    const { common } = this.parts
+    if (this.#isStopped || common.offlineReason !== undefined) throw new CleaningStopped("the log is being closed")
+    if (common.truncations !== this.#truncations) throw new CleaningStopped("the log was truncated")
+  }
+
+  #tracked<T>(work: Promise<T>): Promise<T> {
+    this.#running = work.then(nothing, nothing)
+    return work
+  }
+
+  /** Resolves when no run of this log accesses the disk. None will start. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    await this.#running
+  }
+}
+
+class CleaningRun {
+  readonly #env: Env
+  readonly #pace: CleaningPace
+  #bytesRead = 0
+
+  constructor(
+    readonly parts: CompactedParts,
+    readonly plan: CleaningPlan,
+    readonly settings: CleaningSettings,
+    /** Throws `CleaningStopped` if the run must not continue. */
+    readonly check: () => void,
+  ) {
+    this.#env = parts.common.home.env
+    this.#pace = new CleaningPace(this.#env, () => settings.bytesPerSecond)
+  }
+
+  async run(): Promise<CleaningResult> {
+    const { common, flush } = this.parts
+    const { firstDirtyOffset, endOffset } = this.plan
+    const beganMs = this.#env.clock.monotonicMs()
+    this.check()
+    await removeCleanedFiles(common)
+    if (common.syncedOffset < endOffset) await flush()
+    this.check()
+    const keys = new KeyMap(
+      firstDirtyOffset,
+      {
+        bytesMax: this.settings.keyBytesMax,
+        loadFactor: this.settings.keyLoadFactor,
+        keysMost: endOffset - firstDirtyOffset,
+      },
+      this.#env.random,
+    )
+    const mappedEnd = await this.#mapKeys(keys)
+    const sources = common.segments.filter(({ baseOffset }) => baseOffset < mappedEnd)
+    const bytesBefore = sources.reduce((total, { size }) => total + size, 0)
+    const bytesAfter = await this.#clean(sources, keys, mappedEnd)
+    this.check()
+    common.cleanedTo(mappedEnd)
+    return {
+      firstDirtyOffset,
+      endOffset: mappedEnd,
+      bytesRead: this.#bytesRead,
+      bytesBefore,
+      bytesAfter,
+      keys: keys.size,
+      tookMs: this.#env.clock.monotonicMs() - beganMs,
+    }
+  }
+
+  /** Reads the keys of the dirty part. Returns the offset up to which they fit into memory. */
+  async #mapKeys(keys: KeyMap): Promise<number> {
+    const { common } = this.parts
+    const { firstDirtyOffset, endOffset } = this.plan
+    const transactions = new TransactionWalk(await this.parts.abortedTransactions(firstDirtyOffset, endOffset))
+    const { segments } = common
+    for (const [index, segment] of segments.entries()) {
+      if (segment.baseOffset >= endOffset) break
+      if (segments[index + 1]!.baseOffset <= firstDirtyOffset) continue
+      let mappedEnd = -1
+      await this.#readBatches(segment, (chunk, at, end) => {
+        const lastOffset = batchLastOffset(chunk, at)
+        if (isControlBatch(chunk, at)) {
+          transactions.passMarker(batchProducerId(chunk, at), markerType(chunk.subarray(at, end)), lastOffset)
+          return true
+        }
+        if (transactions.passRecords(batchProducerId(chunk, at), isTransactionalBatch(chunk, at), lastOffset))
+          return true
+        if (lastOffset < firstDirtyOffset) return true
+        mappedEnd = keysOf(chunk, at, end, firstDirtyOffset, keys)
+        return mappedEnd < 0
+      })
+      if (mappedEnd >= 0) return mappedEnd
+    }
+    return endOffset
+  }
+
+  /** Calls `visit` with each batch of the segment, until it returns false. */
+  async #readBatches(
+    segment: Segment,
+    visit: (chunk: Buffer, at: number, end: number, isLast: boolean) => boolean,
+    chunkRead: () => Promise<void> = async () => {},
+  ): Promise<void> {
+    const { common } = this.parts
+    await common.withFile(segment, async (file) => {
+      const range = { from: 0, end: segment.writtenBytes, fromOffset: segment.baseOffset }
+      const reader = new BatchReader(file, range, this.settings.chunkBytes)
+      for (;;) {
+        this.check()
+        const chunk = await reader.chunk()
+        if (chunk === undefined) return
+        // A truncation may have shortened the file.
+        this.check()
+        const from = reader.position
+        this.#pace.begin()
+        for (let at = 0; at < chunk.length; ) {
+          if (this.#pace.isOver) await this.#pace.rest()
+          const end = reader.next(chunk, at)
+          if (end < 0) break
+          if (!visit(chunk, at, end, reader.position === reader.end)) return
+          at = end
+        }
+        this.#bytesRead += reader.position - from
+        await chunkRead()
+        await this.#pace.spend(reader.position - from, this.check)
+      }
+    })
+  }
+
+  /** Writes the segments again, and returns their new size. Small neighbours become one segment. */
+  async #clean(sources: readonly Segment[], keys: KeyMap, mappedEnd: number): Promise<number> {
+    const { common } = this.parts
+    const { config } = common
+    // The log start offset may not be on the disk yet, so aborted records below it may be readable after a crash.
+    const transactions = new TransactionWalk(
+      await this.parts.abortedTransactions(common.segments[0]!.baseOffset, this.plan.endOffset),
+    )
+    let bytesAfter = 0
+    for (let next = 0; next < sources.length; ) {
+      const batches = new BatchCleaner({
+        keys,
+        mappedEnd,
+        transactions,
+        lastBatches: this.#lastBatches(),
+        nowMs: this.#env.clock.wallMs(),
+        deleteRetentionMs: config.deleteRetentionMs,
+        epochAt: (offset) => common.epochs.epochAt(offset),
+      })
+      const cleaned = await CleanedSegment.create(common, sources[next]!)
+      const group: Segment[] = []
+      let isReplaced = false
+      try {
+        for (let joins = true; joins; next++) {
+          const source = sources[next]!
+          joins = await this.#cleanSegment(source, sources[next + 1], batches, cleaned)
+          group.push(source)
+        }
+        for (const transaction of transactions.takeKept()) cleaned.segment.addAborted(transaction)
+        await cleaned.finish()
+        await common.serially(async () => {
+          this.check()
+          if (!group.every((segment) => common.segments.includes(segment)))
+            throw new CleaningStopped("retention deleted a segment")
+          await replaceSegments(this.parts, group, cleaned)
+          isReplaced = true
+        })
+      } finally {
+        if (!isReplaced && common.offlineReason === undefined) await cleaned.discard()
+        else if (!isReplaced) cleaned.close()
+      }
+      bytesAfter += cleaned.segment.size
+    }
+    return bytesAfter
+  }
+
+  /** Returns whether the next segment is written to the same file. */
+  async #cleanSegment(
+    source: Segment,
+    next: Segment | undefined,
+    batches: BatchCleaner,
+    cleaned: CleanedSegment,
+  ): Promise<boolean> {
+    const { common } = this.parts
+    const { config } = common
+    const { segment } = cleaned
+    const joins = (moreBytes: number): boolean => {
+      if (next === undefined) return false
+      const following = common.segments[common.segments.indexOf(next) + 1]
+      const indexBytes = Math.max(segment.offsetIndex!.bytes, segment.timeIndex!.bytes)
+      return fitsBehind(
+        { baseOffset: segment.baseOffset, size: segment.size + moreBytes, indexBytes },
+        { size: next.size, endOffset: following?.baseOffset ?? common.logEndOffset },
+        config,
+      )
+    }
+    let result: boolean | undefined
+    let pieces: Buffer[] = []
+    let unsyncedBytes = 0
+    await this.#readBatches(
+      source,
+      (chunk, at, end, isLast) => {
+        if (isLast) result = joins(end - at)
+        // The last batch of a file stays, without records if necessary. So the file tells which offsets it replaces.
+        const batch = batches.clean(chunk, at, end, result === false)
+        if (batch === undefined) return true
+        segment.appendBatch(batch, 0, batch.length, config.indexIntervalBytes)
+        addPiece(pieces, batch)
+        return true
+      },
+      async () => {
+        if (pieces.length === 0) return
+        const written = pieces
+        pieces = []
+        await cleaned.write(written)
+        const bytes = written.reduce((total, { length }) => total + length, 0)
+        unsyncedBytes += bytes
+        if (unsyncedBytes >= syncedBytesMax) {
+          await cleaned.file.sync()
+          unsyncedBytes = 0
+        }
+        await this.#pace.spend(bytes, this.check)
+      },
+    )
+    return result ?? joins(0)
+  }
+
+  #lastBatches(): Map<number, LastBatch> {
+    const last = new Map<number, LastBatch>()
+    for (const { producerId, producerEpoch, batches } of this.parts.common.producers.entries())
+      last.set(producerId, { producerEpoch, lastOffset: batches.at(-1)?.lastOffset ?? -1 })
+    return last
+  }
+}
+
+/** Adds a batch to a gathered write. Neighbours in the same memory become one piece. */
+function addPiece(pieces: Buffer[], batch: Buffer): void {
+  const last = pieces[pieces.length - 1]
+  if (last !== undefined && last.buffer === batch.buffer && last.byteOffset + last.length === batch.byteOffset)
+    pieces[pieces.length - 1] = Buffer.from(last.buffer, last.byteOffset, last.length + batch.length)
+  else pieces.push(batch)
+}

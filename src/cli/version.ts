@@ -1,2 +1,0 @@
-/** The version that the command reports. */
-export { version } from "../gateway/version.js"

@@ -1,0 +1,147 @@
+/**
+ * The partitions that are assigned to a kafkajs consumer: where each one continues, and which are paused.
+ *
+ * Pauses and seeks of the program also apply to partitions that are assigned later.
+ */
+import type { GroupConsumer } from "../consumer/group/group-consumer.js"
+import type { TopicPartitions } from "./consumer-types.js"
+import type { OffsetCommits, Resolved } from "./offset-commits.js"
+import { PausedPartitions } from "./paused-partitions.js"
+
+export interface AssignedPartition extends Resolved {
+  /** The partition is lost, or the program has called `seek`. The current batch is outdated. */
+  isStale: boolean
+  /** Processing of the current batch. */
+  work: Promise<void> | undefined
+  /** How often the program's function has failed in a row. */
+  failures: number
+}
+
+export type SeekTarget = bigint | "earliest" | "latest"
+
+interface Place {
+  readonly topic: string
+  readonly partition: number
+}
+
+const keyOf = (topic: string, partition: number): string => `${topic}/${partition}`
+
+/** False: the partition is not assigned, or another member is waiting for it. */
+export const isKept = (core: GroupConsumer, { topic, partition }: Place): boolean =>
+  core.awaitedForMs(topic, partition) === 0
+
+export class AssignedPartitions {
+  readonly #assigned = new Map<string, AssignedPartition>()
+  readonly #paused = new PausedPartitions()
+  /** Targets of `seek` for partitions that are not assigned yet. */
+  readonly #sought = new Map<string, SeekTarget>()
+
+  constructor(private readonly offsets: OffsetCommits) {}
+
+  get all(): AssignedPartition[] {
+    return [...this.#assigned.values()]
+  }
+
+  get(topic: string, partition: number): AssignedPartition | undefined {
+    return this.#assigned.get(keyOf(topic, partition))
+  }
+
+  isPaused({ topic, partition }: Place): boolean {
+    return this.#paused.has(topic, partition)
+  }
+
+  /** `beginnings`: for each topic, whether it is read from the beginning if no offset is committed. */
+  async add(core: GroupConsumer, partitions: readonly Place[], beginnings: ReadonlyMap<string, boolean>) {
+    const untouched = partitions.filter(({ topic, partition }) => {
+      const key = keyOf(topic, partition)
+      const assigned: AssignedPartition = {
+        ...{ topic, partition, resolved: undefined, count: 0 },
+        ...{ isStale: false, work: undefined, failures: 0 },
+      }
+      this.#assigned.set(key, assigned)
+      if (this.isPaused(assigned)) core.pause(topic, partition)
+      const sought = this.#sought.get(key)
+      this.#sought.delete(key)
+      if (sought !== undefined) this.#moveTo(core, assigned, sought)
+      return sought === undefined
+    })
+    await this.#applyBeginnings(core, untouched, beginnings)
+  }
+
+  /**
+   * The client has one `from` for all topics, which is "earliest" if any topic starts there. So partitions of the other
+   * topics are moved to their end if no offset is committed.
+   */
+  async #applyBeginnings(
+    core: GroupConsumer,
+    partitions: readonly Place[],
+    beginnings: ReadonlyMap<string, boolean>,
+  ): Promise<void> {
+    const values = [...beginnings.values()]
+    if (values.every(Boolean) || !values.some(Boolean)) return
+    const atEnd = partitions.filter(({ topic }) => beginnings.get(topic) === false)
+    // No records may be returned before the start position is known.
+    for (const { topic, partition } of atEnd) core.pause(topic, partition)
+    const committed = await core.committed()
+    for (const { topic, partition } of atEnd) {
+      if (committed.some((each) => each.topic === topic && each.partition === partition && each.offset < 0n))
+        core.seek(topic, partition, "latest")
+      if (!this.#paused.has(topic, partition)) core.resume(topic, partition)
+    }
+  }
+
+  /**
+   * Waits for the current batches of these partitions. `isLost`: other members have them already, so nothing is
+   * committed.
+   */
+  async remove(core: GroupConsumer, partitions: readonly Place[], isLost: boolean): Promise<void> {
+    const going = partitions.flatMap(({ topic, partition }) => this.get(topic, partition) ?? [])
+    if (isLost) for (const each of going) each.isStale = true
+    await Promise.all(going.map(({ work }) => work))
+    if (!isLost) await this.offsets.commit(core, going)
+    for (const { topic, partition } of going) this.#assigned.delete(keyOf(topic, partition))
+  }
+
+  clear(): void {
+    this.#assigned.clear()
+  }
+
+  seek(core: GroupConsumer | undefined, topic: string, partition: number, to: SeekTarget): void {
+    const assigned = this.get(topic, partition)
+    if (core === undefined || assigned === undefined || !isKept(core, assigned)) {
+      this.#sought.set(keyOf(topic, partition), to)
+      return
+    }
+    if (assigned.work !== undefined) assigned.isStale = true
+    this.#moveTo(core, assigned, to)
+  }
+
+  #moveTo(core: GroupConsumer, assigned: AssignedPartition, to: SeekTarget): void {
+    core.seek(assigned.topic, assigned.partition, to)
+    const isCommitted = typeof to === "bigint" && this.offsets.isAutomatic
+    assigned.resolved = isCommitted ? to : undefined
+    assigned.count = isCommitted ? 1 : 0
+    if (isCommitted) void this.offsets.commit(core, [assigned])
+  }
+
+  pause(core: GroupConsumer | undefined, topics: readonly { topic: string; partitions?: number[] }[]): void {
+    this.#paused.add(topics)
+    if (core === undefined) return
+    for (const each of this.#assigned.values())
+      if (this.isPaused(each) && isKept(core, each)) core.pause(each.topic, each.partition)
+  }
+
+  resume(core: GroupConsumer | undefined, topics: readonly { topic: string; partitions?: number[] }[]): void {
+    this.#paused.remove(topics)
+    if (core === undefined) return
+    for (const each of this.#assigned.values())
+      if (each.work === undefined && !this.isPaused(each) && isKept(core, each)) core.resume(each.topic, each.partition)
+  }
+
+  paused(): TopicPartitions[] {
+    const found = new Map<string, number[]>()
+    for (const each of this.#assigned.values())
+      if (this.isPaused(each)) found.set(each.topic, [...(found.get(each.topic) ?? []), each.partition])
+    return [...found].map(([topic, partitions]) => ({ topic, partitions }))
+  }
+}

@@ -1,0 +1,223 @@
+/**
+ * Reads batches and passes them to the program's `eachMessage` or `eachBatch`.
+ *
+ * Invariant: at most one batch of a partition is processed at a time. The client sends heartbeats by itself.
+ * `heartbeat()` shows progress, and throws if the group waits too long.
+ */
+import type { GroupConsumer } from "../consumer/group/group-consumer.js"
+import type { ConsumerRecord } from "../consumer/record.js"
+import { BrokerError, ClosedError } from "../errors.js"
+import type { Clock } from "../../core/env/env.js"
+import { deferred } from "../../core/env/waiting.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { type AssignedPartition, type AssignedPartitions, isKept } from "./assigned-partitions.js"
+import { type Batch, batchOf } from "./batch.js"
+import type { consumerEvents } from "./consumer-events.js"
+import type { ConsumerRunConfig, EachBatchPayload, TopicPartitionOffsetAndMetadata } from "./consumer-types.js"
+import { KafkaJSProtocolError } from "./errors.js"
+import type { Events } from "./events.js"
+import { clientFailure, type Failure, functionFailure } from "./failures.js"
+import { type Logger, logThrown } from "./logger.js"
+import { messageOf } from "./messages.js"
+import { type OffsetCommits, uncommitted } from "./offset-commits.js"
+
+/** Largest number of messages in a batch. */
+const batchMessagesMax = 2_000
+
+export interface BatchProcessingParts {
+  readonly core: GroupConsumer
+  readonly config: ConsumerRunConfig
+  readonly partitions: AssignedPartitions
+  readonly offsets: OffsetCommits
+  readonly events: Events<typeof consumerEvents>
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly rebalanceTimeoutMs: number
+  /** Aborted when the consumer is stopped. */
+  readonly signal: AbortSignal
+  /** Methods of the consumer that are also offered to the program's functions. */
+  readonly commitOffsets: (offsets: TopicPartitionOffsetAndMetadata[]) => Promise<void>
+  readonly pause: (topic: string, partition: number) => () => void
+}
+
+export class BatchProcessing {
+  constructor(private readonly parts: BatchProcessingParts) {}
+
+  /** Processes batches until the consumer is stopped or something fails. */
+  async run(): Promise<Failure | undefined> {
+    const { core, config, partitions, offsets, signal } = this.parts
+    const concurrency = Math.max(1, config.partitionsConsumedConcurrently ?? 1)
+    const inWork = new Set<Promise<void>>()
+    let failure: Failure | undefined
+    let previous: AssignedPartition | undefined
+    while (!signal.aborted && failure === undefined) {
+      if (inWork.size >= concurrency) {
+        await Promise.race(inWork)
+        continue
+      }
+      let records: ConsumerRecord[]
+      try {
+        records = await this.#poll(previous)
+      } catch (error) {
+        if (error instanceof ClosedError) break
+        failure = clientFailure(error)
+        break
+      }
+      const first = records[0]
+      const assigned = first === undefined ? undefined : partitions.get(first.topic, first.partition)
+      previous = assigned
+      if (assigned === undefined) {
+        await offsets.commitIfDue(core, partitions.all)
+        continue
+      }
+      // The next poll must not return this partition before its batch is processed. Without concurrency there is no
+      // such poll, and the client can read ahead.
+      if (concurrency > 1) core.pause(assigned.topic, assigned.partition)
+      // It is set before the program is called, because the program may seek at once.
+      const { promise: work, resolve: finished } = deferred()
+      assigned.work = work
+      inWork.add(work)
+      void this.#process(assigned, records)
+        .then(
+          () => {
+            assigned.failures = 0
+          },
+          (thrown: unknown) => {
+            if (thrown instanceof Rebalancing) return
+            assigned.failures++
+            failure ??= functionFailure(thrown, assigned.failures)
+          },
+        )
+        .then(() => {
+          inWork.delete(work)
+          finished()
+        })
+    }
+    await Promise.all(inWork)
+    return failure
+  }
+
+  /** Prefers other partitions than the previous one. The client would stay with a partition while it has records. */
+  #poll(previous: AssignedPartition | undefined): Promise<ConsumerRecord[]> {
+    const { core, signal } = this.parts
+    const isSkipped = previous !== undefined && previous.work === undefined && !this.#isOver(previous)
+    if (isSkipped) core.pause(previous.topic, previous.partition)
+    // The call chooses among the fetched records before it returns.
+    const polling = core.poll({ max: batchMessagesMax, signal, timeoutMs: 500 })
+    if (isSkipped) core.resume(previous.topic, previous.partition)
+    return polling
+  }
+
+  async #process(assigned: AssignedPartition, records: readonly ConsumerRecord[]): Promise<void> {
+    const { core, partitions, offsets, events, clock } = this.parts
+    const { topic, partition } = assigned
+    const messages = records.map(messageOf)
+    const first = records[0]!.offset
+    const last = records.at(-1)!.offset
+    // The log was truncated, and these messages replace some that were resolved.
+    if (assigned.resolved !== undefined && assigned.resolved > first) assigned.resolved = first
+    const next = () => (assigned.resolved !== undefined && assigned.resolved > first ? assigned.resolved : first)
+    const batch = batchOf(topic, partition, messages, core.lag(topic, partition) ?? 0)
+    const payload = {
+      ...{ topic, partition, highWatermark: batch.highWatermark, batchSize: messages.length },
+      ...{ offsetLag: batch.offsetLag(), offsetLagLow: batch.offsetLagLow() },
+      ...{ firstOffset: batch.firstOffset() ?? "", lastOffset: batch.lastOffset() },
+    }
+    const startMs = clock.monotonicMs()
+    try {
+      events.emit("consumer.start_batch_process", payload)
+      await this.#callProgram(assigned, batch)
+      const duration = Math.round(clock.monotonicMs() - startMs)
+      events.emit("consumer.end_batch_process", { ...payload, duration })
+    } finally {
+      // Messages that were not resolved are read again: here, or by the next member that has the partition.
+      const isCurrent = isKept(core, assigned) && partitions.get(topic, partition) === assigned && !assigned.isStale
+      const position = isCurrent ? core.position(topic, partition) : undefined
+      // The log was truncated during this batch, and reading continues at its new end.
+      if (position !== undefined && position <= last) assigned.resolved = position
+      else if (isCurrent && next() <= last) core.seek(topic, partition, next())
+      if (isCurrent) await offsets.commitIfDue(core, partitions.all, true)
+      assigned.work = undefined
+      if (partitions.get(topic, partition) === assigned) {
+        assigned.isStale = false
+        if (isKept(core, assigned) && !partitions.isPaused(assigned)) core.resume(topic, partition)
+      }
+    }
+  }
+
+  async #callProgram(assigned: AssignedPartition, batch: Batch): Promise<void> {
+    const { core, config, partitions, offsets, rebalanceTimeoutMs, signal, commitOffsets } = this.parts
+    const { topic, partition } = assigned
+    const { eachBatch, eachMessage, eachBatchAutoResolve = true } = config
+    const pause = () => this.parts.pause(topic, partition)
+    const heartbeat = async () => {
+      core.keepAlive()
+      // Other members wait for this partition. A message that takes too long is given up and read again by the next
+      // member.
+      if (core.awaitedForMs(topic, partition) > rebalanceTimeoutMs / 2) throw new Rebalancing(topic, partition)
+    }
+    const call = async <Payload>(run: (payload: Payload) => unknown, offset: string | null, payload: Payload) => {
+      try {
+        await run(payload)
+      } catch (thrown) {
+        const what = `${eachBatch === undefined ? "eachMessage" : "eachBatch"} has failed`
+        if (!(thrown instanceof Rebalancing)) logThrown(this.parts.logger, what, thrown, { topic, partition, offset })
+        throw thrown
+      }
+    }
+    if (eachBatch !== undefined) {
+      /** The program reports its progress, so it can leave the batch without repeating messages. */
+      let resolvesOffsets = !eachBatchAutoResolve
+      /** The program may have left the batch early. Resolving the rest would skip these messages. */
+      let isToldToEnd = false
+      const tellToEnd = (shouldEnd: boolean): boolean => {
+        isToldToEnd ||= shouldEnd
+        return shouldEnd
+      }
+      await call<EachBatchPayload>(eachBatch, batch.firstOffset(), {
+        ...{ batch, heartbeat, pause },
+        resolveOffset: (offset) => {
+          core.keepAlive()
+          resolvesOffsets = true
+          resolve(assigned, offset)
+        },
+        commitOffsetsIfNecessary: (given) =>
+          given === undefined
+            ? offsets.commitIfDue(core, partitions.all)
+            : commitOffsets(
+                given.topics.flatMap((each) => each.partitions.map((one) => ({ topic: each.topic, ...one }))),
+              ),
+        uncommittedOffsets: () => uncommitted(partitions.all),
+        isRunning: () => !tellToEnd(signal.aborted),
+        isStale: () => assigned.isStale || tellToEnd(resolvesOffsets && (signal.aborted || !isKept(core, assigned))),
+      })
+      if (eachBatchAutoResolve && !isToldToEnd) resolve(assigned, batch.lastOffset())
+    } else if (eachMessage !== undefined)
+      for (const message of batch.messages) {
+        if (this.#isOver(assigned)) break
+        await call(eachMessage, message.offset, { topic, partition, message, heartbeat, pause })
+        core.keepAlive()
+        resolve(assigned, message.offset)
+        await offsets.commitIfDue(core, partitions.all)
+      }
+  }
+
+  /** The rest of the batch must not be processed. */
+  #isOver(assigned: AssignedPartition): boolean {
+    const { core, partitions, signal } = this.parts
+    return !isKept(core, assigned) || assigned.isStale || signal.aborted || partitions.isPaused(assigned)
+  }
+}
+
+function resolve(assigned: AssignedPartition, offset: string): void {
+  if (assigned.isStale) return
+  assigned.resolved = BigInt(offset) + 1n
+  assigned.count++
+}
+
+/** Thrown by `heartbeat()`. The program's function should let it pass. */
+class Rebalancing extends KafkaJSProtocolError {
+  constructor(topic: string, partition: number) {
+    super(new BrokerError(Errors.REBALANCE_IN_PROGRESS, `${topic}-${partition}`))
+  }
+}

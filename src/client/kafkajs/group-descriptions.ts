@@ -1,0 +1,64 @@
+/**
+ * Describes consumer groups as kafkajs does. The assignment of a member is encoded, so that programs can read it with
+ * `AssignerProtocol`.
+ */
+import type { Admin } from "../admin/admin.js"
+import { BrokerError } from "../errors.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { AssignerProtocol } from "./assigner-protocol.js"
+import { asKafkaJSError, translated } from "./errors.js"
+import { partitionsByTopic } from "./topic-partitions.js"
+
+export interface MemberDescription {
+  memberId: string
+  clientId: string
+  clientHost: string
+  /** Always empty: the subscriptions of members are not available here. */
+  memberMetadata: Buffer
+  memberAssignment: Buffer
+}
+
+export type ConsumerGroupState = "Unknown" | "PreparingRebalance" | "CompletingRebalance" | "Stable" | "Dead" | "Empty"
+
+export interface GroupDescription {
+  errorCode: number
+  groupId: string
+  protocolType: string
+  protocol: string
+  /** Groups of the consumer protocol also have the states "Assigning" and "Reconciling". */
+  state: ConsumerGroupState
+  members: MemberDescription[]
+}
+
+export interface GroupDescriptions {
+  groups: GroupDescription[]
+}
+
+/** A group that does not exist has the state "Dead". Errors: KafkaJSError and its subclasses. */
+export async function describedGroups(admin: Admin, groupIds: readonly string[]): Promise<GroupDescriptions> {
+  const results = await translated(admin.describeGroups(groupIds))
+  return {
+    groups: results.map((result): GroupDescription => {
+      const { groupId, error } = result
+      if (error instanceof BrokerError && error.errorCode === Errors.GROUP_ID_NOT_FOUND)
+        return { errorCode: 0, groupId, protocolType: "", protocol: "", state: "Dead", members: [] }
+      if (error !== undefined) throw asKafkaJSError(error)
+      return {
+        ...{
+          errorCode: 0,
+          groupId,
+          protocolType: result.type === "share" ? "share" : "consumer",
+          protocol: result.assignor,
+        },
+        state: result.state as ConsumerGroupState,
+        members: result.members.map(({ memberId, clientId, clientHost, assignment }) => ({
+          ...{ memberId, clientId, clientHost, memberMetadata: Buffer.alloc(0) },
+          memberAssignment: AssignerProtocol.MemberAssignment.encode({
+            version: 0,
+            assignment: partitionsByTopic(assignment),
+          }),
+        })),
+      }
+    }),
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * Converts between messages of kafkajs and records of Ottla's client. In kafkajs, offsets and timestamps are strings
+ * and headers are an object.
+ */
+import type { ConsumerRecord } from "../consumer/record.js"
+import type { ProducerRecord } from "../producer/producer.js"
+import { CompressionTypes } from "./constants.js"
+import { KafkaJSNonRetriableError } from "./errors.js"
+
+export interface IHeaders {
+  [key: string]: Buffer | string | (Buffer | string)[] | undefined
+}
+
+export interface Message {
+  key?: Buffer | string | null
+  value: Buffer | string | null
+  partition?: number
+  headers?: IHeaders
+  timestamp?: string
+}
+
+export interface KafkaMessage {
+  key: Buffer | null
+  value: Buffer | null
+  timestamp: string
+  attributes: number
+  offset: string
+  headers: IHeaders
+}
+
+/** Errors: KafkaJSNonRetriableError for an invalid message. */
+export function recordOf(topic: string, message: Message, partition = message.partition): ProducerRecord {
+  const { key = null, value, headers, timestamp } = message
+  if (value === undefined)
+    throw new KafkaJSNonRetriableError(`Invalid message without value for topic "${topic}": ${JSON.stringify(message)}`)
+  const time = timestamp === undefined ? undefined : Number(timestamp)
+  if (time !== undefined && !Number.isInteger(time))
+    throw new KafkaJSNonRetriableError(`timestamp: "${timestamp}" is not a number of milliseconds since 1970`)
+  return {
+    ...{ topic, key, value },
+    ...(partition !== undefined && { partition }),
+    ...(time !== undefined && { timestamp: time }),
+    ...(headers !== undefined && {
+      headers: Object.fromEntries(Object.entries(headers).map(([name, each]) => [name, each ?? null])),
+    }),
+  }
+}
+
+export function messageOf({ key, value, timestamp, offset, headers }: ConsumerRecord): KafkaMessage {
+  // A header may have a name that objects inherit, such as `constructor`.
+  const named = new Map<string, IHeaders[string]>()
+  for (const { key: name, value: its } of headers) {
+    const before = named.get(name)
+    if (before === undefined) named.set(name, its ?? undefined)
+    else if (its !== null) named.set(name, Array.isArray(before) ? [...before, its] : [before, its])
+  }
+  return {
+    key,
+    value,
+    timestamp: String(timestamp),
+    attributes: 0,
+    offset: String(offset),
+    headers: Object.fromEntries(named),
+  }
+}
+
+const compressionNames = ["none", "gzip", "snappy", "lz4", "zstd"] as const
+
+export function compressionOf(type: CompressionTypes = CompressionTypes.None): (typeof compressionNames)[number] {
+  const name = compressionNames[type]
+  if (name === undefined) throw new KafkaJSNonRetriableError(`compression: ${type} is not one of CompressionTypes`)
+  return name
+}

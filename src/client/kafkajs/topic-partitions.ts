@@ -1,0 +1,29 @@
+/** Requests the partitions of a topic, and converts descriptions of partitions to the types of kafkajs. */
+import { byTopic } from "../../core/base/group-by.js"
+import type { Admin } from "../admin/admin.js"
+import { throwFirst, translated } from "./errors.js"
+import type { PartitionMetadata } from "./partitioners.js"
+
+type Described = Awaited<ReturnType<Admin["describeTopics"]>>[number]
+
+export function partitionsIn(described: Described): PartitionMetadata[] {
+  return ("partitions" in described ? (described.partitions ?? []) : []).map(
+    ({ partition, leader, replicas, isr, offline }) => ({
+      ...{ partitionErrorCode: 0, partitionId: partition, leader },
+      ...{ replicas: [...replicas], isr: [...isr], offlineReplicas: [...offline] },
+    }),
+  )
+}
+
+/** Errors: KafkaJSError and its subclasses. */
+export async function partitionsOf(admin: Admin, topic: string): Promise<PartitionMetadata[]> {
+  const results = await translated(admin.describeTopics([topic]))
+  throwFirst(results)
+  return partitionsIn(results[0]!)
+}
+
+export function partitionsByTopic(
+  partitions: readonly { readonly topic: string; readonly partition: number }[],
+): Record<string, number[]> {
+  return Object.fromEntries([...byTopic(partitions)].map(([topic, all]) => [topic, all.map((each) => each.partition)]))
+}

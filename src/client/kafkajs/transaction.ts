@@ -1,0 +1,66 @@
+/** The transactions of kafkajs, on top of a transactional producer of Ottla's client. */
+import type { OpenTransaction } from "../producer/transaction.js"
+import type { TransactionalProducer } from "../producer/transactional-producer.js"
+import type { Offsets } from "./consumer-types.js"
+import { KafkaJSNonRetriableError, translated } from "./errors.js"
+import { compressionOf } from "./messages.js"
+import type { ProducerBatch, ProducerRecord, RecordMetadata, RecordSink } from "./producer.js"
+
+export interface Transaction {
+  send(record: ProducerRecord): Promise<RecordMetadata[]>
+  sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]>
+  /** Commits the offsets of a consumer group with the transaction. */
+  sendOffsets(offsets: Offsets & { consumerGroupId: string }): Promise<void>
+  commit(): Promise<void>
+  abort(): Promise<void>
+  isActive(): boolean
+}
+
+/** Sends the messages of a batch to the place that `sink` returns for its options. */
+export type SendBatch = (batch: ProducerBatch, sink: (batch: ProducerBatch) => RecordSink) => Promise<RecordMetadata[]>
+
+/** `handedOver` resolves when the earlier calls of `sendBatch` have given their messages to their sinks. */
+export async function beginTransaction(
+  producer: TransactionalProducer,
+  sendBatch: SendBatch,
+  handedOver: () => Promise<unknown>,
+): Promise<Transaction> {
+  const core = (await translated(producer.begin())) as OpenTransaction
+  let isEnding = false
+  const isActive = () => core.isOpen && !isEnding
+  const check = () => {
+    if (!isActive()) throw new KafkaJSNonRetriableError("Cannot continue to use transaction once ended")
+  }
+  const sink = ({ compression }: ProducerBatch): RecordSink => {
+    core.compressWith(compressionOf(compression))
+    return core
+  }
+  const end = async (how: () => Promise<void>) => {
+    check()
+    isEnding = true
+    try {
+      await translated(how)
+    } finally {
+      // After a failed commit, programs call `abort`.
+      isEnding = false
+    }
+  }
+  const send = async (batch: ProducerBatch) => {
+    check()
+    return sendBatch(batch, sink)
+  }
+  return {
+    isActive,
+    sendBatch: send,
+    send: ({ topic, messages, ...rest }) => send({ ...rest, topicMessages: [{ topic, messages }] }),
+    sendOffsets: async ({ consumerGroupId, topics }) => {
+      check()
+      const offsets = topics.flatMap(({ topic, partitions }) =>
+        partitions.map(({ partition, offset }) => ({ topic, partition, offset: BigInt(offset) })),
+      )
+      await translated(core.sendOffsets({ groupId: consumerGroupId, offsets }))
+    },
+    commit: () => end(() => handedOver().then(() => core.commit())),
+    abort: () => end(() => core.abort()),
+  }
+}

@@ -1,0 +1,40 @@
+/** Runs an `ottla cluster` command that connects to a cluster, and prints its result as text or JSON. */
+import type { Env } from "../../../core/env/env.js"
+import type { Admin } from "../../../client/index.js"
+import type { Io } from "../io.js"
+import { runSession, type SessionFlags } from "../session.js"
+import { visible } from "../text.js"
+
+export interface ClusterFlags extends SessionFlags {
+  readonly output: "table" | "json"
+}
+
+export interface Session {
+  readonly admin: Admin
+  readonly env: Env
+  /** Prints a progress line. */
+  say(line: string): void
+}
+
+export interface CommandResult {
+  /** Output for programs; `json-schema.ts` has the keys. */
+  readonly data: unknown
+  /** Output for people. */
+  readonly text: readonly string[]
+  readonly exitCode?: number
+}
+
+export const runCommand = (
+  io: Io,
+  flags: ClusterFlags,
+  command: (session: Session) => Promise<CommandResult>,
+): Promise<number> =>
+  runSession(io, flags, async (session) => {
+    const { data, text, exitCode } = await command(session)
+    io.stdout.write(
+      flags.output === "json"
+        ? `${JSON.stringify(data, null, 2)}\n`
+        : text.map((line) => `${visible(line)}\n`).join(""),
+    )
+    return exitCode
+  })

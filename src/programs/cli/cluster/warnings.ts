@@ -1,0 +1,179 @@
+/**
+ * Returns warnings about risks in a cluster that works: settings without effect, settings that differ between brokers,
+ * too few replicas, clocks that differ, and failures of tiered storage.
+ *
+ * `warningsOf` requests the settings and these failures from the brokers. Everything else comes from the given state
+ * (`cluster-state.ts`).
+ * A warning does not make a cluster unhealthy: correcting a settings file needs a restart, and a restart needs a
+ * healthy cluster.
+ */
+import type { BrokerId } from "../../../core/base/ids.js"
+import type { Admin, ConfigEntry } from "../../../client/index.js"
+import { topicConfigText } from "../../../core/config/config-layers.js"
+import { configTables } from "../../../core/config/config-tables.js"
+import { overruledSettings, overruledText } from "../../../core/config/overruled.js"
+import { durationText } from "../text.js"
+import type { ClusterState } from "../../../client/admin/cluster-state.js"
+import { brokerTimeoutMs } from "../../../client/admin/placement/read-state.js"
+
+/** Topics that are listed for each warning. */
+const topicsNamedMax = 10
+const consumerOffsetsTopic = "__consumer_offsets"
+const shareStateTopic = "__share_group_state"
+const transactionStateTopic = "__transaction_state"
+const remoteMetadataTopic = "__remote_log_metadata"
+/** Smaller differences are ignored, because the brokers' reports take some time. */
+const clockSkewMsMax = 60_000
+/** Kafka's default of offsets.topic.replication.factor. */
+const offsetsReplicas = 3
+
+export async function warningsOf(admin: Admin, state: ClusterState): Promise<string[]> {
+  const serving = state.brokers.filter(({ fenced }) => !fenced)
+  const configs = await Promise.all(
+    serving.map(async ({ id }) => {
+      const resources = [{ type: "broker", name: String(id) }] as const
+      const [answer] = await admin.describeConfigs(resources, { includeSynonyms: true, timeoutMs: brokerTimeoutMs })
+      return { id, configs: answer === undefined || answer.error !== undefined ? [] : answer.configs }
+    }),
+  )
+  return [
+    ...tooFewReplicas(state),
+    ...noneToSpare(state),
+    ...fewCopiesOfOffsets(state),
+    ...differentClocks(state),
+    ...configs.flatMap(ineffective),
+    ...contradictions(configs),
+    ...(await tieredProblems(admin, state)),
+  ]
+}
+
+async function tieredProblems(admin: Admin, { partitions }: ClusterState): Promise<string[]> {
+  const names = new Set(partitions.map(({ topic }) => topic))
+  if (!names.has(remoteMetadataTopic) || !(await admin.mirrors.isSupported())) return []
+  const options = { timeoutMs: brokerTimeoutMs }
+  const asked = [...names].map((name) => ({ type: "topic" as const, name, keys: ["remote.storage.enable"] }))
+  const tiered = new Set(
+    (await admin.describeConfigs(asked, options)).flatMap((each) =>
+      each.error === undefined && each.configs[0]?.value?.trim().toLowerCase() === "true" ? [each.name] : [],
+    ),
+  )
+  const led = partitions.filter(({ topic, leader }) => tiered.has(topic) && leader >= 0)
+  const failing = (await admin.describeRemoteLogs(led, options)).flatMap((each) =>
+    each.error === undefined && each.problem !== null ? [each] : [],
+  )
+  if (failing.length === 0) return []
+  const topics = topicList([...new Set(failing.map(({ topic }) => topic))])
+  return [`tiered storage fails for ${topics}: ${failing[0]!.problem}. For details: ottla topic tier NAME`]
+}
+
+export function tooFewReplicas({ partitions, brokers }: ClusterState): string[] {
+  // The brokers create these topics with as many replicas as they can, and with the minimum for three.
+  const isAtItsBest = (topic: string, replicas: number) =>
+    [remoteMetadataTopic, shareStateTopic, transactionStateTopic].includes(topic) && replicas >= brokers.length
+  const topics = new Map<string, string>()
+  for (const { topic, replicas, wantedMinIsr } of partitions)
+    if (replicas.length < wantedMinIsr && !isAtItsBest(topic, replicas.length))
+      topics.set(topic, `${topic} (${replicas.length} of ${wantedMinIsr})`)
+  if (topics.size === 0) return []
+  const names = topicList([...topics.values()])
+  return [
+    `fewer replicas than min.insync.replicas: ${names}; acks=all is accepted when all existing replicas have a record, as in Apache Kafka. Add replicas (ottla cluster reassign --topic NAME --to IDS), or lower the minimum (ottla config set topic/NAME min.insync.replicas=N)`,
+  ]
+}
+
+/** Producers stop whenever one of the brokers stops. */
+export function noneToSpare({ partitions }: ClusterState): string[] {
+  const hit = partitions.filter(({ replicas, wantedMinIsr }) => wantedMinIsr > 1 && replicas.length === wantedMinIsr)
+  if (hit.length === 0) return []
+  const names = topicList([...new Set(hit.map(({ topic }) => topic))])
+  return [
+    `no more replicas than min.insync.replicas: ${names}; acks=all is refused while one of their brokers is stopped. Add a replica: ottla cluster reassign --topic NAME --to IDS --replication-factor N`,
+  ]
+}
+
+export const fewCopiesOfOffsets = (state: ClusterState): string[] => [
+  ...fewCopies(state, consumerOffsetsTopic, "the committed offsets of groups"),
+  ...fewCopies(state, shareStateTopic, "the progress of share groups"),
+  ...fewCopies(state, "__idempotency_keys", "the idempotency keys of HTTP requests"),
+]
+
+/** The topic is created for the first group, with as many replicas as there are brokers at that time. */
+function fewCopies({ brokers, partitions }: ClusterState, name: string, content: string): string[] {
+  const own = partitions.filter(({ topic }) => topic === name)
+  const fewest = Math.min(...own.map(({ replicas }) => replicas.length))
+  // Two replicas on one machine are refused.
+  const wanted = Math.min(offsetsReplicas, new Set(brokers.map(({ machine }) => machine)).size)
+  if (fewest >= wanted) return []
+  const ids = brokers.map(({ id }) => id).join()
+  return [
+    `${name}, ${content}, has ${fewest === 1 ? "1 replica" : `${fewest} replicas`} on ${brokers.length} brokers; groups stop when these brokers stop. Add replicas: ottla cluster reassign --topic ${name} --to ${ids} --replication-factor ${wanted}`,
+  ]
+}
+
+/** Does not judge which clock is wrong: most brokers may use the same wrong time server. */
+export function differentClocks({ quorum }: ClusterState): string[] {
+  if (typeof quorum === "string") return []
+  const groups: { readonly aheadMs: number; readonly ids: BrokerId[] }[] = []
+  for (const { brokerId, aheadMs } of [...quorum.clocks].sort((a, b) => a.aheadMs - b.aheadMs)) {
+    const last = groups.at(-1)
+    if (last !== undefined && aheadMs - last.aheadMs <= clockSkewMsMax) last.ids.push(brokerId)
+    else groups.push({ aheadMs, ids: [brokerId] })
+  }
+  const [behind, ...others] = groups
+  if (behind === undefined || others.length === 0) return []
+  const named = (ids: BrokerId[]) =>
+    `${ids.length === 1 ? "broker" : "brokers"} ${ids.sort((a, b) => a - b).join(", ")}`
+  // The measurement contains the delay of the network, so milliseconds have no meaning.
+  const rounded = (ms: number) => durationText(Math.round(ms / 1000) * 1000)
+  const differences = others.map(
+    ({ aheadMs, ids }) => `${named(ids)} ${ids.length === 1 ? "is" : "are"} ${rounded(aheadMs - behind.aheadMs)}`,
+  )
+  return [
+    `the clocks of brokers differ: ${differences.join(", ")} ahead of ${named(behind.ids)}. Which of them is right is unknown: check the time synchronization of all. Until they agree, old records may be deleted late`,
+  ]
+}
+
+const topicList = (topics: readonly string[]): string =>
+  topics.slice(0, topicsNamedMax).join(", ") + (topics.length > topicsNamedMax ? ", ..." : "")
+
+interface BrokerConfigs {
+  readonly id: BrokerId
+  readonly configs: readonly Pick<ConfigEntry, "name" | "value" | "synonyms">[]
+}
+
+export function ineffective({ id, configs }: BrokerConfigs): string[] {
+  const layer = (source: string) =>
+    new Map(
+      configs.flatMap(({ name, synonyms }) =>
+        synonyms.flatMap((each) =>
+          each.name === name && each.source === source && each.value !== null ? [[name, each.value] as const] : [],
+        ),
+      ),
+    )
+  const layers = {
+    dynamicBroker: layer("dynamic-broker"),
+    dynamicDefaultBroker: layer("dynamic-default-broker"),
+    static: layer("static-broker"),
+  }
+  return overruledSettings(layers).map((each) => overruledText(each, id))
+}
+
+/** The defaults of a topic must not depend on its leader. */
+export function contradictions(brokers: readonly BrokerConfigs[]): string[] {
+  const none = new Map<string, string>()
+  const layers = brokers
+    .filter(({ configs }) => configs.length > 0)
+    .map(({ id, configs }) => {
+      const values = configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value] as const]))
+      return { id, layers: { dynamicBroker: none, dynamicDefaultBroker: none, static: new Map(values) } }
+    })
+  return configTables.topic.flatMap(({ name, serverDefault }) => {
+    if (serverDefault === undefined) return []
+    const values = layers.map((each) => ({ id: each.id, value: topicConfigText(each.layers, none, name) }))
+    if (new Set(values.map(({ value }) => value)).size <= 1) return []
+    const each = values.map(({ id, value }) => `${value} on broker ${id}`).join(", ")
+    return [
+      `brokers differ in ${serverDefault}: ${each}; set one value for all: ottla config set broker ${serverDefault}=VALUE`,
+    ]
+  })
+}

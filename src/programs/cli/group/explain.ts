@@ -1,0 +1,135 @@
+/** `ottla group explain`: prints the reasons for the lag of a group, its members, its lag and its latest events. */
+import { rangesText } from "../../../core/base/partitions-text.js"
+import { diagnose } from "../../../client/admin/diagnosis/diagnose.js"
+import { withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
+import type { Finding } from "../../../client/admin/diagnosis/types.js"
+import { eventText, generationWord } from "../../../client/admin/group-events.js"
+import type { Admin, GroupExplanation, TopicJobs } from "../../../client/index.js"
+import { notAwaited } from "../../../core/protocol/messages/explain-group.js"
+import type { Io } from "../io.js"
+import { jobColumns } from "../queue/job-columns.js"
+import { runSession, type SessionFlags } from "../session.js"
+import { durationText, table, visible } from "../text.js"
+
+export interface ExplainFlags extends SessionFlags {
+  readonly output: "table" | "json"
+}
+
+type Explained = GroupExplanation & {
+  readonly findings: readonly Finding[]
+  readonly jobs?: readonly TopicJobs[] | null
+}
+
+/** Errors: those of the client. */
+export async function explainGroup(admin: Admin, groupId: string): Promise<Explained> {
+  const explanation = await admin.explainGroup(groupId)
+  const described = (await admin.describeGroupDetails([groupId]))[0]!
+  if (described.error !== undefined) throw described.error
+  const { cluster } = admin
+  const inquirer = { env: cluster.env, hasSecurity: cluster.options.security !== undefined, lookup: { cluster } }
+  const group = { ...described, protocolType: described.details.protocolType, described }
+  const counting = group.type === "share" ? admin.describeJobs(groupId).catch(withoutResult) : undefined
+  const { findings } = await diagnose(inquirer, group, explanation, counting)
+  return {
+    ...explanation,
+    findings: findings.map(({ records = [], transactionalIds = [], ...rest }) => ({
+      ...rest,
+      records,
+      transactionalIds,
+    })),
+    jobs: (await counting) ?? null,
+  }
+}
+
+export const explainGroupCommand = (io: Io, groupId: string, flags: ExplainFlags): Promise<number> =>
+  runSession(io, flags, async ({ admin, env }) => {
+    const explained = await explainGroup(admin, groupId)
+    io.stdout.write(
+      flags.output === "json" ? `${jsonOf(groupId, explained)}\n` : textOf(groupId, explained, env.clock.wallMs()),
+    )
+    return undefined
+  })
+
+/** All keys are always present. A value that does not apply or is unknown is null. */
+function jsonOf(groupId: string, explanation: Explained): string {
+  return JSON.stringify(
+    { groupId, ...explanation },
+    (_key, value: unknown) => (value === null || value === -1 || value === notAwaited ? null : value),
+    2,
+  )
+}
+
+/** The text output. `nowMs` is wall time. */
+export function textOf(groupId: string, explanation: Explained, nowMs: number): string {
+  const { groupType, groupState, protocol, generation, members, topics, events } = explanation
+  const word = generationWord(groupType)
+  const lines = [
+    `Group ${groupId}: ${groupState}, ${groupType} protocol${protocol === "" ? "" : ` (${protocol})`}, ${word} ${generation}, ${count(members.length, "member")}`,
+    "",
+    ...explanation.findings.flatMap(({ title, text, transactionalIds: ids = [] }) => [
+      `${title}: ${text}${ids.length > 0 ? ` Transactional ids: ${ids.join(", ")}.` : ""}`,
+      "",
+    ]),
+  ]
+  const jobs = explanation.jobs ?? []
+  if (jobs.length > 0)
+    lines.push(
+      ...table(
+        ["TOPIC", "RUNNING", "DELAYED", ...jobColumns.map(({ head }) => head)],
+        jobs.map((row) => [
+          row.topic,
+          String(row.running),
+          String(row.delayed),
+          ...jobColumns.map(({ of }) => of(row)),
+        ]),
+      ),
+      "",
+    )
+  if (members.length > 0)
+    lines.push(
+      ...table(
+        ["MEMBER", "CLIENT", "HOST", "STATE", "LAST HEARTBEAT", "DEADLINE", "PARTITIONS"],
+        members.map((member) => [
+          member.groupInstanceId === null ? member.memberId : `${member.groupInstanceId} (${member.memberId})`,
+          member.clientId,
+          member.clientHost,
+          member.state,
+          `${durationText(member.sinceLastHeartbeatMs)} ago`,
+          deadlineText(member.lateByMs),
+          member.topics.map(({ name, partitions }) => `${name} ${rangesText(partitions)}`).join(", ") || "none",
+        ]),
+      ),
+      "",
+    )
+  if (topics.length > 0)
+    lines.push(
+      ...table(
+        ["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "BEHIND"],
+        topics.flatMap(({ name, partitions }) =>
+          partitions.map(({ partitionIndex, committedOffset, endOffset, lag, lagMs }) => [
+            name,
+            String(partitionIndex),
+            committedOffset < 0 ? "-" : String(committedOffset),
+            known(endOffset),
+            known(lag),
+            lagMs < 0 ? "?" : durationText(lagMs),
+          ]),
+        ),
+      ),
+      "",
+    )
+  lines.push(events.length === 0 ? "No events since the broker started." : "Latest events:")
+  for (const event of events)
+    lines.push(
+      `  ${new Date(event.timestampMs).toISOString()}  ${durationText(Math.max(0, nowMs - event.timestampMs)).padStart(8)} ago  ${eventText(event, word, durationText)}`,
+    )
+  return `${lines.map(visible).join("\n")}\n`
+}
+
+const known = (value: number): string => (value < 0 ? "?" : String(value))
+const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? "" : "s"}`
+
+function deadlineText(lateByMs: number): string {
+  if (lateByMs === notAwaited) return "-"
+  return lateByMs > 0 ? `${durationText(lateByMs)} late` : `in ${durationText(-lateByMs)}`
+}

@@ -1,0 +1,107 @@
+/** `ottla group list`, `describe` and `delete`. */
+import { partitionsText } from "../../../core/base/partitions-text.js"
+import type { GroupDescription } from "../../../client/index.js"
+import { confirm } from "../confirm.js"
+import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
+import { exitCodeOfAll, jsonText, printLines, printListing, printChanges } from "../output.js"
+import { runSession, type SessionFlags } from "../session.js"
+import { table } from "../text.js"
+
+export interface ListFlags extends SessionFlags {
+  readonly output: OutputForm
+  readonly state?: string
+}
+
+export interface DeleteFlags extends SessionFlags {
+  readonly output: OutputForm
+  readonly yes: boolean
+  readonly dryRun: boolean
+}
+
+export const list = (io: Io, flags: ListFlags): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
+    const states = flags.state === undefined ? [] : [flags.state]
+    printListing(
+      io,
+      {
+        rows: await admin.listGroups({ states }),
+        columns: [
+          { head: "GROUP", of: ({ groupId }) => groupId },
+          { head: "STATE", of: ({ state }) => state },
+          { head: "TYPE", of: ({ type }) => type },
+          { head: "COORDINATOR", of: ({ coordinator }) => String(coordinator) },
+        ],
+        nameOf: ({ groupId }) => groupId,
+        none: "there are no groups",
+      },
+      flags.output,
+    )
+    return undefined
+  })
+
+export const describe = (io: Io, flags: Omit<ListFlags, "state">, groupIds: readonly string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
+    const described = await admin.describeGroups(groupIds)
+    for (const { error } of described) if (error !== undefined) say(error.message)
+    const rows = described.flatMap((each) => {
+      if (each.error !== undefined) return []
+      const { groupId, type, state, assignor, epoch, coordinator, members } = each
+      return [{ groupId, type, state, assignor, epoch: epoch < 0 ? null : epoch, coordinator, members }]
+    })
+    if (flags.output === "json") printLines(io, [jsonText(rows, 2)])
+    else if (flags.output === "jsonl")
+      printLines(
+        io,
+        rows.map((row) => jsonText(row)),
+      )
+    else if (flags.output === "name")
+      printLines(
+        io,
+        rows.map(({ groupId }) => groupId),
+      )
+    else
+      printLines(
+        io,
+        rows.flatMap((row, index) => [...(index > 0 ? [""] : []), ...describedLines(row)]),
+      )
+    return exitCodeOfAll(described.map(({ error }) => error))
+  })
+
+/** The text output. */
+export function describedLines(
+  group: Omit<GroupDescription, "epoch" | "assignmentEpoch"> & {
+    readonly groupId: string
+    readonly epoch: number | null
+  },
+): string[] {
+  const { groupId, type, state, assignor, epoch, coordinator, members } = group
+  return [
+    `group ${groupId}: ${state}, ${type} protocol${assignor === "" ? "" : ` (${assignor})`}${epoch === null ? "" : `, epoch ${epoch}`}, coordinator ${coordinator}, ${members.length} member${members.length === 1 ? "" : "s"}`,
+    ...(members.length === 0
+      ? []
+      : table(
+          ["MEMBER", "CLIENT", "HOST", "PARTITIONS"],
+          members.map((member) => [
+            member.groupInstanceId === null ? member.memberId : `${member.groupInstanceId} (${member.memberId})`,
+            member.clientId,
+            member.clientHost,
+            partitionsText(member.assignment),
+          ]),
+        )),
+  ]
+}
+
+export const remove = (io: Io, flags: DeleteFlags, groupIds: readonly string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin }) => {
+    const { dryRun } = flags
+    if (!dryRun) await confirm(io, `Delete ${groupIds.join(", ")} with all offsets?`, flags.yes)
+    const results = dryRun ? await admin.describeGroups(groupIds) : await admin.deleteGroups(groupIds)
+    const changes = results.map(({ groupId, error }) => ({
+      name: groupId,
+      done: `group ${groupId} ${dryRun ? "would be" : "was"} deleted`,
+      data: { dryRun },
+      error,
+    }))
+    return printChanges(io, changes, flags.output)
+  })

@@ -1,0 +1,49 @@
+/** `ottla group seek` and `reset`: change the offsets from which a group continues. */
+import { UsageError } from "../errors.js"
+import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
+import { type Change, printChanges } from "../output.js"
+import { locate } from "../../../client/admin/positions.js"
+import { parsePosition } from "../position.js"
+import { runSession, type SessionFlags } from "../session.js"
+import { partitionsOf } from "../topic/change.js"
+
+export interface SeekFlags extends SessionFlags {
+  readonly output: OutputForm
+  readonly to: string
+  readonly topic?: string
+  readonly partition?: readonly number[]
+  readonly dryRun: boolean
+}
+
+export const seek = (io: Io, flags: SeekFlags, groupId: string): Promise<number> =>
+  runSession(io, flags, async ({ admin, env }) => {
+    const { topic, partition, dryRun } = flags
+    if (partition !== undefined && topic === undefined) throw new UsageError("--partition needs --topic")
+    const position = parsePosition(io, flags.to, env.clock.wallMs())
+    const [group] = await admin.describeGroups([groupId])
+    const isShare = group!.error === undefined && group!.type === "share"
+    const committed = await (isShare ? admin.listShareGroupOffsets : admin.listGroupOffsets)(groupId)
+    if (topic === undefined && committed.length === 0) {
+      if (group!.error !== undefined) throw group!.error
+      throw new UsageError(`group ${groupId} has no committed offsets: name the topic with --topic`)
+    }
+    const partitions = topic === undefined ? committed : await partitionsOf({ admin }, topic, partition)
+    const located = await locate(admin, partitions, position)
+    const results = dryRun
+      ? undefined
+      : await (isShare ? admin.alterShareGroupOffsets : admin.alterGroupOffsets)(groupId, located)
+    const changes = located.map((each, index): Change => {
+      const before = committed.find(
+        (old) => old.topic === each.topic && old.partition === each.partition && old.offset >= 0n,
+      )?.offset
+      const name = `${each.topic}-${each.partition}`
+      return {
+        name,
+        done: `${name}: ${before ?? "(none)"} -> ${each.offset}${dryRun ? " (not done)" : ""}`,
+        data: { topic: each.topic, partition: each.partition, before: before ?? null, after: each.offset, dryRun },
+        error: results?.[index]?.error,
+      }
+    })
+    return printChanges(io, changes, flags.output)
+  })

@@ -1,0 +1,61 @@
+/** `ottla queue describe`: prints the jobs and deliveries of each topic, and why the queue stands. */
+import { jobFindings } from "../../../client/admin/diagnosis/job-findings.js"
+import { ifUnsupported } from "../../../client/admin/jobs.js"
+import type { TopicDeliveries, TopicJobs } from "../../../client/index.js"
+import { CommandError } from "../errors.js"
+import type { Io } from "../io.js"
+import { type Column, printListing } from "../output.js"
+import { runSession } from "../session.js"
+import type { DescribeFlags } from "./inspect.js"
+import { jobColumns } from "./job-columns.js"
+
+/** Brokers of earlier versions do not count `jobs`. */
+type Row = TopicDeliveries & { readonly jobs: TopicJobs | null }
+
+const noDeliveries: TopicDeliveries = {
+  topic: "",
+  locked: 0,
+  delayed: 0,
+  delivered: 0,
+  redelivered: 0,
+  accepted: 0,
+  released: 0,
+  rejected: 0,
+  expired: 0,
+  exhausted: 0,
+  deleted: 0,
+}
+
+const column = (head: string, name: keyof TopicDeliveries): Column<Row> => ({ head, of: (row) => String(row[name]) })
+
+const columns: readonly Column<Row>[] = [
+  column("TOPIC", "topic"),
+  column("IN-FLIGHT", "locked"),
+  column("DELAYED", "delayed"),
+  column("ACCEPTED", "accepted"),
+  column("RETRIED", "redelivered"),
+  column("REJECTED", "rejected"),
+  column("AT-LIMIT", "exhausted"),
+  ...jobColumns.map(({ head, of }) => ({ head, of: ({ jobs }: Row) => (jobs === null ? "?" : of(jobs)) })),
+]
+
+export const describe = (io: Io, flags: DescribeFlags, groupId: string): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
+    const group = (await admin.describeGroups([groupId]))[0]!
+    if (group.error !== undefined) throw group.error
+    if (group.type !== "share") throw new CommandError(`${groupId} is a ${group.type} group, not a share group`)
+    const counted = (await admin.describeJobs(groupId).catch(ifUnsupported)) ?? []
+    const found = new Map<string, Row>()
+    for (const each of await admin.describeDeliveries(groupId)) found.set(each.topic, { ...each, jobs: null })
+    for (const jobs of counted) {
+      const { topic, delayed } = jobs
+      found.set(topic, { ...noDeliveries, ...found.get(topic), topic, delayed, jobs })
+    }
+    const rows = [...found.keys()].sort().map((topic) => found.get(topic)!)
+    const none = "no member has fetched since the brokers started"
+    printListing(io, { rows, columns, nameOf: ({ topic }) => topic, none }, flags.output)
+    if (flags.output === "table")
+      for (const { title, tone, text } of jobFindings(counted, group.members.length > 0))
+        if (tone === "warn" || tone === "bad") say(`${title}: ${text}`)
+    return undefined
+  })

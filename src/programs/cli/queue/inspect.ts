@@ -1,0 +1,136 @@
+/** `ottla queue peek`, `redrive` and `drop`. */
+import { unreadableHeader } from "../../../client/queue/dead-letters.js"
+import { isUtf8 } from "node:buffer"
+import type { DeadLetter, DeadLetters } from "../../../client/index.js"
+import { findLetters } from "../../../client/queue/find-letters.js"
+import { UsageError } from "../errors.js"
+import type { OutputForm } from "../forms.js"
+import type { Io } from "../io.js"
+import { printChanges, printListing } from "../output.js"
+import { runSession, type Session, type SessionFlags } from "../session.js"
+
+export interface DescribeFlags extends SessionFlags {
+  readonly output: OutputForm
+}
+
+export interface LetterFlags extends DescribeFlags {
+  readonly deadLetterTopic?: string
+  readonly max?: number
+  readonly id?: readonly string[]
+}
+
+export interface RedriveFlags extends LetterFlags {
+  readonly dryRun: boolean
+}
+
+/** Characters of a value in a table. */
+const shownLengthMax = 60
+/** Letters that `peek` shows without --max. */
+const shownLettersDefault = 100
+/** A dry run has its letters in memory. */
+const dryRunLettersMax = 100_000
+
+const encoded = (bytes: Buffer | null): [text: string | null, encoding: "utf8" | "base64"] => {
+  const encoding = bytes === null || isUtf8(bytes) ? "utf8" : "base64"
+  return [bytes?.toString(encoding) ?? null, encoding]
+}
+
+function rowOf({ id, origin, record, deliveryCount, message, stack, cause }: DeadLetter) {
+  const [[key, keyEncoding], [value, valueEncoding]] = [encoded(record.key), encoded(record.value)]
+  return {
+    ...origin,
+    deliveryCount,
+    message,
+    key,
+    keyEncoding,
+    value,
+    valueEncoding,
+    id,
+    stack: stack ?? null,
+    cause: cause ?? null,
+  }
+}
+
+const shortened = (text: string): string =>
+  text.length > shownLengthMax ? `${text.slice(0, shownLengthMax - 3)}...` : text
+
+async function lettersOf(session: Session, group: string, deadLetterTopic: string | undefined): Promise<DeadLetters> {
+  const { letters, otherTopic } = await findLetters(session, group, deadLetterTopic)
+  if (otherTopic !== undefined)
+    session.say(
+      `this command uses ${letters.topic}. For the letters of the newest worker, add --dead-letter-topic ${otherTopic}`,
+    )
+  return letters
+}
+
+export const peek = (
+  io: Io,
+  { deadLetterTopic, max, id: ids, ...flags }: LetterFlags,
+  group: string,
+): Promise<number> =>
+  runSession(io, flags, async (session) => {
+    const { say } = session
+    const open = await lettersOf(session, group, deadLetterTopic)
+    const found = await open.peek({ ids, max: max ?? shownLettersDefault + 1 })
+    const letters = found.slice(0, max ?? shownLettersDefault)
+    printListing(
+      io,
+      {
+        rows: letters.map(rowOf),
+        columns: [
+          { head: "TOPIC", of: ({ topic }) => topic },
+          { head: "PARTITION", of: ({ partition }) => String(partition) },
+          { head: "OFFSET", of: ({ offset }) => String(offset) },
+          { head: "DELIVERIES", of: ({ deliveryCount }) => String(deliveryCount) },
+          { head: "ID", of: ({ id }) => id },
+          {
+            head: "VALUE",
+            of: ({ value, valueEncoding }) => shortened(`${valueEncoding === "base64" ? "base64:" : ""}${value ?? ""}`),
+          },
+          { head: "REASON", of: ({ message }) => message },
+        ],
+        nameOf: ({ topic, partition, offset }) => `${topic}-${partition}@${offset}`,
+        none: `group ${group} has no dead letters`,
+      },
+      flags.output,
+    )
+    if (found.length > letters.length) say(`there are more than ${letters.length} dead letters; --max shows more`)
+    return undefined
+  })
+
+export const redrive = (
+  io: Io,
+  { deadLetterTopic, max, id: ids, dryRun, ...flags }: RedriveFlags,
+  group: string,
+): Promise<number> =>
+  runSession(io, flags, async (session) => {
+    const { say } = session
+    const letters = await lettersOf(session, group, deadLetterTopic)
+    const plan = async () => {
+      const found = await letters.peek({ ids, max: Math.min(max ?? dryRunLettersMax, dryRunLettersMax) })
+      if (found.length === dryRunLettersMax) say(`a dry run counts only the first ${dryRunLettersMax} letters`)
+      // A value in the header shows that the record can be read at its offset.
+      const isLost = ({ key, value }: { key: string; value: unknown }) => key === unreadableHeader && value === null
+      const unreadable = found.filter(({ record }) => record.headers.some(isLost)).length
+      return { sent: found.length - unreadable, unreadable }
+    }
+    const { sent, unreadable } = await (dryRun ? plan() : letters.redrive({ max, ids }))
+    if (unreadable > 0) say(`letters without content, which cannot be sent back: ${unreadable}`)
+    const verb = dryRun ? "would be" : sent === 1 ? "was" : "were"
+    const done = `${sent} record${sent === 1 ? "" : "s"} of group ${group} ${verb} sent back`
+    return printChanges(io, [{ name: group, done, data: { sent, unreadable, dryRun } }], flags.output)
+  })
+
+export const drop = (
+  io: Io,
+  { deadLetterTopic, id: ids = [], dryRun, ...flags }: RedriveFlags,
+  group: string,
+): Promise<number> =>
+  runSession(io, flags, async (session) => {
+    if (ids.length === 0) throw new UsageError("name the letters with --id. ottla queue peek shows their ids")
+    const letters = await lettersOf(session, group, deadLetterTopic)
+    const dropped = dryRun ? await letters.count({ ids }) : (await letters.drop({ ids })).dropped
+    const verb = dryRun ? "would be" : dropped === 1 ? "was" : "were"
+    const done = `${dropped} letter${dropped === 1 ? "" : "s"} of group ${group} ${verb} dropped`
+    return printChanges(io, [{ name: group, done, data: { dropped, dryRun } }], flags.output)
+  })

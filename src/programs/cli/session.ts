@@ -1,0 +1,116 @@
+/**
+ * Runs a command that connects to a cluster: creates the client, prints messages and maps errors to exit codes.
+ *
+ * Data is written to stdout, everything else to stderr.
+ */
+import { type Admin, Client, type ClientOptions } from "../../client/index.js"
+import { isNotFound } from "../../client/admin/routing.js"
+import { HiddenStateError } from "../../client/admin/placement/permissions.js"
+import { ClientError, ConfigError, TimeoutError, withSecurityAdvice } from "../../client/errors.js"
+import { SchemaRegistryError } from "../../client/schema/errors.js"
+import type { Env, NetworkError } from "../../core/env/env.js"
+import { createNodeEnv } from "../../core/env/node/index.js"
+import type { LoggerOptions } from "../../core/env/node/logger.js"
+import { type ConnectionChoice, type ConnectionFlags, clientOptionsFor } from "./connection/connection.js"
+import { CommandError, exitCodes } from "./errors.js"
+import type { Io } from "./io.js"
+import { say } from "./text.js"
+
+export type SessionFlags = ConnectionFlags
+
+export interface Session {
+  readonly client: Client
+  readonly clientOptions: ClientOptions
+  readonly admin: Admin
+  readonly env: Env
+  readonly io: Io
+  /** Prints a line to stderr. */
+  say(line: string): void
+}
+
+/** Time limit of a request, including retries. */
+export const commandTimeoutMs = 15_000
+/** Timers do not keep the process alive, so a waiting command needs this. */
+const keepAliveMs = 2 ** 30
+
+/** Options that make an `Env` log text to stderr. */
+export const logOptions = (io: Io): LoggerOptions => ({ json: false, write: (line) => void io.stderr.write(line) })
+
+/** Without modules that only brokers need, because loading them takes longer than listing topics. */
+export const commandEnv = (io: Io): Env => createNodeEnv({ ...logOptions(io), native: false })
+
+/**
+ * Runs a command with a client; `options` change the client. Resolves with the exit code, which is what the command
+ * returns, or 0. Never rejects for a mistake of the user.
+ */
+export async function runSession(
+  io: Io,
+  flags: ConnectionChoice,
+  command: (session: Session) => Promise<number | undefined>,
+  options: Omit<ClientOptions, "bootstrap"> = {},
+): Promise<number> {
+  let client: Client | undefined
+  const sayLine = (line: string): void => say(io, line)
+  return runToExitCode(
+    io,
+    async () => {
+      const env = commandEnv(io)
+      const clientOptions: ClientOptions = {
+        clientId: "ottla-cli",
+        allowAutoTopicCreation: false,
+        logger: { info: sayLine, warn: sayLine, error: sayLine },
+        ...options,
+        ...(await clientOptionsFor(io, env, flags)),
+      }
+      client = new Client({ ...clientOptions, tracing: false })
+      const admin = client.admin({ timeoutMs: commandTimeoutMs })
+      return command({ client, clientOptions, admin, env, io, say: sayLine })
+    },
+    async () => client?.close(),
+  )
+}
+
+/** Like `runSession`, for a command without a client. `end` always runs last. */
+export async function runToExitCode(
+  io: Io,
+  command: () => Promise<number | undefined>,
+  end: () => Promise<void> = async () => {},
+): Promise<number> {
+  const alive = setInterval(() => {}, keepAliveMs)
+  try {
+    return (await command()) ?? exitCodes.ok
+  } catch (error) {
+    const code = exitCodeOf(error)
+    if (code === undefined) throw error
+    say(io, reasonOf(error))
+    return code
+  } finally {
+    clearInterval(alive)
+    await end()
+  }
+}
+
+/** Errors of the client name its options. Here they become flags. */
+export const reasonOf = (error: unknown): string =>
+  withSecurityAdvice(error instanceof ClientError ? error.code : "", (error as Error).message)
+    .replace(/^bootstrap:/, "--bootstrap-server:")
+    .replace(/^retry\.attempts:/, "--attempts:")
+    .replace(/^deadLetterTopic:|(?<=another one )in deadLetterTopic$/, (name) =>
+      name.replace("deadLetterTopic", "--dead-letter-topic"),
+    )
+    .replace(/^registry:/, "--registry:")
+    .replace(/, but (none is|TLS is not) configured$/, "$&; set security.protocol in the file of --command-config")
+
+export { say }
+
+/** Undefined: a defect of the command. */
+export function exitCodeOf(error: unknown): number | undefined {
+  if (error instanceof CommandError) return error.exitCode
+  if (error instanceof TimeoutError) return exitCodes.timedOut
+  if (error instanceof ConfigError) return exitCodes.usage
+  if (isNotFound(error)) return exitCodes.notFound
+  if (error instanceof SchemaRegistryError && error.isNotFound) return exitCodes.notFound
+  if (error instanceof SchemaRegistryError && (error.cause as NetworkError | undefined)?.code === "ETIMEDOUT")
+    return exitCodes.timedOut
+  return error instanceof ClientError || error instanceof HiddenStateError ? exitCodes.failed : undefined
+}

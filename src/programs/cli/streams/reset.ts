@@ -1,0 +1,92 @@
+/** `ottla streams reset`: sets the offsets of an application's source topics, and deletes its internal topics. */
+import { locate } from "../../../client/admin/positions.js"
+import { encodeCommitMetadata } from "../../../streams/engine/commit-metadata.js"
+import { confirm } from "../confirm.js"
+import { CommandError, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
+import { type Change, printChanges } from "../output.js"
+import { parsePosition } from "../position.js"
+import { runSession } from "../session.js"
+import { partitionsOf } from "../topic/change.js"
+import { describeGroups, topicsOf } from "../../../streams/inspect/applications.js"
+import { noApplication, type ShowFlags } from "./show.js"
+
+export interface ResetFlags extends ShowFlags {
+  readonly to: string
+  readonly topic?: readonly string[]
+  readonly keep?: readonly string[]
+  readonly yes: boolean
+  readonly dryRun: boolean
+}
+
+/** It has no stream time, and `ottla streams list` recognizes the application by it. */
+const metadata = encodeCommitMetadata({ partitionTime: -1, times: new Map() })
+
+const isRunning = (applicationId: string): CommandError =>
+  new CommandError(
+    `the application ${applicationId} has members: stop all its processes first. ` +
+      "A process that was killed stays a member until its session ends, by default after 45 s",
+  )
+
+export const reset = (io: Io, flags: ResetFlags, applicationId: string): Promise<number> =>
+  runSession(io, flags, async ({ admin, env, say }) => {
+    const { dryRun, keep = [], topic: further = [] } = flags
+    const position = parsePosition(io, flags.to, env.clock.wallMs())
+    const [group] = await describeGroups(admin, [applicationId])
+    const topics = await topicsOf(admin, applicationId, group)
+    const isKnown = group?.isApplication === true || topics.internal.length > 0
+    if (!isKnown && further.length === 0) throw noApplication(applicationId)
+    if (group !== undefined && group.members.length > 0) throw isRunning(applicationId)
+    const internal = topics.internal.map(({ name }) => name)
+    const unknown = keep.find((name) => !internal.includes(name) && !topics.foreign.some((each) => each.name === name))
+    if (unknown !== undefined) throw new UsageError(`--keep: ${unknown} is not an internal topic of ${applicationId}`)
+    const deleted = internal.filter((name) => !keep.includes(name) && !further.includes(name))
+    for (const { name, owner } of topics.foreign) say(`the topic ${name} is kept, because it may belong to ${owner}`)
+
+    const sources = [...new Set([...topics.sources, ...further])]
+    const partitions = (await Promise.all(sources.map((topic) => partitionsOf({ admin }, topic, undefined)))).flat()
+    const located = await locate(admin, partitions, position)
+    const committed = await admin.listGroupOffsets(applicationId)
+    const moving = `move ${sources.join(", ") || "no topic"} to ${flags.to}`
+    if (!dryRun)
+      await confirm(io, `Reset ${applicationId}: ${moving}, and delete ${deleted.join(", ") || "no topic"}?`, flags.yes)
+
+    // A streams group keeps its topology until it is deleted. The coordinator refuses if a member has joined by now.
+    const [removed] = dryRun || group === undefined ? [] : await admin.deleteGroups([applicationId])
+    if (removed?.error?.code === "NON_EMPTY_GROUP") throw isRunning(applicationId)
+    if (removed?.error !== undefined && removed.error.code !== "GROUP_ID_NOT_FOUND") throw removed.error
+    const note = dryRun ? " (not done)" : ""
+    const again = ["ottla streams reset", applicationId, ...sources.map((topic) => `--topic ${topic}`)].join(" ")
+    let isComplete = dryRun
+    try {
+      // Of a kept repartition topic, only the records that the application has not processed may be read.
+      const kept = committed.filter(({ topic }) => keep.includes(topic) && !sources.includes(topic))
+      const offsets = [
+        ...located.map(({ topic, partition, offset }) => ({ topic, partition, offset, metadata })),
+        ...kept,
+      ]
+      const moved = dryRun || offsets.length === 0 ? [] : await admin.alterGroupOffsets(applicationId, offsets)
+      const deletions = dryRun || deleted.length === 0 ? [] : await admin.deleteTopics(deleted)
+      isComplete = [...moved, ...deletions].every(({ error }) => error === undefined)
+      const before = new Map(committed.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]))
+      const changes: Change[] = [
+        ...located.map(({ topic, partition, offset: after }, index) => {
+          const name = `${topic}-${partition}`
+          return {
+            ...{ name, done: `${name}: ${before.get(name) ?? "(none)"} -> ${after}${note}` },
+            data: { action: "seek", topic, partition, before: before.get(name) ?? null, after, dryRun },
+            error: moved[index]?.error,
+          }
+        }),
+        ...deleted.map((topic, index) => ({
+          ...{ name: topic, done: `topic ${topic} ${dryRun ? "would be" : "was"} deleted` },
+          data: { action: "delete", topic, partition: null, before: null, after: null, dryRun },
+          error: deletions[index]?.error,
+        })),
+      ]
+      return printChanges(io, changes, flags.output)
+    } finally {
+      if (!isComplete)
+        say(`the reset is incomplete. Before you start the application, repeat it: ${again} --to=${flags.to}`)
+    }
+  })

@@ -1,0 +1,125 @@
+/**
+ * `ottla topic alter`, `delete` and `trim`: change topics, and delete topics or records after a confirmation.
+ * `partitionsOf` returns the partitions of a topic for other commands too.
+ */
+import { BrokerError, type ClientError } from "../../../client/index.js"
+import { Errors } from "../../../core/protocol/errors.js"
+import { sayMeant } from "../config/configs.js"
+import { changesOf, differences } from "../config/settings.js"
+import { confirm } from "../confirm.js"
+import { CommandError, NotFoundError, UsageError } from "../errors.js"
+import type { Io } from "../io.js"
+import { type Change, printChanges } from "../output.js"
+import { locate } from "../../../client/admin/positions.js"
+import { parsePosition } from "../position.js"
+import { runSession, type Session } from "../session.js"
+import { confirmTieringOff, mirrorsOfTopics, sayHowToTier, sayOverwritten, switchesTieringOff } from "./consequences.js"
+import type { AlterFlags, DeleteFlags, TrimFlags } from "./topics.js"
+
+export const alter = (io: Io, flags: AlterFlags, name: string): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
+    const { partitions: count, config = [], unset = [], dryRun } = flags
+    if (count === undefined && config.length === 0 && unset.length === 0)
+      throw new UsageError("give at least one of --partitions, --config name=value and --unset name")
+    const [topic] = await admin.describeTopics([name])
+    if (topic!.error !== undefined) throw topic!.error
+    const resource = { type: "topic", name } as const
+    const changes = changesOf(config, unset)
+    const [before] = await admin.describeConfigs([resource])
+    if (before!.error !== undefined) throw before!.error
+    const diff = differences(before!.configs, changes)
+    const lines = diff.map(({ setting, before: was, after }) => `  ${setting}: ${was ?? "(none)"} -> ${after}`)
+    if (count !== undefined) lines.push(`  partitions: ${topic!.partitions.length} -> ${count}`)
+    const change = async (options: { readonly validateOnly: boolean }): Promise<ClientError | undefined> => {
+      if (changes.length > 0) {
+        const [altered] = await admin.incrementalAlterConfigs([{ ...resource, changes }], options)
+        if (altered!.error !== undefined) return altered!.error
+      }
+      if (count === undefined || count === topic!.partitions.length) return undefined
+      const [grown] = await admin.createPartitions([{ name, count }], options)
+      return grown!.error
+    }
+    // If the partitions cannot be changed, the settings must not change either.
+    let error = await change({ validateOnly: true })
+    if (error === undefined && !dryRun) {
+      if (switchesTieringOff(before!.configs, changes)) await confirmTieringOff(io, name, flags.yes)
+      error = await change({ validateOnly: false })
+    }
+    const done = [`topic ${name} ${dryRun ? "would be" : "was"} changed:`, ...lines].join("\n")
+    const data = {
+      partitions: count ?? topic!.partitions.length,
+      configs: Object.fromEntries(diff.map(({ setting, before: was, after }) => [setting, { before: was, after }])),
+      dryRun,
+    }
+    const exitCode = printChanges(io, [{ name, done, data, error }], flags.output)
+    if (error !== undefined) await sayMeant("topic", changes, say)
+    else {
+      await sayOverwritten({ admin, say }, before!.configs, changes)
+      const { sayEffects } = await import("../config/effects.js")
+      await sayEffects({ admin, say }, "topic", changes)
+    }
+    sayHowToTier([error], say)
+    return exitCode
+  })
+
+export const remove = (io: Io, flags: DeleteFlags, names: readonly string[]): Promise<number> =>
+  runSession(io, flags, async ({ admin, say }) => {
+    const { dryRun, ifExists } = flags
+    const isGone = (error: ClientError | undefined) =>
+      error instanceof BrokerError && error.errorCode === Errors.UNKNOWN_TOPIC_OR_PARTITION
+    for (const [name, mirror] of await mirrorsOfTopics(admin, names))
+      say(`the mirror ${mirror} copies ${name} again after a deletion, unless it is in its mirror.topics.exclude`)
+    if (!dryRun) await confirm(io, `Delete ${names.join(", ")} with all records?`, flags.yes)
+    const results = dryRun ? await admin.describeTopics(names) : await admin.deleteTopics(names)
+    const changes = results.map(({ name, error }): Change => {
+      const missing = isGone(error)
+      return {
+        name,
+        done: missing ? `there is no topic ${name}` : `topic ${name} ${dryRun ? "would be" : "was"} deleted`,
+        data: { dryRun },
+        error: ifExists && missing ? undefined : error,
+      }
+    })
+    return printChanges(io, changes, flags.output)
+  })
+
+export const trim = (io: Io, flags: TrimFlags, topic: string): Promise<number> =>
+  runSession(io, flags, async (session) => {
+    const { admin, env } = session
+    const { dryRun } = flags
+    const position = parsePosition(io, flags.before, env.clock.wallMs())
+    const located = await locate(admin, await partitionsOf(session, topic, flags.partition), position)
+    const mirror = (await mirrorsOfTopics(admin, [topic])).get(topic)
+    if (mirror !== undefined)
+      throw new CommandError(`${topic} is read-only, because the mirror ${mirror} copies it. Trim it in the source`)
+    const records = located.reduce((sum, { offset, start }) => sum + (offset - start), 0n)
+    if (!dryRun) await confirm(io, `Delete ${records} records of ${topic}?`, flags.yes)
+    const results = dryRun
+      ? undefined
+      : await admin.deleteRecords(located.map((each) => ({ ...each, before: each.offset })))
+    const changes = located.map(({ partition, offset, start }, index): Change => {
+      const name = `${topic}-${partition}`
+      return {
+        name,
+        done: `${name}: ${offset - start} records before ${offset} ${dryRun ? "would be" : "were"} deleted`,
+        data: { topic, partition, before: offset, records: offset - start, dryRun },
+        error: results?.[index]?.error,
+      }
+    })
+    return printChanges(io, changes, flags.output)
+  })
+
+/** The given partitions of a topic, or all. Errors: NotFoundError. */
+export async function partitionsOf(
+  { admin }: Pick<Session, "admin">,
+  topic: string,
+  wanted: readonly number[] | undefined,
+): Promise<{ topic: string; partition: number }[]> {
+  const [described] = await admin.describeTopics([topic])
+  if (described!.error !== undefined) throw described!.error
+  const count = described!.partitions.length
+  const missing = wanted?.find((partition) => partition >= count)
+  if (missing !== undefined)
+    throw new NotFoundError(`topic ${topic} has no partition ${missing}, only 0 to ${count - 1}`)
+  return (wanted ?? described!.partitions.map(({ partition }) => partition)).map((partition) => ({ topic, partition }))
+}

@@ -1,0 +1,76 @@
+/** Creates the part of a broker that notices when other brokers must take over its work. */
+import { OutdatedMetadata } from "../../../broker/requests/outdated-metadata.js"
+import type { Timer } from "../../../core/env/env.js"
+import { BrokerPeers } from "../../../core/net/broker-peers.js"
+import { BrokenLinks } from "../broken-links.js"
+import type { BrokerFaults } from "../broker-faults.js"
+import type { BrokerLifecycle } from "../broker-lifecycle.js"
+import type { BrokerPart, PartContext } from "./part.js"
+
+const checkMs = 200
+/** How long a leader without a controller waits for its followers. */
+const blockedAfterMs = 3000
+
+export interface FaultWatchOptions {
+  readonly faults: BrokerFaults
+  readonly lifecycle: BrokerLifecycle
+  readonly takesMetadata: () => boolean
+  readonly onSuperseded: () => void
+}
+
+export function faultWatchPart(
+  context: PartContext,
+  { faults, lifecycle, takesMetadata, onSuperseded }: FaultWatchOptions,
+): BrokerPart<"outdatedMetadata"> {
+  const { node, nodeId, metadata, image, logs, replicas, onBroken } = context
+  const { env } = node
+  const links = new BrokenLinks({
+    env,
+    peers: new BrokerPeers(context),
+    image,
+    silentLeaders: (overdueMs) => replicas.silentLeaders(overdueMs),
+    unreachable: faults.unreachable,
+    onBroken,
+  })
+  const outdatedMetadata = new OutdatedMetadata({
+    env,
+    nodeId,
+    metadata,
+    peers: new BrokerPeers(context),
+    partitions: () => replicas.partitions(),
+    isInDoubt: () => lifecycle.mayBeFenced || faults.isDiskSlow || faults.behindMs > checkMs || !takesMetadata(),
+    takesMetadata,
+    onChanged: onSuperseded,
+    onBroken,
+  })
+  let timer: Timer | undefined
+  let isStopped = false
+  let fullBefore = 0
+  let cutOffChecks = 0
+  const check = (): void => {
+    timer = env.timers.after(checkMs, check)
+    links.check()
+    outdatedMetadata.check()
+    cutOffChecks = lifecycle.isCutOff ? cutOffChecks + 1 : 0
+    if (cutOffChecks % (blockedAfterMs / checkMs) === 1)
+      for (const partition of replicas.partitions()) partition.refuseIfBlocked()
+    const full = logs.directories.filter((directory) => directory.full).length
+    if (full > fullBefore) lifecycle.beatNow()
+    fullBefore = full
+  }
+  return {
+    services: { outdatedMetadata },
+    onMetadata: () => outdatedMetadata.onMetadata(),
+    onServing({ brokers }) {
+      // A single broker cannot give its work to another one.
+      if (brokers.size > 1 && !isStopped) timer ??= env.timers.after(checkMs, check)
+    },
+    collect() {},
+    stop() {
+      isStopped = true
+      timer?.cancel()
+      links.stop()
+      outdatedMetadata.stop()
+    },
+  }
+}

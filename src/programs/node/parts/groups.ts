@@ -1,0 +1,50 @@
+/** Creates the group coordinator of a broker, and its connections for measuring the lag. */
+import { describeLedPositions } from "../../../broker/requests/api/describe-positions.js"
+import { collectLag } from "../../../broker/requests/lag/lag-metrics.js"
+import { Leaders } from "../../../broker/requests/lag/leaders.js"
+import { consumerOffsetsTopic, GroupCoordinator } from "../../../broker/coordinator/group/group-coordinator.js"
+import { groupRules } from "../../../broker/coordinator/group/rules.js"
+import type { ServerConfig } from "../../../core/config/server-config.js"
+import { groupSettings } from "../../../broker/requests/group-settings.js"
+import type { InternalTopicSettings } from "../../../broker/requests/internal-topic-creation.js"
+import { BrokerPeers } from "../../../core/net/broker-peers.js"
+import type { BrokerPart, PartContext } from "./part.js"
+
+export function groupsPart(context: PartContext): BrokerPart<"groups" | "leaders"> {
+  const { config, node, logs, replicas, image, services, onBroken } = context
+  const { env, configs } = node
+  const groups = new GroupCoordinator({
+    env,
+    replicas,
+    settings: groupSettings(config, configs, image),
+    rules: groupRules,
+    shareStates: () => services().shareState,
+    expiryCheckIntervalMs: config.long("offsets.retention.check.interval.ms"),
+    image,
+    trustedWallMs: () => logs.trustedClock.wallMs(),
+    batchBytesMax: () => configs.logConfig(consumerOffsetsTopic).maxMessageBytes,
+    onBroken,
+  })
+  const peers = new BrokerPeers(context)
+  const leaders = new Leaders({ ...context, env, peers, describeHere: (all) => describeLedPositions(services(), all) })
+  return {
+    services: { groups, leaders },
+    onServing: (applied) => groups.onMetadata(applied),
+    collect: (samples, slices) => collectLag(samples, services(), slices),
+    stop() {
+      groups.stop()
+      peers.close()
+    },
+  }
+}
+
+export const offsetsTopicSettings = (config: ServerConfig): InternalTopicSettings => ({
+  numPartitions: config.int("offsets.topic.num.partitions"),
+  replicationFactor: config.int("offsets.topic.replication.factor"),
+  replicationFactorIsDefault: !config.values.has("offsets.topic.replication.factor"),
+  configs: {
+    "cleanup.policy": "compact",
+    "compression.type": "producer",
+    "segment.bytes": String(config.int("offsets.topic.segment.bytes")),
+  },
+})

@@ -1,0 +1,66 @@
+/** Creates a broker's side of exact mirrors: the copying of records, and the links that copy everything else. */
+import { hasOwnRetention } from "../../../client/admin/mirror-rules.js"
+import { Mirroring, type MirroringOptions } from "../../../broker/replication/mirror/mirroring.js"
+import { ByteBudget } from "../../../core/base/byte-budget.js"
+import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
+import { MirrorLinks } from "../../../services/mirror/exact/links.js"
+import { replaceFile } from "../../../broker/storage/checkpoint-files.js"
+import type { BrokerPart, PartContext } from "./part.js"
+
+export interface MirroringPart extends BrokerPart<"mirrorProgress" | "mirrorTasks" | "syncMirror"> {
+  /** It must see each change of a replica's role when it happens. */
+  readonly copying: Pick<Mirroring, "look" | "apply">
+}
+
+/** `security`: of connections to the brokers of this cluster. */
+export function mirroringPart(
+  { node, logs, replicas, metadata, endpointOf, services, onBroken }: PartContext,
+  { connect, report }: Pick<MirroringOptions, "connect" | "report">,
+  security: ConnectionSecurity | undefined,
+): MirroringPart {
+  const { env, nodeId, clusterId } = node
+  const tiering = () => services().tiered?.tiering
+  const rate = (): number => node.configs.brokerNumber("mirror.replication.throttled.rate")
+  const budget = new ByteBudget(() => env.clock.monotonicMs(), rate)
+  const copying = new Mirroring({
+    env,
+    budget,
+    clusterId,
+    logs,
+    replicas,
+    connect,
+    hasOwnRetention,
+    tiering,
+    report,
+    onBroken,
+  })
+  const address = () => endpointOf(nodeId)!
+  const saveFile = async (name: string, content: Uint8Array): Promise<string> => {
+    const { path } = logs.directories.find(({ failureReason }) => failureReason === undefined) ?? logs.metadataDirectory
+    await replaceFile(env.disk, path, name, content)
+    return `${path}/${name}`
+  }
+  const links = new MirrorLinks({
+    env,
+    nodeId,
+    metadata,
+    address,
+    security,
+    saveFile,
+    isCutOff: () => services().isCutOff(),
+  })
+  return {
+    copying,
+    services: {
+      mirrorProgress: (topic, partition) => copying.progress(topic, partition),
+      mirrorTasks: (mirror) => links.tasks(mirror),
+      syncMirror: (request) => links.sync(request),
+    },
+    onMetadata: () => links.onMetadata(),
+    collect: (samples) => copying.collect(samples),
+    stop() {
+      links.stop()
+      copying.stop()
+    },
+  }
+}

@@ -1,0 +1,56 @@
+import assert from "node:assert/strict"
+import { once } from "node:events"
+import { readdirSync, readFileSync } from "node:fs"
+import { test } from "node:test"
+import { Worker } from "node:worker_threads"
+import { configTables } from "../../core/config/config-tables.js"
+import { defaultLogConfig } from "../../core/config/log-config.js"
+import type { SettingReads } from "./fixtures/setting-reads.js"
+
+/** Settings whose readers the observed node does not run, with the folder that must name them. */
+const readElsewhere: Readonly<Record<string, string>> = {
+  "config.providers": "cli",
+  "follower.replication.throttled.rate": "node",
+  "leader.replication.throttled.rate": "node",
+  "mirror.replication.throttled.rate": "node",
+  "mirror.support.unclean.leader.election": "replication",
+  "ottla.query.count.max": "cli",
+  "ottla.query.memory.bytes": "cli",
+  "ottla.query.secret": "cli",
+  "ottla.query.state.dir": "cli",
+  "ottla.query.tables.bytes": "cli",
+  "ssl.allow.dn.changes": "security",
+  "ssl.allow.san.changes": "security",
+  // It has only one valid value, which the start checks.
+  "group.share.assignors": "config",
+}
+
+/** Without tests and the declarations of settings. */
+const codeIn = (folder: string): string =>
+  readdirSync(`src/${folder}`, { recursive: true, encoding: "utf8" })
+    .filter((path) => path.endsWith(".ts") && !/\.test\.|fixtures|^settings\W/.test(path))
+    .map((path) => readFileSync(`src/${folder}/${path}`, "utf8"))
+    .join()
+
+test("each setting with an effect is read, and each live one is read again after a change", async () => {
+  const worker = new Worker(new URL("./fixtures/setting-reads.js", import.meta.url))
+  const [{ read, readAgain }] = (await once(worker, "message")) as [SettingReads]
+  const problems: string[] = []
+  for (const [scope, table] of Object.entries(configTables))
+    for (const { name, effect } of table) {
+      const folder = readElsewhere[name]
+      if (effect === "none" || (folder !== undefined && codeIn(folder).includes(`"${name}"`))) continue
+      if (!read.has(name)) problems.push(`${scope} ${name} is never read`)
+      else if (effect === "live" && !readAgain.has(`${scope} ${name}`))
+        problems.push(`${scope} ${name} is not read again after a change`)
+    }
+  assert.ok(problems.length === 0, problems.join("\n"))
+})
+
+test("each value that is read for a log is used", () => {
+  const code = ["storage", "replication", "broker"].map(codeIn).join()
+  assert.deepEqual(
+    Object.keys(defaultLogConfig).filter((field) => !code.includes(field)),
+    [],
+  )
+})

@@ -1,0 +1,42 @@
+/** `ottla server container`: runs a node with the settings from the variables and files of a container. */
+import { accessSync, constants, existsSync, readFileSync } from "node:fs"
+import { formatProperties, propertiesText } from "../../../core/config/properties.js"
+import { createNodeEnv } from "../../../core/env/node/index.js"
+import { UsageError } from "../../cli/errors.js"
+import { parseOverrides } from "../server-settings.js"
+import { type StartOptions, startServer } from "../server-start.js"
+import { imageSettings } from "./image-settings.js"
+
+const mountedFile = "/mnt/shared/config/server.properties"
+
+function read(path: string, source: string): string {
+  try {
+    return propertiesText(readFileSync(path))
+  } catch (error) {
+    throw new UsageError(`${source}: ${path} cannot be read: ${(error as Error).message}`)
+  }
+}
+
+function isWritable(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** Errors: UsageError. */
+export function startContainer({ config, ...options }: StartOptions): Promise<number> {
+  const mounted = config !== undefined || existsSync(mountedFile) ? read(config ?? mountedFile, "the settings") : ""
+  const { settings, logLevel, warnings } = imageSettings({
+    variables: process.env,
+    mounted,
+    overrides: Object.fromEntries(parseOverrides(options.set)),
+    exists: existsSync,
+    isWritable,
+    read,
+  })
+  for (const warning of warnings) createNodeEnv({ json: options.log === "json" }).log.log("warn", warning)
+  return startServer({ ...options, ...(logLevel && { logLevel }), configText: formatProperties(settings) })
+}

@@ -1,0 +1,108 @@
+/**
+ * Implements `RecordThreads` (`env.ts`) with worker threads.
+ *
+ * Passing a batch costs processor time and a thread costs memory, so threads are used only while the broker's own
+ * thread is busy. They start one by one, when the earlier ones are full.
+ */
+import { performance } from "node:perf_hooks"
+import { Worker } from "node:worker_threads"
+import type { Logger, RecordRules, RecordThreads } from "../../../core/env/env.js"
+import { batchCompression } from "../../../core/protocol/batch-header.js"
+import { finished, Ring, slotBytes, slotCount, submitted } from "./ring.js"
+
+/** With more, the rest of the broker's work is the limit. */
+const threadsMax = 2
+/** Smaller batches are checked faster than they are passed. */
+const batchBytesMin = 2048
+/** snappy and lz4. On two cores, a thread adds 10 to 25 % to their processor time and nothing to their rate. */
+const fastCodecs = [2, 3]
+/** The threads are used from the first share of busy time on, until it is below the second. */
+const busyShares = { begin: 0.8, end: 0.4 } as const
+const lookAgainMs = 250
+
+const workerFile = `./record-worker${import.meta.url.endsWith(".mjs") ? ".mjs" : ".js"}`
+
+const { waitAsync } = Atomics as unknown as {
+  waitAsync(counts: Int32Array, index: number, value: number): { value: string | Promise<string> }
+}
+
+export class RecordThread {
+  readonly #ring = new Ring()
+  readonly worker: Worker = new Worker(new URL(workerFile, import.meta.url), { workerData: this.#ring.memory })
+  /** In the order of their slots. */
+  readonly #waiting: ((result: number | undefined) => void)[] = []
+  #collected = 0
+  /** False while it starts, and after an error. */
+  isRunning = false
+
+  constructor(log: Logger) {
+    this.worker.once("message", () => (this.isRunning = true))
+    this.worker.on("error", (error) =>
+      log.log("warn", "a thread that checks records has failed", { error: String(error) }),
+    )
+    this.worker.on("exit", () => {
+      this.isRunning = false
+      for (const resolve of this.#waiting.splice(0)) resolve(undefined)
+    })
+    this.worker.unref()
+  }
+
+  get hasRoom(): boolean {
+    return this.isRunning && this.#waiting.length < slotCount
+  }
+
+  check(batch: Buffer, rules: RecordRules): Promise<number | undefined> {
+    const { counts } = this.#ring
+    this.#ring.put(counts[submitted]!, batch, rules)
+    Atomics.add(counts, submitted, 1)
+    Atomics.notify(counts, submitted)
+    return new Promise((resolve) => {
+      if (this.#waiting.push(resolve) === 1) void this.#collect()
+    })
+  }
+
+  async #collect(): Promise<void> {
+    const ring = this.#ring
+    while (this.#waiting.length > 0) {
+      await waitAsync(ring.counts, finished, this.#collected).value
+      for (const end = Atomics.load(ring.counts, finished); this.#collected !== end; ) {
+        this.#waiting.shift()?.(ring.result(this.#collected))
+        this.#collected = (this.#collected + 1) | 0
+      }
+    }
+  }
+}
+
+export class NodeRecordThreads implements RecordThreads {
+  readonly #threads: RecordThread[] = []
+  #isWanted = false
+  #lookedMs = performance.now()
+  #looked = performance.eventLoopUtilization()
+
+  constructor(
+    private readonly log: Logger,
+    private readonly freeCores: number,
+  ) {}
+
+  takes(batch: Buffer): boolean {
+    if (batch.length < batchBytesMin || batch.length > slotBytes) return false
+    if (this.freeCores < 2 && fastCodecs.includes(batchCompression(batch))) return false
+    const nowMs = performance.now()
+    if (nowMs - this.#lookedMs >= lookAgainMs) {
+      const { utilization } = performance.eventLoopUtilization(this.#looked)
+      this.#isWanted = utilization > busyShares[this.#isWanted ? "end" : "begin"]
+      this.#looked = performance.eventLoopUtilization()
+      this.#lookedMs = nowMs
+    }
+    if (!this.#isWanted) return false
+    const threads = this.#threads
+    if (threads.some(({ hasRoom }) => hasRoom)) return true
+    if (threads.length < Math.min(threadsMax, this.freeCores) && threads.every(({ isRunning }) => isRunning))
+      threads.push(new RecordThread(this.log))
+    return false
+  }
+
+  check(batch: Buffer, rules: RecordRules): Promise<number | undefined> {
+    return this.#threads.find(({ hasRoom }) => hasRoom)!.check(batch, rules)
+  }
+}

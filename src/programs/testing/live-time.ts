@@ -1,0 +1,373 @@
+/**
+ * Runs a simulated world in real time, and moves its time forward on request.
+ *
+ * Events of the simulated disks and networks (the world's scheduler) normally run at once, because their delays are
+ * only microseconds. Timers (`timer-queue.ts`) run when they are due. The event loop is free between events; nothing
+ * polls. With a manual clock, only `advance` and the start of a node move the time, and
+ * `short-pauses.ts` lets clients continue without it. Invariant: all effects of an event,
+ * promises included, are complete before the next event.
+ */
+import { ClosedError } from "../../client/errors.js"
+import type { Clock, Env, Timer, Timers } from "../../core/env/env.js"
+import { drain, drainWorks } from "../../core/sim/drain.js"
+import type { SimulatedNode } from "../../core/sim/node.js"
+import type { Owner, Scheduler } from "../../core/sim/scheduler.js"
+import type { RealWorld } from "./real-world.js"
+import { ShortPauses } from "./short-pauses.js"
+import { StallWarnings } from "./stall-warnings.js"
+import { TimerQueue } from "./timer-queue.js"
+
+/** Maximum number of events in one turn of the event loop; then other work of the process runs. */
+const eventsPerTurn = 4096
+/**
+ * Events that are due within this time run without waiting: the world's disk and network use delays of a few
+ * microseconds for "immediately".
+ */
+const atOnceNs = 100_000
+/**
+ * Minimum delay of a timer. Without it, a timer that is set repeatedly for the rest of a deadline could stop time,
+ * because of rounding.
+ */
+const timerNsMin = 1_000
+/** Duration of one turn of a node's event loop. */
+const soonNs = 2_000
+/** Up to this duration, `advance` runs each timer exactly when it is due. */
+export const exactMsMax = 600_000
+/** A longer `advance` takes this number of steps, and a recurring timer runs once in each step. */
+export const stepsMax = 1_000
+/** After this number of turns of the event loop without an event, sockets and files are considered idle. */
+const quietTurns = 3
+
+export class LiveTime {
+  readonly timers = new TimerQueue()
+  readonly pauses = new ShortPauses()
+  readonly warnings: StallWarnings
+  readonly #startedMs: number
+  /** Difference between the world's time and real time. */
+  #aheadNs = 0
+  #isPumping = false
+  #turnIsComing = false
+  #armed: Timer | undefined
+  #armedNs = 0
+  #armedAlive = false
+  /** Number of running `advance` calls and starts. While there is one, it alone runs the events. */
+  #holds = 0
+  #isClosed = false
+  #drains: boolean | undefined
+  #keepers = (): readonly Owner[] => []
+  #hasOutsideClients: () => boolean = () => false
+  /** Calls of real files and sockets in flight. */
+  #realCalls = 0
+  #advancing: Promise<void> = Promise.resolve()
+
+  constructor(
+    readonly scheduler: Scheduler,
+    readonly real: RealWorld,
+    readonly isManual: boolean,
+    /** True if the world uses real sockets or files. */
+    private readonly hasRealWork: boolean,
+  ) {
+    this.#startedMs = real.monotonicMs()
+    this.warnings = new StallWarnings(real)
+    scheduler.onAdded = () => this.#wake()
+  }
+
+  /** Keeps the process alive while one of these owners has a timer. Clients at a port may wait for any timer. */
+  keepAliveFor(owners: () => readonly Owner[], hasOutsideClients = (): boolean => false): void {
+    this.#keepers = owners
+    this.#hasOutsideClients = hasOutsideClients
+  }
+
+  /** The environment of the node's current process, with timers that run here. */
+  envOf(node: SimulatedNode): Env {
+    const { env, incarnation } = node
+    return { ...env, clock: this.#clock(env.clock), timers: this.#timersOf(incarnation) }
+  }
+
+  get nowMs(): number {
+    this.#touch()
+    return this.scheduler.nowNs / 1e6
+  }
+
+  #clock(inner: Clock): Clock {
+    return {
+      wallMs: () => {
+        this.#touch()
+        return inner.wallMs()
+      },
+      monotonicMs: () => {
+        this.#touch()
+        return inner.monotonicMs()
+      },
+    }
+  }
+
+  #timersOf(owner: Owner): Timers {
+    let soon: (() => void)[] = []
+    return {
+      after: (delayMs, run) => {
+        this.#touch()
+        const delayNs = Math.max(timerNsMin, Math.ceil(delayMs * 1e6))
+        const timer = this.timers.add(this.scheduler.nowNs + delayNs, owner, run)
+        this.#wake()
+        return timer
+      },
+      soon: (run) => {
+        soon.push(run)
+        if (soon.length > 1) return
+        this.scheduler.after(soonNs, owner, "soon", () => {
+          const due = soon
+          soon = []
+          for (const each of due) each()
+        })
+      },
+    }
+  }
+
+  /** Adds the real time since the last call to the world's time. */
+  #touch(): void {
+    if (!this.isManual && this.#holds === 0 && !this.#isPumping) this.scheduler.passTo(this.#realNs())
+  }
+
+  #realNs(): number {
+    return Math.floor((this.real.monotonicMs() - this.#startedMs) * 1e6) + this.#aheadNs
+  }
+
+  /** Runs the next event if it is due at `limitNs`. */
+  #runNext(limitNs: number): boolean {
+    const { scheduler, timers } = this
+    const eventNs = scheduler.nextNs
+    const timerNs = timers.nextNs
+    if (eventNs !== undefined && (timerNs === undefined || eventNs <= timerNs || timerNs > limitNs)) {
+      if (eventNs > Math.max(limitNs, scheduler.nowNs) + atOnceNs) return false
+      scheduler.step()
+      return true
+    }
+    if (timerNs === undefined || timerNs > limitNs) return false
+    scheduler.passTo(timerNs)
+    timers.runNext()
+    return true
+  }
+
+  #wake(): void {
+    if (this.#isPumping || this.#turnIsComing || this.#holds > 0 || this.#isClosed) return
+    const dueNs = this.#nextDueNs()
+    if (dueNs === undefined) return
+    if (dueNs <= this.scheduler.nowNs + atOnceNs || this.#nextPause() !== undefined) {
+      this.#turnIsComing = true
+      this.real.inOwnTurn(this.#pump)
+      return
+    }
+    if (this.isManual) {
+      if (this.#waitsForClock()) this.warnings.clockStands(() => this.#waitingMs())
+      return
+    }
+    const keepsAlive = this.#keepers().some((owner) => this.timers.waitingOf(owner) > 0)
+    if (this.#armed !== undefined && this.#armedNs <= dueNs && this.#armedAlive === keepsAlive) return
+    this.#armed?.cancel()
+    this.#armedNs = dueNs
+    this.#armedAlive = keepsAlive
+    const delayMs = Math.ceil((dueNs - this.#realNs()) / 1e6)
+    this.#armed = this.real.after(delayMs, this.#pump, keepsAlive)
+  }
+
+  #waitsForClock(): boolean {
+    const hasTimers = this.#keepers().some((owner) => this.timers.waitingOf(owner) > 0)
+    return hasTimers || this.scheduler.nextNs !== undefined || this.#hasOutsideClients()
+  }
+
+  /** Time until the next timer of a client, or else until the next event or timer of the brokers. */
+  #waitingMs(): number | undefined {
+    const dueNs = this.#waitsForClock() ? (this.timers.nextNsOf(this.#keepers()) ?? this.#nextDueNs()) : undefined
+    return dueNs === undefined ? undefined : (dueNs - this.scheduler.nowNs) / 1e6
+  }
+
+  /** Runs the next event or timer that needs no time, or else ends a short pause. */
+  #runNextWithoutTime(): boolean {
+    if (this.#runNext(this.scheduler.nowNs + atOnceNs)) return true
+    const endPause = this.#nextPause()
+    endPause?.()
+    return endPause !== undefined
+  }
+
+  #nextPause(): (() => void) | undefined {
+    return this.#realCalls === 0 ? this.pauses.next() : undefined
+  }
+
+  #nextDueNs(): number | undefined {
+    const eventNs = this.scheduler.nextNs
+    const timerNs = this.timers.nextNs
+    if (eventNs === undefined || timerNs === undefined) return eventNs ?? timerNs
+    return Math.min(eventNs, timerNs)
+  }
+
+  readonly #pump = () => {
+    this.#turnIsComing = false
+    this.#armed?.cancel()
+    this.#armed = undefined
+    this.warnings.clockMoves()
+    if (this.#holds > 0 || this.#isClosed) return
+    this.#touch()
+    this.#isPumping = true
+    try {
+      const limitNs = this.#realNs()
+      this.#runSome(() => (this.isManual ? this.#runNextWithoutTime() : this.#runNext(limitNs)), eventsPerTurn)
+    } finally {
+      this.#isPumping = false
+      this.#wake()
+    }
+  }
+
+  /** Runs up to `count` events. Returns true if there may be more. Call it in its own turn of the event loop. */
+  #runSome(runNext: () => boolean, count: number): boolean {
+    this.#drains ??= drainWorks()
+    for (let left = this.#drains ? count : 1; left > 0; left--) {
+      if (this.#isClosed || !runNext()) return false
+      if (this.#drains) drain()
+    }
+    return true
+  }
+
+  #turn(): Promise<void> {
+    return new Promise((resolve) => this.real.inOwnTurn(resolve))
+  }
+
+  /** Runs events in one turn of the event loop. */
+  #turnWith(runNext: () => boolean): Promise<boolean> {
+    return new Promise((resolve, reject) =>
+      this.real.inOwnTurn(() => {
+        this.#isPumping = true
+        try {
+          resolve(this.#runSome(runNext, eventsPerTurn))
+        } catch (error) {
+          reject(error as Error)
+        } finally {
+          this.#isPumping = false
+        }
+      }),
+    )
+  }
+
+  /** Runs `work` while events run only on its request. */
+  async #holding<T>(work: () => Promise<T>): Promise<T> {
+    this.#touch()
+    this.#holds += 1
+    this.warnings.clockMoves()
+    try {
+      return await work()
+    } finally {
+      this.#holds -= 1
+      if (this.#holds === 0) {
+        this.#aheadNs += Math.max(0, this.scheduler.nowNs - this.#realNs())
+        this.#wake()
+      }
+    }
+  }
+
+  /**
+   * Runs events, and timers without waiting for them, until `work` settles. Resolves with the result of `work` and the
+   * virtual time that it took. No timer runs while a call of a real file or socket is in flight.
+   */
+  async hurry<T>(work: Promise<T>): Promise<{ readonly result: T; readonly tookMs: number }> {
+    const startNs = this.scheduler.nowNs
+    let isSettled = false
+    const settled = () => {
+      isSettled = true
+    }
+    work.then(settled, settled)
+    return this.#holding(async () => {
+      while (!isSettled) {
+        if (this.#isClosed) throw new ClosedError("the broker")
+        const mayHaveMore = await this.#turnWith(
+          () => !isSettled && this.#runNext(this.#realCalls > 0 ? this.scheduler.nowNs : Number.POSITIVE_INFINITY),
+        )
+        if (!mayHaveMore && !isSettled) await this.#turn()
+      }
+      return { result: await work, tookMs: (this.scheduler.nowNs - startNs) / 1e6 }
+    })
+  }
+
+  /**
+   * Lets time pass: everything that is due runs in its order, with all its effects. Up to `exactMsMax`, each timer runs
+   * exactly when it is due. A longer time takes `stepsMax` steps; timers that are due in a step run late and once, as
+   * on a busy machine. Simultaneous calls run one after the other.
+   */
+  advance(ms: number): Promise<void> {
+    const done = this.#advancing.then(() => this.#holding(() => this.#advance(ms)))
+    this.#advancing = done.catch(() => {})
+    return done
+  }
+
+  async #advance(ms: number): Promise<void> {
+    const { scheduler } = this
+    await this.settle()
+    const steps = ms <= exactMsMax ? 1 : stepsMax
+    const startNs = scheduler.nowNs
+    for (let step = 1; step <= steps; step++) {
+      const endNs = startNs + Math.round((ms * 1e6 * step) / steps)
+      if (steps === 1) while (await this.#turnWith(() => this.#runNext(endNs)));
+      else {
+        scheduler.passTo(endNs)
+        await this.#runLate()
+      }
+      scheduler.passTo(endNs)
+      if (this.hasRealWork) await this.#turn()
+    }
+    await this.settle()
+    this.#aheadNs += Math.round(ms * 1e6)
+  }
+
+  /**
+   * Runs the timers that have become due, in their order. Timers that they set run in the next step. Network events
+   * come first.
+   */
+  async #runLate(): Promise<void> {
+    const { scheduler, timers } = this
+    const limitNs = scheduler.nowNs
+    const runNext = () => {
+      const eventNs = scheduler.nextNs
+      if (eventNs !== undefined && eventNs <= scheduler.nowNs + atOnceNs) return scheduler.step()
+      const timerNs = timers.nextNs
+      if (timerNs === undefined || timerNs > limitNs) return false
+      timers.runNext()
+      return true
+    }
+    while (await this.#turnWith(runNext));
+  }
+
+  /** Resolves when all events in flight that take no time have happened. */
+  async settle(): Promise<void> {
+    const runNext = () => this.#runNext(this.scheduler.nowNs)
+    let quiet = 0
+    const wanted = this.hasRealWork ? quietTurns : 1
+    while (quiet < wanted) {
+      let count = 0
+      await this.#turnWith(() => {
+        const ran = runNext()
+        if (ran) count += 1
+        return ran
+      })
+      quiet = count === 0 && this.#realCalls === 0 ? quiet + 1 : 0
+    }
+  }
+
+  /** Registers a call of a real file or socket: `advance` waits for it. */
+  async track<T>(call: Promise<T>): Promise<T> {
+    this.#realCalls += 1
+    try {
+      return await call
+    } finally {
+      this.#realCalls -= 1
+      if (this.isManual) this.#wake()
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#armed?.cancel()
+    this.#armed = undefined
+    this.warnings.close()
+    this.timers.clear()
+    this.scheduler.onAdded = undefined
+  }
+}

@@ -1,0 +1,108 @@
+/** Answers the calls for consumer groups. */
+import * as v from "valibot"
+import { quickAdmin } from "../../../client/admin/diagnosis/inquirer.js"
+import type { Handlers, UserClients } from "../handler.js"
+import { WorkTime } from "../../../core/observe/work-time.js"
+import type { GroupCalls, ListedGroup } from "../shared/groups.js"
+import type { WithGaps } from "../shared/topics.js"
+import { describeGroup, findGroup } from "./groups/describe.js"
+import { totalLag } from "../../../client/admin/diagnosis/facts.js"
+import { findingsOf } from "../../../client/admin/diagnosis/findings.js"
+import { gather, observationsOf } from "../../../client/admin/diagnosis/gather.js"
+import { expectAllChanged, planOffsets } from "./groups/offsets.js"
+import { groupListing } from "./listings.js"
+import { accepted, nameSchema, offsetSchema, partitionSchema } from "./requests.js"
+
+/** A list fetches records only where the lag can be the marker of a transaction. */
+const markerLagMax = 2
+const partitionsMax = 100_000
+
+export async function listGroups(
+  clients: UserClients,
+  topic: string | undefined,
+  onlyType?: string,
+): Promise<WithGaps<ListedGroup>> {
+  const { rows: all, gaps, silent } = await groupListing(clients)
+  const listed = all.filter(({ type }) => type === (onlyType ?? type))
+  const details = await quickAdmin(clients).describeGroupDetails(listed.map(({ groupId }) => groupId))
+  const groups = listed.map((group, index) => {
+    const found = details[index]!
+    return { ...group, described: found.error === undefined ? found : undefined }
+  })
+  const gathered = await gather(clients, groups, { topic, fetchedLagMax: markerLagMax, isSummary: true, silent })
+  const rows = await new WorkTime(clients.env).map(gathered, (facts, index) => {
+    const { type, state, members, partitions } = facts
+    if (topic !== undefined && partitions.length === 0) return []
+    const { title, tone } = findingsOf(facts)[0]!
+    return {
+      id: groups[index]!.groupId,
+      type,
+      state,
+      members: members?.length ?? null,
+      topics: [...new Set(partitions.map((each) => each.topic))],
+      lag: totalLag(partitions),
+      reason: { title, tone },
+    }
+  })
+  return { rows: rows.flat(), gaps }
+}
+
+const group = nameSchema
+const target = v.variant("kind", [
+  v.strictObject({ kind: v.picklist(["earliest", "latest"]) }),
+  v.strictObject({ kind: v.picklist(["time", "offset"]), value: offsetSchema }),
+  v.strictObject({ kind: v.literal("shift"), value: v.pipe(v.number(), v.safeInteger()) }),
+])
+const newOffset = v.strictObject({ topic: nameSchema, partition: partitionSchema, offset: offsetSchema })
+
+export const groupHandlers: Handlers<GroupCalls> = {
+  "groups.list": {
+    kind: "read",
+    input: v.strictObject({ topic: v.optional(nameSchema) }),
+    run: (clients, { topic }) => listGroups(clients, topic),
+  },
+  "groups.describe": {
+    kind: "read",
+    input: v.strictObject({ group }),
+    run: (clients, input) => describeGroup(clients, input.group),
+  },
+  "groups.planOffsets": {
+    kind: "read",
+    input: v.strictObject({
+      group,
+      topic: v.optional(nameSchema),
+      partitions: v.optional(v.pipe(v.array(partitionSchema), v.maxLength(partitionsMax))),
+      to: target,
+    }),
+    run: planOffsets,
+  },
+  "groups.setOffsets": {
+    kind: "change",
+    input: v.strictObject({ group, offsets: v.pipe(v.array(newOffset), v.maxLength(partitionsMax)) }),
+    async run(clients, input) {
+      const offsets = input.offsets.map((each) => ({ ...each, offset: BigInt(each.offset) }))
+      const results = await clients.admin.alterGroupOffsets(input.group, offsets)
+      observationsOf(clients).clear()
+      return expectAllChanged(results)
+    },
+  },
+  "groups.deleteOffsets": {
+    kind: "change",
+    input: v.strictObject({ group, topic: nameSchema }),
+    async run(clients, input) {
+      const { admin } = clients
+      if ((await findGroup(clients, input.group)).type === "share")
+        return expectAllChanged(await admin.deleteShareGroupOffsets(input.group, [input.topic]))
+      const places = (await admin.listGroupOffsets(input.group)).filter(({ topic }) => topic === input.topic)
+      return expectAllChanged(await admin.deleteGroupOffsets(input.group, places))
+    },
+  },
+  "groups.delete": {
+    kind: "change",
+    input: v.strictObject({ group }),
+    async run({ admin }, input) {
+      accepted(await admin.deleteGroups([input.group]))
+      return null
+    },
+  },
+}

@@ -1,0 +1,56 @@
+/** Plans, sets and deletes the committed offsets of a group. */
+import { partitionLag } from "../../../../core/base/lag.js"
+import { quickAdmin } from "../../../../client/admin/diagnosis/inquirer.js"
+import { locate, offsetOf, type Position } from "../../../../client/admin/positions.js"
+import { nameOf, type Result } from "../../../../client/admin/routing.js"
+import type { UserClients } from "../../handler.js"
+import type { OffsetMove, OffsetTarget, Place, PlannedOffset } from "../../shared/groups.js"
+import { accepted, refused } from "../requests.js"
+import { findGroup } from "./describe.js"
+
+function positionOf(to: OffsetTarget): Position {
+  if (to.kind === "time") return { kind: "time", timestamp: to.value }
+  if (to.kind === "offset") return { kind: "offset", count: BigInt(to.value) }
+  return { kind: to.kind === "latest" ? "latest" : "earliest" }
+}
+
+export async function planOffsets(clients: UserClients, move: OffsetMove): Promise<PlannedOffset[]> {
+  const { group, topic: chosen, to } = move
+  if (chosen === undefined && move.partitions !== undefined) throw refused(400, "partitions need a topic")
+  await findGroup(clients, group)
+  const admin = quickAdmin(clients)
+  const commits = await admin.listGroupOffsets(group)
+  let places: readonly Place[] = commits
+  if (chosen !== undefined) {
+    const all = accepted(await admin.describeTopics([chosen]))[0]!.partitions.map(({ partition }) => partition)
+    const missing = move.partitions?.find((partition) => partition >= all.length)
+    if (missing !== undefined) throw refused(400, `the topic ${chosen} has no partition ${missing}`)
+    places = [...new Set(move.partitions ?? all)].map((partition) => ({ topic: chosen, partition }))
+  }
+  const committed = new Map(commits.map((each) => [nameOf(each), each.offset]))
+  return (await locate(admin, places, positionOf(to))).map((each) => {
+    const { topic, partition, end } = each
+    const before = committed.get(nameOf(each))
+    if (to.kind === "shift" && before === undefined)
+      throw refused(400, `${nameOf(each)} has no committed offset to shift`, "choose other partitions or an offset")
+    const within = (count: bigint) => offsetOf({ kind: "offset", count }, each)!
+    const after = to.kind === "shift" ? within(before! + BigInt(to.value)) : each.offset
+    return {
+      topic,
+      partition,
+      before: before === undefined ? null : Number(before),
+      after: Number(after),
+      skipped: before === undefined ? null : Number(after - within(before)),
+      lag: partitionLag({ start: Number(each.start), end: Number(end) }, Number(after)),
+    }
+  })
+}
+
+/** Each partition is changed or refused separately. Errors: Problem 409 if only some were changed; ClientError. */
+export function expectAllChanged(results: readonly Result<object>[]): null {
+  const errors = results.flatMap(({ error }) => error ?? [])
+  if (errors.length === 0) return null
+  if (errors.length === results.length) throw errors[0]!
+  const changed = results.length - errors.length
+  throw refused(409, `only ${changed} of ${results.length} offsets were changed: ${errors[0]!.message}`)
+}

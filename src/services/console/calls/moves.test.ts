@@ -1,0 +1,41 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { inThreeNodes } from "../../../client/admin/fixtures/admin-world.js"
+import { consoleOn, inConsoleWorld, loadAllCode } from "../fixtures/console-world.js"
+
+await loadAllCode()
+
+test("a plan is refused if the replicas have changed since it was shown", () =>
+  inThreeNodes(async (t, admin) => {
+    const c = consoleOn(t.clients.env, t.addressOf(1))
+    await admin.createTopics([{ name: "t", partitions: 3, replicationFactor: 1 }])
+    const moves = await c.call("moves.plan", { kind: "topic", topic: "t", to: [2] })
+    await admin.alterPartitionReassignments([{ ...moves[0]!, replicas: [1, 2, 3] }])
+    await t.passTime(5000)
+    assert.equal((await c.send("moves.start", { moves })).status, 409)
+    await c.call("moves.start", { moves: moves.slice(1) })
+  }))
+
+test("a read-only console changes no replicas, mirrors or dead letters", () =>
+  inConsoleWorld(
+    async (c) => {
+      for (const name of ["moves.start", "moves.cancel", "mirrors.change", "letters.redrive", "letters.drop"])
+        assert.match((await c.send(name)).text, /read-only/)
+    },
+    { console: { isReadOnly: true } },
+  ))
+
+test("the reason for an impossible plan names no flag of a command", () =>
+  inThreeNodes(async (t, admin) => {
+    const c = consoleOn(t.clients.env, t.addressOf(1))
+    await admin.createTopics([{ name: "t", partitions: 1, replicationFactor: 3 }])
+    for (const goal of [
+      ...[[1], [1, 2], [1, 2, 9]].map((to) => ({ kind: "topic", topic: "t", to })),
+      { kind: "topic", topic: "missing", to: [1] },
+      ...[1, 9].map((broker) => ({ kind: "drain", broker })),
+    ]) {
+      const { status, text } = await c.send("moves.plan", goal)
+      assert.equal(status, 409, text)
+      assert.doesNotMatch(text, /--\w/)
+    }
+  }))

@@ -1,0 +1,99 @@
+/** Answers the calls that list, plan, start and cancel moves of replicas. */
+import * as v from "valibot"
+import type { ClusterState } from "../../../client/admin/cluster-state.js"
+import { describableTopics, quickAdmin } from "../../../client/admin/diagnosis/inquirer.js"
+import { HiddenStateError } from "../../../client/admin/placement/permissions.js"
+import { balancePlan, drainPlan, type Plan, placeTopic, target } from "../../../client/admin/placement/plan.js"
+import { nameOf, readState } from "../../../client/admin/placement/read-state.js"
+import { reassignAll } from "../../../client/admin/placement/reassign.js"
+import type { Handlers, UserClients } from "../handler.js"
+import { type MoveCalls, type MoveGoal, type RunningMove, startedMovesMax } from "../shared/moves.js"
+import { clusterAllows } from "./brokers.js"
+import { nameSchema, partitionSchema, refused } from "./requests.js"
+
+const brokersMax = 1000
+
+/** Only those of topics that the user may describe. */
+async function runningMoves(clients: UserClients): Promise<RunningMove[]> {
+  const moves = await quickAdmin(clients).listPartitionReassignments()
+  const inSync = new Map<string, readonly number[]>()
+  for (const { name, partitions } of await describableTopics(
+    clients,
+    moves.map(({ topic }) => topic),
+  ))
+    for (const each of partitions) inSync.set(nameOf({ topic: name!, partition: each.partitionIndex }), each.isrNodes)
+  return moves.flatMap((move) => {
+    const isr = inSync.get(nameOf(move))
+    return isr === undefined ? [] : { ...move, isr }
+  })
+}
+
+/** Errors: Problem 403; ClientError. */
+const stateOf = ({ admin }: UserClients): Promise<ClusterState> =>
+  readState(admin).catch((error: unknown) => {
+    throw error instanceof HiddenStateError ? refused(403, error.message) : error
+  })
+
+function planOf(state: ClusterState, goal: MoveGoal): Plan {
+  if (goal.kind === "balance") return balancePlan(state)
+  if (goal.kind === "drain")
+    return state.brokers.some(({ id }) => id === goal.broker)
+      ? drainPlan(state, new Set([goal.broker]))
+      : { impossible: `there is no broker ${goal.broker}` }
+  return state.partitions.some(({ topic }) => topic === goal.topic)
+    ? placeTopic(state, goal.topic, goal.to, undefined)
+    : { impossible: `there is no topic ${goal.topic}` }
+}
+
+const broker = partitionSchema
+const brokers = v.pipe(v.array(broker), v.nonEmpty(), v.maxLength(brokersMax))
+const move = v.strictObject({ topic: nameSchema, partition: partitionSchema, before: brokers, replicas: brokers })
+
+export const moveHandlers: Handlers<MoveCalls> = {
+  "moves.list": {
+    kind: "read",
+    input: v.strictObject({}),
+    async run(clients) {
+      if (!(await clusterAllows(clients, "describe"))) return null
+      return { rows: await runningMoves(clients), mayChange: await clusterAllows(clients, "alter") }
+    },
+  },
+  "moves.plan": {
+    kind: "read",
+    input: v.variant("kind", [
+      v.strictObject({ kind: v.literal("balance") }),
+      v.strictObject({ kind: v.literal("drain"), broker }),
+      v.strictObject({ kind: v.literal("topic"), topic: nameSchema, to: brokers }),
+    ]),
+    async run(clients, goal) {
+      const plan = planOf(await stateOf(clients), goal)
+      if ("impossible" in plan) throw refused(409, plan.impossible)
+      // The plan of a drain repeats the moves in progress.
+      return plan.moves.filter(({ before, replicas }) => before.join() !== replicas.join())
+    },
+  },
+  "moves.start": {
+    kind: "change",
+    input: v.strictObject({ moves: v.pipe(v.array(move), v.maxLength(startedMovesMax)) }),
+    async run(clients, { moves }) {
+      const present = new Map((await stateOf(clients)).partitions.map((each) => [nameOf(each), target(each).join()]))
+      const changed = moves.find((each) => present.get(nameOf(each)) !== each.before.join())
+      if (changed !== undefined)
+        throw refused(409, `the replicas of ${nameOf(changed)} have changed`, "show the plan again")
+      await reassignAll(clients.admin, moves)
+      return null
+    },
+  },
+  "moves.cancel": {
+    kind: "change",
+    input: v.strictObject({ topic: v.optional(nameSchema) }),
+    async run(clients, input) {
+      const moves = (await runningMoves(clients)).filter(({ topic }) => topic === (input.topic ?? topic))
+      await reassignAll(
+        clients.admin,
+        moves.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
+      )
+      return moves.length
+    },
+  },
+}

@@ -1,0 +1,112 @@
+/** Reads one page of a list of records, of a search, or of a live view. */
+import { earliestTimestamp, latestTimestamp } from "../../../client/lookup.js"
+import type { UserClients } from "../handler.js"
+import type {
+  Findings,
+  ReadInput,
+  RecordPage,
+  RecordQuery,
+  Remaining,
+  ShownRecord,
+  TailCursor,
+  TailPage,
+} from "../shared/records.js"
+import { whyNotComplete } from "./bounds.js"
+import { Decoder } from "./decoder.js"
+import { filterOf } from "./filter/filter.js"
+import { Problems } from "./problems.js"
+import { offsetsOf, partitionsOf, rangesOf } from "./ranges.js"
+import { Scan } from "./scan.js"
+import { WorkTime } from "../../../core/observe/work-time.js"
+
+const tailRecordsMax = 100
+
+/** What the parts of one call share. Errors: Problem for an invalid filter. */
+class Reading {
+  readonly problems = new Problems()
+  readonly time: WorkTime
+  readonly #decoder: Decoder
+  readonly #filter: ReturnType<typeof filterOf>
+
+  constructor(
+    private readonly clients: UserClients,
+    private readonly query: RecordQuery,
+  ) {
+    this.time = new WorkTime(clients.env)
+    this.#decoder = new Decoder(clients, query)
+    this.#filter = filterOf(query, this.#decoder)
+  }
+
+  async scan(cursor: readonly Remaining[], isBackward: boolean, limit: number): Promise<Scan> {
+    const { clients, query, problems } = this
+    const scan = new Scan(clients.lookup, cursor, { query, isBackward, limit, filter: this.#filter, problems })
+    await scan.run()
+    return scan
+  }
+
+  async findings(scan: Scan, isComplete = false): Promise<Findings> {
+    const records: ShownRecord[] = []
+    for (const record of scan.records) {
+      const reason = isComplete ? whyNotComplete(record) : undefined
+      const start = Number(record.offset)
+      if (reason !== undefined) this.problems.unreadable(record.partition, { start, end: start + 1, reason })
+      else records.push(await this.#decoder.shown(record, isComplete ? "export" : "list"))
+      await this.time.step()
+    }
+    return { ...scan.counters, records, problems: this.problems.sentences }
+  }
+}
+
+async function open({ lookup }: UserClients, input: ReadInput, problems: Problems): Promise<Remaining[]> {
+  const { start } = input
+  const partitions = await partitionsOf(lookup, input)
+  const ranges = await rangesOf(lookup, input, partitions, start.from === "time" ? start.time : undefined)
+  return partitions.flatMap((partition, index): Remaining[] => {
+    const range = ranges[index]
+    if (range === undefined) problems.unavailable(partition)
+    const first = Math.max(range?.start ?? 0, start.from === "offset" ? start.offset : 0)
+    return range !== undefined && first < range.end ? [[partition, first, range.end, null, 0]] : []
+  })
+}
+
+/** Records that are stored after the first call are not read. Errors: Problem, ClientError. */
+export async function readPage(clients: UserClients, input: ReadInput): Promise<RecordPage> {
+  const reading = new Reading(clients, input)
+  const cursor = input.cursor ?? (await open(clients, input, reading.problems))
+  const scan = await reading.scan(cursor, input.start.from === "newest", input.limit)
+  const findings = await reading.findings(scan, input.isComplete)
+  return { ...findings, cursor: scan.cursor, opened: input.cursor === null ? cursor : null }
+}
+
+/** It reads backward from the end, so its work does not depend on the number of new records. Errors: as `readPage`. */
+export async function readTail(
+  clients: UserClients,
+  input: RecordQuery & { readonly cursor: TailCursor | null },
+): Promise<TailPage> {
+  const reading = new Reading(clients, input)
+  const { problems, time } = reading
+  const partitions = await partitionsOf(clients.lookup, input)
+  const ends = await offsetsOf(clients.lookup, input, partitions, latestTimestamp)
+  const known = input.cursor ?? []
+  const cursor = Array.from({ length: partitions.at(-1)! + 1 }, (_, partition) => known[partition] ?? null)
+  const fresh = partitions.filter((partition, at) => partition >= known.length && ends[at] !== undefined)
+  const starts = await offsetsOf(clients.lookup, input, fresh, earliestTimestamp)
+  // All records of a partition that was added later are new, also if its leader does not respond yet.
+  if (input.cursor !== null) cursor.fill(0, known.length)
+  for (const [index, partition] of fresh.entries()) cursor[partition] = starts[index] ?? cursor[partition] ?? null
+  const added: Remaining[] = []
+  for (const [index, partition] of partitions.entries()) {
+    const [start = null, end] = [cursor[partition], ends[index]]
+    if (end === undefined) problems.unavailable(partition)
+    else if (start !== null && start < end) added.push([partition, start, end, null, 0])
+    else cursor[partition] = end
+  }
+  const scan = await reading.scan(added, true, tailRecordsMax)
+  scan.flush()
+  for (const [partition, , end] of added)
+    if (input.cursor === null || !problems.unavailablePartitions.has(partition)) cursor[partition] = end
+  const skipped = input.cursor === null ? 0 : scan.cursor.reduce((sum, [, start, end]) => sum + end - start, 0)
+  const findings = await reading.findings(scan)
+  await time.step()
+  return { ...findings, cursor, skipped, workMs: time.usedMs }
+}

@@ -1,0 +1,118 @@
+/**
+ * Opens consumers of groups for the gateway.
+ *
+ * Each has its own client, so that a waiting poll delays no other request. If the cluster lacks the consumer protocol,
+ * the classic one is used.
+ */
+import { zeroUuid } from "../../core/base/ids.js"
+import { unlessAborted } from "../../client/abort.js"
+import { type InternalGroupConfig, ownMembership } from "../../client/consumer/group/group-options.js"
+import { ClientCore } from "../../client/core.js"
+import { AuthenticationError, ClosedError, ConnectionError, GroupError } from "../../client/errors.js"
+import { unobserved } from "../../client/observer.js"
+import type { Env } from "../../core/env/env.js"
+import type { ConnectionSecurity } from "../../core/security/connection-security.js"
+import type { GroupConsumerConfig, OpenGroupConsumer } from "./group-sessions.js"
+import { SharedMembership } from "./shared-membership.js"
+
+/** For each consumer; there may be a thousand. */
+const readAheadBytes = 1 << 20
+/** How long a request waits for the coordinator, for example while another broker takes its place. */
+const renewMsMax = 15_000
+
+/** Errors of the returned function: ConfigError. */
+export const openGroupConsumer =
+  (env: Env, bootstrap: string | readonly string[], security?: ConnectionSecurity): OpenGroupConsumer =>
+  (config, sharing, onChanged) => {
+    const client = new ClientCore(
+      env,
+      { bootstrap, clientId: "ottla-gateway", allowAutoTopicCreation: false, tracing: true },
+      unobserved,
+      security,
+    )
+    let resolveJoined = () => {}
+    const joined = new Promise<void>((resolve) => {
+      resolveJoined = resolve
+    })
+    /** Undefined: the consumer has the classic protocol. */
+    let membership: SharedMembership | undefined
+    let isClosed = false
+    const join = (groupProtocol: GroupConsumerConfig["groupProtocol"]) => {
+      const limits = { maxBytes: readAheadBytes, maxPartitionBytes: readAheadBytes, bufferBytes: readAheadBytes }
+      const options: InternalGroupConfig = {
+        ...config,
+        ...limits,
+        groupProtocol,
+        [ownMembership]: (member, owner) => {
+          membership = new SharedMembership(member, owner, sharing)
+          return membership
+        },
+      }
+      const consumer = client.consumer(options)
+      consumer.onRebalance(({ type, partitions }) => {
+        if (type === "assigned") resolveJoined()
+        onChanged(type === "assigned" ? [] : partitions)
+      })
+      return consumer
+    }
+    let consumer = join(config.groupProtocol)
+    const admit = async (): Promise<void> => {
+      await membership?.admitted.promise
+      if (!isUnsupported(membership?.refusal)) return
+      await consumer.close()
+      membership = undefined
+      if (!isClosed) consumer = join("classic")
+    }
+    const admitted = admit()
+    return {
+      joined,
+      admitted,
+      get assignment() {
+        return isClosed ? [] : consumer.assignment
+      },
+      get memberId() {
+        return consumer.memberId
+      },
+      position: (topic, partition) => consumer.position(topic, partition),
+      async poll(options) {
+        try {
+          return await consumer.poll(options)
+        } catch (error) {
+          // The error can be from the time between the expiry of a token and the first request with the next one.
+          if (error instanceof AuthenticationError) return consumer.poll(options)
+          if (!isUnsupported(error)) throw error
+          await admitted
+          return consumer.poll(options)
+        }
+      },
+      commit: (offsets) => consumer.commit(offsets),
+      seek: (topic, partition, to) => consumer.seek(topic, partition, to),
+      skipTo: (topic, partition, offset) => consumer.skipTo(topic, partition, offset),
+      setPolling: (isPolling) => membership?.setPolling(isPolling),
+      async renew() {
+        const late = new AbortController()
+        const timer = env.timers.after(renewMsMax, () =>
+          late.abort(new ConnectionError(`group ${config.groupId}: its coordinator does not respond`)),
+        )
+        const committed = await unlessAborted(late, async () => {
+          await membership?.renew()
+          return consumer.committed(late)
+        }).finally(() => timer.cancel())
+        if (isClosed) throw new ClosedError("the consumer")
+        return committed.map(({ topic, partition, offset }) => ({
+          topic,
+          topicId: consumer.topicIdOf(topic) ?? zeroUuid,
+          partition,
+          committed: Number(offset),
+        }))
+      },
+      close(isStaying) {
+        isClosed = true
+        if (membership !== undefined) membership.isStaying = isStaying
+        membership?.ended(new ClosedError("the consumer"))
+        return client.close()
+      },
+    }
+  }
+
+const isUnsupported = (error: unknown): boolean => error instanceof GroupError && error.code === "UNSUPPORTED_VERSION"

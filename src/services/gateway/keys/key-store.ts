@@ -1,0 +1,166 @@
+/**
+ * Brings the entries of a caller's idempotency keys to their coordinators. While a broker of the cluster has no
+ * SyncKey, they go to a topic. If the caller may not use that, they stay in the memory of this gateway.
+ */
+import { createHash } from "node:crypto"
+import type { Cluster, Lane } from "../../../client/cluster.js"
+import { BrokerError } from "../../../client/errors.js"
+import { coordinatorPartition } from "../../../core/base/coordinator-key.js"
+import { keyLifeMs, type KeyRequest, type KeyResponse, type KeyTable } from "../../../core/protocol/key-table.js"
+import { checkKey, tooManyKeys } from "../../../core/http/idempotency.js"
+import { Problem } from "../../../core/http/problem.js"
+import { Errors } from "../../../core/protocol/errors.js"
+import { describeCluster } from "../../../core/protocol/messages/describe-cluster.js"
+import { syncKey } from "../../../core/protocol/messages/sync-key.js"
+import { inDoubt, KeyHistory } from "./key-history.js"
+import { gatewayKeyBytesMax, type KeyLog, keyLogTopic } from "./key-log.js"
+import type { KeyTopic } from "./key-topic.js"
+import { askBroker, stepMsMax, withRetries } from "./retries.js"
+
+/** Brokers without SyncKey are asked again after this time, because they may have been upgraded. */
+const unsupportedMs = 10_000
+const supportTimeoutMs = 2_000
+const localWarning =
+  `the topic ${keyLogTopic} cannot be used, so an idempotency key holds only at this gateway and until its ` +
+  "restart. Send a repeated request to the same gateway"
+
+/** The keys of all callers, for brokers without SyncKey. */
+export interface GatewayKeys {
+  readonly log: KeyLog
+  readonly local: KeyTable
+  /** The monotonic time until which `log` may have keys. Infinite until the brokers are known to have SyncKey. */
+  topicUsedUntilMs: number
+}
+
+type Sync = ConstructorParameters<typeof KeyHistory>[0]
+
+async function historyOf(sync: Sync, isLocal = false): Promise<KeyHistory> {
+  const history = new KeyHistory(sync, isLocal)
+  await history.read()
+  return history
+}
+
+export class KeyStore {
+  readonly #lane: Lane
+  #leaders: readonly number[] = []
+  #isSupported: Promise<boolean> | undefined
+  #supportKnownUntilMs = 0
+  #hasWarned = false
+
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly topic: KeyTopic,
+    private readonly shared: GatewayKeys,
+    /** Separates the callers in `shared`. Brokers use the principal. */
+    private readonly identity: string,
+  ) {
+    this.#lane = cluster.ownLane()
+  }
+
+  /** Reads what earlier requests with the key have done. Errors: Problem. */
+  async open(path: string, given: string): Promise<KeyHistory> {
+    checkKey(given)
+    try {
+      return await this.#open(digestOf(`${path} ${given}`))
+    } catch (error) {
+      const isRefused = error instanceof BrokerError || error instanceof Problem
+      throw isRefused ? error : inDoubt(error)
+    }
+  }
+
+  /** A key stays where it has begun. */
+  async #open(key: string): Promise<KeyHistory> {
+    const { cluster, topic } = this
+    const { local, log } = this.shared
+    const ownKey = digestOf(`${this.identity} ${key}`)
+    const here: Sync = (request) => this.#syncHere({ ...request, key: ownKey })
+    const inTopic: Sync = (request) => log.sync(topic, { ...request, key: ownKey })
+    for (const record of local.expired()) local.replay(record)
+    if (local.has(ownKey)) return historyOf(here, true)
+    if (await withRetries(cluster, () => this.#support())) {
+      const earlier = (await this.#mayBeInTopic(ownKey)) ? await historyOf(inTopic) : undefined
+      if (earlier?.isEmpty === false) return earlier
+      return historyOf((request) => withRetries(cluster, () => this.#sync({ ...request, key })))
+    }
+    this.shared.topicUsedUntilMs = Number.POSITIVE_INFINITY
+    const reason = log.has(ownKey) ? undefined : await withRetries(cluster, () => topic.refusal())
+    if (reason === undefined) return historyOf(inTopic)
+    if (!this.#hasWarned) cluster.env.log.log("warn", localWarning, { reason, caller: this.identity })
+    this.#hasWarned = true
+    return historyOf(here, true)
+  }
+
+  /** After the brokers have got SyncKey, the topic has keys until they expire. */
+  async #mayBeInTopic(key: string): Promise<boolean> {
+    const { shared, cluster, topic } = this
+    const nowMs = cluster.env.clock.monotonicMs()
+    shared.topicUsedUntilMs = Math.min(shared.topicUsedUntilMs, nowMs + unsupportedMs + keyLifeMs)
+    if (nowMs >= shared.topicUsedUntilMs) return false
+    if (await withRetries(cluster, () => topic.isReadable())) await shared.log.catchUp(topic.lookup)
+    return shared.log.has(key)
+  }
+
+  async #syncHere(request: KeyRequest): Promise<KeyResponse> {
+    const { local } = this.shared
+    const { records, response } = local.decide(request, local.bytes / gatewayKeyBytesMax)
+    if (response.errorCode !== Errors.NONE) throw tooManyKeys("this gateway")
+    for (const record of records) local.replay(record)
+    return response
+  }
+
+  async #sync(request: KeyRequest): Promise<KeyResponse> {
+    const { cluster } = this
+    const leader = this.#leaders[coordinatorPartition(request.key, this.#leaders.length)]
+    const asked =
+      leader === undefined
+        ? cluster.askAny(syncKey, request, undefined, this.#lane)
+        : askBroker(cluster, leader, this.#lane, syncKey, request)
+    const response = await asked.catch((error: unknown) => {
+      this.#leaders = []
+      // The broker may have returned to an older version.
+      this.#supportKnownUntilMs = Math.min(this.#supportKnownUntilMs, cluster.env.clock.monotonicMs() + stepMsMax)
+      throw error
+    })
+    if (response.errorCode === Errors.NONE) return response
+    if (response.errorCode === Errors.THROTTLING_QUOTA_EXCEEDED)
+      throw tooManyKeys("a broker (ottla.idempotency.keys.bytes.max)")
+    // A broker that is cut off still names itself.
+    const isStuck = response.leaders[coordinatorPartition(request.key, response.leaders.length)] === leader
+    this.#leaders = isStuck ? [] : response.leaders
+    throw new BrokerError(response.errorCode, "the Idempotency-Key")
+  }
+
+  #support(): Promise<boolean> {
+    const nowMs = this.cluster.env.clock.monotonicMs()
+    if (this.#isSupported !== undefined && nowMs < this.#supportKnownUntilMs) return this.#isSupported
+    this.#supportKnownUntilMs = Number.POSITIVE_INFINITY
+    this.#isSupported = this.#askSupport()
+    this.#isSupported.then(
+      (isSupported) => {
+        if (!isSupported) this.#supportKnownUntilMs = nowMs + unsupportedMs
+      },
+      () => {
+        this.#isSupported = undefined
+      },
+    )
+    return this.#isSupported
+  }
+
+  /** Only a response counts as no. A broker that closes the connection may have crashed. */
+  async #askSupport(): Promise<boolean> {
+    const { cluster } = this
+    const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false, asksForLoad: true }
+    const first = await cluster.askAny(describeCluster, request, undefined, "admin").catch((error: unknown) => {
+      if (!(error instanceof BrokerError) || error.errorCode !== Errors.UNSUPPORTED_VERSION) throw error
+    })
+    // Every broker that has queues has SyncKey.
+    if (first?.hasQueues !== true) return false
+    cluster.learn(first.brokers.map((broker) => ({ ...broker, nodeId: broker.brokerId })))
+    const answers = await Promise.allSettled(
+      first.brokers.map(({ brokerId }) => cluster.ask(brokerId, describeCluster, request, supportTimeoutMs, "admin")),
+    )
+    return answers.every((answer) => answer.status === "rejected" || answer.value.hasQueues)
+  }
+}
+
+const digestOf = (text: string): string => createHash("sha256").update(text).digest("base64")

@@ -1,0 +1,413 @@
+/**
+ * Converts keys, values and headers of records from and to JSON.
+ *
+ * `key` and the `value` of a header are text, and the `value` of a record is base64. Other forms have their type in the
+ * name: `valueText`, `valueJson`, `keyBase64`, `keyJson`, and `valueBase64` of a header. Returned bytes that are not
+ * UTF-8 have a base64 form, so that nothing is lost.
+ */
+import { Buffer, isUtf8 } from "node:buffer"
+import * as v from "valibot"
+import { isValidTopicName, topicNamePattern } from "../../core/base/ids.js"
+import type { ConsumerRecord } from "../../client/consumer/record.js"
+import { problemOfDelay } from "../../client/producer/delayed-records.js"
+import type { ProducerRecord } from "../../client/producer/producer.js"
+import type { Header } from "../../client/producer/producer-batch.js"
+import { parseJson } from "../../core/http/json.js"
+import { compactJson, JsonText, partsOf } from "../../core/http/json-text.js"
+import { namedValues, strictObject } from "../../core/http/objects.js"
+import { badField, Problem } from "../../core/http/problem.js"
+import { parseNotBefore } from "../../core/protocol/not-before.js"
+
+const base64Pattern = /^[A-Za-z0-9+/]*={0,2}$/
+const isBase64 = (text: string): boolean => text.length % 4 === 0 && base64Pattern.test(text)
+const base64 = (what: string) =>
+  v.pipe(
+    v.string(`${what}: not text; write bytes as base64`),
+    v.check(
+      isBase64,
+      `${what}: not base64 (RFC 4648, with padding); plain text goes into the form with Text in its name`,
+    ),
+    v.metadata({ contentEncoding: "base64" }),
+  )
+/** Any JSON value, as `readRecord` returns it. */
+const anyJson = v.unknown() as v.GenericSchema<unknown, JsonText>
+
+export const headersMax = 1000
+const partitionMax = 0x7fffffff
+const timestampMax = 8.64e15
+const idLengthMax = 200
+
+const headerSchema = v.pipe(
+  strictObject({
+    name: v.string("the name of a header must be text"),
+    value: v.optional(v.nullable(v.string("the value of a header must be text; use valueBase64 for bytes"))),
+    valueBase64: v.optional(base64("valueBase64")),
+    valueJson: v.optional(anyJson),
+  }),
+  v.description(
+    "A header. `value` is text or null, `valueBase64` contains bytes, and `valueJson` any JSON, which is stored as text. Write one of them at most.",
+  ),
+)
+
+export const topicNameSchema = v.pipe(
+  v.string("topic: not text"),
+  v.check(
+    isValidTopicName,
+    "topic: a name has 1 to 249 of the characters a-z, A-Z, 0-9, '.', '_' and '-', and is not . or ..",
+  ),
+  v.metadata({ pattern: topicNamePattern.source }),
+)
+
+const idOrVersion = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(partitionMax))
+const schemaChoice = (json: string, subject: string) =>
+  v.pipe(
+    v.optional(
+      v.union(
+        [
+          v.boolean(),
+          strictObject({
+            subject: v.optional(v.string()),
+            version: v.optional(idOrVersion),
+            id: v.optional(idOrVersion),
+            messageName: v.optional(v.string()),
+          }),
+        ],
+        "write true, or an object with subject, version, id or messageName",
+      ),
+    ),
+    v.description(
+      `Checks ${json} and encodes it with a schema of the registry. Default: the latest version of the subject ${subject}, and its first Protobuf message.`,
+    ),
+  )
+
+const delayForm = 'delay: write milliseconds as a number, or a text such as "10m"'
+export const delaySchema = v.pipe(
+  v.optional(
+    v.pipe(
+      v.union([v.number(), v.pipe(v.string(), v.maxLength(100))], delayForm),
+      v.check((delay) => problemOfDelay({ topic: "", value: null, delay }) === undefined, delayForm),
+    ),
+  ),
+  v.description('Queues get the record after this time: milliseconds, or a text such as "10m" or "1h 30m"'),
+)
+const notBeforeForm = "notBefore: write milliseconds since 1970, or an ISO 8601 time with a zone"
+const notBeforeSchema = v.pipe(
+  v.optional(
+    v.pipe(
+      v.union([v.number(), v.string()], notBeforeForm),
+      v.check((time) => (parseNotBefore(String(time)) ?? -1) >= 0, notBeforeForm),
+    ),
+  ),
+  v.description("Queues get the record at this time: milliseconds since 1970, or an ISO 8601 time with a zone"),
+)
+
+const recordEntries = {
+  key: v.optional(v.nullable(v.string("key: not text; use keyBase64 for bytes and keyJson for other JSON"))),
+  keyBase64: v.optional(base64("keyBase64")),
+  keyJson: v.optional(anyJson),
+  value: v.optional(v.nullable(base64("value"))),
+  valueText: v.optional(v.string("valueText: not text")),
+  valueJson: v.optional(anyJson),
+  schema: schemaChoice("valueJson", "TOPIC-value"),
+  keySchema: schemaChoice("keyJson", "TOPIC-key"),
+  headers: v.optional(
+    v.union(
+      [
+        v.pipe(v.array(headerSchema), v.maxLength(headersMax)),
+        namedValues(v.nullable(v.string()), "headers: values must be text"),
+      ],
+      "headers: write an array of {name, value} or an object with text values",
+    ),
+  ),
+  partition: v.optional(
+    v.pipe(v.number("partition: not a number"), v.integer(), v.minValue(0), v.maxValue(partitionMax)),
+  ),
+  timestamp: v.optional(
+    v.pipe(v.number("timestamp: not a number"), v.integer(), v.minValue(0), v.maxValue(timestampMax)),
+  ),
+  delay: delaySchema,
+  notBefore: notBeforeSchema,
+}
+
+/** A record to store. */
+export const recordSchema = v.pipe(
+  strictObject(recordEntries),
+  v.description(
+    "A record. `key` is text (or keyBase64, keyJson), and `value` is base64 (or valueText, valueJson). Write one form of each at most. A record without a value, or with null, is a tombstone. `timestamp` is in milliseconds since 1970.",
+  ),
+)
+export const recordWithIdSchema = v.pipe(
+  strictObject({ ...recordEntries, id: v.optional(v.pipe(v.string(), v.maxLength(idLengthMax))) }),
+  v.description("A record as in POST /topics/{topic}/messages. `id` is returned with its result."),
+)
+
+/** A record of a batch. */
+export const recordInBatchSchema = v.pipe(
+  strictObject({
+    ...recordEntries,
+    id: v.optional(v.pipe(v.string(), v.maxLength(idLengthMax))),
+    topic: v.optional(topicNameSchema),
+  }),
+  v.description(
+    "A record as in POST /topics/{topic}/messages. `id` is returned with its result. With `atomic`, `topic` can name another topic than the path.",
+  ),
+)
+
+const isWhole = (value: unknown, max: number): boolean =>
+  typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= max
+
+/** A quick check for common records. True: `recordSchema` accepts the record unchanged. False: use the schema. */
+export function isSurelyRecord(value: unknown): value is v.InferOutput<typeof recordSchema> {
+  return isSurely(value, false)
+}
+
+export function isSurelyRecordWithId(value: unknown): value is RecordInput {
+  return isSurely(value, true)
+}
+
+function isSurely(value: unknown, mayHaveId: boolean): boolean {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return false
+  for (const name in value) {
+    const field = (value as Record<string, unknown>)[name]
+    switch (name) {
+      case "key":
+      case "valueText":
+        if (typeof field !== "string") return false
+        break
+      case "value":
+        if (typeof field !== "string" || !isBase64(field)) return false
+        break
+      case "partition":
+        if (!isWhole(field, partitionMax)) return false
+        break
+      case "timestamp":
+        if (!isWhole(field, timestampMax)) return false
+        break
+      case "id":
+        if (!mayHaveId || typeof field !== "string" || field.length > idLengthMax) return false
+        break
+      default:
+        return false
+    }
+  }
+  return true
+}
+
+export type RecordInput = v.InferOutput<typeof recordWithIdSchema> & {
+  /** From the URL. */
+  readonly logicalTypes?: boolean
+}
+
+/** Parses a record. JSON values keep their text. Errors: as `parseJson`. */
+export function readRecord(bytes: Buffer, field?: string): unknown {
+  const value = parseJson(bytes, field)
+  if (hasJsonForm(value)) keepTexts(value, bytes.toString(), 0)
+  return value
+}
+
+/** Parses `{"messages": [...]}` in the same way. */
+export function readBatch(bytes: Buffer): unknown {
+  const value = parseJson(bytes)
+  const messages = (value as { messages?: unknown } | null)?.messages
+  if (!Array.isArray(messages) || !messages.some(hasJsonForm)) return value
+  const text = bytes.toString()
+  for (const { name, start } of partsOf(text)) {
+    if (name !== "messages") continue
+    let index = 0
+    for (const item of partsOf(text, start)) {
+      const message: unknown = messages[index++]
+      if (hasJsonForm(message)) keepTexts(message, text, item.start)
+    }
+  }
+  return value
+}
+
+type JsonForms = Record<string, unknown>
+
+const isObject = (value: unknown): value is JsonForms =>
+  typeof value === "object" && value !== null && !Array.isArray(value)
+
+const hasJsonForm = (value: unknown): value is JsonForms =>
+  isObject(value) &&
+  ("valueJson" in value || "keyJson" in value || (Array.isArray(value.headers) && value.headers.some(hasJsonForm)))
+
+function keepTexts(record: JsonForms, text: string, start: number): void {
+  for (const { name, start: from, end } of partsOf(text, start)) {
+    if (name === "valueJson" || name === "keyJson") {
+      // Null is a JSON value, but not if another form is given.
+      const isUnused = record[name] === null && hasOtherForm(record, name)
+      if (isUnused) delete record[name]
+      else record[name] = new JsonText(compactJson(text.slice(from, end)))
+    } else if (name === "headers" && Array.isArray(record.headers)) {
+      let index = 0
+      for (const item of partsOf(text, from)) {
+        const header: unknown = record.headers[index++]
+        if (hasJsonForm(header)) keepTexts(header, text, item.start)
+      }
+    }
+  }
+}
+
+const hasOtherForm = (record: JsonForms, name: "valueJson" | "keyJson"): boolean =>
+  (name === "keyJson" ? ["key", "keyBase64"] : ["value", "valueText", "valueBase64"]).some(
+    (form) => record[form] !== undefined && record[form] !== null,
+  )
+
+/**
+ * Converts a record for the producer.
+ *
+ * Errors: Problem if two forms exclude each other. `at` is the path before the field.
+ */
+export function toProducerRecord(topic: string, input: RecordInput, at = ""): ProducerRecord {
+  const { headers, partition, timestamp, delay, notBefore } = input
+  if (delay !== undefined && notBefore !== undefined)
+    throw badField(`${at}delay`, "delay and notBefore are both given", "write one of them")
+  return {
+    topic,
+    key: chooseOne(at, "key", input.key, input.keyBase64, input.keyJson),
+    value:
+      input.valueText === undefined && input.valueJson === undefined
+        ? bytesOf(input.value)
+        : chooseOne(at, "value", input.valueText, input.value ?? undefined, input.valueJson),
+    ...(headers !== undefined && { headers: toHeaders(headers, at) }),
+    ...(partition !== undefined && { partition }),
+    ...(timestamp !== undefined && { timestamp }),
+    ...(delay !== undefined && { delay }),
+    ...(notBefore !== undefined && { notBefore: parseNotBefore(String(notBefore)) }),
+  }
+}
+
+const bytesOf = (text: string | null | undefined): Buffer | null =>
+  text === null || text === undefined ? null : Buffer.from(text, "base64")
+
+function chooseOne(
+  at: string,
+  name: string,
+  text: string | null | undefined,
+  encoded: string | undefined,
+  json: JsonText | undefined,
+): string | Buffer | null {
+  const given = [text, encoded, json].filter((form) => form !== undefined && form !== null)
+  if (given.length > 1) throw badField(`${at}${name}`, `${at}${name} is given in two forms`, "write one of them")
+  if (encoded !== undefined) return Buffer.from(encoded, "base64")
+  if (json !== undefined) return json.text
+  return text ?? null
+}
+
+/** In their order. Names may repeat. */
+function toHeaders(headers: NonNullable<RecordInput["headers"]>, at: string): Header[] {
+  if (headers instanceof Map) return [...headers].map(([key, value]) => ({ key, value }))
+  return headers.map(({ name, value, valueBase64, valueJson }, index) => ({
+    key: name,
+    value: chooseOne(`${at}headers.${index}.`, "value", value, valueBase64, valueJson),
+  }))
+}
+
+/** Requested forms of values. */
+export const valueForms = ["base64", "text", "json", "schema"] as const
+export type ValueForm = (typeof valueForms)[number]
+
+export const logicalTypesSchema = v.pipe(
+  v.optional(v.picklist(["true", "false"], "logical_types: write true or false")),
+  v.description(
+    "For records with a schema. true: decimals are numbers, dates and times are ISO texts, and fields have the names of the schema. false: logical types are their base types",
+  ),
+)
+
+export interface TypesQuery {
+  readonly logical_types?: "true" | "false" | undefined
+}
+
+export interface OutputForms extends TypesQuery {
+  readonly value: ValueForm
+  readonly key?: "schema" | undefined
+}
+
+/** A key or a value that was decoded with its schema, or the reason why it was not. */
+export type Decoded =
+  | { readonly json: string; readonly error?: undefined }
+  | { readonly json?: undefined; readonly error: string }
+
+export const outputHeaderSchema = v.strictObject({
+  name: v.string(),
+  value: v.optional(v.nullable(v.string())),
+  valueBase64: v.optional(v.string()),
+})
+export const outputRecordSchema = v.pipe(
+  v.strictObject({
+    topic: v.string(),
+    partition: v.pipe(v.number(), v.integer()),
+    offset: v.pipe(v.number(), v.integer()),
+    timestamp: v.pipe(v.number(), v.integer()),
+    key: v.optional(v.nullable(v.string())),
+    keyBase64: v.optional(v.string()),
+    keyJson: v.optional(v.unknown()),
+    value: v.optional(v.nullable(v.string())),
+    valueText: v.optional(v.string()),
+    valueJson: v.optional(v.unknown()),
+    keyError: v.optional(v.string()),
+    valueError: v.optional(v.string()),
+    headers: v.array(outputHeaderSchema),
+  }),
+  v.description(
+    "A stored record. `key` and the `value` of a header are text if the bytes are UTF-8. Otherwise `keyBase64` and `valueBase64` contain the bytes. Both are null if there is none. `value` is base64, or null for a tombstone. With value=text or value=json it becomes `valueText` or `valueJson` if the bytes are UTF-8 or JSON. With value=schema and key=schema, `valueJson` and `keyJson` are decoded with the schema that the record names; if that fails, `valueError` or `keyError` has the reason.",
+  ),
+)
+
+/** A record as one line of JSON, as in `outputRecordSchema`. */
+export function outputText(
+  record: ConsumerRecord,
+  form: ValueForm,
+  decoded?: { readonly key: Decoded | undefined; readonly value: Decoded | undefined },
+): string {
+  const { topic, partition, offset, timestamp, key, value, headers } = record
+  const start = { topic, partition, offset: Number(offset), timestamp }
+  const keyAndValue = `${decodedText("key", decoded?.key, keyText(key))},${decodedText("value", decoded?.value, valueText(value, form))}`
+  const headersData = headers.map(({ key: name, value: bytes }) =>
+    bytes === null || isUtf8(bytes)
+      ? { name, value: bytes === null ? null : bytes.toString() }
+      : { name, valueBase64: bytes.toString("base64") },
+  )
+  return `${JSON.stringify(start).slice(0, -1)},${keyAndValue},"headers":${JSON.stringify(headersData)}}`
+}
+
+function decodedText(part: string, decoded: Decoded | undefined, otherwise: string): string {
+  if (decoded?.json !== undefined) return `"${part}Json":${compactJson(decoded.json)}`
+  return decoded === undefined ? otherwise : `${otherwise},"${part}Error":${JSON.stringify(decoded.error)}`
+}
+
+const keyText = (key: Buffer | null): string =>
+  key === null || isUtf8(key)
+    ? `"key":${JSON.stringify(key?.toString() ?? null)}`
+    : `"keyBase64":"${key.toString("base64")}"`
+
+function valueText(value: Buffer | null, form: ValueForm): string {
+  if (value === null) return '"value":null'
+  if ((form === "text" || form === "json") && isUtf8(value)) {
+    const text = value.toString()
+    if (form === "text") return `"valueText":${JSON.stringify(text)}`
+    if (isJson(text)) return `"valueJson":${compactJson(text)}`
+  }
+  return `"value":"${value.toString("base64")}"`
+}
+
+function isJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** A request for an offset that does not exist. */
+export const offsetOutOfRange = (field: string, offset: number, first: number, end: number): Problem =>
+  new Problem({
+    status: 400,
+    slug: "offset-out-of-range",
+    title: "The offset does not exist",
+    field,
+    detail: `${offset} is not between the first offset and the end`,
+    remedy: `write ${first} to ${end}`,
+    kafka: "OFFSET_OUT_OF_RANGE",
+  })

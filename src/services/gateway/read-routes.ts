@@ -1,0 +1,312 @@
+/**
+ * HTTP routes that read records without a group: a page of a partition, or a stream of a topic (server-sent events or
+ * lines).
+ *
+ * The client keeps the position: `next_offset` of a page, or the id of the last event, which it sends as
+ * `Last-Event-ID` or `last_event_id`. The gateway stores nothing between requests.
+ */
+import { Buffer } from "node:buffer"
+import * as v from "valibot"
+import type { Consumer } from "../../client/consumer/consumer.js"
+import { answerBytesMax, answerRecordsMax } from "./limits.js"
+import { earliestTimestamp, type Isolation, isolations, latestTimestamp } from "../../client/lookup.js"
+import {
+  logicalTypesSchema,
+  offsetOutOfRange,
+  outputRecordSchema,
+  type OutputForms,
+  topicNameSchema,
+  valueForms,
+} from "./payload.js"
+import { badField, type ProblemBody, defect } from "../../core/http/problem.js"
+import { problemOf } from "../../client/http-problems.js"
+import { accepts, integerText, type Route, route, textAnswer } from "../../core/http/route.js"
+import type { Services } from "./services.js"
+import { streamHeaders, streamOf } from "../../core/http/streams.js"
+
+export const offsetMax = Number.MAX_SAFE_INTEGER
+const limitDefault = 100
+/** Time between comments that keep an event stream open. Proxies end a response after 30 to 60 silent seconds. */
+export const heartbeatIntervalMs = 15_000
+const streamRecordsMax = 500
+
+const ndjson = "application/x-ndjson"
+const cursorPattern = /^(?:\d{1,10}:\d{1,16}(?:,\d{1,10}:\d{1,16})*)?$/
+const unchangedId = "send the id of an event unchanged, or omit it"
+export const partitionText = integerText("partition", 0, 0x7fffffff)
+export const timestampText = integerText("timestamp", 0, 8.64e15)
+export const valueFormSchema = v.pipe(
+  v.optional(v.picklist(valueForms, `value: write ${valueForms.join(", ")}`), "base64"),
+  v.description(
+    "Form of values if their bytes allow it: base64 as `value`, UTF-8 as `valueText`, JSON as `valueJson`; schema: decoded with the registry, as `valueJson`",
+  ),
+)
+export const keyFormSchema = v.pipe(
+  v.optional(v.picklist(["schema"], "key: write schema, or omit it")),
+  v.description("Decodes keys with the registry, as `keyJson`"),
+)
+export const isolationSchema = v.pipe(
+  v.optional(v.picklist(isolations, `isolation: write ${isolations.join(" or ")}`), "read_uncommitted"),
+  v.description(
+    "read_committed: only records of committed transactions, and those outside transactions, up to the first open transaction",
+  ),
+)
+const offsetText = v.union(
+  [integerText("offset", 0, offsetMax), v.picklist(["earliest", "latest"])],
+  "offset: write a number from 0, earliest or latest",
+)
+const pageSchema = v.strictObject({
+  messages: v.array(outputRecordSchema),
+  next_offset: v.pipe(v.number(), v.integer(), v.description("Offset of the next page")),
+  log_start_offset: v.pipe(v.number(), v.integer()),
+  high_watermark: v.pipe(
+    v.number(),
+    v.integer(),
+    v.description("The end: one more than the offset of the last readable record"),
+  ),
+  last_stable_offset: v.pipe(
+    v.number(),
+    v.integer(),
+    v.description("The end for isolation=read_committed: the start of the first open transaction, or high_watermark"),
+  ),
+})
+
+/** Records as JSON: `{"messages": [...]}` with further fields, or one record per line. */
+export const messagesAnswer = (records: readonly string[], rest: object = {}): Response => {
+  const others = JSON.stringify(rest).slice(1)
+  return textAnswer(`{"messages":[${records.join(",")}]${others === "}" ? "" : ","}${others}`)
+}
+/** No cache may repeat this response, and the signal of its request aborts if it is not written completely. */
+export function takenAnswer(response: Response): Response {
+  response.headers.set("cache-control", "no-store")
+  return response
+}
+export const linesOf = (records: readonly string[]): string => records.map((record) => `${record}\n`).join("")
+
+export function readRoutes(services: Services): Route[] {
+  const { lookup } = services
+  return [
+    route({
+      method: "GET",
+      path: "/topics/{topic}/partitions/{partition}/records",
+      tag: "Read",
+      summary: "Read a page of a partition",
+      description:
+        "Returns present records from an offset or a time on, by default from the start. For the next page set offset to next_offset. With Accept: application/x-ndjson the response has one record per line, and next_offset is in the header Next-Offset.",
+      params: v.strictObject({ topic: topicNameSchema, partition: partitionText }),
+      query: v.strictObject({
+        offset: v.optional(offsetText),
+        timestamp: v.optional(timestampText),
+        limit: v.optional(integerText("limit", 1, answerRecordsMax)),
+        value: valueFormSchema,
+        key: keyFormSchema,
+        logical_types: logicalTypesSchema,
+        isolation: isolationSchema,
+      }),
+      answers: {
+        200: {
+          description: "The page; it is empty at the end.",
+          schema: pageSchema,
+          contentTypes: ["application/json", ndjson],
+        },
+      },
+      problems: {
+        400: "a field is invalid, or the offset is before the first record or after the end",
+        404: "the topic or the partition does not exist",
+        503: "no broker can be reached, or the partition has no leader",
+      },
+      async handle({ context, params: { topic, partition }, query }) {
+        const { offset, timestamp, limit = limitDefault, isolation } = query
+        if (offset !== undefined && timestamp !== undefined)
+          throw badField("timestamp", "offset and timestamp are both given", "write one of them")
+        const from =
+          typeof offset === "number"
+            ? offset
+            : await lookup.offsetAt(
+                topic,
+                partition,
+                timestamp ?? (offset === "latest" ? latestTimestamp : earliestTimestamp),
+                isolation,
+              )
+        const page = await lookup.read(topic, partition, from, { limit, maxBytes: answerBytesMax, isolation })
+        if (page.isOutOfRange) throw offsetOutOfRange("offset", from, page.logStartOffset, page.highWatermark)
+        const messages = await services.schemaRecords.outputTexts(page.records, query)
+        if (accepts(context, ndjson))
+          return new Response(linesOf(messages), {
+            headers: { "content-type": ndjson, "next-offset": String(page.nextOffset) },
+          })
+        return messagesAnswer(messages, {
+          next_offset: page.nextOffset,
+          log_start_offset: page.logStartOffset,
+          high_watermark: page.highWatermark,
+          last_stable_offset: page.lastStableOffset,
+        })
+      },
+    }),
+    route({
+      method: "GET",
+      path: "/topics/{topic}/stream",
+      isAnswerTaken: true,
+      tag: "Read",
+      summary: "Follow a topic",
+      description:
+        "Sends server-sent events. The first is `position`, each `record` has a record as data, and `error` has a problem as data and ends the stream. The id of an event contains the position of every partition, and Last-Event-ID or last_event_id continues there. New partitions of the topic are read from their start. A comment is sent every 15 seconds. With Accept: application/x-ndjson the response has one record per line instead.",
+      params: v.strictObject({ topic: topicNameSchema }),
+      query: v.strictObject({
+        from: v.optional(v.picklist(["earliest", "latest"], "from: write earliest or latest"), "latest"),
+        last_event_id: v.pipe(
+          v.optional(v.pipe(v.string(), v.regex(cursorPattern, unchangedId))),
+          v.description("Like Last-Event-ID, for a new EventSource, which cannot set it. The header has priority."),
+        ),
+        partition: v.optional(partitionText),
+        value: valueFormSchema,
+        key: keyFormSchema,
+        logical_types: logicalTypesSchema,
+        isolation: isolationSchema,
+      }),
+      headers: {
+        "Last-Event-ID": v.pipe(
+          v.string(),
+          v.regex(cursorPattern),
+          v.description("Id of the last received event; the stream continues after it."),
+        ),
+      },
+      answers: {
+        200: { description: "The stream.", schema: outputRecordSchema, contentTypes: ["text/event-stream", ndjson] },
+      },
+      problems: {
+        400: "a field is invalid, the id of the last event is invalid, or Last-Event-ID is after the end",
+        404: "the topic or the partition does not exist",
+        429: "too many streams are open",
+        503: "no broker can be reached",
+      },
+      async handle({ context, params: { topic }, query }) {
+        const { partitions } =
+          query.partition === undefined ? await lookup.find(topic) : await lookup.findPartition(topic, query.partition)
+        const wanted = query.partition === undefined ? partitions.map((_, index) => index) : [query.partition]
+        // An EventSource that reconnects sends its first URL again, and the newest id in the header.
+        const header = context.req.header("last-event-id") ?? ""
+        const lastEvent =
+          header === ""
+            ? { id: query.last_event_id ?? "", field: "last_event_id" }
+            : { id: header, field: "header Last-Event-ID" }
+        const cursor = await startOf(services, topic, wanted, lastEvent, query)
+        if (services.hasSecurity) await checkMayRead(services, topic, cursor)
+        services.occupancy.takeStream()
+        const { consumer, close } = services.reader(topic, wanted, {
+          isWhole: query.partition === undefined,
+          isolation: query.isolation,
+        })
+        for (const [partition, offset] of cursor) consumer.seek(topic, partition, BigInt(offset))
+        const asLines = accepts(context, ndjson)
+        const leaving = new AbortController()
+        const events = follow(services, consumer, cursor, asLines, query, leaving.signal)
+        return new Response(
+          streamOf(events, () => {
+            leaving.abort()
+            services.occupancy.endStream()
+            void close()
+          }),
+          { headers: { "content-type": asLines ? ndjson : "text/event-stream", ...streamHeaders } },
+        )
+      },
+    }),
+  ]
+}
+
+/** The next offset of each partition. Each event contains it, because the client may continue there. */
+type Cursor = Map<number, number>
+
+interface LastEvent {
+  /** Empty: there was none. */
+  readonly id: string
+  /** The part of the request that has the id. */
+  readonly field: string
+}
+
+/** The status cannot change after the stream has begun. Other errors become events of the stream. */
+async function checkMayRead({ lookup }: Services, topic: string, [first]: Cursor): Promise<void> {
+  await lookup.read(topic, ...first!, { limit: 1, maxBytes: 1 }).catch((error: unknown) => {
+    if (problemOf(error)?.status === 403) throw error
+  })
+}
+
+async function startOf(
+  { lookup }: Services,
+  topic: string,
+  partitions: readonly number[],
+  lastEvent: LastEvent,
+  { from, isolation }: { readonly from: "earliest" | "latest"; readonly isolation: Isolation },
+): Promise<Cursor> {
+  const cursor = lastEvent.id === "" ? new Map<number, number>() : parseCursor(lastEvent)
+  const timestamp = from === "earliest" ? earliestTimestamp : latestTimestamp
+  const starts = await Promise.all(
+    partitions.map(async (partition) => {
+      const offset = cursor.get(partition)
+      if (offset === undefined) {
+        // The reader has seen nothing of a partition that is new to the cursor.
+        const start = await lookup.offsetAt(
+          topic,
+          partition,
+          cursor.size > 0 ? earliestTimestamp : timestamp,
+          isolation,
+        )
+        return [partition, start] as const
+      }
+      const [first, end] = await Promise.all([
+        lookup.offsetAt(topic, partition, earliestTimestamp),
+        lookup.offsetAt(topic, partition, latestTimestamp),
+      ])
+      // The topic may have been created again. A page cannot read an error, and would repeat its URL without end.
+      if (offset > end && lastEvent.field !== "last_event_id")
+        throw offsetOutOfRange(lastEvent.field, offset, first, end)
+      return [partition, offset > end ? first : Math.max(first, offset)] as const
+    }),
+  )
+  return new Map(starts)
+}
+
+function parseCursor({ id, field }: LastEvent): Cursor {
+  const places = id.split(",").map((place) => place.split(":").map(Number) as [number, number])
+  if (!cursorPattern.test(id) || places.some(([, offset]) => offset > offsetMax))
+    throw badField(field, "it is not the id of an event of this stream", unchangedId)
+  return new Map(places)
+}
+
+const cursorText = (cursor: Cursor): string =>
+  [...cursor].map(([partition, offset]) => `${partition}:${offset}`).join(",")
+
+/** The name is not `open`, because EventSource has an event of that name. */
+const positionEvent = (cursor: Cursor): string => `id: ${cursorText(cursor)}\nevent: position\ndata: {}\n\n`
+const errorEvent = (body: ProblemBody): string => `event: error\ndata: ${JSON.stringify(body)}\n\n`
+
+async function* follow(
+  { schemaRecords }: Services,
+  consumer: Consumer,
+  cursor: Cursor,
+  asLines: boolean,
+  forms: OutputForms,
+  signal: AbortSignal,
+): AsyncGenerator<Buffer> {
+  // The first event confirms the connection and contains the position.
+  if (!asLines) yield Buffer.from(positionEvent(cursor))
+  while (!signal.aborted) {
+    let text = ""
+    try {
+      const records = await consumer.poll({ max: streamRecordsMax, timeoutMs: heartbeatIntervalMs, signal })
+      if (signal.aborted) return
+      for (const [index, data] of (await schemaRecords.outputTexts(records, forms)).entries()) {
+        const { partition, offset } = records[index]!
+        cursor.set(partition, Number(offset) + 1)
+        text += asLines ? `${data}\n` : `id: ${cursorText(cursor)}\nevent: record\ndata: ${data}\n\n`
+      }
+      if (records.length === 0) text = asLines ? "\n" : ": alive\n\n"
+    } catch (error) {
+      if (signal.aborted) return
+      const { body } = problemOf(error) ?? defect()
+      yield Buffer.from(asLines ? `${JSON.stringify({ error: body })}\n` : errorEvent(body))
+      return
+    }
+    yield Buffer.from(text)
+  }
+}

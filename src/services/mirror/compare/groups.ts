@@ -1,0 +1,206 @@
+/** Compares where groups and share groups continue, and their settings. */
+import type { Admin } from "../../../client/admin/admin.js"
+import type { CommittedOffset } from "../../../client/admin/group-offsets.js"
+import type { ListedGroup } from "../../../client/admin/groups.js"
+import { groupFilter } from "../../../client/admin/mirror-rules.js"
+import { nameOf } from "../../../client/admin/routing.js"
+import { ClientError } from "../../../client/errors.js"
+import { mirrorText } from "../../../core/config/mirror-configs.js"
+import { counted, requestError } from "./findings.js"
+import { type ComparedGroup, compareGroupSettings } from "./settings.js"
+import type { Comparing } from "./subject.js"
+import type { PartitionPair } from "./topics.js"
+
+const groupsPerRequestMax = 100
+/** No one misses the groups of these tools. A sink connector, in contrast, keeps its position in `connect-NAME`. */
+const disposableGroups = "console-consumer-.*,__.*"
+/** A user who may describe this group may describe all. */
+const unusedGroup = "any-group.ottla-mirror"
+
+type Groups = ReadonlyMap<string, ListedGroup>
+type Offsets = readonly Pick<CommittedOffset, "topic" | "partition" | "offset">[]
+
+const listGroups = async (admin: Admin): Promise<Groups> =>
+  new Map((await admin.listGroups()).map((group) => [group.groupId, group]))
+const hasMembers = (group: ListedGroup | undefined): boolean => !["Empty", "Dead", ""].includes(group?.state ?? "")
+
+async function readOffsets(
+  admin: Admin,
+  groups: Groups,
+  ids: readonly string[],
+): Promise<Map<string, Offsets | ClientError>> {
+  const of = (isShare: boolean): string[] =>
+    ids.filter((id) => groups.has(id) && (groups.get(id)!.type === "share") === isShare)
+  const all = [...(await admin.listOffsetsOfGroups(of(false))), ...(await admin.listOffsetsOfShareGroups(of(true)))]
+  return new Map(all.map((each) => [each.groupId, each.error ?? each.offsets]))
+}
+
+/** A list of groups silently lacks those that the user may not describe, unless it may describe the cluster. */
+async function seesAllGroups(source: Admin): Promise<boolean> {
+  const acls = await source.describeAcls({ resourceType: "cluster" }).catch(requestError)
+  if (!(acls instanceof ClientError && acls.code === "CLUSTER_AUTHORIZATION_FAILED")) return true
+  return (await source.listOffsetsOfGroups([unusedGroup]))[0]!.error?.code !== "GROUP_AUTHORIZATION_FAILED"
+}
+
+interface Group {
+  readonly groupId: string
+  readonly source: ListedGroup | undefined
+  readonly here: ListedGroup | undefined
+  readonly isCopied: boolean
+  /** False: the operator has excluded it, or it belongs to a tool. */
+  readonly isNeeded: boolean
+}
+
+interface Position {
+  source?: number
+  here?: number
+}
+
+interface Verdict {
+  readonly text: string
+  readonly isHarmful: boolean
+}
+
+export async function compareGroups(comparing: Comparing, pairs: readonly PartitionPair[]): Promise<void> {
+  const { subject, found, isFailBack } = comparing
+  const { settings } = subject
+  const include = mirrorText(settings, "mirror.groups.include")
+  const isCopied = groupFilter(include, mirrorText(settings, "mirror.groups.exclude"))
+  const isNeeded = groupFilter(include, settings.get("mirror.groups.exclude") ?? disposableGroups)
+  const groups = { source: await listGroups(subject.source), here: await listGroups(subject.destination) }
+  if (!(await seesAllGroups(subject.source))) {
+    const text = `the mirror's user sees ${counted(groups.source.size, "group")} of the source, which may have more. Allow it Describe on all groups, or set mirror.groups.include to nothing`
+    found.add("unread", "groups", text, include !== "" && groups.source.size === 0)
+  }
+  const pairsBy = (side: "source" | "here") => new Map(pairs.map((pair) => [nameOf(pair[side]), pair]))
+  const places = { source: pairsBy("source"), here: pairsBy("here") }
+  const ids = [...new Set([...groups.source.keys(), ...groups.here.keys()])]
+  const compared: ComparedGroup[] = []
+  let same = 0
+  for (let at = 0; at < ids.length; at += groupsPerRequestMax) {
+    const part = ids.slice(at, at + groupsPerRequestMax)
+    const offsets = {
+      here: await readOffsets(subject.destination, groups.here, part),
+      source: await readOffsets(subject.source, groups.source, part),
+    }
+    for (const groupId of part) {
+      const [source, here] = [groups.source.get(groupId), groups.here.get(groupId)]
+      const group = { groupId, source, here, isCopied: isCopied(groupId), isNeeded: isNeeded(groupId) }
+      const positions = new Map<PartitionPair, Position>()
+      for (const side of ["source", "here"] as const) {
+        const own = offsets[side].get(groupId) ?? []
+        if (own instanceof ClientError) {
+          found.add("unread", `group ${groupId}`, own.message, group.isNeeded && source !== undefined)
+          positions.clear()
+          break
+        }
+        for (const each of own) {
+          const pair = places[side].get(nameOf(each))
+          if (pair === undefined) continue
+          positions.set(pair, { ...positions.get(pair), [side]: each.offset < 0n ? undefined : Number(each.offset) })
+        }
+      }
+      if (positions.size === 0) continue
+      const isSame = await compareGroup(comparing, group, positions)
+      if (source === undefined && !isFailBack) continue
+      if (isSame) same++
+      compared.push({ groupId, isQueue: source?.type === "share" && group.isNeeded })
+    }
+  }
+  await compareGroupSettings(comparing, compared)
+  found.compared.push(
+    `groups: offsets and settings of ${counted(compared.length, "group")} of these topics; ${same} copied with the same position`,
+  )
+}
+
+/** Reports at most one difference, and returns whether there is none. */
+async function compareGroup(
+  comparing: Comparing,
+  group: Group,
+  positions: ReadonlyMap<PartitionPair, Position>,
+): Promise<boolean> {
+  const verdicts: Verdict[] = []
+  for (const [pair, position] of positions) {
+    const verdict = comparing.isFailBack
+      ? atFailBack(group, pair, position)
+      : await atMove(comparing, group, pair, position)
+    if (verdict !== undefined) verdicts.push(verdict)
+  }
+  const worst = verdicts.find(({ isHarmful }) => isHarmful) ?? verdicts[0]
+  if (worst === undefined) return true
+  const more = verdicts.length > 1 ? ` (and in ${counted(verdicts.length - 1, "other partition")})` : ""
+  const excluded = group.isCopied ? "" : ". mirror.groups.include or mirror.groups.exclude leaves it out"
+  comparing.found.add("group", group.groupId, worst.text + more + excluded, worst.isHarmful && group.isNeeded)
+  return false
+}
+
+function atFailBack(group: Group, { name, copiedEnd }: PartitionPair, { source, here }: Position): Verdict | undefined {
+  const next = (group.isCopied ? source : undefined) ?? (here === undefined ? undefined : Math.min(here, copiedEnd))
+  if (next === here) return undefined
+  return { text: `its offset in ${name} changes from ${here ?? "none"} to ${next}`, isHarmful: here !== undefined }
+}
+
+async function atMove(
+  comparing: Comparing,
+  group: Group,
+  pair: PartitionPair,
+  position: Position,
+): Promise<Verdict | undefined> {
+  const { name, copiedEnd, isExact } = pair
+  const { source } = position
+  const isShare = group.source?.type === "share"
+  const isObsolete = comparing.subject.isObsolete?.(group.groupId, pair.here.topic) === true
+  if (isObsolete && position.here !== undefined && (isShare || position.here !== source))
+    return {
+      text: `its offset ${position.here} in ${name} is older than the fail-back, so it can skip records. Stop its members here`,
+      isHarmful: true,
+    }
+  if (source === undefined)
+    return isShare && position.here === undefined
+      ? { text: `the source reports no start offset in ${name}`, isHarmful: false }
+      : undefined
+  if (group.here !== undefined && (group.here.type === "share") !== isShare)
+    return { text: "it is a share group in only one cluster", isHarmful: true }
+  if (isShare && !hasMembers(group.here) && (await isDeletedHere(comparing, pair, source)))
+    return {
+      text: `its jobs in ${name} from offset ${source} on are unfinished, and some are deleted here. Let its workers finish them in the source`,
+      isHarmful: true,
+    }
+  if (position.here === undefined)
+    return { text: `it has no offset in ${name} here, and ${source} in the source`, isHarmful: true }
+  if (pair.topic.state === "apart" && source > copiedEnd)
+    return {
+      text: `it is at offset ${source} of ${name} in the source, among records that were not copied, and at ${position.here} here`,
+      isHarmful: false,
+    }
+  const translated = pair.offsetHere(Math.min(source, copiedEnd))
+  if (translated === undefined) return { text: `its offset ${source} in ${name} cannot be translated`, isHarmful: true }
+  const [wanted, here] = [Math.max(translated, pair.here.start), Math.max(position.here, pair.here.start)]
+  // In a translated copy, the marker of a transaction can lie between two offsets with the same next record.
+  const isNear = !isExact && Math.abs(here - wanted) === 1 && here <= pair.here.end
+  if (
+    here === wanted ||
+    (isNear && !(await comparing.here.hasRecords(pair.here, Math.min(here, wanted), Math.max(here, wanted))))
+  )
+    return undefined
+  const text = `it continues at offset ${here} of ${name} here, and the source's position is ${wanted}`
+  if (hasMembers(group.here)) return { text: `${text}. It has members here`, isHarmful: false }
+  if (here > wanted)
+    return {
+      text: `${text}. It skips the records between, unless it has read them here`,
+      isHarmful: here > pair.here.end,
+    }
+  const catchesUp =
+    group.isCopied && pair.topic.state === "copying" && (hasMembers(group.source) || copiedEnd < pair.source.end)
+  return { text: `${text}. It reads records again`, isHarmful: !catchesUp }
+}
+
+/** Whether the copy has deleted the source's first record from `offset` on. Its retention does not wait for jobs. */
+async function isDeletedHere(comparing: Comparing, pair: PartitionPair, offset: number): Promise<boolean> {
+  const { source, here, readableEnd } = pair
+  const from = Math.max(offset, source.start)
+  if (here.start === 0 || from >= readableEnd || (pair.offsetHere(from) ?? 0) > here.start) return false
+  const { records, next } = await comparing.source.page(source, from, readableEnd, 0)
+  const first = Number(records[0]?.offset ?? next)
+  return first < readableEnd && (pair.locate(first) ?? -1) < here.start
+}
