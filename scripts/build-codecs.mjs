@@ -1,4 +1,4 @@
-// Compiles liblz4, Snappy, libzstd and libdeflate to the WebAssembly modules in src/protocol/compression/wasm.
+// Compiles liblz4, Snappy, libzstd and libdeflate to the WebAssembly modules in src/core/protocol/compression/wasm.
 // The modules are committed, so only an update of a library needs this script. docs/reference/compression.md lists its
 // tools.
 // Arguments select codecs. With `--check`, it fails if a committed module differs from what the sources give.
@@ -8,7 +8,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { root } from "./prepare.mjs"
 
-const folder = join(root, "src/protocol/compression/wasm")
+const folder = join(root, "src/core/protocol/compression/wasm")
 const codecs = {
   gzip: {
     exports: "gzip.c",

@@ -17,7 +17,7 @@ const bundledPackages = ["preact", "uplot"]
  * the modules in the script.
  */
 export function buildConsole(buildSync, root) {
-  const web = join(root, "src", "console", "web")
+  const web = join(root, "src/services/console/web")
   const { outputFiles, metafile } = buildSync({
     absWorkingDir: root,
     metafile: true,

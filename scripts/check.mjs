@@ -18,7 +18,7 @@ const loop = (...args) => [built("compat", ...args, "--seed", "1")]
 const steps = {
   types: [
     [tools.tsc, "--noEmit"],
-    [tools.tsc, "-p", "src/console/web"],
+    [tools.tsc, "-p", "src/services/console/web"],
   ],
   lint: [[tools.biome, "lint", "--error-on-warnings", ...checked, "scripts"]],
   format: [[tools.biome, "format", ...checked]],

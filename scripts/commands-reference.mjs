@@ -6,7 +6,7 @@ async function loadRoutes(built) {
   register("../build/verify/promises/table-hook.js", import.meta.url)
   const { argv } = process
   process.argv = [...argv.slice(0, 2), "__complete", "no-such-command"]
-  const { privateTables } = await built("cli/main.js")
+  const { privateTables } = await built("programs/cli/main.js")
   process.argv = argv
   return privateTables.routes
 }
@@ -83,7 +83,7 @@ export async function commandsPage({ built, generated, table, code }) {
 
 [Command line](../operate/command-line.md) has an overview, the usual tasks and the exit codes. An argument or flag with \`...\` can be given several times.
 
-${generated("src/cli")}
+${generated("src/programs/cli")}
 
 ## Common flags
 

@@ -107,12 +107,12 @@ function runStep(step, output, inputs, make) {
   say(`built ${step} in ${Math.round(performance.now() - startedMs)} ms`)
 }
 
-const consoleAssets = join(buildDir, "src", "console", "console-assets.cjs")
+const consoleAssets = join(buildDir, "src/services/console/console-assets.cjs")
 
 /** Its inputs are the files of the web app, and the modules that it imported in the last build. */
 function buildConsoleAssets() {
   const imported = Object.keys(storedStamps("console")).map((path) => join(root, path))
-  runStep("console", consoleAssets, [...sourceFiles("", ["src/console/web"]), ...imported], () => {
+  runStep("console", consoleAssets, [...sourceFiles("", ["src/services/console/web"]), ...imported], () => {
     const { text, inputs } = buildConsole(buildSync, root)
     mkdirSync(dirname(consoleAssets), { recursive: true })
     writeFileSync(consoleAssets, text)
@@ -131,8 +131,8 @@ export function buildModules() {
     if (entryPoints.length === 0) return
     buildSync({ ...common, entryPoints, outdir: buildDir, outbase: root, sourcemap: "linked" })
   })
-  const base = join(buildDir, "src", "base")
-  const codecs = [join(root, "src/base/required-packages.cts"), ...sourceFiles("", ["src/protocol/compression/wasm"])]
+  const base = join(buildDir, "src/core/base")
+  const codecs = [join(root, "src/core/base/required-packages.cts"), ...sourceFiles("", ["src/core/protocol/compression/wasm"])]
   runStep("codecs", join(base, "required-packages.cjs"), codecs, () => writeRequiredPackages(base))
   buildConsoleAssets()
 }
@@ -165,28 +165,29 @@ function writeBundles() {
   }
   bundle({
     entryPoints: {
-      main: join(root, "src/cli/main.ts"),
-      "http-worker": join(root, "src/cli/http-thread/http-worker.ts"),
-      "query-process": join(root, "src/cli/query-service/query-process.ts"),
-      "record-worker": join(root, "src/cli/record-threads/record-worker.ts"),
+      main: join(root, "src/programs/cli/main.ts"),
+      "http-worker": join(root, "src/programs/server/http-thread/http-worker.ts"),
+      "query-process": join(root, "src/programs/server/query-service/query-process.ts"),
+      "record-worker": join(root, "src/programs/server/record-threads/record-worker.ts"),
       client: join(root, "src/client/index.ts"),
-      kafkajs: join(root, "src/kafkajs/index.ts"),
+      kafkajs: join(root, "src/client/kafkajs/index.ts"),
       streams: join(root, "src/streams/index.ts"),
-      testing: join(root, "src/testing/index.ts"),
+      testing: join(root, "src/programs/testing/index.ts"),
     },
     chunkNames: "chunk-[hash]",
   })
   // A server has its own bundle. esbuild writes a file for each set of entry points that share code. Here all of them
   // import the code of the start, so that code is one file and not dozens.
   bundle({
-    entryPoints: ["server-main", "server-worker"].map((name) => join(root, `src/cli/${name}.ts`)),
-    inject: [join(root, "src/cli/server-start.ts")],
+    entryPoints: ["cli/server-main", "server/server-worker"].map((name) => join(root, `src/programs/${name}.ts`)),
+    inject: [join(root, "src/programs/server/server-start.ts")],
+    entryNames: "[name]",
     chunkNames: "server-[hash]",
   })
   buildSync({
     ...common,
     format: "cjs",
-    entryPoints: { ottla: join(root, "src/cli/launch.cts") },
+    entryPoints: { ottla: join(root, "src/programs/cli/launch.cts") },
     outdir: dist,
   })
   writeRequiredPackages(dist)
@@ -201,14 +202,14 @@ const asAscii = (code) =>
 /** Writes `required-packages.cjs`, and the code and licence of each codec. */
 function writeRequiredPackages(folder) {
   buildSync({
-    entryPoints: [join(root, "src/base/required-packages.cts")],
+    entryPoints: [join(root, "src/core/base/required-packages.cts")],
     outfile: join(folder, "required-packages.cjs"),
     format: "cjs",
     platform: "node",
     logLevel: "warning",
   })
   for (const name of ["gzip", "lz4", "snappy", "zstd"]) {
-    const from = join(root, "src/protocol/compression/wasm", name)
+    const from = join(root, "src/core/protocol/compression/wasm", name)
     const code = gzipSync(readFileSync(`${from}.wasm`)).toString("base64")
     const licence = `/*! ${name}.wasm\n${readFileSync(`${from}.LICENSE`, "utf8")}*/`
     writeFileSync(join(folder, `wasm-${name}.cjs`), `${licence}\nmodule.exports = "${code}"\n`)

@@ -68,10 +68,10 @@ ${lines.join("\n")}
 /** Returns the text of each file by its path. The arguments are the helpers of `reference.mjs`. */
 export async function sizingFiles({ built, generated, table, code }) {
   const { withSection } = await built("../verify/harness/page.js")
-  const { defaultFlags, requirementsOf, sizeFlags } = await built("cli/cluster/size-flags.js")
-  const { diskModel } = await built("cli/cluster/disk-operations.js")
-  const { rules, sizeCluster, testedSize } = await built("cli/cluster/sizing.js")
-  const { bitRateText, bytesText, countText, percentText, rateText } = await built("cli/cluster/sizing-text.js")
+  const { defaultFlags, requirementsOf, sizeFlags } = await built("programs/cli/cluster/size-flags.js")
+  const { diskModel } = await built("programs/cli/cluster/disk-operations.js")
+  const { rules, sizeCluster, testedSize } = await built("programs/cli/cluster/sizing.js")
+  const { bitRateText, bytesText, countText, percentText, rateText } = await built("programs/cli/cluster/sizing-text.js")
   // The built costs can be older than the results, so they are not used here.
   const costs = readCosts()
   const loadRow = (texts) => {
@@ -116,7 +116,7 @@ These costs were [measured](../../bench/RESULTS.md#broker) on busy brokers, with
 
 ${table(["work", "cost"], costRows)}`
   return {
-    "src/cli/cluster/measured-costs.ts": costsFile(costs),
+    "src/programs/cli/cluster/measured-costs.ts": costsFile(costs),
     [page]: withSection(read(page), "Size a cluster", section),
   }
 }

@@ -14,10 +14,11 @@ const done = join(dist, "types", "package.json")
 if (existsSync(done)) process.exit(0)
 
 // Node can require ES modules, but Jest cannot before Node 24. All entries are in one file, so each class exists once.
-const entries = ["client", "kafkajs", "streams", "testing"]
+const folders = { client: "client", kafkajs: "client/kafkajs", streams: "streams", testing: "programs/testing" }
+const entries = Object.keys(folders)
 createRequire(join(root, "package.json"))("esbuild").buildSync({
   stdin: {
-    contents: entries.map((name) => `export * as ${name} from "./src/${name}/index.ts"`).join("\n"),
+    contents: entries.map((name) => `export * as ${name} from "./src/${folders[name]}/index.ts"`).join("\n"),
     resolveDir: root,
     loader: "ts",
   },
@@ -45,7 +46,7 @@ const { status } = spawnSync(process.execPath, [tools.tsc, "-p", "tsconfig.types
 if (status !== 0) process.exit(status ?? 1)
 // Since version 6, TypeScript loads Node's types only if something asks for them.
 for (const name of entries) {
-  const path = join(dist, "types", name, "index.d.ts")
+  const path = join(dist, "types", folders[name], "index.d.ts")
   writeFileSync(path, `/// <reference types="node" />\n${readFileSync(path, "utf8")}`)
 }
 // Every setting of TypeScript allows CommonJS programs to require a package only if its types are CommonJS. ES modules

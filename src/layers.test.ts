@@ -2,10 +2,9 @@ import assert from "node:assert/strict"
 import { readdirSync, readFileSync } from "node:fs"
 import { dirname, join, posix, relative, sep } from "node:path"
 import { test } from "node:test"
-import { layers, sides } from "./layers.js"
+import { areas, importExceptions } from "./layers.js"
 
 const sourceRoot = join(process.cwd(), "src")
-const level = new Map(layers.flatMap((row, index) => row.map((folder) => [folder, layers.length - index] as const)))
 
 function files(dir: string): string[] {
   return readdirSync(dir, { withFileTypes: true }).flatMap((entry) => {
@@ -35,58 +34,61 @@ function imports(text: string): string[] {
   return [...text.matchAll(/(?:from\s+|import\s*\(?\s*)["']([^"']+)["']/g)].map((match) => match[1]!)
 }
 
-test("every folder of src is in a row", () => {
-  const folders = new Set(
-    sources
-      .map(({ path }) => path)
-      .filter((path) => path.includes("/"))
-      .map((path) => path.split("/")[0]!),
+/** The area of a path, its folder in that area, and the row of the folder. Rows count from the top; -1: none. */
+function placeOf(path: string) {
+  const [area = "", first = ""] = path.split("/")
+  const rows = areas[area]?.rows ?? []
+  const folder = rows.flat().includes(first) ? first : "."
+  return { area, folder, row: rows.findIndex((row) => row.includes(folder)) }
+}
+
+const targetOf = (path: string, specifier: string) => posix.join(posix.dirname(path), specifier).replace(/js$/, "ts")
+
+/** The imports between files of the product. */
+const ownImports = sources
+  .filter(({ path }) => path.includes("/") && !isTest(path))
+  .flatMap(({ path, text }) =>
+    imports(text)
+      .filter((specifier) => specifier.startsWith("."))
+      .map((specifier) => ({ path, target: targetOf(path, specifier) })),
   )
+const textsOf = (found: typeof ownImports) => found.map(({ path, target }) => `${path} imports ${target}`)
+
+test("every folder of src is in a row of an area", () => {
   assert.deepEqual(
-    [...folders].filter((folder) => !level.has(folder)),
+    sources.map(({ path }) => path).filter((path) => path.includes("/") && placeOf(path).row < 0),
     [],
   )
 })
 
-/** The HTTP API on sockets of Node.js. */
-const sockets = "http/sockets/"
-
-/** These files connect the published packages with the real environment. */
-const composingFiles = ["client/index.ts", "kafkajs/index.ts", "streams/index.ts", "testing/real-world.ts"]
-
-test("a file imports only its own folder and lower rows", () => {
-  const violations: string[] = []
-  for (const { path, text } of sources) {
-    const from = path.split("/")[0]!
-    if (!level.has(from) || isTest(path)) continue
-    for (const specifier of imports(text)) {
-      if (!specifier.startsWith(".")) continue
-      const target = relative(sourceRoot, join(sourceRoot, dirname(path), specifier))
-        .split(sep)
-        .join("/")
-      const to = target.split("/")[0]!
-      if (to === from || !target.includes("/")) continue
-      if ((level.get(to) ?? Number.POSITIVE_INFINITY) >= level.get(from)!) violations.push(`${path} imports ${target}`)
-      const composes = from === "cli" || path.startsWith(sockets) || composingFiles.includes(path)
-      if (to === "env" && target.startsWith("env/node/") && !composes) violations.push(`${path} imports ${target}`)
-    }
-  }
-  assert.deepEqual(violations, [])
+test("a file imports only its own folder, lower rows of its area, and the areas that its area uses", () => {
+  const against = ownImports.filter(({ path, target }) => {
+    const [from, to] = [placeOf(path), placeOf(target)]
+    if (from.area !== to.area) return !areas[from.area]!.uses.includes(to.area)
+    return from.folder !== to.folder && to.row <= from.row
+  })
+  const exceptionOf = ({ path, target }: (typeof against)[number]) =>
+    importExceptions.find(({ from, to }) => from.test(path) && to.test(target))
+  assert.deepEqual(textsOf(against.filter((each) => exceptionOf(each) === undefined)), [])
+  assert.equal(new Set(against.map(exceptionOf)).size, importExceptions.length, "each exception is in use")
 })
 
-const targetOf = (path: string, specifier: string) => posix.join(posix.dirname(path), specifier).replace(/js$/, "ts")
+/** These use the real environment: the commands, the servers, and the HTTP API on sockets of Node.js. */
+const realFolders = ["core/env/node/", "core/http/sockets/", "programs/cli/", "programs/server/"]
 
-test("the folders of the broker and of the client do not import each other", () => {
-  const sideOf = (path: string) => Object.values(sides).find((folders) => folders.includes(path.split("/")[0]!))
-  const violations = sources
-    .filter(({ path }) => sideOf(path) !== undefined && !isTest(path))
-    .flatMap(({ path, text }) =>
-      imports(text)
-        .map((specifier) => targetOf(path, specifier))
-        .filter((target) => (sideOf(target) ?? sideOf(path)) !== sideOf(path))
-        .map((target) => `${path} imports ${target}`),
-    )
-  assert.deepEqual(violations, [])
+/** These files connect the published packages with the real environment. */
+const composingFiles = [
+  "client/index.ts",
+  "client/kafkajs/index.ts",
+  "streams/index.ts",
+  "programs/testing/real-world.ts",
+]
+
+test("only the programs and the entries of the package import the real environment", () => {
+  const mayImport = (path: string) =>
+    [...realFolders, "core/env/"].some((folder) => path.startsWith(folder)) || composingFiles.includes(path)
+  const found = ownImports.filter(({ path, target }) => target.startsWith("core/env/node/") && !mayImport(path))
+  assert.deepEqual(textsOf(found), [])
 })
 
 /** Methods of streams, groups and tables return each other. They use the imports only when they are called. */
@@ -132,18 +134,22 @@ const respondsInTime = "a real broker must respond on its sockets within a time 
 /** Exceptions by the names of `outside`. Every one of them must be in use. */
 const exceptions: readonly { path: string; names: readonly string[]; reason: string }[] = [
   {
-    path: "sim/drain.ts",
+    path: "core/sim/drain.ts",
     names: ["timers"],
     reason: "only a real timer lets all promises of a simulated event finish",
   },
-  { path: "kafkajs/index.ts", names: ["process"], reason: "as in kafkajs, KAFKAJS_LOG_LEVEL sets the log level" },
   {
-    path: "testing/world-globals.ts",
+    path: "client/kafkajs/index.ts",
+    names: ["process"],
+    reason: "as in kafkajs, KAFKAJS_LOG_LEVEL sets the log level",
+  },
+  {
+    path: "programs/testing/world-globals.ts",
     names: ["timers"],
     reason: "it replaces the global timers by simulated ones and calls none of them",
   },
   {
-    path: "testing/real-world.ts",
+    path: "programs/testing/real-world.ts",
     names: ["timers", "Date.now", "performance.now", "process", "node: modules"],
     reason: "a broker in the process of a test can run in real time, and OTTLA_SEED sets the seed",
   },
@@ -210,7 +216,7 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
 
 test("only env/node, the sockets of the HTTP API and the commands touch clock, timers, randomness, files and sockets", () => {
   const isFree = (path: string) =>
-    ["env/node/", "cli/", "console/web/", "../verify/harness/", "../verify/promises/", sockets].some((folder) =>
+    [...realFolders, "services/console/web/", "../verify/harness/", "../verify/promises/"].some((folder) =>
       path.startsWith(folder),
     )
   const found = [...sources, ...verification]

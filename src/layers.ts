@@ -1,32 +1,61 @@
 /**
- * Lists which folders of `src/` may import which.
+ * Lists the areas of `src/`, which of them may import which, and the rows of folders inside each.
  *
- * A folder may import itself and the folders in the rows below its own. Folders of one row do not import each other.
- * `layers.test.ts` checks this. It also checks that only `env/node/`, `cli/`, `http/sockets/`, the console's web app
- * and a few listed files use the real clock, timers, random numbers, files and sockets.
+ * A folder may import itself, the folders in the rows below its own, and the areas that its area uses. Folders of one
+ * row do not import each other. `layers.test.ts` checks this. It also checks that only `env/node/`, `cli/`, `server/`,
+ * `http/sockets/`, the console's web app and a few listed files use the real clock, timers, random numbers, files and
+ * sockets.
  */
-export const layers: readonly (readonly string[])[] = [
-  ["cli", "testing"],
-  ["gateway", "node"],
-  ["console"],
-  ["mirror", "query"],
-  ["backup", "registry", "streams"],
-  ["http", "broker", "kafkajs"],
-  ["coordinator", "client", "controller"],
-  ["replication"],
-  ["metadata"],
-  ["rsm", "raft"],
-  ["storage"],
-  ["net", "assignment"],
-  ["config", "observe"],
-  ["security", "sim", "schema"],
-  ["protocol"],
-  ["env"],
-  ["base"],
-]
-
-/** The folders of a broker and those of its clients do not import each other, whatever their rows. */
-export const sides: Readonly<Record<"broker" | "client", readonly string[]>> = {
-  broker: ["backup", "broker", "coordinator", "controller", "replication", "metadata", "rsm", "raft", "storage"],
-  client: ["client", "kafkajs", "query", "streams"],
+export interface Area {
+  readonly uses: readonly string[]
+  /** The highest row first. "." stands for all files and folders of the area that no row names. */
+  readonly rows: readonly (readonly string[])[]
 }
+
+export const areas: Readonly<Record<string, Area>> = {
+  programs: {
+    uses: ["services", "streams", "client", "broker", "core"],
+    rows: [["cli", "testing"], ["server"], ["node"]],
+  },
+  services: {
+    uses: ["streams", "client", "core"],
+    rows: [["gateway"], ["console"], ["mirror", "query"], ["registry"]],
+  },
+  streams: { uses: ["client", "core"], rows: [["."]] },
+  client: { uses: ["core"], rows: [["kafkajs"], ["."]] },
+  broker: {
+    uses: ["core"],
+    rows: [
+      ["backup"],
+      // `requests/`, `share/` and `queues/` use each other.
+      ["."],
+      ["coordinator", "controller"],
+      ["replication"],
+      ["metadata"],
+      ["rsm", "raft"],
+      ["storage"],
+    ],
+  },
+  core: {
+    uses: [],
+    rows: [
+      ["http"],
+      ["net", "assignment"],
+      ["config", "observe"],
+      ["security", "sim", "schema"],
+      ["protocol"],
+      ["env"],
+      ["base"],
+    ],
+  },
+}
+
+/** Imports against this order. Each pattern matches the start of a path below `src/`. */
+export const importExceptions: readonly { readonly from: RegExp; readonly to: RegExp; readonly reason: string }[] = [
+  { from: /^services\/mirror\/exact\//, to: /^broker\//, reason: "the link of an exact mirror runs in a broker" },
+  {
+    from: /^programs\/server\//,
+    to: /^programs\/cli\/((broken-pipe|errors|io|run-until-stopped|session|text|version)\.|connection\/|kafka\/client-properties|schema\/registry)/,
+    reason: "a service is started by a command, and reads its options and reports its errors as commands do",
+  },
+]

@@ -76,9 +76,12 @@ test("every program of the manual compiles, runs, and prints the lines in its co
   for (const [index, text] of compiled.entries()) writeFileSync(join(programs, `${index}.ts`), text)
   const config = join(programs, "tsconfig.json")
   const paths = Object.fromEntries(
-    Object.entries({ client: "client", streams: "streams", testing: "testing", "compat/kafkajs": "kafkajs" }).map(
-      ([entry, folder]) => [`ottla/${entry}`, [`../../src/${folder}/index.ts`]],
-    ),
+    Object.entries({
+      client: "client",
+      streams: "streams",
+      testing: "programs/testing",
+      "compat/kafkajs": "client/kafkajs",
+    }).map(([entry, folder]) => [`ottla/${entry}`, [`../../src/${folder}/index.ts`]]),
   )
   const compilerOptions = { rootDir: "../..", incremental: false, tsBuildInfoFile: null, paths }
   writeFileSync(config, JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, include: ["*.ts"] }))

@@ -14,12 +14,12 @@ interface AllowedSkip {
 
 const allowedSkips: readonly AllowedSkip[] = [
   {
-    name: /^src\/env\/node\/(page-cache|send-regions)\./,
+    name: /^src\/core\/env\/node\/(page-cache|send-regions)\./,
     says: /removed from the page cache|no such reads/,
     because: "this depends on the file system of the temporary folder",
   },
   {
-    name: /^(src\/env\/disk\.|unreachable-broker$)/,
+    name: /^(src\/core\/env\/disk\.|unreachable-broker$)/,
     says: /namespaces are not available/,
     because: "most containers cannot create namespaces",
   },
@@ -29,7 +29,7 @@ const allowedSkips: readonly AllowedSkip[] = [
     because: "a controller that runs late waits longer on purpose, so the measured time says nothing",
   },
   {
-    name: /^src\/console\/browser\/(overview|operations|sql)\./,
+    name: /^src\/services\/console\/browser\/(overview|operations|sql)\./,
     says: /other tests have created topics|it starts (its own|a second) broker|has no (exact mirrors|query service)/,
     because: "these tests do not apply when the check console-kafka runs them with Apache Kafka",
   },

@@ -106,7 +106,7 @@ async function compareTypes(directory: string): Promise<void> {
   const compilerOptions = {
     ...{ strict: true, noEmit: true, skipLibCheck: true, types: ["node"], target: "ES2022" },
     ...{ lib: ["ES2023", "ESNext.Disposable"], module: "NodeNext" },
-    paths: { "ottla/compat/kafkajs": [join(repository, "src/kafkajs/index.ts")] },
+    paths: { "ottla/compat/kafkajs": [join(repository, "src/client/kafkajs/index.ts")] },
   }
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions, files: Object.keys(files) }))
   await runOk(process.execPath, [join(repository, "node_modules/typescript/bin/tsc"), "-p", folder], {

@@ -13,7 +13,7 @@ interface Finding {
 
 /**
  * The first three need services of a public CA. Debian's OpenSSL has no engine for GOST. The test of resumption does
- * not wait for the ticket and can fail on a busy machine; `src/env/node/tls.test.ts` covers resumption.
+ * not wait for the ticket and can fail on a busy machine; `src/core/env/node/tls.test.ts` covers resumption.
  */
 const ignored = /^(cert_revocation|OCSP_stapling|DNS_CAArecord|engine_problem|sessionresumption_ticket)$/
 

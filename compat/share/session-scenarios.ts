@@ -2,7 +2,10 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import { Errors } from "../../src/core/protocol/errors.js"
 import { deleteGroups } from "../../src/core/protocol/messages/delete-groups.js"
-import { alterShareGroupOffsets, deleteShareGroupOffsets } from "../../src/core/protocol/messages/share-group-offsets.js"
+import {
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
+} from "../../src/core/protocol/messages/share-group-offsets.js"
 import {
   deleteShareGroupState,
   initializeShareGroupState,

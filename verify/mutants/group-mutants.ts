@@ -75,12 +75,12 @@ export const groupMutants: readonly Mutant[] = [
   several(
     "counts a partition as free once it is to be given up",
     {
-      file: "coordinator/group/consumer/consumer-group.js",
+      file: "broker/coordinator/group/consumer/consumer-group.js",
       find: "for (const owned of [member?.assigned ?? nothingOwned, member?.pendingRevocation ?? nothingOwned]) {",
       replace: "for (const owned of [member?.assigned ?? nothingOwned]) {",
     },
     {
-      file: "coordinator/group/consumer/group-draft.js",
+      file: "broker/coordinator/group/consumer/group-draft.js",
       find: "if (changed.assigned.get(topicId)?.has(partition) || changed.pendingRevocation.get(topicId)?.has(partition))",
       replace: "if (changed.assigned.get(topicId)?.has(partition))",
     },
@@ -154,12 +154,12 @@ export const groupMutants: readonly Mutant[] = [
   several(
     "keeps offsets of a deleted topic for its successor",
     {
-      file: "coordinator/group/group-shard.js",
+      file: "broker/coordinator/group/group-shard.js",
       find: "for (const partition of partitions.keys()) records.push(offsetTombstone(groupId, topic, partition));",
       replace: "",
     },
     {
-      file: "coordinator/group/offset-requests.js",
+      file: "broker/coordinator/group/offset-requests.js",
       find: "const isForeign = (offset, topicId) => topicId !== zeroUuid && offset.topicId !== zeroUuid && offset.topicId !== topicId;",
       replace: "const isForeign = () => false;",
     },
@@ -197,12 +197,12 @@ export const groupMutants: readonly Mutant[] = [
   several(
     "waits for a member that is gone",
     {
-      file: "coordinator/group/classic/rebalance.js",
+      file: "broker/coordinator/group/classic/rebalance.js",
       find: "this.context.timers.schedule(joinKey(group), timeoutMs, (later) => this.#joinTimeIsOver(group, later));",
       replace: "",
     },
     {
-      file: "coordinator/group/classic/classic-protocol.js",
+      file: "broker/coordinator/group/classic/classic-protocol.js",
       find: `this.#membership.drop(group, member);
     this.#rebalance.note(`,
       replace: `this.#membership.drop(group, member);

@@ -31,9 +31,9 @@ test("a fault is found by a seed or by a test, and a harmless or outdated change
     workload: "log" as const,
     edits: [{ file, find, replace }],
   })
-  const inLog = ["storage/flusher.js", "this.#sync(jobs, count).then("] as const
-  const inReader = ["base/reader.js", "return high * two32 + (this.int32() >>> 0);"] as const
-  const test = "src/base/reader.test.ts"
+  const inLog = ["broker/storage/flusher.js", "this.#sync(jobs, count).then("] as const
+  const inReader = ["core/base/reader.js", "return high * two32 + (this.int32() >>> 0);"] as const
+  const test = "src/core/base/reader.test.ts"
   const lines: string[] = []
   const found = await runMutants(
     [

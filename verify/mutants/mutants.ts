@@ -64,7 +64,7 @@ const one = (name: string, file: string, find: string, replace: string): Mutant 
 const logAndBrokerMutants: readonly Mutant[] = [
   one(
     "acknowledges before the sync",
-    "replication/partition-offsets.js",
+    "broker/replication/partition-offsets.js",
     'if (flushPolicy === "flush") return log.flushedOffset;',
     'if (flushPolicy === "flush") return log.writtenOffset;',
   ),
@@ -72,12 +72,12 @@ const logAndBrokerMutants: readonly Mutant[] = [
     name: "acknowledges before the write",
     edits: [
       {
-        file: "replication/partition-offsets.js",
+        file: "broker/replication/partition-offsets.js",
         find: 'return flushPolicy === "replicated" ? Math.max(log.segmentOffset, log.flushedOffset) : log.logEndOffset;',
         replace: "return log.logEndOffset;",
       },
       {
-        file: "replication/partition-offsets.js",
+        file: "broker/replication/partition-offsets.js",
         find: 'if (this.replica.log.config.flushPolicy === "memory") this.logAdvanced();',
         replace: "this.logAdvanced();",
       },
@@ -85,25 +85,25 @@ const logAndBrokerMutants: readonly Mutant[] = [
   },
   one(
     "never answers clients that wait for a commit",
-    "replication/partition-offsets.js",
+    "broker/replication/partition-offsets.js",
     "this.acknowledged.reached(offset);",
     "",
   ),
   one(
     "serves beyond the high watermark",
-    "replication/partition-reads.js",
+    "broker/replication/partition-reads.js",
     'const readableOffset = isolation === "read_uncommitted" ? highWatermark : isolation === "read_committed" ? lastStableOffset : log.writtenOffset;',
     "const readableOffset = log.logEndOffset;",
   ),
   one(
     "swallows a sync error",
-    "storage/flusher.js",
+    "broker/storage/flusher.js",
     "this.#sync(jobs, count).then(",
     "this.#sync(jobs, count).catch(() => {}).then(",
   ),
   one(
     "tries a failed sync again",
-    "storage/flusher.js",
+    "broker/storage/flusher.js",
     "this.#sync(jobs, count).then(",
     "this.#sync(jobs, count).catch(() => this.#sync(jobs, count)).then(",
   ),
@@ -112,7 +112,7 @@ const logAndBrokerMutants: readonly Mutant[] = [
     workload: "log",
     edits: [
       {
-        file: "storage/open-log.js",
+        file: "broker/storage/open-log.js",
         find: "const durable = await reads.durableUpTo(tail.position, scan.position);",
         replace: "const durable = scan.position;",
       },
@@ -120,16 +120,16 @@ const logAndBrokerMutants: readonly Mutant[] = [
   },
   one(
     "accepts a torn tail",
-    "storage/batch-scan.js",
+    "broker/storage/batch-scan.js",
     'if (crc !== batchChecksum(header)) return stop("checksum does not match");',
     "",
   ),
   {
     name: "trusts an index above the recovery point",
     edits: [
-      { file: "storage/open-log.js", find: "offsetIndex.truncateTo(recoveryPoint);", replace: "" },
+      { file: "broker/storage/open-log.js", find: "offsetIndex.truncateTo(recoveryPoint);", replace: "" },
       {
-        file: "storage/open-log.js",
+        file: "broker/storage/open-log.js",
         find: "if (batchLastOffset(header) !== offsetIndex.lastOffset || batchBaseOffset(header) < segment.baseOffset) return start;",
         replace: "",
       },
@@ -137,113 +137,118 @@ const logAndBrokerMutants: readonly Mutant[] = [
   },
   one(
     "rolls to one offset too far",
-    "storage/log.js",
+    "broker/storage/log.js",
     "? baseOffset : logEndOffset, options.nowMs);",
     "? baseOffset : logEndOffset + 1, options.nowMs);",
   ),
   one(
     "takes back an append but not the log's end when the disk is full",
-    "storage/log-offsets.js",
+    "broker/storage/log-offsets.js",
     "this.#logEndOffset = this.#writtenOffset;",
     "",
   ),
   one(
     "takes back an append but not its producer's state when the disk is full",
-    "storage/log-writer.js",
+    "broker/storage/log-writer.js",
     "this.#common.producers.restore(producerId, entry);",
     "",
   ),
   one(
     "does not notify clients that wait for an append that was removed",
-    "storage/log-writer.js",
+    "broker/storage/log-writer.js",
     "this.#common.listener.onAppendsLost(this.#common.logEndOffset);",
     "",
   ),
   one(
     "writes down a recovery point ahead of the sync",
-    "storage/log-common.js",
+    "broker/storage/log-common.js",
     "return unfinished ? Math.min(this.syncedOffset, unfinished.baseOffset) : this.syncedOffset;",
     "return this.logEndOffset;",
   ),
   one(
     "does not sync the folder of a new segment",
-    "storage/log-writer.js",
+    "broker/storage/log-writer.js",
     "const directory = segments.some((segment) => !segment.nameDurable) ? this.#common.path : void 0;",
     "const directory = void 0;",
   ),
   one(
     "names a producer snapshot after a later offset",
-    "storage/segment-seals.js",
+    "broker/storage/segment-seals.js",
     "await writeSnapshot(this.#common.home.env.disk, this.#common.path, seal.nextOffset, seal.snapshot);",
     "await writeSnapshot(this.#common.home.env.disk, this.#common.path, seal.nextOffset + 8, seal.snapshot);",
   ),
   one(
     "retention passes the high watermark",
-    "storage/retention.js",
+    "broker/storage/retention.js",
     "if (isEmptyActive || endOffset > rules.highWatermark) break;",
     "if (isEmptyActive) break;",
   ),
   one(
     "retention deletes after half its time",
-    "storage/retention.js",
+    "broker/storage/retention.js",
     "trustedMs - lastWritten > retentionMs",
     "trustedMs - lastWritten > retentionMs / 2",
   ),
   one(
     "does not rebuild producers from the records after a snapshot",
-    "storage/producer-snapshots.js",
+    "broker/storage/producer-snapshots.js",
     "if (batchLastOffset(bytes, at) < from || batchProducerId(bytes, at) < 0) return true;",
     "return true;",
   ),
-  one("appends a duplicate again", "storage/producer-state.js", 'kind: "duplicate",', 'kind: "append",'),
+  one("appends a duplicate again", "broker/storage/producer-state.js", 'kind: "duplicate",', 'kind: "append",'),
   one(
     "does not check sequences",
-    "storage/producer-state.js",
+    "broker/storage/producer-state.js",
     "if (follows(first, lastSequence)) return this.#checkTransaction(entry, bytes, at);",
     "return fineToAppend;",
   ),
   one(
     "remembers one batch of a producer in a snapshot",
-    "storage/producer-state.js",
+    "broker/storage/producer-state.js",
     "const batches = entry.batches.length === 0 ? [void 0] : entry.batches;",
     "const batches = [entry.batches.at(-1)]; count -= Math.max(0, entry.batches.length - 1); writer.patchInt32(6, count);",
   ),
-  one("replaces a file without a sync", "storage/rewritten-file.js", "await file.sync();", ""),
+  one("replaces a file without a sync", "broker/storage/rewritten-file.js", "await file.sync();", ""),
   one(
     "forgets where logs start",
-    "storage/log-directory.js",
+    "broker/storage/log-directory.js",
     "await this.#writeCheckpoint(logStartOffsetFile, (log) => log.logStartOffset);",
     "",
   ),
   one(
     "acknowledges deleted records before that is durable",
-    "broker/api/delete-records.js",
+    "broker/requests/api/delete-records.js",
     "if (!await services.replicas.checkpointLogStartOffset(partition)) return failed(Errors.KAFKA_STORAGE_ERROR);",
     "",
   ),
   one(
     "looks for a time one index entry too late",
-    "storage/time-index.js",
+    "broker/storage/time-index.js",
     "return low === 0 ? this.baseOffset : this.#entry(low - 1).offset;",
     "return this.#entries === 0 ? this.baseOffset : this.#entry(Math.min(low, this.#entries - 1)).offset;",
   ),
   one(
     "answers a time with the first record of its batch",
-    "storage/timestamp-search.js",
+    "broker/storage/timestamp-search.js",
     "const isWanted = (record) => record.timestamp >= timestamp && record.offset >= fromOffset;",
     "const isWanted = (record) => record.offset >= fromOffset;",
   ),
-  one("gives memory back that the log still needs", "broker/api/produce.js", "this.#holders++;", "this.#holders += 0;"),
+  one(
+    "gives memory back that the log still needs",
+    "broker/requests/api/produce.js",
+    "this.#holders++;",
+    "this.#holders += 0;",
+  ),
   {
     name: "serves an old log under a new topic",
     edits: [
       {
-        file: "replication/replica-logs.js",
+        file: "broker/replication/replica-logs.js",
         find: "await inParallel(doomed,",
         replace: "await inParallel([],",
       },
       {
-        file: "storage/log-manager.js",
+        file: "broker/storage/log-manager.js",
         find: "const wanted = copies.find((log) => log.topicId === topicId) ??",
         replace: "const wanted = copies[0] ??",
       },
@@ -253,12 +258,12 @@ const logAndBrokerMutants: readonly Mutant[] = [
     name: "moves a replica without its last records",
     edits: [
       {
-        file: "replication/directory-moves.js",
+        file: "broker/replication/directory-moves.js",
         find: "if (await copyLog(log, future, env, isStopped) && await future.flush() && !isStopped()) {",
         replace: "if (!isStopped()) {",
       },
       {
-        file: "replication/directory-moves.js",
+        file: "broker/replication/directory-moves.js",
         find: 'invariant(future.logEndOffset === log.logEndOffset, "a complete copy must end where the original does");',
         replace: "",
       },
@@ -266,13 +271,13 @@ const logAndBrokerMutants: readonly Mutant[] = [
   },
   one(
     "commits metadata before the sync",
-    "raft/raft-log.js",
+    "broker/raft/raft-log.js",
     "return this.log.flushedOffset",
     "return this.log.writtenOffset",
   ),
   one(
     "gives out producer ids without writing it down",
-    "controller/rules/producer-ids.js",
+    "broker/controller/rules/producer-ids.js",
     "value: { brokerId, brokerEpoch, nextProducerId: firstProducerId + producerIdBlockSize }",
     "value: { brokerId, brokerEpoch, nextProducerId: firstProducerId }",
   ),
@@ -280,12 +285,12 @@ const logAndBrokerMutants: readonly Mutant[] = [
     name: "answers as soon as it can, not in order",
     edits: [
       {
-        file: "net/server-connection.js",
+        file: "core/net/server-connection.js",
         find: "while (this.#replies.length > 0 && this.#replies[0].reply !== void 0 && !this.#isClosed) {",
         replace: "while (this.#replies.some((each) => each.reply !== void 0) && !this.#isClosed) {",
       },
       {
-        file: "net/server-connection.js",
+        file: "core/net/server-connection.js",
         find: "const slot = this.#replies.shift();",
         replace: "const slot = this.#replies.splice(this.#replies.findIndex((each) => each.reply !== void 0), 1)[0];",
       },

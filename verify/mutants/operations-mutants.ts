@@ -18,13 +18,13 @@ const inStory = (story: string, mutant: Mutant): Mutant => ({ ...mutant, story }
 const diskMutants: readonly Mutant[] = [
   one(
     "disks: an empty one takes the voters of the settings",
-    "raft/own-voters.js",
+    "broker/raft/own-voters.js",
     'return isFormatted ? "configured" : "none yet";',
     'return "configured";',
   ),
   one(
     "disks: one that returned to an earlier state keeps its standing",
-    "controller/rules/returning-replicas.js",
+    "broker/controller/rules/returning-replicas.js",
     "if (!this.#isClean && isEarlierState(report, request, existing)) this.#old.add(report);",
     "",
   ),
@@ -32,44 +32,44 @@ const diskMutants: readonly Mutant[] = [
     "a disk returns to an earlier copy",
     one(
       "disks: a copy that was made while the broker ran counts as a crash",
-      "controller/rules/returning-replicas.js",
+      "broker/controller/rules/returning-replicas.js",
       "return !incarnationIds.includes(existing.incarnationId) && brokerEpoch < existing.brokerEpoch;",
       "return false;",
     ),
   ),
   one(
     "disks: a life of the broker is not written down",
-    "node/directory-lives.js",
+    "programs/node/directory-lives.js",
     "(record) => withLife(record, incarnationId)",
     "(record) => record",
   ),
   one(
     "disks: a deleted folder is replaced by an empty log",
-    "controller/rules/returning-replicas.js",
+    "broker/controller/rules/returning-replicas.js",
     "if (this.#lost.has(name) || reports.some((report) => report?.lostMore)) {",
     "if (false) {",
   ),
   one(
     "disks: nobody looks for folders that the checkpoints name",
-    "storage/log-loading.js",
+    "broker/storage/log-loading.js",
     "if (lost.length === 0) return;",
     "return;",
   ),
   one(
     "disks: replicas that lack records stay eligible leaders",
-    "controller/rules/registration.js",
+    "broker/controller/rules/registration.js",
     'if (as !== "eligible") leave(place, as);',
     "",
   ),
   one(
     "disks: a new one gives the node a cluster id of its own",
-    "storage/log-manager.js",
+    "broker/storage/log-manager.js",
     "await clusterOfDirectories(env, paths) ??",
     "await clusterOfDirectories(env, paths.slice(0, 1)) ??",
   ),
   one(
     "disks: the metadata log is sought in the first one only",
-    "node/log-directories.js",
+    "programs/node/log-directories.js",
     "const [holder] = holders;",
     "const holder = holders.find((path) => path === logDirs[0]);",
   ),
@@ -78,7 +78,7 @@ const diskMutants: readonly Mutant[] = [
 const settingsMutants: readonly Mutant[] = [
   one(
     "settings: records are not synced before flush counts",
-    "replication/flush-promises.js",
+    "broker/replication/flush-promises.js",
     "async (log) => await log.flush() || log.offlineReason !== void 0",
     "async () => true",
   ),
@@ -86,7 +86,7 @@ const settingsMutants: readonly Mutant[] = [
     "only the file of one broker",
     one(
       "settings: the controller's file alone says what is synced",
-      "controller/rules/returning-replicas.js",
+      "broker/controller/rules/returning-replicas.js",
       "view.settings(place.topic).survivesCrash && isSynced()",
       "view.settings(place.topic).survivesCrash",
     ),
@@ -95,7 +95,7 @@ const settingsMutants: readonly Mutant[] = [
     "a topic has a weaker policy for a moment",
     one(
       "settings: a weaker policy counts before the directories say it",
-      "replication/flush-promises.js",
+      "broker/replication/flush-promises.js",
       'if (config.flushPolicy === "flush" || topicId !== void 0 && this.#isStoredUnsynced(topicId)) return config;',
       "return config;",
     ),
@@ -105,19 +105,19 @@ const settingsMutants: readonly Mutant[] = [
 const restoreMutants: readonly Mutant[] = [
   one(
     "restore: the metadata continues at the old offsets",
-    "metadata/restored.js",
+    "broker/metadata/restored.js",
     "Math.max(seconds * offsetsPerSecond, ...last",
     "Math.max(0, ...last",
   ),
   several(
     "restore: partitions continue in the old leader epochs",
     {
-      file: "metadata/restored.js",
+      file: "broker/metadata/restored.js",
       find: "leaderEpoch: Math.max(from.leaderEpoch, record.value.leaderEpoch + 1),",
       replace: "leaderEpoch: record.value.leaderEpoch + 1,",
     },
     {
-      file: "replication/partition.js",
+      file: "broker/replication/partition.js",
       find: "return this.#log.latestEpoch > this.#state.leaderEpoch;",
       replace: "return false;",
     },
@@ -125,36 +125,36 @@ const restoreMutants: readonly Mutant[] = [
   several(
     "restore: producer ids continue from the old metadata",
     {
-      file: "metadata/restored.js",
+      file: "broker/metadata/restored.js",
       find: "const nextProducerId = Math.max(from.producerId, image.nextProducerId);",
       replace: "const nextProducerId = image.nextProducerId;",
     },
     {
-      file: "controller/rules/producer-ids.js",
+      file: "broker/controller/rules/producer-ids.js",
       find: "const isOlderCopy = usedProducerId >= nextProducerId;",
       replace: "const isOlderCopy = false;",
     },
     {
-      file: "broker/producer-ids.js",
+      file: "broker/requests/producer-ids.js",
       find: "if (!isAbove && !isOutOfReach) continue;",
       replace: "",
     },
   ),
   one(
     "restore: the old leaders and in-sync sets count",
-    "metadata/restored.js",
+    "broker/metadata/restored.js",
     "isr: [],\n            eligibleLeaderReplicas: null,\n            lastKnownElr: null,\n            leader: -1,",
     "",
   ),
   one(
     "restore: the quorum continues in the old epochs",
-    "metadata/restored.js",
+    "broker/metadata/restored.js",
     "epoch: Math.max(epoch, ...",
     "epoch: Math.max(0, ...",
   ),
   one(
     "recover: the first replica that answers leads",
-    "cli/cluster/recover.js",
+    "programs/cli/cluster/recover.js",
     "most === void 0 || hasMore(log, most) ? log : most",
     "most === void 0 ? log : most",
   ),
@@ -162,7 +162,7 @@ const restoreMutants: readonly Mutant[] = [
     "an older backup continues",
     one(
       "recover: replicas that cannot be asked are not waited for",
-      "cli/cluster/recover.js",
+      "programs/cli/cluster/recover.js",
       "missing.length === 0 && !isLost",
       "!isLost",
     ),
@@ -171,7 +171,7 @@ const restoreMutants: readonly Mutant[] = [
     "controllers go on without a change",
     one(
       "quorum: a start does not know what was committed",
-      "raft/metadata-log.js",
+      "broker/raft/metadata-log.js",
       "committedOffset: log.log.highWatermark,",
       "",
     ),
@@ -181,26 +181,26 @@ const restoreMutants: readonly Mutant[] = [
 const clockMutants: readonly Mutant[] = [
   one(
     "clock: what a wall clock says counts at once",
-    "storage/trusted-clock.js",
+    "broker/storage/trusted-clock.js",
     "return Math.min(wallMs - steadyMs > clockSkewMsMax ? steadyMs : wallMs, wallMs - this.#aheadMs);",
     "return wallMs;",
   ),
   several(
     "clock: a producer's age is counted from the timestamps of its records",
     {
-      file: "storage/producer-state.js",
+      file: "broker/storage/producer-state.js",
       find: "if (nowMs - entry.heardMs >= expirationMs) this",
       replace: "if (wallMs - entry.lastTimestamp >= expirationMs) this",
     },
     {
-      file: "storage/log-manager.js",
+      file: "broker/storage/log-manager.js",
       find: "log.expireProducers(expirationMs, this.#trustedClock.wallMs())",
       replace: "log.expireProducers(expirationMs, this.env.clock.wallMs())",
     },
   ),
   one(
     "clock: a start believes the wall clock",
-    "storage/trusted-clock.js",
+    "broker/storage/trusted-clock.js",
     "(record?.wallMs ?? [clock.wallMs()])",
     "[clock.wallMs()]",
   ),
@@ -215,17 +215,17 @@ const storyMutants: readonly Mutant[] = [
     several(
       "story: ids of producers in the logs are assigned again",
       {
-        file: "controller/rules/producer-ids.js",
+        file: "broker/controller/rules/producer-ids.js",
         find: "const isOlderCopy = usedProducerId >= nextProducerId;",
         replace: "const isOlderCopy = false;",
       },
       {
-        file: "controller/rules/producer-ids.js",
+        file: "broker/controller/rules/producer-ids.js",
         find: "if (usedProducerId >= firstProducerId && usedProducerId < firstProducerId + producerIdBlockSize)",
         replace: "if (false)",
       },
       {
-        file: "broker/producer-ids.js",
+        file: "broker/requests/producer-ids.js",
         find: "if (!isAbove && !isOutOfReach) continue;",
         replace: "",
       },
@@ -235,7 +235,7 @@ const storyMutants: readonly Mutant[] = [
     "disks of controllers are full",
     one(
       "story: a metadata snapshot that did not fit is not tried again",
-      "raft/raft-log.js",
+      "broker/raft/raft-log.js",
       "this.#nextSnapshotMs = this.env.clock.monotonicMs() + snapshotRetryMs;",
       "this.#nextSnapshotMs = Number.POSITIVE_INFINITY;",
     ),
@@ -244,7 +244,7 @@ const storyMutants: readonly Mutant[] = [
     "a machine gets fewer cores",
     one(
       "story: a machine runs as many brokers as it has cores",
-      "cli/machine-config.js",
+      "programs/server/machine-config.js",
       'if (asked === "auto") return needed;',
       'if (asked === "auto") return count;',
     ),
@@ -253,7 +253,7 @@ const storyMutants: readonly Mutant[] = [
     "a clone of a node is started beside it",
     one(
       "story: nobody asks whether another process has a copy of the disk",
-      "raft/meeting.js",
+      "broker/raft/meeting.js",
       "return isCopy ? secondProcess({ id: nodeId, directoryId }) : void 0;",
       "return void 0;",
     ),
@@ -262,7 +262,7 @@ const storyMutants: readonly Mutant[] = [
     "min.insync.replicas is set in files, where the cluster overrules it",
     one(
       "story: health does not name settings of files that the cluster overrules",
-      "cli/cluster/warnings.js",
+      "programs/cli/cluster/warnings.js",
       "...configs.flatMap(ineffective),",
       "",
     ),
@@ -271,7 +271,7 @@ const storyMutants: readonly Mutant[] = [
     "min.insync.replicas is larger than the number of replicas",
     one(
       "story: a topic needs more in-sync replicas than it has",
-      "replication/leader-state.js",
+      "broker/replication/leader-state.js",
       "return this.#state.isr.length < Math.min(minInsyncReplicas, this.#state.replicas.length);",
       "return this.#state.isr.length < minInsyncReplicas;",
     ),
@@ -280,7 +280,7 @@ const storyMutants: readonly Mutant[] = [
     "two nodes get each other's disks",
     one(
       "story: a node takes the disk of another one",
-      "storage/directory-identity.js",
+      "broker/storage/directory-identity.js",
       "if (found.nodeId !== identity.nodeId)",
       "if (false)",
     ),
@@ -289,7 +289,7 @@ const storyMutants: readonly Mutant[] = [
     "log.dirs gets a copy of a log directory",
     one(
       "story: a copy with the metadata log is not known as one",
-      "node/log-directories.js",
+      "programs/node/log-directories.js",
       "if (await isSameDirectory(env, twin, path)) throw copiedDirectory(twin, path);",
       "{}",
     ),
@@ -298,7 +298,7 @@ const storyMutants: readonly Mutant[] = [
     "a log directory is missing for a while",
     one(
       "story: the older of two metadata logs is kept",
-      "node/log-directories.js",
+      "programs/node/log-directories.js",
       "(b.epoch - a.epoch || b.endOffset - a.endOffset) > 0 ? b : a",
       "(b.epoch - a.epoch || b.endOffset - a.endOffset) > 0 ? a : b",
     ),
@@ -307,7 +307,7 @@ const storyMutants: readonly Mutant[] = [
     "metadata.log.dir names a directory without the metadata log",
     one(
       "story: metadata.log.dir counts, whichever directory has the metadata log",
-      "node/log-directories.js",
+      "programs/node/log-directories.js",
       "if (!isApart) throw new DirectoryError(",
       "if (!isApart) return wanted;\n  void (",
     ),
@@ -316,7 +316,7 @@ const storyMutants: readonly Mutant[] = [
     "the folder of the metadata log is deleted",
     one(
       "story: a node that lost its votes begins an empty metadata log",
-      "raft/raft-log.js",
+      "broker/raft/raft-log.js",
       "if (highWatermark > 0 && await env.disk.stat(path) === void 0)",
       "if (false)",
     ),

@@ -20,8 +20,14 @@ const ofBroker = (name: string, file: string, find: string, replace: string, sto
 const calm = '"faults":"calm"'
 
 export const queueMutants: readonly Mutant[] = [
-  ofBroker("retention does not wait", "storage/segment-deletion.js", ", this.#common.keptFrom)", ")", '"time"'),
-  ofBroker("compaction does not wait", "storage/compaction/log-compaction.js", "common.keptFrom, ", "", '"compact"'),
+  ofBroker("retention does not wait", "broker/storage/segment-deletion.js", ", this.#common.keptFrom)", ")", '"time"'),
+  ofBroker(
+    "compaction does not wait",
+    "broker/storage/compaction/log-compaction.js",
+    "common.keptFrom, ",
+    "",
+    '"compact"',
+  ),
   ofBroker(
     "leaves out letters",
     "broker/queues/letter-batches.js",

@@ -13,7 +13,7 @@ const one = (name: string, file: string, find: string, replace: string): Mutant 
 })
 
 export const restoreMutants: readonly Mutant[] = [
-  one("lets transactions end during a cut", "coordinator/shards.js", "shard.hold();", ";"),
-  one("compacts beyond a cut", "storage/compaction/log-compaction.js", ", this.endOffsetMax)", ")"),
-  one("uses transactions after the backup", "backup/recovery.js", "isRestore && !request.takesLatest", "false"),
+  one("lets transactions end during a cut", "broker/coordinator/shards.js", "shard.hold();", ";"),
+  one("compacts beyond a cut", "broker/storage/compaction/log-compaction.js", ", this.endOffsetMax)", ")"),
+  one("uses transactions after the backup", "broker/backup/recovery.js", "isRestore && !request.takesLatest", "false"),
 ]

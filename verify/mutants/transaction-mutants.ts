@@ -11,18 +11,18 @@ const one = (name: string, file: string, find: string, replace: string): Mutant 
   workload: "transactions",
 })
 
-const rules = "coordinator/transaction/transaction.js"
-const shard = "coordinator/transaction/transaction-shard.js"
-const sender = "coordinator/transaction/marker-sender.js"
-const markers = "broker/api/write-txn-markers.js"
-const leader = "replication/partition-transactions.js"
-const unstable = "storage/unstable-transactions.js"
-const index = "storage/transaction-index.js"
-const producers = "storage/producer-state.js"
-const offsets = "coordinator/group/pending-offsets.js"
-const cleaner = "storage/compaction/batch-cleaner.js"
-const compaction = "storage/compaction/log-compaction.js"
-const walk = "storage/compaction/transaction-walk.js"
+const rules = "broker/coordinator/transaction/transaction.js"
+const shard = "broker/coordinator/transaction/transaction-shard.js"
+const sender = "broker/coordinator/transaction/marker-sender.js"
+const markers = "broker/requests/api/write-txn-markers.js"
+const leader = "broker/replication/partition-transactions.js"
+const unstable = "broker/storage/unstable-transactions.js"
+const index = "broker/storage/transaction-index.js"
+const producers = "broker/storage/producer-state.js"
+const offsets = "broker/coordinator/group/pending-offsets.js"
+const cleaner = "broker/storage/compaction/batch-cleaner.js"
+const compaction = "broker/storage/compaction/log-compaction.js"
+const walk = "broker/storage/compaction/transaction-walk.js"
 
 export const transactionMutants: readonly Mutant[] = [
   one(
@@ -129,7 +129,7 @@ export const transactionMutants: readonly Mutant[] = [
   ),
   one(
     "returns records of open transactions as committed",
-    "replication/partition-reads.js",
+    "broker/replication/partition-reads.js",
     'isolation === "read_committed" ? lastStableOffset',
     'isolation === "read_committed" ? highWatermark',
   ),
@@ -159,7 +159,7 @@ export const transactionMutants: readonly Mutant[] = [
   ),
   one(
     "does not list aborted transactions",
-    "storage/aborted-transactions.js",
+    "broker/storage/aborted-transactions.js",
     "if (aborted?.collect(from, to, found) === true) break;",
     "",
   ),
@@ -195,11 +195,16 @@ export const transactionMutants: readonly Mutant[] = [
   ),
   one(
     "the client skips committed records after an aborted transaction",
-    "protocol/aborted-transactions.js",
+    "core/protocol/aborted-transactions.js",
     "this.#open.delete(producerId);",
     "",
   ),
-  one("the client returns aborted records", "protocol/aborted-transactions.js", "this.#open.add(next.producerId);", ""),
+  one(
+    "the client returns aborted records",
+    "core/protocol/aborted-transactions.js",
+    "this.#open.add(next.producerId);",
+    "",
+  ),
   one("compaction removes the newest value of a key", cleaner, "offset >= keys.get(index)", "offset > keys.get(index)"),
   one(
     "compaction takes a value of an aborted transaction as the newest",

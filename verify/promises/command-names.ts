@@ -7,7 +7,7 @@ import { readdirSync } from "node:fs"
 import { register } from "node:module"
 import type { Command, CommandContext, RouteMap } from "@stricli/core"
 import { Names } from "./names.js"
-import { importFrom } from "./releases.js"
+import { importFrom, modulePath } from "./releases.js"
 
 type Target = RouteMap<CommandContext> | Command<CommandContext>
 
@@ -29,7 +29,8 @@ const flagOf = (name: string): string => `--${name.replaceAll(/[A-Z]/g, (letter)
 const shortFlags = (aliases: Record<string, string> = {}): string[] =>
   Object.entries(aliases).map(([short, name]) => `-${short}=${flagOf(name)}`)
 const tablesOf = async (module: string): Promise<Tables> =>
-  (await importFrom<{ privateTables: Tables }>(process.cwd(), `build/src/cli/${module}.js`)).privateTables
+  (await importFrom<{ privateTables: Tables }>(process.cwd(), modulePath(process.cwd(), `programs/cli/${module}`)))
+    .privateTables
 
 function addCommand(owner: string, target: Target): void {
   if ("getAllEntries" in target) {

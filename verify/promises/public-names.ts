@@ -10,7 +10,7 @@ import { BrokerProcess } from "../harness/broker-process.js"
 import { exportNames } from "./export-names.js"
 import { Names } from "./names.js"
 import { openapiNames } from "./openapi-names.js"
-import { importFrom } from "./releases.js"
+import { importFrom, modulePath } from "./releases.js"
 
 /** Names that no single table declares. They are found in the text of the bundles. */
 const patterns: Readonly<Record<string, RegExp>> = {
@@ -40,20 +40,20 @@ function bundleNames(root: string): Names {
 async function tableNames(root: string): Promise<Names> {
   /** An early release lacks some tables. */
   async function rowsOf<Row>(module: string, table: string): Promise<[string, Row][]> {
-    const path = `build/src/${module}.js`
+    const path = modulePath(root, module)
     if (!existsSync(join(root, path))) return []
     return Object.entries((await importFrom<Record<string, Record<string, Row>>>(root, path))[table]!)
   }
   const names = new Names()
-  for (const [command, keys] of await rowsOf<string[]>("cli/json-schema", "jsonKeys"))
+  for (const [command, keys] of await rowsOf<string[]>("programs/cli/json-schema", "jsonKeys"))
     names.add(`json ${command}`, keys)
   for (const subject of ["schema", "subject", "settings"])
-    for (const [, route] of await rowsOf<RegistryRoute>(`registry/${subject}-routes`, `${subject}Routes`)) {
+    for (const [, route] of await rowsOf<RegistryRoute>(`services/registry/${subject}-routes`, `${subject}Routes`)) {
       const [method, ...path] = route.name.split(" ")
       names.add(`registry ${method}`, path)
     }
   const metrics = [
-    ...(await rowsOf<Metric>("observe/metrics", "metrics")),
+    ...(await rowsOf<Metric>("core/observe/metrics", "metrics")),
     ...(await rowsOf<Metric>("streams/observe/prometheus", "streamsMetrics")),
   ]
   for (const [name, { kind, labels }] of metrics) names.add(`metric ${name}`, [`(${kind})`, ...labels])

@@ -1,5 +1,5 @@
 /** Lists the released commits, builds them, and finds their stored names. */
-import { readFileSync } from "node:fs"
+import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import type { Processes } from "../../bench/processes.js"
@@ -29,3 +29,12 @@ export async function buildRelease(runner: Pick<Processes, "run">, release: stri
 
 export const importFrom = <Module>(root: string, path: string): Promise<Module> =>
   import(pathToFileURL(join(root, path)).href)
+
+/**
+ * Returns the path of a built module, such as `core/observe/metrics`, in a build. The releases up to 0.2.0 have no
+ * folders for areas.
+ */
+export function modulePath(root: string, module: string): string {
+  const hasAreas = existsSync(join(root, "src/core"))
+  return `build/src/${hasAreas ? module : module.replace(/^(core|services|programs)\//, "")}.js`
+}

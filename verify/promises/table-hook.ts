@@ -7,6 +7,6 @@ const fields = ["routes", "tools", "short", "actions"].map(
 
 export const load: LoadHook = async (url, context, next) => {
   const loaded = await next(url, context)
-  if (!url.includes("/build/src/cli/") || loaded.format !== "module") return loaded
+  if (!/\/build\/src\/(programs\/)?cli\//.test(url) || loaded.format !== "module") return loaded
   return { ...loaded, source: `${loaded.source}\nexport const privateTables = { ${fields.join(", ")} }` }
 }

@@ -1,7 +1,12 @@
 /** Gives a replica without a leader the log that the object store has. Errors: BackupError, those of the store. */
 import type { Offset } from "../../core/base/ids.js"
 import { partitionMirror } from "../metadata/mirrors.js"
-import { batchBaseOffset, batchLastOffset, setBatchBaseOffset, setBatchLeaderEpoch } from "../../core/protocol/batch-header.js"
+import {
+  batchBaseOffset,
+  batchLastOffset,
+  setBatchBaseOffset,
+  setBatchLeaderEpoch,
+} from "../../core/protocol/batch-header.js"
 import { batchesIn } from "../../core/protocol/record-batch.js"
 import { checkFetchedRecords } from "../replication/fetched-records.js"
 import type { Partition } from "../replication/partition.js"

@@ -12,7 +12,12 @@ import { Writer } from "../../core/base/writer.js"
 import type { Env, FileRegion } from "../../core/env/env.js"
 import { RareWarning } from "../../core/observe/rare-warning.js"
 import { BatchBuilder, recordBytesMax } from "../../core/protocol/batch-builder.js"
-import { batchHeaderBytes, batchProducerId, isControlBatch, isTransactionalBatch } from "../../core/protocol/batch-header.js"
+import {
+  batchHeaderBytes,
+  batchProducerId,
+  isControlBatch,
+  isTransactionalBatch,
+} from "../../core/protocol/batch-header.js"
 import { EncodeError } from "../../core/protocol/codec.js"
 import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
 import { batchesIn } from "../../core/protocol/record-batch.js"

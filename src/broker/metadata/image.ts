@@ -4,7 +4,14 @@
  * Only `replay` (replay.ts) changes it, by returning a new image. Readers may keep the old one as long as they like.
  * The image at offset N is the result of all records up to N, from a snapshot or the log.
  */
-import { zeroUuid, type BrokerId, type LeaderEpoch, type Offset, type ProducerId, type Uuid } from "../../core/base/ids.js"
+import {
+  zeroUuid,
+  type BrokerId,
+  type LeaderEpoch,
+  type Offset,
+  type ProducerId,
+  type Uuid,
+} from "../../core/base/ids.js"
 import { PersistentMap } from "../../core/base/persistent-map.js"
 import { type MirrorsImage, noMirrors } from "./mirrors.js"
 import type { MetadataRecord, ValueOf } from "./records.js"

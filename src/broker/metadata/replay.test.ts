@@ -13,7 +13,7 @@ import { snapshotRecords } from "./snapshot.js"
  * changed one setting, and stopped.
  */
 function kafkaLog(): { record: MetadataRecord; offset: number; epoch: number }[] {
-  const bytes = readFileSync("src/metadata/testdata/kafka-4.3.1.log")
+  const bytes = readFileSync("src/broker/metadata/testdata/kafka-4.3.1.log")
   const records: { record: MetadataRecord; offset: number; epoch: number }[] = []
   for (const at of batchesIn(bytes)) {
     if (isControlBatch(bytes, at.start)) continue

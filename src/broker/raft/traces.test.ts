@@ -7,7 +7,7 @@ import { RaftTest } from "./fixtures/raft-test.js"
 // Each file in testdata/ is a test: comments (#), commands (>) and the resulting steps, which `UPDATE_TRACES=1` writes
 // again. To add a test, write a file with commands only.
 
-const folder = join(process.cwd(), "src/raft/testdata")
+const folder = join(process.cwd(), "src/broker/raft/testdata")
 
 const kinds: Record<string, string> = {
   vote: "vote",

@@ -6,7 +6,14 @@
  * followers may join or must leave. Positions that were reported to another leader or in another epoch do not count.
  */
 import { invariant } from "../../core/base/assert.js"
-import { type BrokerEpoch, type BrokerId, type LeaderEpoch, type Offset, type Uuid, zeroUuid } from "../../core/base/ids.js"
+import {
+  type BrokerEpoch,
+  type BrokerId,
+  type LeaderEpoch,
+  type Offset,
+  type Uuid,
+  zeroUuid,
+} from "../../core/base/ids.js"
 import { backoffMs } from "../../core/env/waiting.js"
 import type { PartitionImage } from "../metadata/image.js"
 

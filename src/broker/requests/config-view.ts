@@ -6,7 +6,12 @@
  * and the priorities.
  */
 import { isValidTopicName, type BrokerId } from "../../core/base/ids.js"
-import { type BrokerLayers, brokerConfigText, type ConfigValues, topicConfigText } from "../../core/config/config-layers.js"
+import {
+  type BrokerLayers,
+  brokerConfigText,
+  type ConfigValues,
+  topicConfigText,
+} from "../../core/config/config-layers.js"
 import type { Setting } from "../../core/config/config-entry.js"
 import { configEntry, type ConfigScope, isKeySetting } from "../../core/config/config-tables.js"
 import {

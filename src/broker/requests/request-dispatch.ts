@@ -14,7 +14,12 @@ import { produce } from "../../core/protocol/messages/produce.js"
 import { TooManyElementsError } from "../../core/protocol/codec.js"
 import { errorByCode, Errors } from "../../core/protocol/errors.js"
 import type { Api } from "../../core/protocol/message.js"
-import { decodeRequestHeader, encodeResponse, type RequestHeader, responseBody } from "../../core/protocol/request-header.js"
+import {
+  decodeRequestHeader,
+  encodeResponse,
+  type RequestHeader,
+  responseBody,
+} from "../../core/protocol/request-header.js"
 import type { Identity } from "../../core/security/identity.js"
 import { ClosingLog, requestFields } from "./closing-log.js"
 import { earlierAppends } from "./connection-order.js"

@@ -7,7 +7,12 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { byTier } from "../../../verify/harness/series.js"
-import { batchBaseOffset, batchLastOffset, batchLastSequence, batchProducerId } from "../../core/protocol/batch-header.js"
+import {
+  batchBaseOffset,
+  batchLastOffset,
+  batchLastSequence,
+  batchProducerId,
+} from "../../core/protocol/batch-header.js"
 import { batchesIn } from "../../core/protocol/record-batch.js"
 import { simulate } from "../../core/sim/world.js"
 import { anyReason } from "./fixtures/any-reason.js"

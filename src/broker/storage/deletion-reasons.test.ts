@@ -10,41 +10,45 @@ const checked = "checks a reason"
 
 /** The number of deleting calls in each file of the server, and why they lose no record. */
 const places: Readonly<Record<string, readonly [number, string]>> = {
-  "node/restore/logs-copy.ts": [1, "the mark of a clean stop"],
-  "query/service/topic-copy.ts": [2, "rows of a copy in memory"],
-  "raft/snapshot-file.ts": [1, "a temporary file"],
-  "raft/snapshots.ts": [4, "temporary files, and snapshots before a stored one"],
-  "replication/mirror/diverged-file.ts": [1, "a file without records"],
-  "storage/compaction/interrupted-replacement.ts": [1, "compaction: the new segment is on the disk"],
-  "storage/compaction/segment-replacement.ts": [2, "compaction: the new segment is on the disk"],
-  "storage/deletion-reasons.ts": [1, checked],
-  "storage/journal/file-count.ts": [1, "an empty file"],
-  "storage/journal/files.ts": [1, "invariant J2"],
-  "storage/journal/presence.ts": [3, "invariant J5"],
-  "storage/journal/replay.ts": [1, "invariant J8: files without entries"],
-  "storage/log-copy.ts": [2, "an unfinished backup"],
-  "storage/log-directory.ts": [1, "the mark of a clean stop"],
-  "storage/log-folders.ts": [1, "the topic id of a new log"],
-  "storage/log-loading.ts": [1, "a folder that was deleted with a reason"],
-  "storage/log-manager.ts": [2, checked],
-  "storage/log-truncation.ts": [7, checked],
-  "storage/log-writer.ts": [1, "a write that has failed"],
-  "storage/open-log.ts": [6, "recovery: only above the recovery point, or below a stored start"],
-  "storage/producer-snapshots.ts": [2, "snapshots that are damaged or above the end"],
-  "storage/rewritten-file.ts": [1, "indexes and temporary files"],
-  "storage/segment-deletion.ts": [3, checked],
-  "storage/segment-files.ts": [2, "an index without entries"],
-  "storage/space/repeating-disk.ts": [2, "passes calls on"],
-  "storage/tail.ts": [1, "a temporary file"],
-  "storage/tiered/chunk-cache.ts": [2, "a cache"],
-  "storage/tiered/local-segments.ts": [1, checked],
-  "storage/tiered/marked-store.ts": [1, "passes calls on"],
+  "programs/node/restore/logs-copy.ts": [1, "the mark of a clean stop"],
+  "services/query/service/topic-copy.ts": [2, "rows of a copy in memory"],
+  "broker/raft/snapshot-file.ts": [1, "a temporary file"],
+  "broker/raft/snapshots.ts": [4, "temporary files, and snapshots before a stored one"],
+  "broker/replication/mirror/diverged-file.ts": [1, "a file without records"],
+  "broker/storage/compaction/interrupted-replacement.ts": [1, "compaction: the new segment is on the disk"],
+  "broker/storage/compaction/segment-replacement.ts": [2, "compaction: the new segment is on the disk"],
+  "broker/storage/deletion-reasons.ts": [1, checked],
+  "broker/storage/journal/file-count.ts": [1, "an empty file"],
+  "broker/storage/journal/files.ts": [1, "invariant J2"],
+  "broker/storage/journal/presence.ts": [3, "invariant J5"],
+  "broker/storage/journal/replay.ts": [1, "invariant J8: files without entries"],
+  "broker/storage/log-copy.ts": [2, "an unfinished backup"],
+  "broker/storage/log-directory.ts": [1, "the mark of a clean stop"],
+  "broker/storage/log-folders.ts": [1, "the topic id of a new log"],
+  "broker/storage/log-loading.ts": [1, "a folder that was deleted with a reason"],
+  "broker/storage/log-manager.ts": [2, checked],
+  "broker/storage/log-truncation.ts": [7, checked],
+  "broker/storage/log-writer.ts": [1, "a write that has failed"],
+  "broker/storage/open-log.ts": [6, "recovery: only above the recovery point, or below a stored start"],
+  "broker/storage/producer-snapshots.ts": [2, "snapshots that are damaged or above the end"],
+  "broker/storage/rewritten-file.ts": [1, "indexes and temporary files"],
+  "broker/storage/segment-deletion.ts": [3, checked],
+  "broker/storage/segment-files.ts": [2, "an index without entries"],
+  "broker/storage/space/repeating-disk.ts": [2, "passes calls on"],
+  "broker/storage/tail.ts": [1, "a temporary file"],
+  "broker/storage/tiered/chunk-cache.ts": [2, "a cache"],
+  "broker/storage/tiered/local-segments.ts": [1, checked],
+  "broker/storage/tiered/marked-store.ts": [1, "passes calls on"],
 }
 
 test("each place that deletes a file or an object, or moves a start offset, has a reason", () => {
   const found: Record<string, number> = {}
   for (const path of readdirSync("src", { recursive: true, encoding: "utf8" })) {
-    if (!path.endsWith(".ts") || /^(env|sim|testing|streams|cli)\/|\.test\.|\/fixtures\//.test(path)) continue
+    if (
+      !path.endsWith(".ts") ||
+      /^(core\/(env|sim)|streams|programs\/(testing|cli|server))\/|\.test\.|\/fixtures\//.test(path)
+    )
+      continue
     const text = readFileSync(`src/${path}`, "utf8")
     const calls = text.match(deletingCall)
     if (calls !== null) found[path] = calls.length

@@ -10,7 +10,12 @@
  * - Which error does a refused batch get? Each connection remembers its refused batches (`RefusedBatches`). A client
  *   that connects again may not have received the earlier errors, so it must get them once more.
  */
-import { batchBaseSequence, batchLastSequence, batchProducerEpoch, batchProducerId } from "../../core/protocol/batch-header.js"
+import {
+  batchBaseSequence,
+  batchLastSequence,
+  batchProducerEpoch,
+  batchProducerId,
+} from "../../core/protocol/batch-header.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { hasSequence, isLaterSequence, isSequenceBetween, sequencePlus } from "../../core/protocol/sequences.js"
 

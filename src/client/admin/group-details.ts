@@ -3,7 +3,10 @@ import { MalformedError, Reader } from "../../core/base/reader.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { consumerGroupDescribe } from "../../core/protocol/messages/consumer-group-describe.js"
-import { consumerProtocolAssignment, consumerProtocolSubscription } from "../../core/protocol/messages/consumer-protocol.js"
+import {
+  consumerProtocolAssignment,
+  consumerProtocolSubscription,
+} from "../../core/protocol/messages/consumer-protocol.js"
 import { describeGroups as describeGroupsApi } from "../../core/protocol/messages/describe-groups.js"
 import { shareGroupDescribe } from "../../core/protocol/messages/share-group-describe.js"
 import { BrokerError } from "../errors.js"

@@ -6,7 +6,10 @@
 import { Reader } from "../../core/base/reader.js"
 import { Writer } from "../../core/base/writer.js"
 import type { FileRegion } from "../../core/env/env.js"
-import { consumerProtocolAssignment, consumerProtocolSubscription } from "../../core/protocol/messages/consumer-protocol.js"
+import {
+  consumerProtocolAssignment,
+  consumerProtocolSubscription,
+} from "../../core/protocol/messages/consumer-protocol.js"
 
 export interface MemberMetadata {
   version: number

@@ -5,12 +5,7 @@
  * so it can share a group with either.
  */
 import { classicAssignorNamed } from "../../core/assignment/classic-assignors.js"
-import {
-  AssignorError,
-  builtIn,
-  type GroupAssignor,
-  type MemberAssignment,
-} from "../consumer/group/group-assignor.js"
+import { AssignorError, builtIn, type GroupAssignor, type MemberAssignment } from "../consumer/group/group-assignor.js"
 import type { Cluster } from "./assigner-cluster.js"
 import { AssignerProtocol } from "./assigner-protocol.js"
 import { contentOf, KafkaJSNonRetriableError } from "./errors.js"

@@ -8,7 +8,9 @@ import { type ConfigScope, configEntry, configTables } from "./config-tables.js"
 import { parseConfig } from "./parse.js"
 
 /** Kafka 4.3.1's settings, read from its ConfigDef objects. */
-const kafka = JSON.parse(readFileSync(join(process.cwd(), "src/config/testdata/configs.json"), "utf8")) as (Setting & {
+const kafka = JSON.parse(
+  readFileSync(join(process.cwd(), "src/core/config/testdata/configs.json"), "utf8"),
+) as (Setting & {
   scope: ConfigScope
   required?: boolean
 })[]

@@ -12,7 +12,7 @@ interface KafkaError {
 }
 
 const kafkaErrors = JSON.parse(
-  readFileSync(join(process.cwd(), "src/protocol/testdata/errors.json"), "utf8"),
+  readFileSync(join(process.cwd(), "src/core/protocol/testdata/errors.json"), "utf8"),
 ) as KafkaError[]
 
 test("the table has Kafka's codes and names, and the same retriable errors as Kafka's clients", () => {

@@ -39,7 +39,7 @@ interface KafkaMessage {
   commonStructs?: { name: string; fields: KafkaField[] }[]
 }
 
-const root = join(process.cwd(), "src/protocol/testdata/kafka-messages")
+const root = join(process.cwd(), "src/core/protocol/testdata/kafka-messages")
 const definitions = new Map<string, KafkaMessage>()
 for (const folder of ["clients", "group", "metadata", "share", "storage", "transaction"]) {
   for (const file of readdirSync(join(root, folder))) {

@@ -31,10 +31,9 @@ import {
 } from "./record-batch.js"
 
 /** The batch of the expected bytes: three records with a null value, headers and decreasing timestamps. */
-const golden = JSON.parse(readFileSync(join(process.cwd(), "src/protocol/testdata/batches.json"), "utf8")) as Record<
-  string,
-  string
->
+const golden = JSON.parse(
+  readFileSync(join(process.cwd(), "src/core/protocol/testdata/batches.json"), "utf8"),
+) as Record<string, string>
 const goldenRecords = [
   { key: Buffer.from("k1"), value: Buffer.from("hello"), timestamp: 1700000000000 },
   {

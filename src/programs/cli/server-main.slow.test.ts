@@ -6,10 +6,11 @@ import { watchedServer } from "./fixtures/watched-server.js"
 
 const startFilesMax = 8
 const features = [
-  /^(console|registry|schema|streams|mirror(?!\/exact\/links\.ts)|kafkajs|testing|sim)\//,
-  /^cli\/(main|server-machine|(?!record-threads).*\/)/,
-  /^(gateway\/gateway|http\/api|client\/core|env\/node\/objects\/s3-store)\.ts/,
-  /^security\/(tls\/|sasl\/oauth-server)/,
+  /^services\/(console|registry|mirror(?!\/exact\/links\.ts))\//,
+  /^(core\/(schema|sim)|streams|client\/kafkajs|programs\/testing)\//,
+  /^programs\/(cli|server)\/(main|server-machine|(?!record-threads).*\/)/,
+  /^(services\/gateway\/gateway|core\/http\/api|client\/core|core\/env\/node\/objects\/s3-store)\.ts/,
+  /^core\/security\/(tls\/|sasl\/oauth-server)/,
 ]
 
 /** Without the folder `types`, which has the name of one of Node's modules. */
@@ -20,7 +21,7 @@ const sourcesOf = (file: string): string[] => textOf(file).match(/(?<=^\/\/ src\
 test("a start loads few files, and no feature that can wait for its first use", async (t) => {
   const { startScripts } = await (await watchedServer(t)).order("report")
   const files = startScripts.map((url) => basename(url)).filter((file) => bundle.includes(file))
-  assert.ok(files.flatMap(sourcesOf).includes("node/node.ts") && files.length <= startFilesMax, files.join())
+  assert.ok(files.flatMap(sourcesOf).includes("programs/node/node.ts") && files.length <= startFilesMax, files.join())
   assert.deepEqual(
     files.flatMap(sourcesOf).filter((source) => features.some((feature) => feature.test(source))),
     [],

@@ -16,7 +16,11 @@ import { controllerRegistration } from "../../core/protocol/messages/controller-
 import { removeRaftVoter } from "../../core/protocol/messages/remove-raft-voter.js"
 import { updateRaftVoter } from "../../core/protocol/messages/update-raft-voter.js"
 import type { VoterSet } from "../../broker/raft/voter-set.js"
-import { type ActiveController, ControllerChannel, type LocalController } from "../../broker/requests/controller-channel.js"
+import {
+  type ActiveController,
+  ControllerChannel,
+  type LocalController,
+} from "../../broker/requests/controller-channel.js"
 import { supportedFeatures } from "../../broker/requests/features.js"
 
 /** Time between two checks of the metadata. */

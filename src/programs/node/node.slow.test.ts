@@ -208,7 +208,7 @@ async function formattedByKafka(t: BrokerWorld, checkpoint: string): Promise<voi
   const { disk } = t.node.env
   await disk.makeDirectory("/data")
   for (const [name, content] of [
-    ["bootstrap.checkpoint", readFileSync(join(process.cwd(), "src/metadata/testdata", checkpoint))],
+    ["bootstrap.checkpoint", readFileSync(join(process.cwd(), "src/broker/metadata/testdata", checkpoint))],
     [
       "meta.properties",
       Buffer.from("version=1\ncluster.id=4L6g3nShT-eMCtK--X86sw\nnode.id=1\ndirectory.id=uJwFSXvTQmmqMBF2kqSg5w\n"),

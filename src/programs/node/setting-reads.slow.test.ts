@@ -9,20 +9,20 @@ import type { SettingReads } from "./fixtures/setting-reads.js"
 
 /** Settings whose readers the observed node does not run, with the folder that must name them. */
 const readElsewhere: Readonly<Record<string, string>> = {
-  "config.providers": "cli",
-  "follower.replication.throttled.rate": "node",
-  "leader.replication.throttled.rate": "node",
-  "mirror.replication.throttled.rate": "node",
-  "mirror.support.unclean.leader.election": "replication",
-  "ottla.query.count.max": "cli",
-  "ottla.query.memory.bytes": "cli",
-  "ottla.query.secret": "cli",
-  "ottla.query.state.dir": "cli",
-  "ottla.query.tables.bytes": "cli",
-  "ssl.allow.dn.changes": "security",
-  "ssl.allow.san.changes": "security",
+  "config.providers": "programs/server",
+  "follower.replication.throttled.rate": "programs/node",
+  "leader.replication.throttled.rate": "programs/node",
+  "mirror.replication.throttled.rate": "programs/node",
+  "mirror.support.unclean.leader.election": "broker/replication",
+  "ottla.query.count.max": "programs/server",
+  "ottla.query.memory.bytes": "programs/server",
+  "ottla.query.secret": "programs/server",
+  "ottla.query.state.dir": "programs/server",
+  "ottla.query.tables.bytes": "programs/server",
+  "ssl.allow.dn.changes": "core/security",
+  "ssl.allow.san.changes": "core/security",
   // It has only one valid value, which the start checks.
-  "group.share.assignors": "config",
+  "group.share.assignors": "core/config",
 }
 
 /** Without tests and the declarations of settings. */

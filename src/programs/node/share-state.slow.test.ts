@@ -3,7 +3,12 @@ import { test } from "node:test"
 import { PublishedMetadata } from "../../broker/requests/published-metadata.js"
 import { RoutingStateClient, stateCallDeadlineMs } from "../../broker/share/state-client.js"
 import { coordinatorPartition } from "../../core/base/coordinator-key.js"
-import { coordinatorKeyOf, type ShareKey, shareStateTopic, type StateBatch } from "../../broker/coordinator/share/contract.js"
+import {
+  coordinatorKeyOf,
+  type ShareKey,
+  shareStateTopic,
+  type StateBatch,
+} from "../../broker/coordinator/share/contract.js"
 import { recordsBetweenPrunesMin } from "../../broker/coordinator/share/state-cleanup.js"
 import { FramePool } from "../../core/net/frame-pool.js"
 import { SharedReceiveBuffer } from "../../core/net/frame-reader.js"

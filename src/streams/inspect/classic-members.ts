@@ -1,7 +1,10 @@
 /** Reads the tasks and the endpoint of a member of a classic group, in the formats of this library and of Java's. */
 import { MalformedError, Reader } from "../../core/base/reader.js"
 import { decoded as consumerData, type MemberBytes } from "../../client/admin/group-details.js"
-import { consumerProtocolAssignment, consumerProtocolSubscription } from "../../core/protocol/messages/consumer-protocol.js"
+import {
+  consumerProtocolAssignment,
+  consumerProtocolSubscription,
+} from "../../core/protocol/messages/consumer-protocol.js"
 import { type Assigned, decoded, type Subscription } from "../runtime/classic-protocol.js"
 import { taskName } from "../runtime/group-protocol.js"
 import { addressOf } from "../queries/router.js"

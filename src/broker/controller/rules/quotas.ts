@@ -2,7 +2,14 @@
 import { type MetadataImage, quotaKey } from "../../metadata/image.js"
 import type { MetadataRecord } from "../../metadata/records.js"
 import { Errors } from "../../../core/protocol/errors.js"
-import { type EntityPart, entityOf, isEntityType, partsOf, type QuotaName, quotaKinds } from "../../../core/protocol/quotas.js"
+import {
+  type EntityPart,
+  entityOf,
+  isEntityType,
+  partsOf,
+  type QuotaName,
+  quotaKinds,
+} from "../../../core/protocol/quotas.js"
 import { hostAddress } from "../../../core/security/ip-address.js"
 import { isTooLong, shortened, tooLongMessage } from "./name-length.js"
 import { failure, type Outcome } from "./outcome.js"

@@ -24,7 +24,7 @@ interface Golden {
   readonly record: unknown
 }
 
-const goldenPath = join(process.cwd(), "src/coordinator/group/testdata/kafka-4.3.1-group-records.json")
+const goldenPath = join(process.cwd(), "src/broker/coordinator/group/testdata/kafka-4.3.1-group-records.json")
 const golden = (JSON.parse(readFileSync(goldenPath, "utf8")) as { readonly records: readonly Golden[] }).records
 
 const asJson = (record: unknown): unknown =>

@@ -10,7 +10,11 @@ import { Writer } from "../../../core/base/writer.js"
 import type { FileRegion } from "../../../core/env/env.js"
 import type { Fields, InputOf, ValueOf } from "../../../core/protocol/field.js"
 import type { RecordMessage } from "../../../core/protocol/message.js"
-import { groupRecords, legacyOffsetCommitKey, legacyOffsetCommitValue } from "../../../core/protocol/messages/group-records.js"
+import {
+  groupRecords,
+  legacyOffsetCommitKey,
+  legacyOffsetCommitValue,
+} from "../../../core/protocol/messages/group-records.js"
 import type { RecordCursor } from "../../../core/protocol/record-cursor.js"
 import { includesVersion, type VersionRange } from "../../../core/protocol/versions.js"
 

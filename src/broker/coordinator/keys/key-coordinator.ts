@@ -6,7 +6,13 @@ import { Budget, type BudgetClient } from "../../../core/observe/budget.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import type { ShardCodec, ShardState, ShardTimers } from "../shard.js"
 import { Shards, type ShardsOptions } from "../shards.js"
-import { type KeyRecord, type KeyRequest, type KeyResponse, KeyTable, refusedKey } from "../../../core/protocol/key-table.js"
+import {
+  type KeyRecord,
+  type KeyRequest,
+  type KeyResponse,
+  KeyTable,
+  refusedKey,
+} from "../../../core/protocol/key-table.js"
 
 export const idempotencyKeysTopic = "__idempotency_keys"
 

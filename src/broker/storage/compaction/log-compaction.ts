@@ -7,7 +7,12 @@
  * first dirty offset.
  */
 import type { Env } from "../../../core/env/env.js"
-import { batchLastOffset, batchProducerId, isControlBatch, isTransactionalBatch } from "../../../core/protocol/batch-header.js"
+import {
+  batchLastOffset,
+  batchProducerId,
+  isControlBatch,
+  isTransactionalBatch,
+} from "../../../core/protocol/batch-header.js"
 import { type LogCommon, nothing } from "../log-common.js"
 import type { LogMemory } from "../log-memory.js"
 import type { Segment } from "../segment.js"

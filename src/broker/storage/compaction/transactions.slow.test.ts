@@ -1,7 +1,12 @@
 /** Compacts random logs with transactions, and compares what a reader of committed records finds with a model. */
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { batchLastOffset, batchProducerId, isControlBatch, isTransactionalBatch } from "../../../core/protocol/batch-header.js"
+import {
+  batchLastOffset,
+  batchProducerId,
+  isControlBatch,
+  isTransactionalBatch,
+} from "../../../core/protocol/batch-header.js"
 import {
   batchesIn,
   buildBatch,

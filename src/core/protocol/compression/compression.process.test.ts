@@ -22,7 +22,7 @@ const inputs: Record<string, Buffer> = {
 }
 
 const golden = JSON.parse(
-  readFileSync(join(process.cwd(), "src/protocol/compression/testdata/golden.json"), "utf8"),
+  readFileSync(join(process.cwd(), "src/core/protocol/compression/testdata/golden.json"), "utf8"),
 ) as Record<(typeof codecs)[number], { from: string; input: string; bytes: string }[]>
 
 for (const codec of codecs) {

@@ -19,7 +19,7 @@ interface Stored extends Omit<OldEntries, "name" | "bytes"> {
   readonly bytes: string
 }
 
-const path = join(process.cwd(), "src/protocol/testdata/old-formats.json")
+const path = join(process.cwd(), "src/core/protocol/testdata/old-formats.json")
 
 export const oldEntries: readonly OldEntries[] = (JSON.parse(readFileSync(path, "utf8")) as Stored[]).map(
   ({ magic, codec, timestamps, bytes, records }) => ({

@@ -20,7 +20,7 @@ const times = <T>(length: number, make: (index: number) => T) => Array.from({ le
 const chain = (length: number) => times(length, (i) => record(`R${i}`, { next: i === 0 ? "int" : `R${i - 1}` }))
 
 test("canonical, normalised and refused texts are those of Apache Avro 1.12.1 for Java", () => {
-  const answers: string[][] = JSON.parse(readFileSync("src/schema/avro/testdata/java-texts.json", "utf8")).answers
+  const answers: string[][] = JSON.parse(readFileSync("src/core/schema/avro/testdata/java-texts.json", "utf8")).answers
   for (const [text, canonical, normalized] of answers) {
     if (canonical === undefined) assert.throws(() => parseText(text!), InvalidSchemaError, text)
     else assert.equal(parseText(text!).canonical, canonical)

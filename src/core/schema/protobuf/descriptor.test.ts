@@ -8,7 +8,7 @@ import { descriptorMessages, descriptorType } from "./descriptor-options.js"
 import { protobufFormat } from "./format.js"
 
 const recorded: { files: Record<"name" | "text" | "descriptor" | "canonical", string>[] } = JSON.parse(
-  readFileSync("src/schema/protobuf/testdata/descriptors.json", "utf8"),
+  readFileSync("src/core/schema/protobuf/testdata/descriptors.json", "utf8"),
 )
 const parse = (text: string): ParsedSchema => protobufFormat.parse(sourceOf(text), true)
 const fileType = descriptorType("FileDescriptorProto")

@@ -1,4 +1,4 @@
-/** Defines the broker's side of a SASL mechanism. `broker/authentication/` connects it with requests. */
+/** Defines the broker's side of a SASL mechanism. `requests/authentication/` connects it with requests. */
 
 export interface Accepted {
   readonly kind: "accepted"

@@ -134,7 +134,7 @@ test(
 
 /** Written by go-pkcs12 0.5.0 with the three profiles of cert-manager, and by keytool 17. All have the same key. */
 const stores = ["go-rc2-*.p12", "go-des-*.p12", "go-modern-*.p12", "keytool-*.jks", "keytool-*.jceks"]
-const testdata = "src/security/tls/testdata"
+const testdata = "src/core/security/tls/testdata"
 
 for (const store of stores)
   test(`the stores ${store} are read, and wrong passwords and incomplete files are refused`, async () => {

@@ -1,7 +1,12 @@
 /** Converts the flags of `ottla acl` to new ACLs, or to filters for existing ones. Errors are UsageError. */
 import { isIP } from "node:net"
 import type { Acl, AclFilter } from "../../../client/index.js"
-import { clusterResource, type OperationName, type ResourceTypeName, subjectResource } from "../../../core/security/acl.js"
+import {
+  clusterResource,
+  type OperationName,
+  type ResourceTypeName,
+  subjectResource,
+} from "../../../core/security/acl.js"
 import { UsageError } from "../errors.js"
 import { kebab } from "../text.js"
 import {

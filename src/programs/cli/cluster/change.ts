@@ -13,7 +13,14 @@ import { nameOf, readQuorum, readState } from "../../../client/admin/placement/r
 import { lagging, some } from "../../../client/admin/diagnosis/health.js"
 import { reassignAll } from "../../../client/admin/placement/reassign.js"
 import { move } from "./moves.js"
-import { balancePlan, drainPlan, type Move, type Plan, placeTopic, target } from "../../../client/admin/placement/plan.js"
+import {
+  balancePlan,
+  drainPlan,
+  type Move,
+  type Plan,
+  placeTopic,
+  target,
+} from "../../../client/admin/placement/plan.js"
 import type { Session, CommandResult } from "./session.js"
 
 export interface MoveFlags {

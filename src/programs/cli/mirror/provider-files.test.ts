@@ -13,8 +13,8 @@ test("a mirror gets the content of the stores for its identity provider, not the
   const env = createNodeEnv()
   const url = "https://127.0.0.1:1/token"
   const given = jaas(String.raw`clientId=a clientSecret="b\"\\n" ssl.enabled.protocols="TLSv1.3"
-    ssl.truststore.location="src/security/tls/testdata/keytool-trust.jks"
-    ssl.keystore.location="src/security/tls/testdata/keytool-keys.jks" ssl.key.password=another`)
+    ssl.truststore.location="src/core/security/tls/testdata/keytool-trust.jks"
+    ssl.keystore.location="src/core/security/tls/testdata/keytool-keys.jks" ssl.key.password=another`)
   const properties = new Map([
     ["security.protocol", "SASL_PLAINTEXT"],
     ["sasl.mechanism", "OAUTHBEARER"],

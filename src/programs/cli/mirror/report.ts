@@ -1,6 +1,14 @@
 /** Writes the state of a mirror as text. It begins with what is lost if the source fails now. */
 import type { MirrorDescription } from "../../../client/admin/mirror-types.js"
-import { counted, countStates, type Loss, lossOf, type PartitionRow, rowsOf, statesText } from "../../../services/mirror/loss.js"
+import {
+  counted,
+  countStates,
+  type Loss,
+  lossOf,
+  type PartitionRow,
+  rowsOf,
+  statesText,
+} from "../../../services/mirror/loss.js"
 import { durationText, table, visible } from "../text.js"
 
 /** Longer lists end with their length. `-o json` has all entries. */

@@ -1,6 +1,9 @@
 /** Creates the transaction coordinator of a broker, and the senders of markers and confirmations. */
 import { MarkerSender } from "../../../broker/coordinator/transaction/marker-sender.js"
-import { TransactionCoordinator, transactionStateTopic } from "../../../broker/coordinator/transaction/transaction-coordinator.js"
+import {
+  TransactionCoordinator,
+  transactionStateTopic,
+} from "../../../broker/coordinator/transaction/transaction-coordinator.js"
 import type { ServerConfig } from "../../../core/config/server-config.js"
 import { addOrVerify } from "../../../broker/requests/api/add-partitions-to-txn.js"
 import { writeMarkers } from "../../../broker/requests/api/write-txn-markers.js"

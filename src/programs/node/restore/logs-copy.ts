@@ -25,7 +25,12 @@ import {
 } from "../../../broker/storage/checkpoint-files.js"
 import { backupFile, lockDirectory, promisedDirectoryId } from "../../../broker/storage/directory-identity.js"
 import { replayJournal } from "../../../broker/storage/journal/replay.js"
-import { decodeLifeRecord, emptyLifeRecord, encodeLifeRecord, lifeRecordFile } from "../../../broker/storage/life-record.js"
+import {
+  decodeLifeRecord,
+  emptyLifeRecord,
+  encodeLifeRecord,
+  lifeRecordFile,
+} from "../../../broker/storage/life-record.js"
 import { type CopiedLogs, copyLog, copyLogs } from "../../../broker/storage/log-copy.js"
 import { folderName, parseFolderName } from "../../../broker/storage/folder-names.js"
 import { CopyError, expectCopy, makeBackupFolder, parseAbout, writeAbout } from "./metadata-copy.js"

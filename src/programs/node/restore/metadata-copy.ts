@@ -15,7 +15,12 @@ import { metadataTopic } from "../../../broker/raft/raft-log.js"
 import { snapshotFileName } from "../../../broker/raft/snapshot-file.js"
 import { readStoredMetadata } from "../../../broker/raft/stored-metadata.js"
 import { backupFile } from "../../../broker/storage/directory-identity.js"
-import { decodeMetaProperties, metaPropertiesFile, readSmallFile, replaceFile } from "../../../broker/storage/checkpoint-files.js"
+import {
+  decodeMetaProperties,
+  metaPropertiesFile,
+  readSmallFile,
+  replaceFile,
+} from "../../../broker/storage/checkpoint-files.js"
 
 /** Version of `backup.json`. */
 const formatVersion = 1

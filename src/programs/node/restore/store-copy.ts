@@ -12,7 +12,13 @@ import { type BrokerId, type Uuid, zeroUuid } from "../../../core/base/ids.js"
 import { Slots } from "../../../core/base/slots.js"
 import { bootstrapFeatures } from "../../../broker/requests/features.js"
 import { listAll, type ObjectStore } from "../../../core/env/objects.js"
-import { emptyImage, type MetadataImage, resourceTypes, type TopicImage, topicById } from "../../../broker/metadata/image.js"
+import {
+  emptyImage,
+  type MetadataImage,
+  resourceTypes,
+  type TopicImage,
+  topicById,
+} from "../../../broker/metadata/image.js"
 import type { MetadataRecord } from "../../../broker/metadata/records.js"
 import { replayBatch } from "../../../broker/metadata/replay.js"
 import { confirmingDamage, isAboutObject } from "../../../broker/replication/tiered/tier-context.js"

@@ -5,7 +5,11 @@
  * They exist before the node has metadata, because new controllers authenticate each other while they form a cluster.
  */
 import { X509Certificate } from "node:crypto"
-import { Authenticator, type ListenerRules, type TlsListener } from "../../../broker/requests/authentication/authenticator.js"
+import {
+  Authenticator,
+  type ListenerRules,
+  type TlsListener,
+} from "../../../broker/requests/authentication/authenticator.js"
 import { FailedLogins } from "../../../broker/requests/authentication/failed-logins.js"
 import type { SaslListener, SaslMechanism } from "../../../broker/requests/authentication/sasl-session.js"
 import { ScramAccounts } from "../../../broker/requests/authentication/scram-accounts.js"

@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { test } from "node:test"
 
-const hook = new URL("../../../../deploy/helm/ottla/files/before-stop.mjs", import.meta.url)
+const hook = new URL("../../../../../deploy/helm/ottla/files/before-stop.mjs", import.meta.url)
 
 /** Runs the chart's hook without a network. In its first round, `step` fails with `error`. */
 function roundsAfter(step: "lookup" | "fetch", error: object): number {

@@ -1,6 +1,9 @@
 /** Answers the calls for transactions. */
 import * as v from "valibot"
-import { findHangingTransactions, seesAllTransactionalIds } from "../../../client/admin/diagnosis/hanging-transactions.js"
+import {
+  findHangingTransactions,
+  seesAllTransactionalIds,
+} from "../../../client/admin/diagnosis/hanging-transactions.js"
 import { allows, metadataOf, quickAdmin, readable } from "../../../client/admin/diagnosis/inquirer.js"
 import { nameOf } from "../../../client/admin/routing.js"
 import type { TransactionDescription } from "../../../client/admin/transactions.js"

@@ -7,7 +7,12 @@ import { withOlderBrokers } from "../../../client/fixtures/older-brokers.js"
 import { connectionSecurity } from "../../../client/security-options.js"
 import type { Env } from "../../../core/env/env.js"
 import type { BrokerPath, GatewayAccess } from "../../gateway/callers/access.js"
-import { type BrokerWorld, batchOf, inBrokerWorld, produceRequest } from "../../../programs/node/fixtures/broker-world.js"
+import {
+  type BrokerWorld,
+  batchOf,
+  inBrokerWorld,
+  produceRequest,
+} from "../../../programs/node/fixtures/broker-world.js"
 import { type ClusterWorld, inClusterWorld } from "../../../programs/node/fixtures/cluster-world.js"
 import { auditLines, inSecuredWorld, plain, scram } from "../../../programs/node/fixtures/secured-world.js"
 import { createAcls } from "../../../core/protocol/messages/create-acls.js"

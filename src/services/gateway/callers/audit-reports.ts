@@ -11,7 +11,12 @@ import { Errors } from "../../../core/protocol/errors.js"
 import { describeCluster } from "../../../core/protocol/messages/describe-cluster.js"
 import { recordAudit } from "../../../core/protocol/messages/record-audit.js"
 import { Operation } from "../../../core/security/acl.js"
-import { type AuditEvent, type CallerAudit, type ReportedLine, textCharactersMax } from "../../../core/security/audit.js"
+import {
+  type AuditEvent,
+  type CallerAudit,
+  type ReportedLine,
+  textCharactersMax,
+} from "../../../core/security/audit.js"
 import { anonymous, type Identity, userPrincipal } from "../../../core/security/identity.js"
 import type { GatewayAccess } from "./access.js"
 import type { RequestInputOf } from "../../../core/protocol/message.js"

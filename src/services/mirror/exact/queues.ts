@@ -2,7 +2,12 @@
 import { groupFilter } from "../../../client/admin/mirror-rules.js"
 import type { ClientError } from "../../../client/errors.js"
 import { mirrorText } from "../../../core/config/mirror-configs.js"
-import { type CopiedQueue, copiedQueueKey, copiedQueues, copiedTopicsSetting } from "../../../broker/metadata/copied-queues.js"
+import {
+  type CopiedQueue,
+  copiedQueueKey,
+  copiedQueues,
+  copiedTopicsSetting,
+} from "../../../broker/metadata/copied-queues.js"
 import { queueTopics } from "../../../broker/metadata/queues.js"
 import { keepsJobsSetting } from "../../../core/protocol/not-before.js"
 import { type Groups, isShareGroup, listGroups } from "../group-offsets.js"

@@ -3,7 +3,7 @@ import { test } from "node:test"
 import { Errors } from "../../../../core/protocol/errors.js"
 import { GroupTest } from "./fixtures/group-test.js"
 
-const testdata = (name: string): string => `src/coordinator/group/classic/testdata/${name}.txt`
+const testdata = (name: string): string => `src/broker/coordinator/group/classic/testdata/${name}.txt`
 
 test("trace: an eager rebalance", () => {
   const group = new GroupTest()

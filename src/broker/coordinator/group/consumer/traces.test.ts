@@ -2,7 +2,7 @@ import { test } from "node:test"
 import { ConsumerTest } from "./fixtures/consumer-test.js"
 import { initialDelayMs, MigrationTest } from "./fixtures/migration-test.js"
 
-const testdata = "src/coordinator/group/consumer/testdata"
+const testdata = "src/broker/coordinator/group/consumer/testdata"
 const atOnce = { settings: { consumerAssignmentIntervalMs: () => 0 } }
 
 test("trace: a second member joins", () => {

@@ -7,7 +7,10 @@ import { partitionsIn } from "../../../../core/assignment/assignor.js"
 import { type Offset, type Uuid, zeroUuid } from "../../../../core/base/ids.js"
 import { type ErrorCode, Errors } from "../../../../core/protocol/errors.js"
 import type { RequestOf, ResponseInputOf } from "../../../../core/protocol/message.js"
-import type { alterShareGroupOffsets, deleteShareGroupOffsets } from "../../../../core/protocol/messages/share-group-offsets.js"
+import type {
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
+} from "../../../../core/protocol/messages/share-group-offsets.js"
 import { failure, type StateResult } from "../../share/contract.js"
 import { assignmentFrom } from "../consumer/owned-partitions.js"
 import { type GroupOutcome, type Now, nothingToWrite, type Respond } from "../contract.js"
