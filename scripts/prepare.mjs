@@ -140,7 +140,7 @@ export function buildModules() {
 /** Writes dist/ again if any file of the product has changed. */
 export function buildBundles() {
   buildConsoleAssets()
-  const product = sourceFiles("", ["src"]).filter((path) => !/\.test\.ts$|[\\/](fixtures|testdata)[\\/]/.test(path))
+  const product = sourceFiles("", ["src"]).filter((path) => !/\.(test\.ts|md)$|[\\/](fixtures|testdata)[\\/]/.test(path))
   runStep("bundles", join(dist, "package.json"), product, writeBundles)
 }
 

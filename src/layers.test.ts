@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { readdirSync, readFileSync } from "node:fs"
-import { dirname, join, posix, relative, sep } from "node:path"
+import { join, posix, relative, sep } from "node:path"
 import { test } from "node:test"
 import { areas, importExceptions } from "./layers.js"
 
