@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { ClientError } from "../../client/errors.js"
 import { createBroker } from "./index.js"
+import { TimerQueue } from "./timer-queue.js"
 
 const values = (records: readonly { readonly value: Buffer | null }[]): string[] =>
   records.map(({ value }) => String(value))
@@ -17,9 +18,19 @@ test("after eight days pass at once, retention has deleted the old records", asy
   await broker.produce("short", "old")
   await broker.produce("long", "old")
   const beforeMs = broker.clock.nowMs
-  const cpuBefore = process.cpuUsage()
-  await broker.clock.advance("8 days")
-  assert.ok(process.cpuUsage(cpuBefore).user < 20e6)
+  const { runNext } = TimerQueue.prototype
+  let timers = 0
+  TimerQueue.prototype.runNext = function (this: TimerQueue) {
+    timers++
+    runNext.call(this)
+  }
+  try {
+    await broker.clock.advance("8 days")
+  } finally {
+    TimerQueue.prototype.runNext = runNext
+  }
+  // A recurring timer runs once in each step, and not each time that it is due.
+  assert.ok(timers > 0 && timers < 50_000, `${timers} timers`)
   assert.ok(broker.clock.nowMs - beforeMs >= 8 * dayMs)
   await broker.produce("short", "new")
   assert.deepEqual(values(await broker.records("short")), ["new"])

@@ -2,15 +2,13 @@ import assert from "node:assert/strict"
 import { execFile } from "node:child_process"
 import { test } from "node:test"
 import { promisify } from "node:util"
+import { promiseHooks } from "node:v8"
 import { createBroker } from "ottla/testing"
 import { hangMs } from "../../../verify/harness/until.js"
 
-/**
- * Limits for the size and speed of the package. Times are CPU times with wide limits, because other tests run at the
- * same time.
- */
+/** Limits for the size of the package and for its work. Promises measure work, because machines differ in speed. */
 const importedCharactersMax = 1.5e6
-const startMsMax = 100
+const startPromisesMax = 5000
 const idleConsumersBytesMax = 150e6
 
 /** Runs `text` as a program in its own process, and returns the number that it prints. */
@@ -38,20 +36,21 @@ test("importing the client loads little code: no broker, codec or schema library
   assert.ok(characters > 1e5 && characters < importedCharactersMax, `${characters} characters`)
 })
 
-test("two hundred brokers in one file start in milliseconds each, and leave no handles open", async () => {
+test("two hundred brokers in one file start with little work each, and leave no handles open", async () => {
   const resources = () => process.getActiveResourcesInfo().filter((name) => !/^(TTY|Pipe)/.test(name)).length
   const before = resources()
-  const startsMs: number[] = []
+  const starts: number[] = []
   for (let count = 0; count < 200; count++) {
-    const began = process.cpuUsage()
+    let promises = 0
+    const stopCounting = promiseHooks.onInit(() => void promises++)
     const broker = await createBroker({ port: count % 2 === 0 ? 0 : false, topics: { t: 1 } })
-    const { user, system } = process.cpuUsage(began)
-    startsMs.push((user + system) / 1000)
+    stopCounting()
+    starts.push(promises)
     await broker.produce("t", "v")
     await broker.close()
   }
-  const medianMs = startsMs.sort((a, b) => a - b)[100]!
-  assert.ok(medianMs < startMsMax, `${medianMs} ms`)
+  const median = starts.sort((a, b) => a - b)[100]!
+  assert.ok(median < startPromisesMax, `${median} promises`)
   assert.ok(resources() <= before, process.getActiveResourcesInfo().join())
 })
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { SeededRandom } from "../../../src/core/sim/random.js"
+import { byTier } from "../../harness/series.js"
 import { ClientHistory, operations } from "./client-history.js"
 import { historyRules, checkHistory } from "./check-history.js"
 import { goodHistory } from "./fixtures/good-history.js"
@@ -460,13 +461,21 @@ test("every rule has a fixture that only this rule finds", () => {
   for (const rule of historyRules) assert.ok(bad.some(({ by }) => by === rule.name) || rule.name === "", rule.name)
 })
 
-test("a history of a million records is checked in the allowed time", () => {
-  const records = Number(process.env.OTTLA_HISTORY_RECORDS ?? 200_000)
-  const { history } = goodHistory("large", { partitions: 8, producers: 16, records, readers: 3 })
-  // Measures CPU time, because other processes run at the same time.
-  const before = process.cpuUsage()
-  assert.deepEqual(checkHistory(history), [])
-  const { user, system } = process.cpuUsage(before)
-  const seconds = (user + system) / 1e6
-  assert.ok(seconds < Math.max(2, history.count / 1e6), `${history.count} operations took ${seconds.toFixed(1)} s`)
+test("the checks of a large history read no more for each operation than those of a small one", () => {
+  const readsPerOperation = (records: number): number => {
+    const { history } = goodHistory("large", { partitions: 8, producers: 16, records, readers: 3 })
+    let reads = 0
+    const counting: ProxyHandler<object> = {
+      get(column, key) {
+        reads++
+        return Reflect.get(column, key)
+      },
+    }
+    for (const [name, column] of Object.entries(history))
+      if (ArrayBuffer.isView(column)) Object.assign(history, { [name]: new Proxy(column, counting) })
+    assert.deepEqual(checkHistory(history), [])
+    return reads / history.count
+  }
+  const [few, many] = [readsPerOperation(500), readsPerOperation(byTier(5000, 200_000))]
+  assert.ok(many < 1.5 * few, `${many} and ${few} reads for each operation`)
 })

@@ -3,6 +3,7 @@ import { test } from "node:test"
 import { SeededRandom } from "../../../core/sim/random.js"
 import type { StateBatch } from "./contract.js"
 import { openPagesMax, pageBatchesMax, StateBatches } from "./state-batches.js"
+import { StatePage } from "./state-page.js"
 
 const batch = (
   firstOffset: number,
@@ -98,17 +99,44 @@ test("after any changes the batches are those of a model with one entry per offs
   assert.ok(largest > openPagesMax * pageBatchesMax)
 })
 
-test("a change takes no more time in a large state than in a small one", () => {
-  const cpuOf = (size: number): number => {
-    const batches = new StateBatches(Array.from({ length: size }, (_, at) => batch(4 * at, 4 * at + 2, 0, 1)))
-    const before = process.cpuUsage()
-    for (let step = 0; step < 5000; step++) {
-      const offset = (step * 7919) % (4 * size)
-      batches.add([batch(offset, offset, 2, 1 + (step % 5))])
-    }
-    const { user, system } = process.cpuUsage(before)
-    return user + system
+/** Counts the pages that `work` looks at, and the numbers of the pages that it unpacks. */
+function stepsOf(work: () => void): number {
+  const { prototype } = StatePage
+  const original = Object.getOwnPropertyDescriptors(prototype)
+  let steps = 0
+  for (const name of ["first", "earliestMs"] as const)
+    Object.defineProperty(prototype, name, {
+      get() {
+        steps++
+        return original[name].get!.call(this)
+      },
+    })
+  for (const name of ["open", "read"] as const)
+    Object.defineProperty(prototype, name, {
+      value() {
+        const numbers: readonly number[] = Reflect.apply(original[name].value!, this, [])
+        steps += numbers.length
+        return numbers
+      },
+    })
+  try {
+    work()
+  } finally {
+    Object.defineProperties(prototype, original)
   }
-  const [small, large] = [cpuOf(5000), cpuOf(500_000)]
-  assert.ok(large < 10 * small, `${large} µs and ${small} µs`)
+  return steps
+}
+
+test("a change takes hardly more steps in a large state than in a small one", () => {
+  const stepsAt = (size: number): number => {
+    const batches = new StateBatches(Array.from({ length: size }, (_, at) => batch(4 * at, 4 * at + 2, 0, 1)))
+    return stepsOf(() => {
+      for (let step = 0; step < 500; step++) {
+        const offset = (step * 7919) % (4 * size)
+        batches.add([batch(offset, offset, 2, 1 + (step % 5))])
+      }
+    })
+  }
+  const [small, large] = [stepsAt(2000), stepsAt(200_000)]
+  assert.ok(large < 2 * small, `${large} and ${small} steps`)
 })

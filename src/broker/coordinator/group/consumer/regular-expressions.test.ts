@@ -69,8 +69,23 @@ test("usual expressions are accepted", () => {
   assert.deepEqual(resolved(names.join("|"), [...names, "payments"]).length, 100)
 })
 
-test("expressions that cause exponential backtracking in other engines take no longer than others", () => {
-  const name = "a".repeat(249)
+/** Counts how often `work` reads a character of a string. */
+function characterReadsOf(work: () => void): number {
+  const { charCodeAt } = String.prototype
+  let reads = 0
+  String.prototype.charCodeAt = function (this: string, at: number) {
+    reads++
+    return charCodeAt.call(this, at)
+  }
+  try {
+    work()
+  } finally {
+    String.prototype.charCodeAt = charCodeAt
+  }
+  return reads
+}
+
+test("expressions that cause exponential backtracking in other engines read each character only a few times", () => {
   for (const regex of [
     "(a+)+$",
     "(a|aa)+b",
@@ -83,12 +98,12 @@ test("expressions that cause exponential backtracking in other engines take no l
   ]) {
     const compiled = compileRegex(regex)
     assert.ok(typeof compiled !== "string", regex)
-    compiled.matches(name)
-    const before = process.cpuUsage()
-    for (let round = 0; round < 20; round++)
-      assert.equal(compiled.matches(`${name}${round}`.slice(0, 249)), regex === "(a+)+$")
-    // A high limit, because test machines can be busy. A backtracking engine would need years.
-    assert.ok(process.cpuUsage(before).user < 2e6, regex)
+    // The short name is first, because a backtracking engine would need years for the long one.
+    for (const length of [12, 249]) {
+      const reads = characterReadsOf(() => assert.equal(compiled.matches("a".repeat(length)), regex === "(a+)+$"))
+      // The engine of JavaScript backtracks, and its reads cannot be counted.
+      assert.ok(reads > 0 && reads <= 8 * length, `${regex}: ${reads} reads of ${length} characters`)
+    }
   }
 })
 

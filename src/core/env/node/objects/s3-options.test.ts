@@ -5,6 +5,7 @@ import { createServer } from "node:https"
 import type { AddressInfo } from "node:net"
 import { tmpdir } from "node:os"
 import { type TestContext, test } from "node:test"
+import { hangMs } from "../../../../../verify/harness/until.js"
 import { createAuthority, issueCertificate } from "../../../security/tls/issue-certificates.js"
 import { contentOf, hasProblem, rangeOf, sourceOf } from "../../objects.conformance.js"
 import type { S3Settings } from "../../objects.js"
@@ -22,9 +23,15 @@ function closing<T extends { close(): unknown }>(t: TestContext, resource: T): T
   return resource
 }
 
-function open(t: TestContext, double: S3Double, settings: Partial<S3Settings> = {}, variables = {}): S3Store {
+function open(
+  t: TestContext,
+  double: S3Double,
+  settings: Partial<S3Settings> = {},
+  variables = {},
+  limits = smallLimits,
+): S3Store {
   const sources = { variables, home: () => "/nonexistent", loadProvider: () => undefined }
-  return closing(t, new S3Store({ ...double.settings, ...settings }, { log() {} }, smallLimits, sources))
+  return closing(t, new S3Store({ ...double.settings, ...settings }, { log() {} }, limits, sources))
 }
 
 async function putBoth(store: S3Store, double: S3Double): Promise<void> {
@@ -61,22 +68,25 @@ test("requests go through the proxy with its login, which no message has", async
   await assert.rejects(refused.size("small"), hasProblem("settings", /^(?!.*hidden).*407, through the proxy 127/))
 })
 
-test("a tunnel checks the certificate of the store, reports a refusal, and ends with its call", async (t) => {
+test("a tunnel checks the certificate of the store, reports a refusal, and ends with its call", {
+  timeout: hangMs,
+}, async (t) => {
   const double = closing(t, await S3Double.start())
   const wanted = { name: "store", hosts: ["127.0.0.1"], nowMs: Date.now(), days: 1 }
   const server = closing(t, createServer(await issueCertificate(await createAuthority(wanted), wanted)))
   await once(server.listen(0, "127.0.0.1"), "listening")
   const { port } = server.address() as AddressInfo
   const proxy = closing(t, await ProxyDouble.start(port))
-  const through = (url: string): S3Store => open(t, double, { endpoint: `https://127.0.0.1:${port}`, proxy: url })
+  // No time limit of the store passes during the test, so only the signal can end a call that the proxy ignores.
+  const limits = { ...smallLimits, silenceMsMax: 2 * hangMs, tryMsMax: 2 * hangMs }
+  const through = (url: string): S3Store =>
+    open(t, double, { endpoint: `https://127.0.0.1:${port}`, proxy: url }, {}, limits)
   await assert.rejects(through(proxy.url).size("k"), hasProblem("settings", /NODE_EXTRA_CA_CERTS/))
   assert.equal(proxy.seen[0], `CONNECT 127.0.0.1:${port}`)
   await assert.rejects(through(proxy.url.replace("me", "you")).size("k"), hasProblem("settings", /refuses .* 407/))
   const controller = new AbortController()
   proxy.onSilence = () => controller.abort()
-  const beganMs = performance.now()
   await assert.rejects(through(proxy.url).put("k", sourceOf(small), controller.signal), hasProblem("closed"))
-  assert.ok(performance.now() - beganMs < smallLimits.silenceMsMax / 2)
 })
 
 test("307 is followed with a new signature, but not to another host and not for ever", async (t) => {
