@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../verify/harness/series.js"
 import { inReplicationWorld, type ReplicationTest } from "./fixtures/replication-test.js"
 import { inSyncPace, ReadAhead, responseBytesPerMs } from "./read-ahead.js"
 
@@ -51,7 +52,7 @@ test("a follower near its leader fetches small responses, and a distant one fetc
 })
 
 test("the leader's reads for each batch of a catch-up do not grow with the number of partitions", async () => {
-  const partitions = 90
+  const partitions = byTier(60, 90)
   await inReplicationWorld(
     async (t) => {
       await createTopic(t, partitions)
@@ -111,7 +112,7 @@ for (const [partitions, batchBytes] of [
   test(`a catch-up of ${partitions} partitions with batches of ${batchBytes} bytes sends each batch once, in turns`, () =>
     inReplicationWorld(
       async (t) => {
-        const batches = Math.ceil(8e6 / batchBytes)
+        const batches = Math.ceil(byTier(partitions <= 2 ? 8e6 : 6e6, 8e6) / batchBytes)
         await createTopic(t, partitions)
         t.crash(1)
         let [sentBatches, spread] = [0, 0]

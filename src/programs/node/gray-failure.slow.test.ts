@@ -4,6 +4,10 @@ import { byTier } from "../../../verify/harness/series.js"
 import { createTopics } from "../../core/protocol/messages/create-topics.js"
 import { gap, isWhole, otherThan, quorum, settings, states, underLoad, victim } from "./fixtures/loaded-cluster.js"
 
+/** The victim alternates between the active controller and another node. */
+const rounds = byTier(2, 4)
+const lossyMinutes = byTier(3, 10)
+
 const summary = (all: readonly number[]): string => {
   const sorted = [...all].sort((a, b) => a - b)
   const at = (part: number) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * part))]!.toFixed(0)
@@ -14,7 +18,7 @@ test("a killed node is noticed at once, whatever it led", async (context) => {
   const all: number[] = []
   for (const seed of byTier([1], [1, 2])) {
     await underLoad(seed, async (t, pulses) => {
-      for (let round = 0; round < 4; round++) {
+      for (let round = 0; round < rounds; round++) {
         const id = await victim(t, round)
         all.push(await gap(t, pulses, () => t.crash(id), 1500))
         await t.start(id, settings(t))
@@ -31,7 +35,7 @@ test("a silent node is noticed within two seconds", async (context) => {
   const all: number[] = []
   for (const seed of byTier([1], [1, 2])) {
     await underLoad(seed, async (t, pulses) => {
-      for (let round = 0; round < 4; round++) {
+      for (let round = 0; round < rounds; round++) {
         const id = await victim(t, round)
         all.push(await gap(t, pulses, () => t.of(id).machine.pause(5000), 5000))
         await t.passTime(2000)
@@ -48,7 +52,7 @@ test("a hanging disk of a leader or the controller delays producers for three se
   const all: number[] = []
   for (const seed of byTier([1], [1, 2])) {
     await underLoad(seed, async (t, pulses) => {
-      for (let round = 0; round < 4; round++) {
+      for (let round = 0; round < rounds; round++) {
         const id = await victim(t, round)
         const other = otherThan(id)
         all.push(await gap(t, pulses, () => t.of(id).machine.disk.hang(6_000), 5_000))
@@ -102,7 +106,7 @@ test("a leader whose event loop was blocked for longer than clients wait loses i
   })
 })
 
-test("a delay of 100 ms with 2 % packet loss causes no election in ten minutes", async () => {
+test(`a delay of 100 ms with 2 % packet loss causes no election in ${lossyMinutes} minutes`, async () => {
   await underLoad(1, async (t, pulses) => {
     const network = t.world.network.options
     network.latencyNs = { least: 50e6, spread: 100e6 }
@@ -110,11 +114,11 @@ test("a delay of 100 ms with 2 % packet loss causes no election in ten minutes",
     network.stallNsMax = 400e6
     for (const pulse of pulses) pulse.patienceMs = 10_000
     const [leaders, elected] = [await states(t, 1), await quorum(t)]
-    for (let minute = 0; minute < 10; minute++) {
+    for (let minute = 0; minute < lossyMinutes; minute++) {
       await t.passTime(60_000)
       assert.deepEqual(await states(t, 1), leaders)
       assert.deepEqual(await quorum(t), elected)
     }
-    assert.ok(pulses.every(({ count }) => count > 500))
+    assert.ok(pulses.every(({ count }) => count > 50 * lossyMinutes))
   })
 })

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { byTier } from "../../../verify/harness/series.js"
 import { string } from "../../client/codecs.js"
 import { topic } from "../../client/topic.js"
 import type { Windowed } from "../codecs.js"
@@ -91,7 +92,7 @@ function recomputed(visits: readonly Visit[]): string[] {
 for (let seed = 1; seed <= 3; seed++)
   test(`seed ${seed}: old records give the windows of a recomputation, with a slow process and a killed one`, () =>
     inAppWorld({ seed, topics, settings, options: { standbyReplicas: seed % 2 } }, async (t) => {
-      const visits = visitsOf(t, 600)
+      const visits = visitsOf(t, byTier(300, 600))
       const endMs = visits.at(-1)!.timestamp
       const closing = [10, 20].flatMap((hours) =>
         pages.map((value) => ({ topic: "visits", partition: 0, value, timestamp: endMs + hours * hourMs })),
@@ -221,7 +222,8 @@ test("results that a slow task still holds are not late behind the next repartit
 test("a restore keeps the windows that wait for a slow task", () =>
   inAppWorld({ topics, settings }, async (t) => {
     const app = topology()
-    const visits = await unevenVisits(t, app, 600)
+    const hours = byTier(300, 600)
+    const visits = await unevenVisits(t, app, hours)
     write(
       "hour",
       visits
@@ -231,10 +233,10 @@ test("a restore keeps the windows that wait for a slow task", () =>
         .toStream(),
     )
     const first = await t.start("a", app)
-    await t.until("one partition is counted", async () => (await total(t)) > 700)
+    await t.until("one partition is counted", async () => (await total(t)) > hours + 100)
     await first.app.close()
     await t.start("b", app)
-    await t.until("all are counted", async () => (await total(t)) === 1200)
+    await t.until("all are counted", async () => (await total(t)) === 2 * hours)
   }))
 
 test("a busy partition whose time stands still keeps no window open", () =>
@@ -242,7 +244,7 @@ test("a busy partition whose time stands still keeps no window open", () =>
     const nowMs = Math.floor(t.broker.clients.env.clock.wallMs())
     await t.start("a", hourly(final), { commitIntervalMs: 1_000 })
     const visits = [2, 0].map((hours) => ({ topic: "visits", value: "a", timestamp: nowMs - hours * hourMs }))
-    for (let count = 0; count < 3_000; count++) {
+    for (let count = 0; count < byTier(1_500, 3_000); count++) {
       await t.send({ topic: "visits", partition: 2, value: null, timestamp: nowMs - 9 * hourMs })
       if (count === 100) await t.send(...visits.map((visit) => ({ ...visit, partition: 0 })))
       await t.broker.passTime(5)
