@@ -11,7 +11,7 @@ const files = [
 ]
 const source = /\.(ts|cts|mjs)$/
 /** These pages also name modules without their folder, such as `replica-placer`. */
-const pagesAboutCode = ["docs/internals/architecture.md", "docs/internals/pitfalls.md"]
+const pagesAboutCode = /^(docs\/internals\/architecture|src\/[^/]+\/README)\.md$/
 /** Files that the documentation tells its readers to create. */
 const filesOfReaders = ["first.ts"]
 
@@ -39,7 +39,7 @@ function isName(text, file) {
   if (source.test(text)) return /\w\.\w+$/.test(text)
   if (!file.endsWith(".md")) return false
   if (text.includes("/")) return folderNames.has(text.split("/")[0])
-  return pagesAboutCode.includes(file) && /^[a-z]+(-[a-z]+)+$/.test(text)
+  return pagesAboutCode.test(file) && /^[a-z]+(-[a-z]+)+$/.test(text)
 }
 
 function exists(text) {

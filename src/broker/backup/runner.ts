@@ -3,6 +3,10 @@
  *
  * A backup begins every half interval, so that it is complete before its records are one interval old. It exists when
  * its manifest is written. A log that cannot be saved keeps its records of the previous backup, with their time.
+ *
+ * In an `attempt`, all leaders note their `cuts` in stages, `chunk-plan` compares them with the last `manifest`, and
+ * the leaders upload the rest in `packs`. A restore writes only the metadata (`node/restore/store-copy`). For `cluster
+ * recover`, `recovery` finds the `stored-log` of a partition and appends it to one replica as a follower would.
  */
 import type { Uuid } from "../../core/base/ids.js"
 import { remoteLogMetadataTopic } from "../coordinator/tiered/segment-records.js"

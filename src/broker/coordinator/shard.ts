@@ -4,6 +4,9 @@
  * It is loaded from the log when the broker becomes the leader, changed by appending records, and dropped when the
  * leadership ends. The state always equals a replay of the log. If records that were already applied are lost, the
  * state is dropped and loaded again.
+ *
+ * The state is ahead of the committed records. So a read waits for the records that were pending when it started: an
+ * offset must not be returned before it is safe.
  */
 import { invariant } from "../../core/base/assert.js"
 import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
@@ -60,6 +63,9 @@ export interface ShardTimers<R> {
   /**
    * Runs `decide` after `delayMs`, like the decision of a request, and its records are written in the same way.
    * Replaces an existing timer with the same key. This is cheap enough to be done for every heartbeat.
+   *
+   * A time-out whose records were refused has not happened: on a full disk a member stays and needs its timer again. So
+   * the `onWritten` of each timed decision must handle an error.
    */
   schedule(key: string, delayMs: number, decide: (now: Now) => ShardOutcome<R>): void
   cancel(key: string): void

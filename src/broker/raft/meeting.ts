@@ -5,6 +5,9 @@
  * A controller that is its only voter could lead without asking anyone. So it first waits up to 3 s for the other
  * controllers in its settings, and does not join if one of them has newer metadata. Every controller also looks for a
  * second process at its own address. It waits only 250 ms for this response; a later one is still reported.
+ *
+ * An old copy is detected only by what other nodes know, here and in `replica-processes.ts`. If a majority starts and
+ * none of its disks contains a change, the quorum continues without that change, and the node that has it stops.
  */
 import type { BrokerId, Offset, Uuid } from "../../core/base/ids.js"
 import type { Env } from "../../core/env/env.js"

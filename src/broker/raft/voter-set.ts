@@ -4,6 +4,10 @@
  *
  * If two sets differ by one voter, any two of their majorities share a member. Source: KIP-853; Kafka's VoterSet,
  * ReplicaKey.
+ *
+ * A voter is a disk, not a node. A node with an empty disk would vote twice in an epoch and elect a leader that lacks
+ * committed records. So `controller.quorum.voters` creates a quorum with directory ids (kraft.version 1), and the first
+ * start needs every controller.
  */
 import { invariant } from "../../core/base/assert.js"
 import { type BrokerId, type Uuid, zeroUuid } from "../../core/base/ids.js"

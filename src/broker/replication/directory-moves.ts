@@ -3,6 +3,9 @@
  *
  * A move copies the log, stops appends for a moment, and then swaps the logs. There is always at least one complete
  * copy, and the original is served until the swap.
+ *
+ * Appends of producers are delayed meanwhile, not refused. After a refusal, a later batch of a pipeline could be stored
+ * before an earlier one.
  */
 import { invariant } from "../../core/base/assert.js"
 import { topicPartitionName, zeroUuid } from "../../core/base/ids.js"

@@ -17,7 +17,11 @@ export interface PartitionRead {
   readonly logStartOffset: Offset
   /** Where the readable records end for this reader now. */
   readonly readableOffset: Offset
-  /** Undefined: there is nothing to return. `release` must be called when the payloads have been sent. */
+  /**
+   * Undefined: there is nothing to return. `release` must be called when the payloads have been sent.
+   *
+   * Call it exactly once: a second call violates an invariant, and without a call the memory leaks.
+   */
   readonly records: (ReadResult & { ok: true }) | undefined
   /** The aborted transactions in the records, in the order of their markers. Only for `read_committed`. */
   readonly aborted?: readonly AbortedTransaction[] | undefined

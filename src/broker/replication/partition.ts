@@ -375,6 +375,8 @@ export class Partition implements LogListener {
       options.release?.()
       return { ok: false, error: Errors.NOT_LEADER_OR_FOLLOWER, message: refused }
     }
+    // A follower keeps records in memory only for consumers. Otherwise each fetch would use new memory, and catching up
+    // would need a third more processor time.
     const isCold = !this.#wasRead && !this.offsets.readers.hasConsumers
     return this.#log.append(batches, { origin: "replication", leaderEpoch: -1, isCold, ...options })
   }
@@ -412,7 +414,12 @@ export class Partition implements LogListener {
     return this.#logWithGaps === this.#log
   }
 
-  /** Resolves with `acceptsGaps`. `checkpoint` stores the checkpoints of the log's directory. */
+  /**
+   * Resolves with `acceptsGaps`. `checkpoint` stores the checkpoints of the log's directory.
+   *
+   * Call it before the first gap is appended. Otherwise a start would take the records after the gap for an incomplete
+   * write.
+   */
   async allowGaps(checkpoint: () => Promise<boolean>): Promise<boolean> {
     const log = this.#log
     log.mayBeCompacted()

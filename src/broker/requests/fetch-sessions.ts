@@ -4,6 +4,9 @@
  *
  * A session checks only partitions that the client names or that have reported a change. So the cost of a fetch depends
  * on the changes, not on the size of the session. Source: KIP-227, Kafka's FetchSession.
+ *
+ * A session forgets what it sent in a response that the client did not receive. A partition that is added while a
+ * request waits is left out of that response. One that is removed and added again is reported again.
  */
 import type { BagEntry } from "../../core/base/bag.js"
 import type { BrokerId, LeaderEpoch, Offset, Uuid } from "../../core/base/ids.js"

@@ -42,7 +42,7 @@ export const topicCreationTimeoutMs = 10_000
 /** Time between log lines about refused names. */
 const warningIntervalMs = 10_000
 
-/** In CreateTopics, this number asks for the default. */
+/** In CreateTopics, this number asks for the controller's default, not the broker's. */
 const byDefault = -1
 /** The largest number of replicas that CreateTopics can hold. The controller refuses it. */
 const replicasMax = 0x7fff

@@ -4,6 +4,9 @@
  *
  * It does no I/O. Each change that must survive a fail-over is added to a list, which `state-writer.ts` stores. An
  * acquisition is stored as "available" with its delivery count, so a release needs a write only in a queue.
+ *
+ * The coordinator keeps the higher delivery count of an offset, and then the higher state. So a record is not acquired
+ * again before its last acquisition is stored: a late write would otherwise replace an acceptance.
  */
 import { invariant } from "../../core/base/assert.js"
 import type { Offset } from "../../core/base/ids.js"

@@ -12,7 +12,12 @@ import { rewriteFrom } from "./rewritten-file.js"
 export const recoveryPointFile = "recovery-point-offset-checkpoint"
 export const logStartOffsetFile = "log-start-offset-checkpoint"
 export const highWatermarkFile = "replication-offset-checkpoint"
-/** The offsets up to which logs are compacted. */
+/**
+ * The offsets up to which logs are compacted.
+ *
+ * It names each log that had the policy `compact` at some time, or got a gap from a mirror. Such a log has gaps for
+ * ever. In all other logs a gap means that a file was lost.
+ */
 export const cleanerOffsetFile = "cleaner-offset-checkpoint"
 export const leaderEpochFile = "leader-epoch-checkpoint"
 export const partitionMetadataFile = "partition.metadata"

@@ -3,6 +3,9 @@
  *
  * There `Orders-0` and `orders-0` are one folder. A name is held from before its folder is created until the folder has
  * another name. Taking it needs no I/O, so of two concurrent creations only one reaches the disk.
+ *
+ * Take the name before you create or rename a folder. A listing can show another spelling, and the controller cannot
+ * prevent a collision, because it knows only its own file system.
  */
 import { DiskError } from "../../core/env/env.js"
 

@@ -3,6 +3,8 @@
  *
  * The oldest buffers over all logs are removed first. Buffers that are not written yet stay even if the budget is
  * exceeded, because their records exist nowhere else. Callers limit this by limiting the appends in flight.
+ *
+ * No closure of a cached buffer may keep its request: the cache would need many times its limit.
  */
 import { invariant } from "../../core/base/assert.js"
 import { FramePool } from "../../core/net/frame-pool.js"

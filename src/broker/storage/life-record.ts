@@ -4,6 +4,10 @@
  *
  * The file `broker-lives` has a checksum in its first line and JSON in the second. Apache Kafka ignores it. A process
  * is identified by its incarnation id.
+ *
+ * The id is on the disk before the broker registers. So a directory that lacks the id that the controller knows is a
+ * restored copy, and its replicas are not eligible as leaders. A copy that was made during the same process cannot be
+ * distinguished from a crash.
  */
 import { type TopicPartition, topicPartitionName, type Uuid } from "../../core/base/ids.js"
 import { crc32c } from "../../core/base/crc32c.js"

@@ -4,6 +4,8 @@
  * Buffers are added and removed in the order of their offsets, so they are always one run up to the log's end. The
  * cache decides how long written buffers stay. Small appends are copied into shared blocks when they are written: an
  * object for each would be the largest cost of garbage collection, and a separate piece of every response.
+ *
+ * Because of the shared blocks, a buffer can contain batches of several segments.
  */
 import { invariant } from "../../core/base/assert.js"
 import { batchBytes, batchLastOffset } from "../../core/protocol/batch-header.js"

@@ -56,6 +56,7 @@ export class LogTruncation {
       // A full disk may have undone the appends meanwhile.
       if (offset >= logEndOffset) return
       // The state at an offset in the object store is unknown here, so the log is fetched again from its start.
+      // Starting at `offset` would give up all remote records when this replica leads.
       if (offset < Math.max(segments[0]!.baseOffset, remoteBelow)) return this.#empty(Math.min(offset, logStartOffset))
       this.#common.distrustFrom(offset)
       this.#common.lowerHighWatermark(offset)

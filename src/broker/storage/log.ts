@@ -3,6 +3,8 @@
  *
  * An append is decided at once, in memory: offsets, segment, producer state and epochs. Other parts write it to the
  * disk later. Replication decides who may append, and sets the high watermark.
+ *
+ * A duplicate batch waits like the original: its response has the first offsets, and is sent only when these are safe.
  */
 import { interruptedChange, invariant } from "../../core/base/assert.js"
 import type { Uuid } from "../../core/base/ids.js"

@@ -569,6 +569,9 @@ export class Sender {
   /**
    * Fails the records whose time is over, and returns the next deadline. A batch with a number stays in the queue while
    * batches are in flight, because their responses decide which numbers follow.
+   *
+   * An expired batch stays in flight: its memory may still be in a socket, and a transaction waits for it before it
+   * aborts.
    */
   #giveUpLate(queue: PartitionQueue, nowMs: number): number {
     const { deliveryTimeoutMs } = this.options

@@ -12,5 +12,9 @@ export const mirrorStates = [
 ] as const
 export type MirrorState = (typeof mirrorStates)[number]
 
-/** The stop of a mirror raises the leader epoch by at least this much. */
+/**
+ * The stop of a mirror raises the leader epoch by at least this much.
+ *
+ * So a replica that was away during a fail-back finds its wrong records by the usual comparison of epochs.
+ */
 export const stopIncrementMin = 10_000

@@ -6,6 +6,8 @@
  * polls. With a manual clock, only `advance` and the start of a node move the time, and
  * `short-pauses.ts` lets clients continue without it. Invariant: all effects of an event,
  * promises included, are complete before the next event.
+ *
+ * The start of a node skips its waits, and the date is corrected afterwards.
  */
 import { ClosedError } from "../../client/errors.js"
 import type { Clock, Env, Timer, Timers } from "../../core/env/env.js"

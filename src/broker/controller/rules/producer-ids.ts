@@ -6,6 +6,9 @@
  * id in their logs. If the metadata has not assigned this id, the metadata may be an older copy, or a client has
  * invented the id. So the next block starts at a number that is computed from the wall clock and is larger than every
  * id that can have been assigned until now. If the clock is not set, the block follows the reported id.
+ *
+ * Two cases are not covered once a client has invented an id: controllers of Apache Kafka, and a controller whose clock
+ * is behind the time of an earlier restore.
  */
 import { crc32c } from "../../../core/base/crc32c.js"
 import type { BrokerId, ProducerId } from "../../../core/base/ids.js"

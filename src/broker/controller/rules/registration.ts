@@ -4,6 +4,9 @@
  * When a new process of a known broker registers, the broker's replicas leave all ISRs, and `returning-replicas.ts`
  * decides which of these replicas may still lead. A new process is fenced at first.
  * Source: Kafka's ClusterControlManager; KIP-631, 841, 858, 966.
+ *
+ * Leader epochs increase at every start, also after a clean stop, as in Kafka: records of a weaker flush policy can be
+ * missing, and clients notice this only by the epoch.
  */
 import type { BrokerEpoch, BrokerId, Offset, Uuid } from "../../../core/base/ids.js"
 import type { BrokerRegistration } from "../../metadata/image.js"

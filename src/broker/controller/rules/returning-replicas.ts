@@ -20,6 +20,8 @@ type DirectoryReport = NonNullable<RegistrationRequest["directories"]>[number]
 /**
  * `eligible`: it has every record that it acknowledged. `unclean`: it may lack some, and leads only as the last known
  * leader. `empty`: it certainly lacks records, and leads only if an administrator requests it.
+ *
+ * An `empty` replica is not even used for an unclean election, because its followers would truncate their logs.
  */
 export type Standing = "eligible" | "unclean" | "empty"
 

@@ -105,7 +105,12 @@ export class SegmentShard implements ShardState<SegmentRecord> {
 
   unloaded(): void {}
 
-  /** The events for the changes whose segments are in the expected state. A text: why none is accepted. */
+  /**
+   * The events for the changes whose segments are in the expected state. A text: why none is accepted.
+   *
+   * A change names the state that it expects, because after a lost response "give up this upload" must not delete a
+   * segment that is finished.
+   */
   decide(partition: RemotePartition, changes: readonly SegmentChange[]): SegmentEvent[] | string {
     const known = this.of(partition)
     if (changes.length === 0) return []

@@ -26,7 +26,12 @@ export class TieredReplica {
   deletedBelow: Offset = 0
   /** Monotonic time of the last search for objects that the list lacks. */
   searchedMs = Number.NEGATIVE_INFINITY
-  /** Copied segments whose objects were missing or damaged when they were last used. */
+  /**
+   * Copied segments whose objects were missing or damaged when they were last used.
+   *
+   * They are copied again, and never deleted for that reason: the store may be wrong, and other replicas may have
+   * removed their copies.
+   */
   readonly doubted = new Set<Uuid>()
   /** Objects that were found in the store, by key. They are forgotten when the list lacks none. */
   readonly described = new Map<string, RemoteSegment>()

@@ -15,7 +15,12 @@ import type { TieredReplica } from "./tiered-replica.js"
 /** Segments of one partition whose deletion begins in one round. */
 const deletionsPerRoundMax = 1000
 
-/** A replica that has missed a deletion, and then became the leader, starts at records that do not exist any more. */
+/**
+ * A replica that has missed a deletion, and then became the leader, starts at records that do not exist any more.
+ *
+ * A gap in the list moves the log start only if the metadata shows a deletion there. The list of a former coordinator,
+ * or a lost topic, would otherwise delete records.
+ */
 export function skipDeleted({ partition, log, lineage, deletedBelow }: TieredReplica): void {
   const limit = Math.min(deletedBelow, log.localStartOffset)
   if (log.logStartOffset >= limit || lineage.piecesAt(log, log.logStartOffset).length > 0) return

@@ -3,6 +3,9 @@
  *
  * A log that cannot be compacted is reported and skipped for some time, and the others continue. `cleanable.ts` decides
  * which logs are due, `log-compaction.ts` compacts one of them.
+ *
+ * A run reads the keys into a `key-map`, `batch-cleaner` decides about each record, and `segment-replacement` exchanges
+ * the files. After a crash, `interrupted-replacement` finishes the exchange.
  */
 import { MalformedError } from "../../../core/base/reader.js"
 import { DiskError, type Env } from "../../../core/env/env.js"

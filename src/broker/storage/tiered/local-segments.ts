@@ -17,7 +17,12 @@ import type { SegmentIndexes } from "../segment-indexes.js"
 import type { SegmentSeals } from "../segment-seals.js"
 import { keepFirstSnapshot, type LocalStartState, writeLocalStart } from "./local-start.js"
 
-/** A full segment, or the rest of one. */
+/**
+ * A full segment, or the rest of one.
+ *
+ * A new leader uploads only the rest: replicas roll at different offsets, and overlapping objects would have no exact
+ * total size.
+ */
 export interface SegmentToCopy {
   readonly startOffset: Offset
   /** Exclusive. */

@@ -133,7 +133,11 @@ export class ClassicMembership implements Membership {
     return nowMs < dueMs ? dueMs : this.#heartbeat(nowMs)
   }
 
-  /** Completes the join when its partitions are taken, and then begins the next one if it is wanted. */
+  /**
+   * Completes the join when its partitions are taken, and then begins the next one if it is wanted.
+   *
+   * The join is reported before the next one begins, because NestJS builds its next subscription from that event.
+   */
   #settle(): void {
     if (this.#state !== "inside" || this.#working !== undefined || this.#workToDo() !== undefined) return
     if (this.failure === undefined) this.joined = this.#synced

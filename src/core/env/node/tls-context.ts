@@ -1,4 +1,9 @@
-/** Implements `TlsContext` (`../tls.ts`): performs handshakes and verifies the certificate of the other side. */
+/**
+ * Implements `TlsContext` (`../tls.ts`): performs handshakes and verifies the certificate of the other side.
+ *
+ * The client chooses the curve of a handshake. With P-384, which the OpenSSL configuration of some machines prefers, a
+ * handshake takes three times the CPU time of X25519.
+ */
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import { isIP, type Socket } from "node:net"
 import { connect, createSecureContext, type SecureContext, TLSSocket } from "node:tls"

@@ -60,7 +60,12 @@ export class Copier {
     this.#idle.wake()
   }
 
-  /** Resolves when the present progress and runs are committed. Errors: ClosedError if they never will be. */
+  /**
+   * Resolves when the present progress and runs are committed. Errors: ClosedError if they never will be.
+   *
+   * During a transaction, the runs in memory are ahead of the committed ones. So a task translates first, and then
+   * waits for this before it uses the result.
+   */
   async committed(): Promise<void> {
     await this.#running
     if (this.#hasFailed) throw new ClosedError("the transaction of the mirror")

@@ -1,6 +1,10 @@
 /**
  * The process that copies for one translated mirror. It waits while another runner is alive, and begins a new session
  * after each error, for ever.
+ *
+ * Commands write orders to a topic of the destination (`registry`). A `session` fences the previous runner and loads
+ * `stored-state`. `topics` begins the copies, `source-reader` fetches, and `copier` commits batches, progress and
+ * `runs` in one transaction. Large batches get only a new header.
  */
 import type { MirrorDescription } from "../../../client/admin/mirror-types.js"
 import type { ClientCore } from "../../../client/core.js"

@@ -96,6 +96,9 @@ export class Runs {
   /**
    * Returns the offset from which a consumer of the destination gets the records that it would get from `offset` in the
    * source. An offset after the copied records becomes their end. Undefined: its run was dropped.
+   *
+   * An offset between two runs becomes the end of the first. The start of the second would skip records that
+   * MirrorMaker 2 has copied without a sync.
    */
   translate(offset: number, destinationStart: number): number | undefined {
     const runs = this.#runsAround(offset)

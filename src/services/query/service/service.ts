@@ -2,6 +2,10 @@
  * Runs the stored queries in one instance of the query service.
  *
  * Each instance starts every query, and the query's group divides its tasks. Instances never call each other.
+ *
+ * `stored-queries` has the queries, and `rights` checks their authors. `supervised-query` keeps a process
+ * (`server/query-service/`) with `run-query` alive. Pull queries read a `topic-copy` of the result, and `progress` says
+ * how old that result is.
  */
 import { ClientCore } from "../../../client/core.js"
 import { Lookup } from "../../../client/lookup.js"

@@ -2,7 +2,7 @@
  * Stories about disks that are replaced, partly lost, or restored from an earlier copy.
  *
  * A copy is restored only if the node has restarted since the copy was made. Otherwise the node cannot notice that its
- * disk has older contents (docs/internals/pitfalls.md).
+ * disk has older contents (`storage/life-record.ts`).
  */
 import { replaceFile } from "../../../../src/broker/storage/checkpoint-files.js"
 import { acceptMissingFile } from "../../../../src/broker/storage/journal/missing-folders.js"

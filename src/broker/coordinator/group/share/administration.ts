@@ -61,6 +61,8 @@ export class Administration {
     if (offsets.size === 0) return answered(respond, { ...success, responses })
 
     // With a new epoch, the share coordinator refuses writes that are based on the old state.
+    // The group's epoch is the state epoch of its new states. So a reset raises it, unlike in Kafka: otherwise a late
+    // call of an earlier reset would not be fenced.
     const epoch = group.metadata.epoch + 1
     const partitions = assignmentFrom([...offsets].map(([topicId, all]) => ({ topicId, partitions: [...all.keys()] })))
     context.note(groupId, { type: "offsets-reset", generation: epoch, partitions: partitionsIn(partitions) }, now)

@@ -2,6 +2,8 @@
  * Represents a request and a response whose socket is in another thread.
  *
  * They have the members of `IncomingMessage` and `ServerResponse` that `../listener.ts` and its library use.
+ *
+ * Check these members after an update of that library, `@hono/node-server`.
  */
 import { Buffer } from "node:buffer"
 import { Readable, Writable } from "node:stream"
