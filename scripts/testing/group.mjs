@@ -1,5 +1,6 @@
 // Runs the test files of its arguments one after the other, in this process.
 import asyncHooks from "node:async_hooks"
+import { setImmediate } from "node:timers/promises"
 import { pathToFileURL } from "node:url"
 import { inspect } from "node:util"
 import { fileEnd } from "./reporter.mjs"
@@ -23,4 +24,6 @@ for (const event of ["uncaughtException", "unhandledRejection"])
 for (const file of process.argv.splice(2)) {
   await import(pathToFileURL(file))
   await test(fileEnd, () => {})
+  // Newer versions of Node report results later. They must be written before the next file can end the process.
+  await setImmediate()
 }

@@ -29,7 +29,7 @@ const unawaited = /(?<!=> )(?<!return )\bvoid [a-z]\w*[.(]/
 test("all promises of the client that are not awaited go through inBackground", () => {
   const root = join(process.cwd(), "src/client")
   const files = (readdirSync(root, { recursive: true }) as string[]).filter(
-    (name) => name.endsWith(".ts") && !name.endsWith(".test.ts") && !name.includes("testing"),
+    (name) => name.endsWith(".ts") && !name.endsWith(".test.ts") && !name.startsWith("kafkajs"),
   )
   // Both settle a promise that another part of the code handles.
   const allowed = ["abort.ts", "topic.ts"]
