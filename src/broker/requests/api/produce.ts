@@ -64,25 +64,82 @@ interface Later {
   readonly checked: Promise<Checked>
 }
 
-/** The records of a partition in a request. `checked`: another thread has found them valid under this `config`. */
-type PartitionData = Request["topicData"][number]["partitionData"][number] & {
-  checked?: { readonly config: Partition["log"]["config"]; readonly maxTimestamp: number | undefined }
+type PartitionData = Request["topicData"][number]["partitionData"][number]
+
+/** What another thread has found when it checked the records of a partition under this `config`. */
+interface ThreadResult {
+  readonly config: Partition["log"]["config"]
+  readonly maxTimestamp: number | undefined
+}
+type ThreadResults = ReadonlyMap<PartitionData, ThreadResult>
+
+/** The checks of a request on other threads. `results` is complete when all of `running` have resolved. */
+interface ThreadChecks {
+  readonly running: Promise<void>[]
+  readonly results: Map<PartitionData, ThreadResult>
 }
 
+/**
+ * Appends the records in one `ProduceRound`, after these waits. The usual request has none, and gets no promise here.
+ *
+ * 1. Other threads check its compressed batches, and the connection's earlier requests append their records.
+ * 2. A partition moves to another directory. The request waits instead of being refused, so that the order stays.
+ * 3. The coordinator confirms the partitions that are new in the transaction. A move may begin meanwhile, so 2 follows.
+ */
 export const produceHandler = handler(produce, (services, request, context) => {
   const checks = checkOnThreads(services, request, context)
-  if (checks.length === 0 && earlierAppends(context.connection) === undefined)
+  if (checks === undefined && earlierAppends(context.connection) === undefined)
     return beginProduce(services, request, context)
-  const handled = inOrder<Awaited<Handled<typeof produce>>>(context.connection, checks, () =>
-    beginProduce(services, request, context),
+  const handled = inOrder<Awaited<Handled<typeof produce>>>(context.connection, checks?.running ?? nothing, () =>
+    beginProduce(services, request, context, checks?.results),
   )
   return { accepted: true, reply: handled.then(replyOf) }
 })
 
-export function beginProduce(services: Services, request: Request, context: RequestContext): Handled<typeof produce> {
-  if (services.replicas.appendsHeld !== undefined) return whenAppendsResume(services, request, context)
-  if (request.transactionalId === null) return new ProduceRound(services, request, context).run()
-  return produceInTransaction(services, request, context)
+/** Appends the records after the waits 2 and 3 of `produceHandler`. */
+export function beginProduce(
+  services: Services,
+  request: Request,
+  context: RequestContext,
+  threadResults?: ThreadResults,
+): Handled<typeof produce> {
+  const confirmations = request.transactionalId === null ? undefined : new Map<Partition, Confirmation>()
+  const wait = nextWait(services, request, context, confirmations)
+  if (wait === undefined) return new ProduceRound(services, request, context, threadResults).run()
+  return produceAfter(wait, services, request, context, threadResults, confirmations)
+}
+
+/** Returns what the request must wait for now. Undefined: nothing, and the caller must append without an `await`. */
+function nextWait(
+  services: Services,
+  request: Request,
+  context: RequestContext,
+  confirmations: Map<Partition, Confirmation> | undefined,
+): Promise<void> | undefined {
+  const { appendsHeld } = services.replicas
+  if (appendsHeld !== undefined) return appendsHeld
+  if (confirmations === undefined || confirmations.size > 0) return undefined
+  const producer = beginConfirmations(services, request, context, confirmations)
+  return producer && askCoordinator(services, request, context, producer, confirmations)
+}
+
+/** Waits for `first` and each further wait, then appends. The connection's next request waits for the response. */
+async function produceAfter(
+  first: Promise<void>,
+  services: Services,
+  request: Request,
+  context: RequestContext,
+  threadResults: ThreadResults | undefined,
+  confirmations: Map<Partition, Confirmation> | undefined,
+): Promise<ResponseOrEnd<typeof produce>> {
+  let wait: Promise<void> | undefined = first
+  while (wait !== undefined) {
+    await wait
+    wait = nextWait(services, request, context, confirmations)
+  }
+  const handled = await new ProduceRound(services, request, context, threadResults, confirmations).run()
+  for (const [partition, confirmation] of confirmations ?? nothing) partition.transactions.endConfirmation(confirmation)
+  return replyOf(handled)
 }
 
 export const replyOf = (
@@ -96,12 +153,12 @@ function topicOf(services: Services, { name, topicId }: Entry["topicData"], vers
 }
 
 /** Gives compressed batches to other threads, as far as these take them. Quotas count only this thread's time. */
-function checkOnThreads(services: Services, request: Request, context: RequestContext): readonly Promise<void>[] {
+function checkOnThreads(services: Services, request: Request, context: RequestContext): ThreadChecks | undefined {
   const threads = services.env.recordThreads
-  if (threads === undefined || !services.quotas.isEmpty) return nothing
-  let checks: Promise<void>[] | undefined
+  if (threads === undefined || !services.quotas.isEmpty) return undefined
+  let checks: ThreadChecks | undefined
   for (const topicData of request.topicData)
-    for (const data of topicData.partitionData as readonly PartitionData[]) {
+    for (const data of topicData.partitionData) {
       const { index, records } = data
       if (records === null || records.length < batchHeaderBytes || batchCompression(records) === 0) continue
       const topic = threads.takes(records) ? topicOf(services, topicData, context.version) : undefined
@@ -109,52 +166,47 @@ function checkOnThreads(services: Services, request: Request, context: RequestCo
       if (partition === undefined || !accessOf(services, context).allows("write", "topic", partition.topic)) continue
       const { config } = partition.log
       const check = threads.check(records, recordRulesOf(rulesOf(partition, context)))
-      checks ??= []
-      checks.push(check.then((maxTimestamp) => void (data.checked = { config, maxTimestamp })))
+      checks ??= { running: [], results: new Map() }
+      const { running, results } = checks
+      running.push(check.then((maxTimestamp) => void results.set(data, { config, maxTimestamp })))
     }
-  return checks ?? nothing
+  return checks
 }
 
-/** While a partition moves to another directory, requests wait instead of being refused, so that their order stays. */
-async function whenAppendsResume(
+/**
+ * Adds a confirmation to `waiting` for each partition that gets its first records of the transaction. Returns their
+ * producer, or undefined if there is no such partition.
+ */
+function beginConfirmations(
   services: Services,
-  request: Request,
+  { topicData }: Request,
   context: RequestContext,
-): Promise<ResponseOrEnd<typeof produce>> {
-  while (services.replicas.appendsHeld !== undefined) await services.replicas.appendsHeld
-  const handled = await produceInTransaction(services, request, context)
-  return replyOf(handled)
-}
-
-/** The first records of a transaction in a partition wait until the transaction's coordinator has confirmed them. */
-function produceInTransaction(services: Services, request: Request, context: RequestContext): Handled<typeof produce> {
-  const { transactionalId, topicData } = request
-  const waiting = new Map<Partition, Confirmation>()
+  waiting: Map<Partition, Confirmation>,
+): ProducerIdentity | undefined {
   let producer: ProducerIdentity | undefined
   const access = accessOf(services, context)
-  if (transactionalId !== null)
-    for (const data of topicData) {
-      const topic = topicOf(services, data, context.version)
-      if (topic === undefined || !access.allows("write", "topic", topic.name)) continue
-      for (const { index, records } of data.partitionData) {
-        const partition = services.replicas.partition(topic.name, index)
-        if (partition?.servesAsLeader !== true || !hasSequence(records)) continue
-        if (!isTransactionalBatch(records) || !partition.transactions.needsConfirmation(producerOf(records))) continue
-        producer ??= producerOf(records)
-        waiting.set(partition, partition.transactions.beginConfirmation(producer))
-      }
+  for (const data of topicData) {
+    const topic = topicOf(services, data, context.version)
+    if (topic === undefined || !access.allows("write", "topic", topic.name)) continue
+    for (const { index, records } of data.partitionData) {
+      const partition = services.replicas.partition(topic.name, index)
+      if (partition?.servesAsLeader !== true || !hasSequence(records)) continue
+      if (!isTransactionalBatch(records) || !partition.transactions.needsConfirmation(producerOf(records))) continue
+      producer ??= producerOf(records)
+      waiting.set(partition, partition.transactions.beginConfirmation(producer))
     }
-  if (producer === undefined) return new ProduceRound(services, request, context).run()
-  return confirmThenProduce(services, request, context, producer, waiting)
+  }
+  return producer
 }
 
-async function confirmThenProduce(
+/** Asks the transaction's coordinator about the partitions, and stores its answers in their confirmations. */
+async function askCoordinator(
   services: Services,
   request: Request,
   context: RequestContext,
   producer: ProducerIdentity,
   waiting: ReadonlyMap<Partition, Confirmation>,
-): Promise<ResponseOrEnd<typeof produce>> {
+): Promise<void> {
   const partitions = [...waiting.keys()].map(({ topic, partition }) => ({ topic, partitionIds: [partition] }))
   const isAdding = context.version >= addsPartitionsSince
   const errorOf = await services.transactionConfirmations.confirm(request.transactionalId!, producer, partitions, {
@@ -167,10 +219,6 @@ async function confirmThenProduce(
     const looksElsewhere = errorCode === Errors.NOT_ENOUGH_REPLICAS && services.outdatedMetadata.isInDoubt
     confirmation.errorCode = looksElsewhere ? Errors.NOT_LEADER_OR_FOLLOWER : errorCode
   }
-  while (services.replicas.appendsHeld !== undefined) await services.replicas.appendsHeld
-  const handled = await new ProduceRound(services, request, context, waiting).run()
-  for (const [partition, confirmation] of waiting) partition.transactions.endConfirmation(confirmation)
-  return replyOf(handled)
 }
 
 const producerOf = (batch: Buffer): ProducerIdentity => ({
@@ -248,6 +296,7 @@ class ProduceRound {
     private readonly services: Services,
     private readonly request: Request,
     private readonly context: RequestContext,
+    private readonly threadResults: ThreadResults | undefined,
     private readonly confirmations?: ReadonlyMap<Partition, Confirmation>,
   ) {
     this.#lease = new FrameLease(context)
@@ -307,6 +356,7 @@ class ProduceRound {
     return undefined
   }
 
+  /** Stores the answer of the entry after its check. A move to another directory may have begun during the check. */
   async #decideLater(entry: Entry, later: Later): Promise<void> {
     const { replicas } = this.services
     const release = this.#lease.take()
@@ -359,8 +409,8 @@ class ProduceRound {
   }
 
   #check({ records, topicData, slot }: Entry, partition: Partition): Checked | Promise<Checked> {
-    const { checked }: PartitionData = topicData.partitionData[slot]!
-    const valid = validateBatches(records, rulesOf(partition, this.context, checked))
+    const threadResult = this.threadResults?.get(topicData.partitionData[slot]!)
+    const valid = validateBatches(records, rulesOf(partition, this.context, threadResult))
     if (valid.ok !== "later") return this.#checkSchemas(valid, partition)
     return this.services.largeBatches.check(valid).then((checked) => this.#checkSchemas(checked, partition))
   }
@@ -502,7 +552,7 @@ const failed = (index: number, failure: { errorCode: ErrorCode; errorMessage?: s
 const rulesOf = (
   { log: { config } }: Partition,
   { version, nowMs }: RequestContext,
-  checked?: PartitionData["checked"],
+  checked?: ThreadResult,
 ): BatchRules => ({
   checkedMaxTimestamp: checked?.config === config ? checked.maxTimestamp : undefined,
   produceVersion: version,
