@@ -2,30 +2,35 @@
  * Watches the free space of a log directory, keeps its reserve, and decides which appends are refused.
  *
  * Between two measurements it subtracts the accepted bytes, so that a fast producer is refused in time. `rules.ts` has
- * the limits. Without a reserve, appends are refused only after the disk has refused a write.
+ * the limits, and `decisions.ts` applies them to a measurement. Without a reserve, appends are refused only after the
+ * disk has refused a write. Invariant: only `#resume` ends a refusal, and only after a measurement.
  */
 import { Slots } from "../../../core/base/slots.js"
 import { DiskError, type Env, mediumBlockBytes, type Timer } from "../../../core/env/env.js"
 import { metaPropertiesFile, reserveFile } from "../checkpoint-files.js"
 import { isHandleShortage, isLackOfSpace } from "../resource-errors.js"
+import {
+  type Assessment,
+  assess,
+  lowestAcceptedRank,
+  lowestResumedRank,
+  nextCheckBytes,
+  reserveChange,
+  type ReserveSettings,
+  withoutReserve,
+} from "./decisions.js"
 import { repeatingDisk } from "./repeating-disk.js"
 import { orUndefined, Reserve } from "./reserve.js"
-import { defaultReserveBytes, keptShare, pieceBytes, type Rank, ranks, roomLimits } from "./rules.js"
+import { keptShare, type Rank, ranks, roomLimits } from "./rules.js"
 
 /** Intervals of the measurements: while something is missing, and otherwise. */
 const lookAgainMs = { soon: 1000, usual: 5000 } as const
 /** After a refused write, records of users need this space in addition to that of the write. */
 const freeBytesMin = 1024 * 1024
-/** Growth of the reserve after one measurement. Some systems have to write these bytes. */
-const growthBytesMax = 32 * 1024 * 1024
-/** A reserve that grows leaves this space to the writes of the next second. */
-const leftFreeBytes = 4 * pieceBytes
-/** An operation gets one block more than it writes. This addition doubles with each try. */
+/** Tries of an operation that finds no space. The reserve frees its bytes and one block, then 2, 4 and more blocks. */
 const triesMax = 20
-/** A piece also has a block for each operation that waits, up to this number. */
-const sharersMax = 32
-/** A disk is almost full when producers have less than both of these left, and until they have `endsAt` times that. */
-const almostFull = { diskShare: 0.1, reserves: 100, endsAt: 1.25 } as const
+/** The reserve also frees one block for each other operation that waits for its turn, up to this number. */
+const waitingBlocksMax = 32
 
 const diskIsFull = "the disk is full"
 
@@ -39,22 +44,19 @@ export interface SpaceUser {
 export class DiskSpace {
   /** The environment for all files of the directory. Its disk uses the reserve. */
   readonly env: Env
-  /** As of the last measurement. 0 bytes of size: the system does not tell. */
-  freeBytes = 0
-  sizeBytes = 0
-  isAlmostFull = false
   /** Why appends are refused, for clients. */
   reason = diskIsFull
 
   readonly #reserve: Reserve
-  /** Operations are repeated one at a time. Otherwise they take each other's pieces, and ask for ever larger ones. */
+  /** Operations are repeated one at a time. Otherwise they take the space that was freed for another. */
   readonly #repetitions = new Slots(1)
   #repeatedCount = 0
   #user: SpaceUser | undefined
-  /** The full size of the reserve. */
-  #targetBytes = 0
+  /** The result of the last measurement. */
+  #assessed: Assessment = withoutReserve(0, 0)
   /** Appends of lower ranks are refused. */
   #lowestRank: number = ranks.producer
+  /** The room of the last measurement, without what has been used since. */
   #roomBytes = 0
   /** Since the last measurement began. */
   #acceptedBytes = 0
@@ -66,12 +68,10 @@ export class DiskSpace {
   #timer: Timer | undefined
   #isLooking = false
 
-  /** `configuredBytes`: `ottla.log.dir.reserve.bytes`. */
   private constructor(
     private readonly plain: Env,
     private readonly path: string,
-    private readonly configuredBytes: number,
-    private readonly directories: number,
+    private readonly settings: ReserveSettings,
   ) {
     this.#reserve = new Reserve(plain.disk, `${path}/${reserveFile}`)
     const disk = repeatingDisk(plain.disk, (file, run, buffers) => this.#withRoom(file, run, buffers))
@@ -80,7 +80,8 @@ export class DiskSpace {
 
   /** The caller has locked the directory. */
   static async open(env: Env, path: string, configuredBytes = -1, directories = 1): Promise<DiskSpace> {
-    const space = new DiskSpace(env, path, env.buggify?.("no reserve", 0.8) ? 0 : configuredBytes, directories)
+    const settings = { configuredBytes: env.buggify?.("no reserve", 0.8) ? 0 : configuredBytes, directories }
+    const space = new DiskSpace(env, path, settings)
     if (space.#canReserve) await space.#reserve.read()
     await space.#measure()
     return space
@@ -103,6 +104,25 @@ export class DiskSpace {
     return this.plain.disk.allocate !== undefined && !this.plain.disk.isInMemory
   }
 
+  /** As of the last measurement. */
+  get freeBytes(): number {
+    return this.#assessed.freeBytes
+  }
+
+  /** 0: the system does not tell. */
+  get sizeBytes(): number {
+    return this.#assessed.sizeBytes
+  }
+
+  get isAlmostFull(): boolean {
+    return this.#assessed.isAlmostFull
+  }
+
+  /** The full size of the reserve. */
+  get #targetBytes(): number {
+    return this.#assessed.targetBytes
+  }
+
   get reserveBytes(): number {
     return this.#reserve.heldBytes
   }
@@ -112,7 +132,7 @@ export class DiskSpace {
     return !this.takes(ranks.producer) && this.reason === diskIsFull
   }
 
-  /** Each write that can wait would cost a piece of the reserve. */
+  /** The disk is so full that writes take their space from the reserve. Writes that can wait should do so. */
   get isUsingReserve(): boolean {
     return this.lacksSpace && this.reserveBytes < this.#targetBytes
   }
@@ -147,7 +167,7 @@ export class DiskSpace {
     })
   }
 
-  /** The first try may find the rest of an earlier piece. */
+  /** Repeats an operation, and shrinks the reserve after each failure. The first try may find space left over. */
   async #repeat<T>(path: string, run: () => Promise<T>, writtenBytes: number): Promise<T> {
     const keptBytes = Math.floor(this.#targetBytes * keptShare(path.slice(this.path.length + 1)))
     for (let tries = 0; ; tries++) {
@@ -155,9 +175,10 @@ export class DiskSpace {
         return await run()
       } catch (error) {
         if (!isLackOfSpace(error) || tries === triesMax) throw error
-        const bytes = writtenBytes + mediumBlockBytes * (2 ** tries + Math.min(this.#repeatedCount - 1, sharersMax))
+        const bytes =
+          writtenBytes + mediumBlockBytes * (2 ** tries + Math.min(this.#repeatedCount - 1, waitingBlocksMax))
         if (!(await this.#reserve.giveBack(bytes, keptBytes))) throw error
-        // Records of users must not take the piece.
+        // Records of users must not take the freed space.
         this.#wantedBytes ??= 0
         this.#refuseBelow(ranks.coordinator, diskIsFull, error)
         this.#roomBytes = Math.min(this.#roomBytes, this.reserveBytes + bytes)
@@ -181,12 +202,8 @@ export class DiskSpace {
   }
 
   #applyLimits(): void {
-    this.#checkBelowBytes = Number.NEGATIVE_INFINITY
-    if (this.#targetBytes === 0) return
-    const rank = roomLimits.findIndex(({ refusedBelow }) => this.#roomBytes >= refusedBelow * this.#targetBytes)
-    this.#refuseBelow(rank, diskIsFull)
-    // Half of the way to the next limit, because others write to the disk too.
-    this.#checkBelowBytes = (this.#roomBytes + roomLimits[rank]!.refusedBelow * this.#targetBytes) / 2
+    this.#refuseBelow(lowestAcceptedRank(this.#roomBytes, this.#targetBytes), diskIsFull)
+    this.#checkBelowBytes = nextCheckBytes(this.#roomBytes, this.#targetBytes)
   }
 
   #lookAfter(delayMs: number): void {
@@ -221,48 +238,39 @@ export class DiskSpace {
     return true
   }
 
-  /** False: the system does not tell. A failing disk is noticed by the writes that must succeed. */
+  /**
+   * Measures the disk and applies the limits. False: the system does not tell. A failing disk is noticed by the writes
+   * that must succeed.
+   */
   async #measure(): Promise<boolean> {
     this.#acceptedBytes = 0
     const unwrittenBytes = this.#user?.unwrittenBytes() ?? 0
     const measured = await orUndefined(this.plain.disk.freeBytes(this.path))
     if (measured === undefined) return false
-    const { free, total } = measured
-    this.freeBytes = free
-    this.sizeBytes = total
-    if (!this.#canReserve) {
-      this.#roomBytes = free
-      return true
-    }
-    const usualBytes = defaultReserveBytes(total, this.directories)
-    // A larger reserve would leave nothing to records.
-    const target =
-      this.configuredBytes < 0 ? usualBytes : Math.min(this.configuredBytes, Math.floor(total / 4 / this.directories))
-    this.#targetBytes = target
-    this.#roomBytes = free + Math.min(this.reserveBytes, target) - unwrittenBytes - this.#acceptedBytes
-    const warnsBelow = Math.min(total * almostFull.diskShare, usualBytes * almostFull.reserves)
-    const leftBytes = this.#roomBytes - roomLimits[ranks.producer].refusedBelow * target
-    this.isAlmostFull = total > 0 && leftBytes < warnsBelow * (this.isAlmostFull ? almostFull.endsAt : 1)
+    const { free: freeBytes, total: sizeBytes } = measured
+    const pendingBytes = unwrittenBytes + this.#acceptedBytes
+    const measurement = { freeBytes, sizeBytes, reserveBytes: this.reserveBytes, pendingBytes }
+    this.#assessed = this.#canReserve
+      ? assess(measurement, this.settings, this.isAlmostFull)
+      : withoutReserve(freeBytes, sizeBytes)
+    this.#roomBytes = this.#assessed.roomBytes
     this.#applyLimits()
     return true
   }
 
   async #fillReserve(): Promise<void> {
-    const missing = this.#targetBytes - this.reserveBytes
-    const growth = Math.max(0, Math.min(missing, growthBytesMax, this.freeBytes - leftFreeBytes))
-    // The size of some file systems changes all the time, so only the setting makes the reserve smaller.
-    const bytes = missing < 0 && this.configuredBytes >= 0 ? missing : growth
+    const bytes = reserveChange(this.#assessed, this.reserveBytes, this.settings)
     // A copy of the directory may have the file without its blocks.
     if (bytes === 0 && (this.#hasAllocated || this.reserveBytes === 0)) return
     this.#hasAllocated = true
-    if (await this.#reserve.change(bytes)) this.freeBytes -= bytes
+    if (await this.#reserve.change(bytes)) this.#assessed = { ...this.#assessed, freeBytes: this.freeBytes - bytes }
   }
 
   async #resume(): Promise<void> {
     if (this.takes(ranks.producer)) return
     if (this.#wantedBytes !== undefined && (await this.#hasRoomFor(this.#wantedBytes + freeBytesMin)))
       this.#wantedBytes = undefined
-    let rank = roomLimits.findIndex(({ resumesAt }) => Math.max(0, this.#roomBytes) >= resumesAt * this.#targetBytes)
+    let rank = lowestResumedRank(this.#roomBytes, this.#targetBytes)
     if (this.#wantedBytes !== undefined)
       rank = this.lacksSpace && this.reserveBytes > 0 ? Math.max(rank, ranks.coordinator) : this.#lowestRank
     else if (rank > ranks.producer) this.reason = diskIsFull
