@@ -44,7 +44,7 @@ export const streamsMutants: readonly Mutant[] = [
   one(
     "forgets the times of operators at a restart",
     "streams/engine/task-context.js",
-    "this.committed.times.get(name) ?? -1",
+    "this.committed.times.get(key) ?? -1",
     "-1",
   ),
   one(

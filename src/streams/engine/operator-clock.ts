@@ -19,8 +19,8 @@ export class OperatorClock {
     private readonly advanced: () => void,
   ) {
     const { task } = step
-    this.#time = task.time(name)
-    this.#ahead = task.optionalTime(name)
+    this.#time = task.savedTime("required", name)
+    this.#ahead = task.savedTime("optional", name)
     task.clocks.push(this)
     task.idleListeners.push({ step, advance: (to) => this.#advance(to) })
   }

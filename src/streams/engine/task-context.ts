@@ -28,9 +28,25 @@ export interface Schedule {
 }
 
 /** As many as fit into the metadata of an offset. */
-const ownTimesMax = 140
+const requiredTimesMax = 140
 const hashOf = (name: string): string => (murmur2(Buffer.from(name)) >>> 0).toString(36)
-const isOwn = (name: string): boolean => name.startsWith("#")
+
+/**
+ * The kinds of saved times, each with the key under which a commit stores a name. The keys are a stored format. Most
+ * are hashes, because the metadata of an offset is small.
+ */
+const timeKeys = {
+  /** Every commit has it. */
+  required: (name: string): string => `${requiredMark}${hashOf(name)}`,
+  /** A second time for the name of a required one. A commit leaves it out if there is no room. */
+  optional: (name: string): string => `+${hashOf(name)}`,
+  /** Kafka Streams saves it under the same name. A commit leaves it out if there is no room. */
+  kafkaStreams: (name: string): string => name,
+} as const
+const requiredMark = "#"
+const isRequired = (key: string): boolean => key.startsWith(requiredMark)
+
+export type TimeKind = keyof typeof timeKeys
 
 export class TaskContext {
   /** The record of the source topic and the operator that are in work. */
@@ -76,30 +92,21 @@ export class TaskContext {
     this.streamTime = committed.streamTime
   }
 
-  /** It is saved under a hash of its name, because the metadata of an offset is small. Errors: TopologyError. */
-  time(name: string): SavedTime {
-    const time = this.javaTime(`#${hashOf(name)}`)
-    if ([...this.#times.keys()].filter(isOwn).length <= ownTimesMax) return time
-    throw new TopologyError(
-      `a sub-topology has more than ${ownTimesMax} windows, joins, buffers and schedules. Divide it with repartition()`,
-    )
-  }
-
-  /** A second time for a name of `time`. It is left out if there is no room. */
-  optionalTime(name: string): SavedTime {
-    return this.javaTime(`+${hashOf(name)}`)
-  }
-
-  /** A time that Kafka Streams saves under this name. It is left out if there is no room. */
-  javaTime(name: string): SavedTime {
-    if (!this.#times.has(name)) this.#times.set(name, { value: this.committed.times.get(name) ?? -1 })
-    return this.#times.get(name)!
+  /** Returns the time of this kind and name, at first with its committed value. Errors: TopologyError. */
+  savedTime(kind: TimeKind, name: string): SavedTime {
+    const key = timeKeys[kind](name)
+    if (!this.#times.has(key)) this.#times.set(key, { value: this.committed.times.get(key) ?? -1 })
+    if (kind === "required" && [...this.#times.keys()].filter(isRequired).length > requiredTimesMax)
+      throw new TopologyError(
+        `a sub-topology has more than ${requiredTimesMax} windows, joins, buffers and schedules. Divide it with repartition()`,
+      )
+    return this.#times.get(key)!
   }
 
   /** The times for a commit, the most important first. */
   get savedTimes(): Map<string, number> {
     const times = [...this.#times].flatMap(([name, { value }]) => (value < 0 ? [] : [[name, value] as const]))
-    return new Map([...times.filter(([name]) => isOwn(name)), ...times.filter(([name]) => !isOwn(name))])
+    return new Map([...times.filter(([key]) => isRequired(key)), ...times.filter(([key]) => !isRequired(key))])
   }
 
   store<Store>(spec: StoreSpec<Store>): Store {

@@ -123,7 +123,10 @@ export function runProcessor(
       throw new TopologyError(
         `a schedule of the operator ${name} needs \`every\` of at least 1 ms, and the clock "stream" or "wall"`,
       )
-    const next = clock === "stream" ? task.time(`${name}#every${index}`) : { value: task.host.wallMs() + intervalMs }
+    const next =
+      clock === "stream"
+        ? task.savedTime("required", `${name}#every${index}`)
+        : { value: task.host.wallMs() + intervalMs }
     const run = (time: number): void => {
       const cause = message(null, null, Math.floor(time), noHeaders)
       runs.set(cause, punctuation)

@@ -33,7 +33,7 @@ const checkMsMax = 100
 export function debounce(step: Step, settings: BufferSettings, waitMs: number, clock: "wall" | "stream"): Processor {
   const { task } = step
   const held = new HeldUpdates(step, settings)
-  const time = task.time(`${settings.store.name}#`)
+  const time = task.savedTime("required", `${settings.store.name}#`)
   const release = (now: number): void => held.release((since) => since <= now - waitMs, true)
   const advance = (to: number): void => {
     time.value = Math.max(time.value, to)

@@ -46,7 +46,7 @@ export function joinTable(step: Step, lookup: Lookup, { keyOf, joiner, isLeft, g
 function delay(step: Step, { ms, store: spec, keys, values }: NonNullable<TableJoin["grace"]>, release: Processor) {
   const { task } = step
   const store = task.store(spec)
-  const time = task.time(`${spec.name}#`)
+  const time = task.savedTime("required", `${spec.name}#`)
   task.delays.push({ step, ms: () => ms })
   let sequence = 0
   const observe = (timestamp: number): void => {

@@ -28,7 +28,7 @@ export function windowedProcessors(
 ): Processor[] {
   const { task, counts } = step
   // Java saves the close time under the name of the store.
-  const sentUntil = isFinal ? task.javaTime(storeName) : undefined
+  const sentUntil = isFinal ? task.savedTime("kafkaStreams", storeName) : undefined
   const sendClosed = (closeTime: number, headers: Message["headers"]): void => {
     if (sentUntil === undefined || closeTime <= sentUntil.value) return
     const from = sentUntil.value < 0 ? 0 : sentUntil.value - closedAfterMs + 1
