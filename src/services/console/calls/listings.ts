@@ -72,8 +72,10 @@ type List = (clients: UserClients) => Promise<Listing<unknown>>
 const hadRows = perUser(() => new Set<List>())
 
 /**
+ * Returns true if the listing has no rows and has never had one for this user.
+ *
  * Call it before a request for a coordinator, which would create the coordinators' topic. That topic exists if a
- * listing has had a row. Errors: Problem 503 if it is unknown; ClientError.
+ * listing has had a row. Errors: Problem 503 if there is no row and a broker's list is missing; ClientError.
  */
 export async function hasNone(clients: UserClients, list: List): Promise<boolean> {
   if (hadRows(clients).has(list)) return false
