@@ -25,6 +25,11 @@ export class ClientError extends Error {
   stored: Stored | undefined
   /** For errors of `sendAll`: the result of each record, at its index. */
   declare results?: readonly SendResult[]
+  /**
+   * The option that the error is about. The message begins or ends with this name.
+   * @internal
+   */
+  declare option?: string
   constructor(
     /** Kafka's name of the error if a broker returned one. */
     readonly code: string,
@@ -184,6 +189,14 @@ export class ConfigError extends ClientError {
     super("INVALID_CONFIG", message, false)
   }
 }
+
+/** Sets `option` of an error. The property is not enumerable, so logs do not repeat the name. */
+export const aboutOption = <E extends ClientError>(option: string, error: E): E =>
+  Object.defineProperty(error, "option", { value: option })
+
+/** Returns the error for a wrong value of an option. */
+export const optionError = (option: string, problem: string): ConfigError =>
+  aboutOption(option, new ConfigError(`${option}: ${problem}`))
 
 /** The client, producer or consumer is closed. */
 export class ClosedError extends ClientError {

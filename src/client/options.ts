@@ -6,7 +6,7 @@
 import { type CompressionType, compressionTypes } from "../core/protocol/batch-header.js"
 import type { PeerAddress } from "../core/net/peer.js"
 import type { Until } from "./consumer/fetcher.js"
-import { ConfigError } from "./errors.js"
+import { ConfigError, optionError } from "./errors.js"
 import type { SecurityOptions } from "./security-options.js"
 
 /**
@@ -204,13 +204,11 @@ export function parseBootstrap(bootstrap: string | readonly string[] = `127.0.0.
   return named.map((text) => {
     const [, scheme, address] = /^(?:([^:/]*):\/\/)?(.*)$/.exec(text)!
     if (scheme !== undefined && scheme.toUpperCase() !== "PLAINTEXT")
-      throw new ConfigError(`bootstrap: "${text}": this client does not support ${scheme}, only PLAINTEXT`)
+      throw optionError("bootstrap", `"${text}": this client does not support ${scheme}, only PLAINTEXT`)
     const match = /^(?:\[([^\]]+)\]|([^:;[\]/\s]+))(?::(\d+))?$/.exec(address!)
     const port = Number(match?.[3] ?? defaultPort)
     if (match === null || port < 1 || port > 65535)
-      throw new ConfigError(
-        `bootstrap: "${text}" is not an address. Use host:port, for example localhost:${defaultPort}`,
-      )
+      throw optionError("bootstrap", `"${text}" is not an address. Use host:port, for example localhost:${defaultPort}`)
     return { host: match[1] ?? match[2]!, port }
   })
 }
@@ -225,7 +223,7 @@ export function numberOption(
 ): number {
   const chosen = value ?? fallback
   if (Number.isInteger(chosen) && chosen >= min && chosen <= max) return chosen
-  throw new ConfigError(`${name}: ${chosen} is not a whole number from ${min} to ${max}`)
+  throw optionError(name, `${chosen} is not a whole number from ${min} to ${max}`)
 }
 
 /** The largest number in the protocol: 2 GiB, or 24 days. */
@@ -244,7 +242,7 @@ export function limitOption(
 ): number {
   const chosen = value ?? fallback
   if (chosen >= min && (Number.isInteger(chosen) || chosen === Number.POSITIVE_INFINITY)) return Math.min(chosen, max)
-  throw new ConfigError(`${name}: ${chosen} is not a whole number of at least ${min}`)
+  throw optionError(name, `${chosen} is not a whole number of at least ${min}`)
 }
 
 /** Errors: ConfigError. */

@@ -2,7 +2,7 @@
 import { defaultDeadLetterTopic } from "../../core/config/letter-topics.js"
 import { isNotFound } from "../admin/routing.js"
 import type { ClientCore } from "../core.js"
-import { ConfigError } from "../errors.js"
+import { ConfigError, optionError } from "../errors.js"
 import { refuseUnknownOptions } from "../option-names.js"
 import { limitOption } from "../options.js"
 import type { Producer } from "../producer/producer.js"
@@ -66,7 +66,7 @@ export class DeadLetters {
     this.#group = groupOption(options.group)
     this.topic = options.deadLetterTopic ?? deadLetterTopicOf(this.#group)
     if (typeof this.topic !== "string" || this.topic === "")
-      throw new ConfigError("deadLetterTopic: it is not the name of a topic")
+      throw optionError("deadLetterTopic", "it is not the name of a topic")
     this.redriveGroup = redriveGroupOf(this.#group)
   }
 

@@ -3,7 +3,7 @@ import { letterTopicFor, type TopicDurability, weaknesses } from "../../core/con
 import type { Env } from "../../core/env/env.js"
 import type { Admin } from "../admin/admin.js"
 import type { NewTopic } from "../admin/topics.js"
-import { ClientError } from "../errors.js"
+import { aboutOption, ClientError } from "../errors.js"
 
 /**
  * With `log`, it warns about a topic that is less durable than `sources`.
@@ -23,7 +23,8 @@ export async function ensureDeadLetterTopic(
   if (error === undefined) return log && warnIfWeaker(admin, name, sources, signal, log)
   const what = `the dead-letter topic ${name} cannot be used: ${error.message.replace(/\.$/, "")}`
   if (error.retriable && !(isMissing && !mayCreate)) throw error
-  throw new ClientError(error.code, `${what}. Create it, or name another one in deadLetterTopic`, false, error)
+  const message = `${what}. Create it, or name another one in deadLetterTopic`
+  throw aboutOption("deadLetterTopic", new ClientError(error.code, message, false, error))
 }
 
 /** The `configs` of `topic` replace the derived ones. Returns the error. A topic that exists already is none. */

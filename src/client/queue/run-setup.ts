@@ -2,7 +2,7 @@
 import type { Env, Timer } from "../../core/env/env.js"
 import { queueAttemptsMax } from "../../core/protocol/messages/queue-definitions.js"
 import type { Admin } from "../admin/admin.js"
-import { BrokerError, ConfigError } from "../errors.js"
+import { BrokerError, optionError } from "../errors.js"
 import type { QueueDefiner } from "./define-queue.js"
 import { readGroupSettings } from "./group-settings.js"
 
@@ -34,7 +34,7 @@ export class Attempts {
   async start(signal: AbortSignal, definer: QueueDefiner): Promise<void> {
     const { env, group, wanted } = this
     if (wanted !== undefined && wanted > queueAttemptsMax)
-      throw new ConfigError(`retry.attempts: ${wanted} is more than ${queueAttemptsMax}`)
+      throw optionError("retry.attempts", `${wanted} is more than ${queueAttemptsMax}`)
     if (wanted !== undefined && (await definer.define({ attempts: wanted })) !== undefined) return
     const limit = await this.#limit(signal).catch((error: unknown) => {
       if (!(error instanceof BrokerError) || error.retriable) throw error
@@ -44,8 +44,9 @@ export class Attempts {
     })
     if (limit === undefined || signal.aborted) return
     if (wanted !== undefined && wanted >= limit)
-      throw new ConfigError(
-        `retry.attempts: ${wanted} is not below ${limitSetting} = ${limit} of the group ${group}, so brokers could give up a record that is not in the dead-letter topic. Use at most ${limit - 1}, or raise the setting`,
+      throw optionError(
+        "retry.attempts",
+        `${wanted} is not below ${limitSetting} = ${limit} of the group ${group}, so brokers could give up a record that is not in the dead-letter topic. Use at most ${limit - 1}, or raise the setting`,
       )
     this.count = Math.min(this.count, limit - 1)
     signal.addEventListener("abort", () => this.#timer?.cancel(), { once: true })

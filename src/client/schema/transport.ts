@@ -1,7 +1,7 @@
 /** Sends the requests of the registry client by HTTP, with credentials, time limits, retries and several addresses. */
 import type { Env, NetworkError, WebMethod } from "../../core/env/env.js"
 import { backoffMs, pause } from "../../core/env/waiting.js"
-import { ConfigError } from "../errors.js"
+import { ConfigError, optionError } from "../errors.js"
 import { refuseUnknownOptions } from "../option-names.js"
 import { checkTls, type TlsOptions } from "../security-options.js"
 import { isRetriableStatus, SchemaRegistryError } from "./errors.js"
@@ -56,7 +56,7 @@ const basic = (username: string, password: string): string =>
 /** Errors: ConfigError, which does not repeat the address, because it may contain a password. */
 export function registryAddresses(urls: RegistryOptions["url"]): Address[] {
   const texts = [urls].flat().flatMap((text) => String(text).split(/,\s*(?=https?:)/i))
-  const wrong = new ConfigError("registry: give an http or https address, such as http://127.0.0.1:8082")
+  const wrong = optionError("registry", "give an http or https address, such as http://127.0.0.1:8082")
   if (texts.length === 0) throw wrong
   return texts.map((text) => {
     try {
@@ -74,8 +74,8 @@ function check(options: RegistryOptions): void {
   refuseUnknownOptions("schema registry", options)
   const { username, password, token, tls, timeoutMs = defaults.timeoutMs, retries = defaults.retries } = options
   if ((username === undefined) !== (password === undefined))
-    throw new ConfigError("registry: give both username and password")
-  if (username !== undefined && token !== undefined) throw new ConfigError("registry: give a password or a token")
+    throw optionError("registry", "give both username and password")
+  if (username !== undefined && token !== undefined) throw optionError("registry", "give a password or a token")
   if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > timeoutMsMax)
     throw new ConfigError(`timeoutMs: give a whole number from 1 to ${timeoutMsMax}`)
   if (!Number.isInteger(retries) || retries < 0 || retries > retriesMax)
@@ -102,7 +102,7 @@ export function webTransport(
   options: RegistryOptions,
 ): RegistryTransport {
   check(options)
-  if (web === undefined) throw new ConfigError("registry: the simulated network has no HTTP")
+  if (web === undefined) throw optionError("registry", "the simulated network has no HTTP")
   const { tls, timeoutMs = defaults.timeoutMs, retries = defaults.retries } = options
   const addresses = registryAddresses(options.url)
   /** The address that has answered last. */

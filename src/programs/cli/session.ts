@@ -90,16 +90,31 @@ export async function runToExitCode(
   }
 }
 
-/** Errors of the client name its options. Here they become flags. */
-export const reasonOf = (error: unknown): string =>
-  withSecurityAdvice(error instanceof ClientError ? error.code : "", (error as Error).message)
-    .replace(/^bootstrap:/, "--bootstrap-server:")
-    .replace(/^retry\.attempts:/, "--attempts:")
-    .replace(/^deadLetterTopic:|(?<=another one )in deadLetterTopic$/, (name) =>
-      name.replace("deadLetterTopic", "--dead-letter-topic"),
-    )
-    .replace(/^registry:/, "--registry:")
-    .replace(/, but (none is|TLS is not) configured$/, "$&; set security.protocol in the file of --command-config")
+/** The flags that set options of the client. */
+const flagsByOption: ReadonlyMap<string, string> = new Map([
+  ["bootstrap", "--bootstrap-server"],
+  ["retry.attempts", "--attempts"],
+  ["deadLetterTopic", "--dead-letter-topic"],
+  ["registry", "--registry"],
+])
+
+/** Only the text shows this case, because it also arrives inside other errors and in the reports of brokers. */
+const lacksSecurity = /, but (none is|TLS is not) configured$/
+
+/** Returns the message of an error for the user of a command: with advice, and with a flag in place of an option. */
+export function reasonOf(error: unknown): string {
+  const { code = "", option } = error instanceof ClientError ? error : {}
+  const message = withSecurityAdvice(code, (error as Error).message)
+  if (lacksSecurity.test(message)) return `${message}; set security.protocol in the file of --command-config`
+  return option === undefined ? message : withFlag(message, option)
+}
+
+/** Replaces the name of the option, at the start or the end of the message, with its flag if it has one. */
+function withFlag(message: string, option: string): string {
+  const flag = flagsByOption.get(option) ?? option
+  if (message.startsWith(option)) return flag + message.slice(option.length)
+  return message.endsWith(option) ? message.slice(0, -option.length) + flag : message
+}
 
 export { say }
 

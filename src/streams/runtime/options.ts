@@ -1,7 +1,7 @@
 /** Declares the options of a stream application, checks them and adds the defaults. */
 import { closestName } from "../../core/base/closest-name.js"
 import { isValidTopicName } from "../../core/base/ids.js"
-import { ConfigError } from "../../client/errors.js"
+import { ConfigError, optionError } from "../../client/errors.js"
 import { clientOptionNames, refuseUnknownOptions } from "../../client/option-names.js"
 import {
   type ClientOptions,
@@ -229,7 +229,7 @@ function choice<const T extends string>(name: string, value: T | undefined, allo
 
 function topicName(name: string, value: unknown): void {
   if (typeof value === "string" && isValidTopicName(value)) return
-  throw new ConfigError(`${name}: ${JSON.stringify(value)} is not a name of letters, digits, ".", "_" and "-"`)
+  throw optionError(name, `${JSON.stringify(value)} is not a name of letters, digits, ".", "_" and "-"`)
 }
 
 function endpointOf(text: string | undefined): Endpoint | undefined {

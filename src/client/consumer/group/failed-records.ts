@@ -7,7 +7,7 @@
  */
 import type { Env } from "../../../core/env/env.js"
 import { backoffMs } from "../../../core/env/waiting.js"
-import { ClientError, ConfigError } from "../../errors.js"
+import { ClientError, ConfigError, optionError } from "../../errors.js"
 import { refuseUnknownOptions } from "../../option-names.js"
 import { limitOption } from "../../options.js"
 import type { Producer } from "../../producer/producer.js"
@@ -85,10 +85,9 @@ export class FailedRecords {
   }
 
   #checked(topic: string): string {
-    if (typeof topic !== "string" || topic === "")
-      throw new ConfigError("deadLetterTopic: it is not the name of a topic")
+    if (typeof topic !== "string" || topic === "") throw optionError("deadLetterTopic", "it is not the name of a topic")
     if (this.parts.topics.includes(topic))
-      throw new ConfigError(`deadLetterTopic: the group reads ${topic}, so a record would fail again and again`)
+      throw optionError("deadLetterTopic", `the group reads ${topic}, so a record would fail again and again`)
     return topic
   }
 
