@@ -12,6 +12,7 @@
 import type { Env } from "../../core/env/env.js"
 import type { PeerAddress } from "../../core/net/peer.js"
 import type { BrokerConnection } from "../broker-connection.js"
+import { type Capabilities, clusterCapabilities } from "../capabilities.js"
 import type { Cluster } from "../cluster.js"
 import { ClosedError } from "../errors.js"
 import * as acls from "./acls.js"
@@ -49,11 +50,17 @@ type Method<A extends unknown[], R> = (routing: Routing, ...rest: A) => Promise<
 export class Admin {
   readonly #routing: Routing
   readonly #countLetters: CountLetters | undefined
+  #capabilities: Capabilities | undefined
   #isClosed = false
 
   constructor(env: Env, cluster: Cluster, options: AdminOptions) {
     this.#countLetters = options.countLetters
     this.#routing = new Routing(env, cluster, options.timeoutMs)
+  }
+
+  #openRouting(): Routing {
+    if (this.#isClosed) throw new ClosedError("the admin")
+    return this.#routing
   }
 
   #method<A extends unknown[], R>(run: Method<A, R>): (...rest: A) => Promise<R> {
@@ -222,10 +229,10 @@ export class Admin {
   // Mirrors
 
   /** The exact mirrors that copy other clusters into this one. Only Ottla's brokers support them. */
-  readonly mirrors = new ExactMirrors(() => {
-    if (this.#isClosed) throw new ClosedError("the admin")
-    return this.#routing
-  })
+  readonly mirrors = new ExactMirrors(
+    () => this.#openRouting(),
+    () => this.capabilities(),
+  )
 
   // Recovery. Only Ottla's brokers support these requests.
 
@@ -252,6 +259,15 @@ export class Admin {
    */
   get cluster(): Cluster {
     return this.#routing.cluster
+  }
+
+  /**
+   * Returns what the cluster can do. The first answer is kept.
+   * @internal
+   */
+  async capabilities(): Promise<Capabilities> {
+    this.#capabilities ??= await clusterCapabilities(this.#openRouting(), this.#routing.begin())
+    return this.#capabilities
   }
 
   /** Further calls are refused. The connections belong to the client and stay open. */

@@ -3,8 +3,8 @@ import { byTopic } from "../../core/base/group-by.js"
 import { resultWithin } from "../../core/env/waiting.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
-import { describeCluster } from "../../core/protocol/messages/describe-cluster.js"
 import { describeJobs as describeApi } from "../../core/protocol/messages/queue-jobs.js"
+import { brokerCapabilities } from "../capabilities.js"
 import { BrokerError, ClientError } from "../errors.js"
 import { describeDeliveries } from "./deliveries.js"
 import { type Call, type CallOptions, type ItemOutcome, outcome, type Routing } from "./routing.js"
@@ -40,8 +40,7 @@ export async function describeJobs(
   const topicIds = new Map<string | null, string>()
   const places = await listShareGroupOffsets(routing, groupId, options)
   await routing.one(call, async () => {
-    const question = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false, asksForLoad: true }
-    const { hasQueues } = await routing.any(describeCluster, question, call)
+    const { hasQueues } = await brokerCapabilities(routing, call)
     if (!hasQueues) throw new BrokerError(Errors.UNSUPPORTED_VERSION, what, "these brokers do not count jobs")
     const { topics } = await routing.topics([...byTopic(places).keys()], call)
     for (const { name, topicId } of topics) topicIds.set(name, topicId)

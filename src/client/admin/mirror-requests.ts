@@ -3,35 +3,19 @@ import { zeroUuid } from "../../core/base/ids.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
 import { alterMirror, mirrorActions } from "../../core/protocol/messages/alter-mirror.js"
-import { describeCluster } from "../../core/protocol/messages/describe-cluster.js"
 import { describeMirrors } from "../../core/protocol/messages/describe-mirrors.js"
+import { brokerCapabilities } from "../capabilities.js"
 import { BrokerError, ClientError } from "../errors.js"
 import { withSchemasApart } from "./mirror-gate.js"
 import { type MirrorDescription, type MirroredPartition, type MirrorSummary, mirrorStates } from "./mirror-types.js"
 import { type Call, outcome, type Result, type Routing } from "./routing.js"
 
-const question = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false, asksForLoad: true }
-
-/** Apache Kafka closes the connection after an unknown API key, so this must be asked first. */
-export const isOttla = (routing: Routing, call: Call): Promise<boolean> =>
-  routing
-    .one(call, async () => {
-      const answer = await routing.any(describeCluster, question, call)
-      return outcome(answer.errorCode, "the cluster", answer.describesLoad, answer.errorMessage)
-    })
-    .catch((error: unknown) => {
-      if (error instanceof BrokerError && error.errorCode === Errors.UNSUPPORTED_VERSION) return false
-      throw error
-    })
-
 /** Errors: BrokerError if a broker that responds is too old to refuse writes to a mirrored or read-only topic. */
 export async function requireMirroring(routing: Routing, call: Call): Promise<void> {
   const { brokers } = await routing.one(call, async () => ({ value: await routing.topics([], call) }))
   const brief = routing.begin({ timeoutMs: brokerWaitMsMax, signal: call.signal })
-  const asked = await Promise.allSettled(
-    brokers.map(({ nodeId }) => routing.node(nodeId, describeCluster, question, brief)),
-  )
-  const older = brokers[asked.findIndex((each) => each.status === "fulfilled" && !each.value.describesLoad)]
+  const asked = await Promise.allSettled(brokers.map(({ nodeId }) => brokerCapabilities(routing, brief, nodeId)))
+  const older = brokers[asked.findIndex((each) => each.status === "fulfilled" && !each.value.hasExactMirrors)]
   if (older === undefined) return
   const why = `broker ${older.nodeId} has no mirroring, and would accept writes to the topics. Upgrade it first`
   throw new BrokerError(Errors.UNSUPPORTED_VERSION, "exact mirrors", why)

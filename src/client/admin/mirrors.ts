@@ -3,6 +3,7 @@ import { backoffMs } from "../../core/env/waiting.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
 import { syncMirror, syncSteps } from "../../core/protocol/messages/sync-mirror.js"
+import type { Capabilities } from "../capabilities.js"
 import { BrokerError, ClientError, ConfigError, ConnectionError, TimeoutError } from "../errors.js"
 import {
   type ComparisonRequest,
@@ -15,7 +16,6 @@ import {
 } from "./mirror-gate.js"
 import {
   changeMirror,
-  isOttla,
   type MirrorChange,
   mirrorMetadata,
   requireMirroring,
@@ -74,17 +74,17 @@ function checkPatterns(settings: Readonly<Record<string, string | null>>): void 
 /** Errors: as for the admin client; ClientError with the code MIRROR_NOT_FOUND; TimeoutError with what is missing. */
 export class ExactMirrors implements ComparingMirrors {
   readonly #routing: () => Routing
-  #isOttla: boolean | undefined
+  readonly #capabilities: () => Promise<Capabilities>
 
   /** @internal */
-  constructor(routing: () => Routing) {
+  constructor(routing: () => Routing, capabilities: () => Promise<Capabilities>) {
     this.#routing = routing
+    this.#capabilities = capabilities
   }
 
   /** False: the cluster is not Ottla, and all other calls are refused. */
   async isSupported(): Promise<boolean> {
-    this.#isOttla ??= await isOttla(this.#routing(), this.#routing().begin())
-    return this.#isOttla
+    return (await this.#capabilities()).hasExactMirrors
   }
 
   async #begin({ timeoutMs, signal }: MirrorSelection = {}): Promise<Call> {

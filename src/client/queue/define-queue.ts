@@ -7,10 +7,10 @@
 import { pause } from "../../core/env/waiting.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
-import { describeCluster } from "../../core/protocol/messages/describe-cluster.js"
 import { defineQueue as defineApi, queueAttemptsMax } from "../../core/protocol/messages/queue-definitions.js"
 import { outcome, Routing } from "../admin/routing.js"
 import { inBackground } from "../background.js"
+import { brokerCapabilities } from "../capabilities.js"
 import type { Cluster } from "../cluster.js"
 import { BrokerError, ClientError, ConnectionError } from "../errors.js"
 
@@ -62,10 +62,9 @@ export async function defineQueue(
     keepsIsolation: keepsIsolation === true,
   }
   const what = `the queue ${groupId}`
-  const question = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false, asksForLoad: true }
   const [result] = await routing.byCoordinator([{ groupId }], call, async (nodeId) => {
     // Other brokers close the connection after an unknown API key.
-    const { hasQueues } = await routing.node(nodeId, describeCluster, question, call)
+    const { hasQueues } = await brokerCapabilities(routing, call, nodeId)
     if (!hasQueues) throw new BrokerError(Errors.UNSUPPORTED_VERSION, what)
     const answer: ResponseOf<typeof defineApi> = await routing.node(nodeId, defineApi, request, call).catch(asStopped)
     return [outcome(answer.errorCode, what, { ...answer, nodeId })]

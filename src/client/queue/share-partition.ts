@@ -36,7 +36,10 @@ export class SharePartition {
   isAssigned = false
   /** The broker's session contains it. */
   isInSession = false
-  /** The broker treats the group as a queue, and has SettleJobs. */
+  /**
+   * The broker treats the group as a queue, and has SettleJobs. Each response with records says so anew: leaders differ
+   * during an upgrade, and a group can become a queue while its workers run.
+   */
   isQueue = false
   /** By their first offset. */
   readonly locks = new Map<number, Lock>()

@@ -49,7 +49,7 @@ export async function warningsOf(admin: Admin, state: ClusterState): Promise<str
 
 async function tieredProblems(admin: Admin, { partitions }: ClusterState): Promise<string[]> {
   const names = new Set(partitions.map(({ topic }) => topic))
-  if (!names.has(remoteMetadataTopic) || !(await admin.mirrors.isSupported())) return []
+  if (!names.has(remoteMetadataTopic) || !(await admin.capabilities()).describesRemoteLogs) return []
   const options = { timeoutMs: brokerTimeoutMs }
   const asked = [...names].map((name) => ({ type: "topic" as const, name, keys: ["remote.storage.enable"] }))
   const tiered = new Set(

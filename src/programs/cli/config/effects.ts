@@ -24,6 +24,6 @@ export async function sayEffects(
   const remarks = changes.flatMap(({ name }) => remarkOn(configEntry(type, name), isRefused) ?? [])
   if (remarks.length === 0) return
   // A failure of this request must not fail the command.
-  const isOttla = await admin.mirrors.isSupported().catch(() => false)
-  if (isOttla) for (const remark of remarks) say(remark)
+  const capabilities = await admin.capabilities().catch(() => undefined)
+  if (capabilities?.isOttla) for (const remark of remarks) say(remark)
 }

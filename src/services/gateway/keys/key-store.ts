@@ -3,6 +3,7 @@
  * SyncKey, they go to a topic. If the caller may not use that, they stay in the memory of this gateway.
  */
 import { createHash } from "node:crypto"
+import { askAgainMs, CapabilityWatch } from "../../../client/capabilities.js"
 import type { Cluster, Lane } from "../../../client/cluster.js"
 import { BrokerError } from "../../../client/errors.js"
 import { coordinatorPartition } from "../../../core/base/coordinator-key.js"
@@ -10,16 +11,12 @@ import { keyLifeMs, type KeyRequest, type KeyResponse, type KeyTable } from "../
 import { checkKey, tooManyKeys } from "../../../core/http/idempotency.js"
 import { Problem } from "../../../core/http/problem.js"
 import { Errors } from "../../../core/protocol/errors.js"
-import { describeCluster } from "../../../core/protocol/messages/describe-cluster.js"
 import { syncKey } from "../../../core/protocol/messages/sync-key.js"
 import { inDoubt, KeyHistory } from "./key-history.js"
 import { gatewayKeyBytesMax, type KeyLog, keyLogTopic } from "./key-log.js"
 import type { KeyTopic } from "./key-topic.js"
 import { askBroker, stepMsMax, withRetries } from "./retries.js"
 
-/** Brokers without SyncKey are asked again after this time, because they may have been upgraded. */
-const unsupportedMs = 10_000
-const supportTimeoutMs = 2_000
 const localWarning =
   `the topic ${keyLogTopic} cannot be used, so an idempotency key holds only at this gateway and until its ` +
   "restart. Send a repeated request to the same gateway"
@@ -42,9 +39,8 @@ async function historyOf(sync: Sync, isLocal = false): Promise<KeyHistory> {
 
 export class KeyStore {
   readonly #lane: Lane
+  readonly #syncKey: CapabilityWatch
   #leaders: readonly number[] = []
-  #isSupported: Promise<boolean> | undefined
-  #supportKnownUntilMs = 0
   #hasWarned = false
 
   constructor(
@@ -55,6 +51,7 @@ export class KeyStore {
     private readonly identity: string,
   ) {
     this.#lane = cluster.ownLane()
+    this.#syncKey = new CapabilityWatch(cluster, "hasSyncKey")
   }
 
   /** Reads what earlier requests with the key have done. Errors: Problem. */
@@ -68,7 +65,7 @@ export class KeyStore {
     }
   }
 
-  /** A key stays where it has begun. */
+  /** Chooses the place of a key, once for a request, and reads its history. A key stays where it has begun. */
   async #open(key: string): Promise<KeyHistory> {
     const { cluster, topic } = this
     const { local, log } = this.shared
@@ -77,7 +74,7 @@ export class KeyStore {
     const inTopic: Sync = (request) => log.sync(topic, { ...request, key: ownKey })
     for (const record of local.expired()) local.replay(record)
     if (local.has(ownKey)) return historyOf(here, true)
-    if (await withRetries(cluster, () => this.#support())) {
+    if (await withRetries(cluster, () => this.#syncKey.isEverywhere())) {
       const earlier = (await this.#mayBeInTopic(ownKey)) ? await historyOf(inTopic) : undefined
       if (earlier?.isEmpty === false) return earlier
       return historyOf((request) => withRetries(cluster, () => this.#sync({ ...request, key })))
@@ -94,7 +91,7 @@ export class KeyStore {
   async #mayBeInTopic(key: string): Promise<boolean> {
     const { shared, cluster, topic } = this
     const nowMs = cluster.env.clock.monotonicMs()
-    shared.topicUsedUntilMs = Math.min(shared.topicUsedUntilMs, nowMs + unsupportedMs + keyLifeMs)
+    shared.topicUsedUntilMs = Math.min(shared.topicUsedUntilMs, nowMs + askAgainMs + keyLifeMs)
     if (nowMs >= shared.topicUsedUntilMs) return false
     if (await withRetries(cluster, () => topic.isReadable())) await shared.log.catchUp(topic.lookup)
     return shared.log.has(key)
@@ -118,7 +115,7 @@ export class KeyStore {
     const response = await asked.catch((error: unknown) => {
       this.#leaders = []
       // The broker may have returned to an older version.
-      this.#supportKnownUntilMs = Math.min(this.#supportKnownUntilMs, cluster.env.clock.monotonicMs() + stepMsMax)
+      this.#syncKey.expireWithin(stepMsMax)
       throw error
     })
     if (response.errorCode === Errors.NONE) return response
@@ -128,38 +125,6 @@ export class KeyStore {
     const isStuck = response.leaders[coordinatorPartition(request.key, response.leaders.length)] === leader
     this.#leaders = isStuck ? [] : response.leaders
     throw new BrokerError(response.errorCode, "the Idempotency-Key")
-  }
-
-  #support(): Promise<boolean> {
-    const nowMs = this.cluster.env.clock.monotonicMs()
-    if (this.#isSupported !== undefined && nowMs < this.#supportKnownUntilMs) return this.#isSupported
-    this.#supportKnownUntilMs = Number.POSITIVE_INFINITY
-    this.#isSupported = this.#askSupport()
-    this.#isSupported.then(
-      (isSupported) => {
-        if (!isSupported) this.#supportKnownUntilMs = nowMs + unsupportedMs
-      },
-      () => {
-        this.#isSupported = undefined
-      },
-    )
-    return this.#isSupported
-  }
-
-  /** Only a response counts as no. A broker that closes the connection may have crashed. */
-  async #askSupport(): Promise<boolean> {
-    const { cluster } = this
-    const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false, asksForLoad: true }
-    const first = await cluster.askAny(describeCluster, request, undefined, "admin").catch((error: unknown) => {
-      if (!(error instanceof BrokerError) || error.errorCode !== Errors.UNSUPPORTED_VERSION) throw error
-    })
-    // Every broker that has queues has SyncKey.
-    if (first?.hasQueues !== true) return false
-    cluster.learn(first.brokers.map((broker) => ({ ...broker, nodeId: broker.brokerId })))
-    const answers = await Promise.allSettled(
-      first.brokers.map(({ brokerId }) => cluster.ask(brokerId, describeCluster, request, supportTimeoutMs, "admin")),
-    )
-    return answers.every((answer) => answer.status === "rejected" || answer.value.hasQueues)
   }
 }
 

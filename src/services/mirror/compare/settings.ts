@@ -102,7 +102,7 @@ export async function compareTopicSettings(
   const isExcluded = matching(patternsOf(mirrorText(subject.settings, "mirror.topic.properties.exclude")))
   const replaced = ownedSettings().filter((name) => !name.startsWith("retention."))
   // Ottla shows the settings of validation only where they are set. Apache Kafka does not have them.
-  const isOttla = await subject.destination.mirrors.isSupported()
+  const { isOttla } = await subject.destination.capabilities()
   const later = new Set<string>()
   const cleanups = new Map<TopicPair, Cleanup>()
   for await (const [topic, both] of readBoth(comparing, "topic", topics, (each, side) => each[side].name)) {

@@ -1,6 +1,7 @@
 /** Finds the source's new topics and partitions, and notices topics that the source has deleted or created again. */
 import { zeroUuid } from "../../../core/base/ids.js"
-import { isOttla, mirrorMetadata, type TopicChange } from "../../../client/admin/mirror-requests.js"
+import { mirrorMetadata, type TopicChange } from "../../../client/admin/mirror-requests.js"
+import { clusterCapabilities } from "../../../client/capabilities.js"
 import { type NameFilter, patternsOf, topicFilter } from "../../../client/admin/mirror-rules.js"
 import { mirrorText } from "../../../core/config/mirror-configs.js"
 import { activeMirrorOf, mirrorByName, topicMirror } from "../../../broker/metadata/mirrors.js"
@@ -199,7 +200,7 @@ async function readChains(
   isRequired: boolean,
 ): Promise<Map<string, readonly string[]>> {
   try {
-    if (!(await isOttla(routing, routing.begin()))) return new Map()
+    if (!(await clusterCapabilities(routing, routing.begin())).hasExactMirrors) return new Map()
     const found = await mirrorMetadata(routing, routing.begin(), { mirrors: null, topics })
     return new Map(found.topics.map(({ name, chain }) => [name, chain]))
   } catch (error) {
