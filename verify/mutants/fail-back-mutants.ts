@@ -9,17 +9,29 @@ const mutant = (name: string, story: string, file: string, find: string, replace
   story,
 })
 
-const again = "replication/mirror/copy-again"
-const groups = "mirror/exact/fail-back-groups"
+const again = "broker/replication/mirror/copy-again"
+const groups = "services/mirror/exact/fail-back-groups"
 
 export const failBackMutants: readonly Mutant[] = [
-  mutant("follows the source's start", "trim", "replication/mirror/copying", " || topic.isFailBack", ""),
-  mutant("takes the source's retention", "retention", "controller/rules/mirrors-topics", "!entry.isFailBack", "true"),
+  mutant("follows the source's start", "trim", "broker/replication/mirror/copying", " || topic.isFailBack", ""),
+  mutant(
+    "takes the source's retention",
+    "retention",
+    "broker/controller/rules/mirrors-topics",
+    "!entry.isFailBack",
+    "true",
+  ),
   mutant("trusts a compacted log", "table", again, "if (mayBeCompactedBeyond(log, commonEnd))", "if (false)"),
   mutant("leaves out trimmed records", "trim", again, "sourceStart < log.logStartOffset", "false"),
-  mutant("copies again without saving", "table", "replication/mirror/alignment", " || topic.isFailBack", ""),
-  mutant("keeps the registry's state", "schema", "registry/reader", "replica.leaderEpoch = found.leaderEpoch", ""),
-  mutant("keeps revoked ACLs", "acl", "mirror/exact/fail-back", "await adoptAcls(run, names);", ""),
+  mutant("copies again without saving", "table", "broker/replication/mirror/alignment", " || topic.isFailBack", ""),
+  mutant(
+    "keeps the registry's state",
+    "schema",
+    "services/registry/reader",
+    "replica.leaderEpoch = found.leaderEpoch",
+    "",
+  ),
+  mutant("keeps revoked ACLs", "acl", "services/mirror/exact/fail-back", "await adoptAcls(run, names);", ""),
   mutant(
     "forgets groups with members",
     "member",

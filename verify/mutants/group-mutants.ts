@@ -9,7 +9,7 @@ import type { Mutant, MutantEdit } from "./mutants.js"
 const several = (name: string, ...edits: readonly MutantEdit[]): Mutant => ({ name, edits, workload: "groups" })
 
 const one = (name: string, file: string, find: string, replace: string): Mutant =>
-  several(name, { file: `coordinator/${file}`, find, replace })
+  several(name, { file: `broker/coordinator/${file}`, find, replace })
 
 export const groupMutants: readonly Mutant[] = [
   one(

@@ -4,7 +4,7 @@ import type { Mutant } from "./mutants.js"
 const one = (name: string, file: string, find: string, replace = ""): Mutant => ({
   name: `journal: ${name}`,
   workload: "journal",
-  edits: [{ file: `storage/${file}.js`, find, replace }],
+  edits: [{ file: `broker/storage/${file}.js`, find, replace }],
 })
 
 export const journalMutants: readonly Mutant[] = [

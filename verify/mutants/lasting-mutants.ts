@@ -8,10 +8,15 @@ const one = (name: string, file: string, find: string, replace: string): Mutant 
 })
 
 export const lastingMutants: readonly Mutant[] = [
-  one("a full controller stays", "raft/leading", "!this.node.log.takesAppends", "false"),
-  one("a full follower stays in sync", "node/broker-faults", "exhaustedLogDirs.push(directoryId)", "void 0"),
-  one("broken links are not reported", "node/broken-links", "unreachable.add(brokerId)", "void 0"),
-  one("a broker without metadata keeps its clients", "node/parts/fault-watch", "outdatedMetadata.check()", "void 0"),
+  one("a full controller stays", "broker/raft/leading", "!this.node.log.takesAppends", "false"),
+  one("a full follower stays in sync", "programs/node/broker-faults", "exhaustedLogDirs.push(directoryId)", "void 0"),
+  one("broken links are not reported", "programs/node/broken-links", "unreachable.add(brokerId)", "void 0"),
+  one(
+    "a broker without metadata keeps its clients",
+    "programs/node/parts/fault-watch",
+    "outdatedMetadata.check()",
+    "void 0",
+  ),
   one(
     "health ignores the nodes",
     "client/admin/diagnosis/cluster-health",

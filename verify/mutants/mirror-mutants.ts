@@ -6,7 +6,7 @@
 import type { Mutant, MutantEdit } from "./mutants.js"
 
 const edit = (file: string, find: string, replace: string): MutantEdit => ({
-  file: file.includes("/") ? `${file}.js` : `replication/mirror/${file}.js`,
+  file: file.includes("/") ? `${file}.js` : `broker/replication/mirror/${file}.js`,
   find,
   replace,
 })
@@ -63,7 +63,7 @@ export const mirrorMutants: readonly Mutant[] = [
     "gives local records the epochs that the old source uses too",
     failBack,
     edit(
-      "controller/rules/mirrors-topics",
+      "broker/controller/rules/mirrors-topics",
       "partition.leaderEpoch + stopIncrement(clusterId)",
       "partition.leaderEpoch + 1",
     ),
@@ -72,12 +72,12 @@ export const mirrorMutants: readonly Mutant[] = [
   mutant(
     "keeps the producers of the source after the stop",
     "",
-    edit("storage/log", "this.#common.producers.reset()", "[]"),
+    edit("broker/storage/log", "this.#common.producers.reset()", "[]"),
   ),
   mutant(
     "forgets the reset of the producers in a recovery",
     "",
-    edit("storage/producer-snapshots", "isProducerReset(bytes, at) && ", "false && "),
+    edit("broker/storage/producer-snapshots", "isProducerReset(bytes, at) && ", "false && "),
   ),
   mutant(
     "leaves transactions open at the stop",
@@ -96,12 +96,12 @@ export const mirrorMutants: readonly Mutant[] = [
   mutant(
     "accepts writes while it copies",
     "",
-    edit("broker/api/produce", "writeRefusal(this.services.image(), topic.topicId, index)", "void 0"),
+    edit("broker/requests/api/produce", "writeRefusal(this.services.image(), topic.topicId, index)", "void 0"),
   ),
   mutant(
     "takes a gap for an incomplete write after a restart",
     "deletion",
-    edit("replication/partition", "return this.#logWithGaps === this.#log;", "return true;"),
+    edit("broker/replication/partition", "return this.#logWithGaps === this.#log;", "return true;"),
   ),
   mutant(
     "drops its records when it is behind the source's retention",
@@ -121,6 +121,6 @@ export const mirrorMutants: readonly Mutant[] = [
   mutant(
     "copies a group's offset beyond the end of the log",
     '"hasGroup":true',
-    edit("mirror/offset-decision", "Math.max(start, Math.min(end, source))", "source"),
+    edit("services/mirror/offset-decision", "Math.max(start, Math.min(end, source))", "source"),
   ),
 ]

@@ -12,7 +12,7 @@ const mutant = (name: string, story: string, file: string, find: string, replace
 const any = "story"
 const faults = '"faultChance":0.15'
 const window = "delivery-window"
-const shard = "coordinator/share/state-shard"
+const shard = "broker/coordinator/share/state-shard"
 
 export const shareMutants: readonly Mutant[] = [
   mutant("does not store acquisitions", faults, window, "this.#store(run, stored.available, 0 - lock.keepMs);", ""),

@@ -6,7 +6,7 @@
 import type { Mutant, MutantEdit } from "./mutants.js"
 
 const edit = (file: string, find: string, replace: string): MutantEdit => ({
-  file: file.includes("/") ? `${file}.js` : `replication/tiered/${file}.js`,
+  file: file.includes("/") ? `${file}.js` : `broker/replication/tiered/${file}.js`,
   find,
   replace,
 })
@@ -21,7 +21,7 @@ const mutant = (name: string, story: string, ...edits: MutantEdit[]): Mutant => 
 
 const transactions = '"hasTransactions":true'
 const storeFaults = '"hasStoreFaults":true'
-const cleanup = "coordinator/tiered/object-cleanup"
+const cleanup = "broker/coordinator/tiered/object-cleanup"
 
 export const tieredMutants: readonly Mutant[] = [
   mutant(
@@ -50,7 +50,7 @@ export const tieredMutants: readonly Mutant[] = [
     "keeps what is not copied beyond the total retention (KAFKA-19952)",
     "refusing-store",
     edit(
-      "storage/segment-deletion",
+      "broker/storage/segment-deletion",
       "retentionBytes: config.retentionBytes",
       "retentionBytes: config.remoteStorage ? -1 : config.retentionBytes",
     ),
@@ -67,7 +67,7 @@ export const tieredMutants: readonly Mutant[] = [
   mutant(
     "downloads again after a fetch has timed out",
     "slow-store",
-    edit("storage/tiered/object-reader", "const known = this.#trailers.get(key);", "const known = undefined;"),
+    edit("broker/storage/tiered/object-reader", "const known = this.#trailers.get(key);", "const known = undefined;"),
   ),
   mutant(
     "forgets interrupted uploads",
@@ -102,7 +102,7 @@ export const tieredMutants: readonly Mutant[] = [
   mutant(
     "returns downloaded bytes without their checksums",
     storeFaults,
-    edit("storage/tiered/object-reader", "if (index.matches(range, bytes))", "if (true)"),
+    edit("broker/storage/tiered/object-reader", "if (index.matches(range, bytes))", "if (true)"),
   ),
   mutant(
     "says that an unreadable offset is out of range",
@@ -118,33 +118,33 @@ export const tieredMutants: readonly Mutant[] = [
   mutant(
     "starts a new replica without the state of the producers",
     "new-disk",
-    edit("storage/log-truncation", "writeSnapshot(disk, common.path, offset, producers)", "Promise.resolve()"),
-    edit("storage/log-truncation", "this.#reloadProducers([offset])", "this.#reloadProducers([])"),
+    edit("broker/storage/log-truncation", "writeSnapshot(disk, common.path, offset, producers)", "Promise.resolve()"),
+    edit("broker/storage/log-truncation", "this.#reloadProducers([offset])", "this.#reloadProducers([])"),
   ),
   mutant(
     "starts the log at its first file after a restart",
     "plain",
-    edit("storage/open-log", "isTiered ? this.options.logStartOffset : start", "start"),
+    edit("broker/storage/open-log", "isTiered ? this.options.logStartOffset : start", "start"),
   ),
   mutant(
     "starts the log where a truncation in remote records ends",
     "unclean-election",
-    edit("storage/log-truncation", "this.#empty(Math.min(offset, logStartOffset))", "this.#empty(offset)"),
+    edit("broker/storage/log-truncation", "this.#empty(Math.min(offset, logStartOffset))", "this.#empty(offset)"),
   ),
   mutant(
     "takes a log without local-start-checkpoint for one without remote records",
     "lost-local-start",
-    edit("storage/missing-files", "isTieredTopic === true &&", "false &&"),
+    edit("broker/storage/missing-files", "isTieredTopic === true &&", "false &&"),
   ),
   mutant(
     "uploads to a store without the marker",
     "empty-store",
-    edit("storage/tiered/marked-store", "keys.length > 0 || hadMarker", "false"),
+    edit("broker/storage/tiered/marked-store", "keys.length > 0 || hadMarker", "false"),
   ),
   mutant(
     "looks for the marker only once",
     "empty-store",
-    edit("storage/tiered/marked-store", "if (size !== void 0)", "if (size !== void 0 || this.#wasSeen)"),
+    edit("broker/storage/tiered/marked-store", "if (size !== void 0)", "if (size !== void 0 || this.#wasSeen)"),
   ),
   mutant(
     "deletes remote records for a reason that does not apply",

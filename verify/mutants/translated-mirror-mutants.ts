@@ -7,7 +7,7 @@ import type { Mutant } from "./mutants.js"
 
 const one = (name: string, file: string, find: string, replace: string): Mutant => ({
   name: `translated mirror: ${name}`,
-  edits: [{ file: `mirror/translated/${file}`, find, replace }],
+  edits: [{ file: `services/mirror/translated/${file}`, find, replace }],
   workload: "translated-mirror",
   story: '"guarantee":"exactly_once"',
 })
