@@ -48,7 +48,7 @@ test("each setting with an effect is read, and each live one is read again after
 })
 
 test("each value that is read for a log is used", () => {
-  const code = ["storage", "replication", "broker"].map(codeIn).join()
+  const code = codeIn("broker")
   assert.deepEqual(
     Object.keys(defaultLogConfig).filter((field) => !code.includes(field)),
     [],

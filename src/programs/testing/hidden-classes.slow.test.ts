@@ -28,7 +28,9 @@ test("replicated transactions and their reader do not create new hidden classes 
   assert.equal(status, 0, String(stderr))
   const counts = new Map<string, number>()
   const transitions = /^map,Transition,(?:\w*,){4}(\d+),\d+,\w*,(\w+)\r?$/gm
-  for (const [, line, field] of readFileSync(join(cwd, "log"), "latin1").matchAll(transitions))
+  const log = readFileSync(join(cwd, "log"), "latin1")
+  // Before the first round, the loader of some versions of Node creates a class for each module.
+  for (const [, line, field] of log.slice(log.search(/^map,Transition,.*,newInEachRound/m)).matchAll(transitions))
     counts.set(`${field} in line ${line}`, (counts.get(`${field} in line ${line}`) ?? 0) + 1)
   const frequent = [...counts].filter(([, count]) => count > 0.75 * rounds).map(([place]) => place)
   assert.match(frequent.join("\n"), /^newInEachRound in line \d+$/)

@@ -34,7 +34,9 @@ test("topic tier shows what is stored where, and why copying fails; switching of
 
   writeFileSync(root, "")
   await broker.shell("ottla topic alter events -c remote.storage.enable=true")
-  const failing = await tierUntil(({ code }) => code === 1)
+  const failing = await tierUntil(
+    ({ code, out, err }) => code === 1 && err.includes("not a directory") && !out.includes("?"),
+  )
   assert.match(failing.err, /partition events-0: .*not a directory/)
   assert.match(failing.out, /^topic events: 0 B in .*tier, (\d+ B) on the disks of the leaders, \1 to copy\n/)
   const health = await broker.run(["cluster", "health"])
