@@ -60,9 +60,9 @@ async function upgradeFrom(release: string): Promise<string> {
   const root = await buildRelease(runner, release)
   await compareTypes(release, root)
   const index = releases.indexOf(release)
-  const hasLaterFeatures = index > 0
   const kinds: Record<string, DataKind> = Object.assign({}, ...newKinds.slice(0, index + 1))
-  await using cluster = await UpgradedCluster.create(hasLaterFeatures)
+  await using cluster = await UpgradedCluster.create(index)
+  const { hasLaterFeatures } = cluster
   await Promise.all(nodeIds.map((id) => cluster.start(id, root)))
   if (hasLaterFeatures) await cluster.startSource(root)
   const old = new Stage(root, await importFrom(root, "dist/client.mjs"), cluster)

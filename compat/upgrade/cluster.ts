@@ -36,8 +36,10 @@ const laterSettings: Settings = {
   "log.initial.task.delay.ms": "500",
   "group.streams.initial.rebalance.delay.ms": "0",
   "log.cleaner.backoff.ms": "500",
-  "ottla.query.secret": "the secret of the upgrade check",
 }
+
+/** For the features that 67cfb06 lacks. */
+const serviceSettings: Settings = { "ottla.query.secret": "the secret of the upgrade check" }
 
 export class UpgradedCluster {
   readonly folder: string = temporaryDirectory("upgrade")
@@ -47,10 +49,11 @@ export class UpgradedCluster {
 
   private constructor(
     readonly ports: ReadonlyMap<number, Ports>,
-    readonly hasLaterFeatures: boolean,
+    private readonly releaseIndex: number,
   ) {}
 
-  static async create(hasLaterFeatures: boolean): Promise<UpgradedCluster> {
+  /** `releaseIndex`: the position in `releases` of the version that the nodes have at first. */
+  static async create(releaseIndex: number): Promise<UpgradedCluster> {
     const ports = new Map<number, Ports>()
     for (const id of [...nodeIds, sourceId, restoredId])
       ports.set(id, {
@@ -59,7 +62,11 @@ export class UpgradedCluster {
         sasl: await freePort(),
         http: await freePort(),
       })
-    return new UpgradedCluster(ports, hasLaterFeatures)
+    return new UpgradedCluster(ports, releaseIndex)
+  }
+
+  get hasLaterFeatures(): boolean {
+    return this.releaseIndex > 0
   }
 
   address(id: number, listener: keyof Ports): string {
@@ -92,6 +99,7 @@ export class UpgradedCluster {
       "node.id": String(id),
       "controller.quorum.voters": nodeIds.map((each) => `${each}@${this.address(each, "controller")}`).join(","),
       ...(this.hasLaterFeatures ? later : {}),
+      ...(this.releaseIndex > 1 ? serviceSettings : {}),
     }
   }
 
