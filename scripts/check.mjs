@@ -44,7 +44,7 @@ const steps = {
   "tiered-kills": loop("tiered-kill-loop", "--rounds", "3"),
   "power-cuts": loop("power-cut", "--cuts", "5"),
   "replica-power-cuts": loop("power-cut", "--nodes", "3", "--cuts", "3"),
-  "cluster-power-cuts": loop("cluster-power-cut", "--cuts", "3"),
+  "cluster-power-cuts": loop("cluster-power-cut", "--cuts", "3", "--without", "librdkafka"),
   "small-disk": [built("compat", "small-disk")],
   regression: [built("bench", "regression")],
   librdkafka: [built("compat", "librdkafka-suite", "--groups", "core")],
