@@ -291,8 +291,8 @@ export class Partition implements LogListener {
     return this.#log.offlineReason === undefined ? Errors.NONE : Errors.KAFKA_STORAGE_ERROR
   }
 
-  /** Like `checkLeader`, for a consumer that may also read from a follower (KIP-392). */
-  #checkReader(currentLeaderEpoch: LeaderEpoch): ErrorCode {
+  /** Like `checkLeader`, for requests that a follower answers too. */
+  checkReplica(currentLeaderEpoch: LeaderEpoch): ErrorCode {
     const refused = this.#checkEpoch(currentLeaderEpoch)
     if (refused !== Errors.NONE) return refused
     if (this.#truncating > 0) return Errors.NOT_LEADER_OR_FOLLOWER
@@ -474,7 +474,7 @@ export class Partition implements LogListener {
   ): PartitionRead | Promise<PartitionRead> {
     const refused = leaderOnly
       ? this.checkLeader(request.currentLeaderEpoch)
-      : this.#checkReader(request.currentLeaderEpoch)
+      : this.checkReplica(request.currentLeaderEpoch)
     if (refused !== Errors.NONE) return failedRead(refused)
     this.#wasRead = true
     return checkPosition(this, request) ?? readRecords(this, request, isolation)

@@ -1,7 +1,7 @@
 /**
  * DescribeProducers: returns the idempotent producers that a partition knows.
  *
- * Behaviour: only the leader responds. Source: KIP-664.
+ * Behaviour: each replica responds from its own log. Source: KIP-664; Kafka's ReplicaManager.
  */
 import { isValidTopicName } from "../../../core/base/ids.js"
 import { invalidTopicName } from "../../controller/rules/topics.js"
@@ -29,7 +29,7 @@ export const describeProducersHandler = handler(describeProducers, (services, re
           }
         const partition = services.replicas.partition(name, partitionIndex)
         if (partition === undefined) return failed(services.replicas.absenceOf(topic, partitionIndex).errorCode)
-        const refused = partition.checkLeader(-1)
+        const refused = partition.checkReplica(-1)
         if (refused !== Errors.NONE) return failed(refused)
         const activeProducers = [...partition.log.producers.entries()].map((producer) => ({
           producerId: producer.producerId,

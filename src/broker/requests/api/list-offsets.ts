@@ -7,7 +7,8 @@
  *            the last record in the object store, and -6 the one after it; both are -1 without tiered storage. A
  *            partition that is twice in the request gets INVALID_REQUEST, as in Kafka. A new leader that does not know
  *            the committed offset yet returns OFFSET_NOT_AVAILABLE, because its high watermark could be lower than
- *            before (KIP-207; LEADER_NOT_AVAILABLE before v5).
+ *            before (KIP-207; LEADER_NOT_AVAILABLE before v5). With the replica id -2, which is for debugging, each replica
+ *            responds from its whole log; only the leader knows the results for -5 and -6.
  * Versions: v2+ isolation levels, v4+ leader epochs, v7+ -3 (KIP-734), v8+ -4 (KIP-405), v9+ -5 (KIP-1005), v11+ -6
  *           (KIP-1023).
  */
@@ -19,7 +20,7 @@ import type { Partition } from "../../replication/partition.js"
 import type { Isolation } from "../../replication/partition-reads.js"
 import type { TimestampedOffset } from "../../storage/timestamp-search.js"
 import { accessOf } from "../access/access.js"
-import { locateLeader } from "../leader-lookup.js"
+import { locateLeader, locateReplica } from "../leader-lookup.js"
 import { handler, type Services } from "../services.js"
 
 type Answer = { partitionIndex: number; errorCode: ErrorCode; timestamp: number; offset: number; leaderEpoch: number }
@@ -40,12 +41,16 @@ const sinceVersion = new Map([
   [earliestPendingUpload, 11],
 ])
 
+const consumerId = -1
+const debuggingId = -2
+
 /** Partitions of one request that are searched in the object store at the same time. */
 const remoteSearchesMax = 16
 
 export const listOffsetsHandler = handler(listOffsets, async (services, request, context) => {
   const { version } = context
   const access = accessOf(services, context)
+  const locate = request.replicaId === debuggingId ? locateReplica : locateLeader
   const seen = new Set<string>()
   const doubled = new Set<string>()
   for (const { name, partitions } of request.topics) {
@@ -75,7 +80,7 @@ export const listOffsetsHandler = handler(listOffsets, async (services, request,
         answers.push(failed(partitionIndex, Errors.UNSUPPORTED_VERSION))
       } else {
         const find = () => {
-          const found = locateLeader(services, name, partitionIndex, currentLeaderEpoch)
+          const found = locate(services, name, partitionIndex, currentLeaderEpoch)
           return "error" in found
             ? failed(partitionIndex, found.error)
             : lookUpOffset(services, found.partition, timestamp, readerOf(request), deadlineMs)
@@ -109,7 +114,7 @@ const hasRemoteRecords = (partition: Partition | undefined): boolean =>
   partition !== undefined && partition.log.logStartOffset < partition.log.localStartOffset
 
 const readerOf = ({ replicaId, isolationLevel }: { replicaId: number; isolationLevel: number }): Isolation =>
-  replicaId >= 0 ? "written" : isolationLevel === 1 ? "read_committed" : "read_uncommitted"
+  replicaId !== consumerId ? "written" : isolationLevel === 1 ? "read_committed" : "read_uncommitted"
 
 const failed = (partitionIndex: number, errorCode: ErrorCode): Answer => ({
   partitionIndex,
