@@ -3,9 +3,11 @@ import { test } from "node:test"
 import type { BrokerWorld } from "../../programs/node/fixtures/broker-world.js"
 import { GroupMember } from "../../programs/node/fixtures/group-member.js"
 import { Writer } from "../../core/base/writer.js"
+import { Errors } from "../../core/protocol/errors.js"
 import { consumerGroupHeartbeat } from "../../core/protocol/messages/consumer-group-heartbeat.js"
 import { consumerProtocolAssignment } from "../../core/protocol/messages/consumer-protocol.js"
 import { findCoordinator } from "../../core/protocol/messages/find-coordinator.js"
+import { leaveGroup } from "../../core/protocol/messages/leave-group.js"
 import { errorOf, inAdminWorld, inThreeNodes, refusal } from "./fixtures/admin-world.js"
 
 function assignment(topic: string, partitions: number[]): string {
@@ -123,6 +125,32 @@ test("groups without members can be deleted, groups with members cannot, and mem
     const [deleted] = await admin.deleteGroups(["classic"])
     assert.equal(deleted!.error, undefined)
     assert.match(await errorOf(admin.removeMembers("classic", "all")), /^GROUP_ID_NOT_FOUND: /)
+  }))
+
+test("members of the consumer protocol can be removed by their instance ids and by their member ids", () =>
+  inAdminWorld(async (t, admin) => {
+    await classicGroup(t)
+    const groupId = "consumer"
+    const joining = { groupId, memberEpoch: 0, rebalanceTimeoutMs: 10_000, subscribedTopicNames: ["t"] }
+    for (const [memberId, instanceId] of [["a", "pod-a"], ["b", "pod-b"], ["c", null], ["d", "pod-d"]] as const)
+      await t.client.send(consumerGroupHeartbeat, 1, { ...joining, memberId, instanceId, topicPartitions: [] })
+    await t.client.send(consumerGroupHeartbeat, 1, { groupId, memberId: "a", instanceId: "pod-a", memberEpoch: -2 })
+    // Kafka's admin client finds a result by the ids that it has sent.
+    const members = [
+      { memberId: "", groupInstanceId: "pod-a" },
+      { memberId: "c", groupInstanceId: "pod-b" },
+    ]
+    assert.deepEqual((await t.client.send(leaveGroup, 5, { groupId, memberId: "", members })).members, [
+      { ...members[0], errorCode: Errors.NONE },
+      { ...members[1], errorCode: Errors.FENCED_INSTANCE_ID },
+    ])
+    const removed = await admin.removeMembers(groupId, [{ groupInstanceId: "pod-b" }, { memberId: "c" }])
+    removed.push(...(await admin.removeMembers(groupId, "all")))
+    assert.deepEqual(
+      removed.map(({ groupInstanceId, memberId, error }) => error ?? groupInstanceId ?? memberId),
+      ["pod-b", "c", "pod-d"],
+    )
+    assert.equal((await admin.deleteGroups([groupId]))[0]!.error, undefined)
   }))
 
 test("the coordinator explains the events of a group", () =>

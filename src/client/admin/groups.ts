@@ -134,7 +134,7 @@ export async function deleteGroups(
 /** Names a member by its member id or by its instance id. */
 export type MemberName = { readonly memberId: string } | { readonly groupInstanceId: string }
 
-/** Removes members from a classic group immediately. Members that are still running join again. */
+/** Removes members from a classic or consumer group immediately. Members that are still running join again. */
 export async function removeMembers(
   routing: Routing,
   groupId: string,

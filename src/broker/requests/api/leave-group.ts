@@ -1,8 +1,8 @@
 /**
- * LeaveGroup: passes the request to the group coordinator, which removes members from a classic group.
+ * LeaveGroup: passes the request to the group coordinator, which removes members from a classic or consumer group.
  *
- * Behaviour: each member has its own result. Versions: before v3 there is one member, whose error is at the top
- *            (KIP-345).
+ * Behaviour: each member has its own result. Members of streams and share groups are unknown, as in Kafka.
+ * Versions: before v3 there is one member, whose error is at the top (KIP-345).
  */
 import { Errors } from "../../../core/protocol/errors.js"
 import { leaveGroup } from "../../../core/protocol/messages/leave-group.js"

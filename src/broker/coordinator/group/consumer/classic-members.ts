@@ -226,7 +226,7 @@ export class ClassicMembers {
     return Errors.REBALANCE_IN_PROGRESS
   }
 
-  /** `members` must be filled for every request version. */
+  /** Removes members of both protocols. `members` must be filled for every request version. */
   leave(request: LeaveRequest, respond: Respond<LeaveResponse>, now: Now): GroupOutcome {
     const group = this.changes.find(request.groupId)
     if (group === undefined) return this.classic.leave(request, respond, now)
@@ -235,7 +235,7 @@ export class ClassicMembers {
       // Administrators send the instance id, not the member id.
       const held =
         memberId === "" && groupInstanceId !== null ? group.staticMember(groupInstanceId)?.memberId : memberId
-      const member = classicMember(group, held ?? "", groupInstanceId)
+      const member = namedMember(group, held ?? "", groupInstanceId)
       if (typeof member === "number") return { memberId, groupInstanceId, errorCode: member }
       leaving.add(member.memberId)
       this.changes.note(
@@ -251,7 +251,8 @@ export class ClassicMembers {
         },
         now,
       )
-      return { memberId: member.memberId, groupInstanceId, errorCode: Errors.NONE as ErrorCode }
+      // Kafka's admin client finds the result by the ids that it has sent.
+      return { memberId, groupInstanceId, errorCode: Errors.NONE as ErrorCode }
     })
     const outcome =
       leaving.size === 0
@@ -288,15 +289,20 @@ function isSupported(group: ConsumerGroup, { protocolType, protocols }: JoinRequ
 }
 
 /** Errors: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID. */
+function namedMember(group: ConsumerGroup, memberId: string, groupInstanceId: string | null): ConsumerMember | ErrorCode {
+  const member = groupInstanceId === null ? group.members.get(memberId) : group.staticMember(groupInstanceId)
+  if (member === undefined) return Errors.UNKNOWN_MEMBER_ID
+  return member.memberId === memberId ? member : Errors.FENCED_INSTANCE_ID
+}
+
+/** Like `namedMember`, but a member of the consumer protocol is unknown. */
 function classicMember(
   group: ConsumerGroup,
   memberId: string,
   groupInstanceId: string | null,
 ): ConsumerMember | ErrorCode {
-  const member = groupInstanceId === null ? group.members.get(memberId) : group.staticMember(groupInstanceId)
-  if (member === undefined) return Errors.UNKNOWN_MEMBER_ID
-  if (member.memberId !== memberId) return Errors.FENCED_INSTANCE_ID
-  return member.classic === null ? Errors.UNKNOWN_MEMBER_ID : member
+  const member = namedMember(group, memberId, groupInstanceId)
+  return typeof member !== "number" && member.classic === null ? Errors.UNKNOWN_MEMBER_ID : member
 }
 
 /** Whether partitions of the member's target assignment still belong to other members. */
