@@ -215,6 +215,25 @@ async function staticMembers(session: Session): Promise<void> {
   await describes(session, groupId)
 }
 
+async function removedMembers(session: Session): Promise<void> {
+  const groupId = "g-removed"
+  const remove = (label: string, memberId: string, groupInstanceId: string | null) =>
+    session.ask(label, leaveGroup, 5, { groupId, memberId: "", members: [{ memberId, groupInstanceId }] })
+  await soleConsumerMember(session, groupId, "a", { instanceId: "i" })
+  await session.ask("leaves temporarily", consumerGroupHeartbeat, 1, staying(groupId, "a", -2, { instanceId: "i" }))
+  await remove("another member id", "b", "i")
+  await remove("by its instance id", "", "i")
+  await describes(session, groupId)
+  for (const [label, instanceId] of [
+    ["by its member id", null],
+    ["by both ids", "i"],
+  ] as const) {
+    await soleConsumerMember(session, groupId, "b", { instanceId: "i" })
+    await remove(label, "b", instanceId)
+    await describes(session, groupId)
+  }
+}
+
 async function twoMembers(session: Session): Promise<void> {
   const groupId = "g-two"
   const epoch = await soleConsumerMember(session, groupId, "a")
@@ -370,6 +389,7 @@ export const consumerScenarios: readonly Scenario[] = [
   { name: "epochs", run: epochs },
   { name: "member ids that the broker generates", run: memberIdOfTheBroker },
   { name: "static members", run: staticMembers },
+  { name: "removed members", run: removedMembers },
   { name: "two members", run: twoMembers },
   { name: "offsets", run: offsetsInEachState },
   { name: "classic members join", run: classicVisitors },

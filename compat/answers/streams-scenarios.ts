@@ -11,6 +11,7 @@ import {
 import type { ResponseOf } from "../../src/core/protocol/message.js"
 import { consumerGroupHeartbeat } from "../../src/core/protocol/messages/consumer-group-heartbeat.js"
 import { joinGroup } from "../../src/core/protocol/messages/join-group.js"
+import { leaveGroup } from "../../src/core/protocol/messages/leave-group.js"
 import { streamsGroupDescribe } from "../../src/core/protocol/messages/streams-group-describe.js"
 import { streamsGroupHeartbeat } from "../../src/core/protocol/messages/streams-group-heartbeat.js"
 import { deletes, describes, goneTopic, identitiesOf, offsetsOf, otherTopic, topic, unknownMembers } from "./offsets.js"
@@ -122,6 +123,8 @@ async function handOver(session: Session): Promise<void> {
   await ask(session, "b gets it", beat(groupId, "b", b.memberEpoch, noTasks), counted)
   await ask(session, "b leaves and stops all", beat(groupId, "b", -1, { shutdownApplication: true }))
   await ask(session, "a gets all tasks", beat(groupId, "a", a.memberEpoch))
+  const members = [{ memberId: "a", groupInstanceId: null }]
+  await session.ask("a cannot be removed", leaveGroup, 5, { groupId, memberId: "", members })
   await ask(session, "a leaves", beat(groupId, "a", -1))
   await describe(session, "no members", groupId)
   await describes(session, groupId)

@@ -6,12 +6,7 @@ import type { Services } from "./services.js"
 type Located = { partition: Partition } | { error: ErrorCode }
 
 /** For a request that a follower answers too. */
-export function locateReplica(
-  services: Services,
-  name: string,
-  index: number,
-  currentLeaderEpoch: number,
-): Located {
+export function locateReplica(services: Services, name: string, index: number, currentLeaderEpoch: number): Located {
   const topic = services.image().topics.get(name)
   if (topic === undefined) return { error: Errors.UNKNOWN_TOPIC_OR_PARTITION }
   const partition = services.replicas.partition(name, index)

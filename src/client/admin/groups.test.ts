@@ -132,7 +132,12 @@ test("members of the consumer protocol can be removed by their instance ids and 
     await classicGroup(t)
     const groupId = "consumer"
     const joining = { groupId, memberEpoch: 0, rebalanceTimeoutMs: 10_000, subscribedTopicNames: ["t"] }
-    for (const [memberId, instanceId] of [["a", "pod-a"], ["b", "pod-b"], ["c", null], ["d", "pod-d"]] as const)
+    for (const [memberId, instanceId] of [
+      ["a", "pod-a"],
+      ["b", "pod-b"],
+      ["c", null],
+      ["d", "pod-d"],
+    ] as const)
       await t.client.send(consumerGroupHeartbeat, 1, { ...joining, memberId, instanceId, topicPartitions: [] })
     await t.client.send(consumerGroupHeartbeat, 1, { groupId, memberId: "a", instanceId: "pod-a", memberEpoch: -2 })
     // Kafka's admin client finds a result by the ids that it has sent.

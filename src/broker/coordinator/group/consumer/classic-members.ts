@@ -289,7 +289,11 @@ function isSupported(group: ConsumerGroup, { protocolType, protocols }: JoinRequ
 }
 
 /** Errors: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID. */
-function namedMember(group: ConsumerGroup, memberId: string, groupInstanceId: string | null): ConsumerMember | ErrorCode {
+function namedMember(
+  group: ConsumerGroup,
+  memberId: string,
+  groupInstanceId: string | null,
+): ConsumerMember | ErrorCode {
   const member = groupInstanceId === null ? group.members.get(memberId) : group.staticMember(groupInstanceId)
   if (member === undefined) return Errors.UNKNOWN_MEMBER_ID
   return member.memberId === memberId ? member : Errors.FENCED_INSTANCE_ID
