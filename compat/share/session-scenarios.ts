@@ -67,6 +67,9 @@ export const sessionScenarios: readonly Scenario[] = [
     await q.produce([3])
     const [a, b] = [await q.member("a"), await q.member("b")]
     await a.fetch("all")
+    // Kafka unloads a group when its last session ends, and can load it again before the release is stored. Then the
+    // first delivery is not counted. A second session keeps the group loaded.
+    await b.poll("all are locked")
     a.hangUp()
     await b.fetch("the records are released at once")
     await a.poll("the session is gone", { shareSessionEpoch: 1 })
