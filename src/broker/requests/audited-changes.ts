@@ -30,6 +30,7 @@ import { unregisterBroker } from "../../core/protocol/messages/unregister-broker
 import { updateFeatures } from "../../core/protocol/messages/update-features.js"
 import { Operation, PatternType, Permission, ResourceType } from "../../core/security/acl.js"
 import { scramMechanismOf } from "../../core/security/sasl/scram.js"
+import type { Sender } from "./access/access.js"
 import type { ApiHandler, Handled, NodeServices, ResponseOrEnd } from "./services.js"
 
 type Change = Readonly<Record<string, unknown>>
@@ -159,25 +160,29 @@ const table: ReadonlyMap<Api, ChangesOf> = new Map([
   changes(removeRaftVoter, ({ voterId }) => [{ voterId }]),
 ])
 
+/** Writes the changes of a request to the audit log, if its response says that they were made. */
+export async function auditChanges(
+  { env, audit }: Pick<NodeServices, "env" | "audit">,
+  { api, identity, clientId }: Sender,
+  request: RequestOf<Api>,
+  response: ResponseInputOf<Api>,
+): Promise<void> {
+  if (!isDone(response as object) || request.validateOnly === true) return
+  const slices = new WorkSlices(env.timers)
+  for (const change of table.get(api)?.(request, response) ?? []) {
+    audit.record("changed", identity, { api: api.name, clientId, ...change })
+    await slices.next()
+  }
+}
+
 export function audited<S extends NodeServices>(handler: ApiHandler<Api, S>): ApiHandler<Api, S> {
-  const changesOf = table.get(handler.api)
-  if (changesOf === undefined) return handler
+  if (!table.has(handler.api)) return handler
   return {
     ...handler,
     handle: (services, request, context) => {
       const record = async (reply: Handled<Api>): Promise<ResponseOrEnd<Api>> => {
         const response = await reply
-        if (typeof response !== "object" || !isDone(response as object) || request.validateOnly === true)
-          return response
-        const slices = new WorkSlices(services.env.timers)
-        for (const change of changesOf(request, response)) {
-          services.audit.record("changed", context.identity, {
-            api: handler.api.name,
-            clientId: context.clientId,
-            ...change,
-          })
-          await slices.next()
-        }
+        if (typeof response === "object") await auditChanges(services, context, request, response)
         return response
       }
       const handled = handler.handle(services, request, context)

@@ -1,9 +1,9 @@
 /**
- * Refuses changes of another broker's settings, and key stores that this broker cannot use, before the rest of the
- * request is forwarded to the controller.
+ * Changes the log level of this broker, and refuses changes of another broker's settings and key stores that this
+ * broker cannot use, before the rest of the request is forwarded to the controller.
  *
  * The settings of a broker are changed through that broker, as in Apache Kafka. Only the broker that receives the
- * request can check this. `complete` adds the refusals to the response of the controller. Source: Kafka's
+ * request can check this. `complete` adds these results to the response of the controller. Source: Kafka's
  * ConfigAdminManager.preprocess.
  */
 import type { BrokerId } from "../../core/base/ids.js"
@@ -14,6 +14,7 @@ import type { Api, RequestOf, ResponseOf } from "../../core/protocol/message.js"
 import { alterConfigs } from "../../core/protocol/messages/alter-configs.js"
 import { incrementalAlterConfigs } from "../../core/protocol/messages/incremental-alter-configs.js"
 import { encodeRequest, encodeResponse, responseBody } from "../../core/protocol/request-header.js"
+import type { AlterRequest, LoggerAnswers } from "./log-level-changes.js"
 import type { ForwardedRequest } from "./request-dispatch.js"
 
 type AlterApi = typeof alterConfigs | typeof incrementalAlterConfigs
@@ -27,24 +28,28 @@ export interface CheckedRequest {
   complete(answer: Buffer | undefined): Buffer
 }
 
-/** Undefined: nothing is refused. Errors: MalformedError. */
+/** Undefined: the whole request is for the controller. Errors: MalformedError. */
 export async function checkConfigRequest(
   { header, bytes, bodyOffset }: ForwardedRequest,
   nodeId: BrokerId,
   problemWith: (changes: ReadonlyMap<string, string | null>) => Promise<string | undefined>,
+  changeLogLevel: (request: AlterRequest) => Promise<LoggerAnswers>,
 ): Promise<CheckedRequest | undefined> {
   const { apiKey, apiVersion, correlationId, clientId } = header
   const api = [alterConfigs, incrementalAlterConfigs].find(({ key }) => key === apiKey) as AlterApi | undefined
   if (api === undefined) return undefined
   const asked = api.request.read(new Reader(bytes, bodyOffset), apiVersion) as RequestOf<AlterApi>
-  const refused = new Map(asked.resources.flatMap((resource) => refusal(resource, nodeId) ?? []))
+  const answered = new Map<Resource, Answer>([
+    ...asked.resources.flatMap((resource) => refusal(resource, nodeId) ?? []),
+    ...(api === incrementalAlterConfigs ? await changeLogLevel(asked as AlterRequest) : []),
+  ])
   const own = asked.resources.find(
     ({ resourceType, resourceName }) => resourceType === resourceTypes.broker && resourceName === String(nodeId),
   )
   const errorMessage = own && (await problemWith(changesOf(own)))
-  if (own && errorMessage) refused.set(own, { ...own, errorCode: Errors.INVALID_REQUEST, errorMessage })
-  if (refused.size === 0) return undefined
-  const left = asked.resources.filter((resource) => !refused.has(resource))
+  if (own && errorMessage) answered.set(own, { ...own, errorCode: Errors.INVALID_REQUEST, errorMessage })
+  if (answered.size === 0) return undefined
+  const left = asked.resources.filter((resource) => !answered.has(resource))
   return {
     request:
       left.length === 0
@@ -53,7 +58,7 @@ export async function checkConfigRequest(
     complete: (answer) => {
       const others = answer === undefined ? [] : answersIn(answer, api, apiVersion)
       let next = 0
-      const responses = asked.resources.map((resource) => refused.get(resource) ?? others[next++]!)
+      const responses = asked.resources.map((resource) => answered.get(resource) ?? others[next++]!)
       return withoutSize(encodeResponse(api as Api, apiVersion, correlationId, { throttleTimeMs: 0, responses }))
     },
   }

@@ -1,7 +1,7 @@
 /**
  * Forwards requests that only the active controller can answer.
  *
- * A request is sent in an Envelope, without the changes of settings that `config-request-check.ts` refuses. The
+ * A request is sent in an Envelope, without the changes of settings that `config-request-check.ts` answers. The
  * response waits until this broker knows the metadata that it depends on. Source: KIP-590; Kafka's ForwardingManager.
  */
 import type { BrokerId } from "../../core/base/ids.js"
@@ -31,9 +31,11 @@ import { listPartitionReassignments } from "../../core/protocol/messages/list-pa
 import { removeRaftVoter } from "../../core/protocol/messages/remove-raft-voter.js"
 import { unregisterBroker } from "../../core/protocol/messages/unregister-broker.js"
 import { updateFeatures } from "../../core/protocol/messages/update-features.js"
+import type { Sender } from "./access/access.js"
 import type { ControllerChannel } from "./controller-channel.js"
 import { checkConfigRequest } from "./config-request-check.js"
 import { encodeSender } from "./envelope-sender.js"
+import type { AlterRequest, LoggerAnswers } from "./log-level-changes.js"
 import type { PublishedMetadata } from "./published-metadata.js"
 import type { Forwarding } from "./request-dispatch.js"
 import type { RequestConnection } from "./services.js"
@@ -72,6 +74,7 @@ export interface ForwardingOptions {
   readonly applied: () => Promise<void>
   /** Why this broker cannot use these changes of its settings. */
   settingsProblem(changes: ReadonlyMap<string, string | null>, sender: Identity): Promise<string | undefined>
+  changeLogLevel(request: AlterRequest, sender: Omit<Sender, "api">): Promise<LoggerAnswers>
   /** `controller.socket.timeout.ms` */
   readonly timeoutMs: number
   readonly withoutControllerMs: () => number
@@ -115,8 +118,12 @@ export function forwarding(options: ForwardingOptions): Forwarding {
   return {
     apis: forwardedApis,
     forward: async (request, connection) => {
-      const checked = await checkConfigRequest(request, nodeId, (changes) =>
-        options.settingsProblem(changes, connection.identity),
+      const { identity } = connection
+      const checked = await checkConfigRequest(
+        request,
+        nodeId,
+        (changes) => options.settingsProblem(changes, identity),
+        (asked) => options.changeLogLevel(asked, { identity, clientId: request.header.clientId }),
       ).catch((error: unknown) => {
         // A malformed request is forwarded, and the controller refuses it.
         if (error instanceof MalformedError) return undefined

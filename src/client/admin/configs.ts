@@ -146,7 +146,12 @@ function entryOf({
   }
 }
 
-/** Requests about the settings of one broker must be sent to that broker. All others can be sent to any broker. */
+/**
+ * Requests about the settings of one broker must be sent to that broker. All others can be sent to any broker.
+ *
+ * A controller refuses the request for the list of brokers. If the client has its address, it is the only node that the
+ * client reaches, and it gets the requests about loggers.
+ */
 async function placed<Item extends ConfigResource, R>(
   items: readonly Item[],
   anywhere: (items: readonly Item[]) => Promise<readonly ItemOutcome<R>[]>,
@@ -156,7 +161,10 @@ async function placed<Item extends ConfigResource, R>(
     (type === "broker" || type === "broker-logger") && /^\d+$/.test(name)
   const own = items.filter(isOwn).map((item) => ({ ...item, broker: Number(item.name) }))
   const [fromBrokers, others] = await Promise.all([there(own), anywhere(items.filter((item) => !isOwn(item)))])
-  const [nextOwn, nextOther] = [fromBrokers.values(), others.values()]
+  const isAtController =
+    own.length > 0 &&
+    own.every(({ type }, at) => type === "broker-logger" && fromBrokers[at]!.error?.code === "UNSUPPORTED_VERSION")
+  const [nextOwn, nextOther] = [(isAtController ? await anywhere(own) : fromBrokers).values(), others.values()]
   return items.map((item) => (isOwn(item) ? nextOwn : nextOther).next().value!)
 }
 

@@ -185,3 +185,18 @@ export function describeClientMetrics(
       return described(entry, own ?? entry.default ?? null, synonyms, false)
     })
 }
+
+/** The only logger of a node. */
+export const rootLogger = "root"
+
+/** As in Kafka, the entry has no type. */
+export const describeLogger = (level: string): DescribedConfig => ({
+  name: rootLogger,
+  value: level,
+  readOnly: false,
+  isSensitive: false,
+  source: configSources.brokerLogger,
+  type: 0,
+  documentation: "The lowest level that the node logs, until it restarts.",
+  synonyms: [],
+})

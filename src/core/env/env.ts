@@ -8,6 +8,7 @@
  */
 import type { X509Certificate } from "node:crypto"
 import type { Uuid } from "../base/ids.js"
+import type { LoggerLevel } from "./log-levels.js"
 import type { Objects } from "./objects.js"
 import type { Resources } from "./resources.js"
 import type { Tls, TlsMaterial } from "./tls.js"
@@ -112,6 +113,8 @@ export interface Random {
 export type LogLevel = "debug" | "info" | "warn" | "error"
 
 export interface Logger {
+  /** Lower lines are dropped. It can be changed. Undefined: the logger takes all lines. */
+  level?: LoggerLevel
   log(level: LogLevel, message: string, fields?: Readonly<Record<string, unknown>>): void
 }
 

@@ -49,6 +49,7 @@ import { appliedWaitMs, PublishedMetadata } from "../../broker/requests/publishe
 import { faultWatchPart } from "./parts/fault-watch.js"
 import { quorumGone, type QuorumWatchOptions } from "./quorum-watch.js"
 import { type RequestDispatch, requestDispatch } from "../../broker/requests/request-dispatch.js"
+import { changeBrokerLogLevel } from "../../broker/requests/log-level-changes.js"
 import type { NodeFacts, NodeServices, RequestConnection, Services } from "../../broker/requests/services.js"
 import { StreamsTopicCreation } from "../../broker/requests/streams-topic-creation.js"
 import { TopicCreation } from "../../broker/requests/topic-creation.js"
@@ -304,6 +305,7 @@ export class BrokerRole {
           accessOf(node, { identity, api: alterConfigs, clientId: null }).allowsCluster("alterConfigs")
             ? options.certificates.problemWith(changes)
             : undefined,
+        changeLogLevel: (request, sender) => changeBrokerLogLevel(node, request, sender),
         timeoutMs: config.int("controller.socket.timeout.ms"),
         withoutControllerMs: () => this.#lifecycle.withoutMajorityMs,
       }),

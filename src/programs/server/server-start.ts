@@ -10,6 +10,7 @@ import { startError } from "../node/start-checks.js"
 import { brokersThatFit, budgetSizes } from "../../core/config/budget-sizes.js"
 import { loadServerConfig, type ServerConfig } from "../../core/config/server-config.js"
 import type { Env, LogLevel } from "../../core/env/env.js"
+import { levelMemory } from "../../core/env/log-levels.js"
 import { createNodeEnv } from "../../core/env/node/index.js"
 import { withObjects } from "../../core/env/node/objects/index.js"
 import { NodeResources, processLimits } from "../../core/env/node/resources.js"
@@ -69,7 +70,7 @@ export async function startServer(options: StartOptions, onConsole?: (url: strin
   keepFilesPrivate(config)
   // Keeps the process alive while the node waits for other nodes.
   setInterval(() => {}, 2 ** 30)
-  const log = { json: options.log === "json", level: options.logLevel ?? "info" }
+  const log = { json: options.log === "json", level: levelMemory(options.logLevel ?? "info") }
   const base = withObjects(createNodeEnv(log))
   for (const warning of warnings) base.log.log("warn", warning)
   // A node recovers from an end at any point of its start.

@@ -28,7 +28,7 @@ const supportedOperations = {
 export const auditedRefusalsMax = 20
 
 type AccessServices = Pick<NodeServices, "authorizer" | "audit">
-type Sender = Pick<RequestContext, "identity" | "api" | "clientId">
+export type Sender = Pick<RequestContext, "identity" | "api" | "clientId">
 
 export class Access {
   /** The sender may do everything. */

@@ -5,7 +5,7 @@
  * Behaviour: each resource succeeds or fails separately. AlterConfigs replaces all settings of a resource,
  *            IncrementalAlterConfigs changes the given ones (KIP-339). `controller/rules/configs.ts` checks the
  *            changes. After a successful response a change is committed, and effective on the broker that the client
- *            uses (`forwarding.ts`).
+ *            uses (`forwarding.ts`). A change of the controller's own log level needs ClusterAction, as in Kafka.
  */
 import type { ConfigResource } from "../../controller/rules/configs.js"
 import type { Outcome } from "../../controller/rules/outcome.js"
@@ -14,6 +14,7 @@ import { alterConfigs } from "../../../core/protocol/messages/alter-configs.js"
 import { incrementalAlterConfigs } from "../../../core/protocol/messages/incremental-alter-configs.js"
 import { type Access, accessOf } from "../access/access.js"
 import { configRefusal, unlessRefused } from "../access/refusals.js"
+import { changeLogLevel } from "../log-level-changes.js"
 import { controllerHandler } from "../services.js"
 
 const refusalBy = (access: Access) => (resource: ConfigResource) => configRefusal(access, "alterConfigs", resource)
@@ -46,16 +47,18 @@ export const alterConfigsHandler = controllerHandler(alterConfigs, async (servic
 export const incrementalAlterConfigsHandler = controllerHandler(
   incrementalAlterConfigs,
   async (services, request, context) => {
-    const resources = request.resources.map(({ resourceType, resourceName, configs }) => ({
+    const access = accessOf(services, context)
+    const loggers = changeLogLevel(services, request, () => access.mayCluster("clusterAction"))
+    const stored = request.resources.filter((resource) => !loggers.has(resource))
+    const resources = stored.map(({ resourceType, resourceName, configs }) => ({
       resourceType,
       resourceName,
       configs: configs.map(({ name, configOperation, value }) => ({ name, operation: configOperation, value })),
     }))
-    return answers(
-      request.resources,
-      await unlessRefused(resources, refusalBy(accessOf(services, context)), (allowed) =>
-        services.controller.incrementalAlterConfigs(allowed, { validateOnly: request.validateOnly }),
-      ),
+    const results = await unlessRefused(resources, refusalBy(access), (allowed) =>
+      services.controller.incrementalAlterConfigs(allowed, { validateOnly: request.validateOnly }),
     )
+    const others = answers(stored, results).responses.values()
+    return { responses: request.resources.map((resource) => loggers.get(resource) ?? others.next().value!) }
   },
 )

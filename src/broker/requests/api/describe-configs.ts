@@ -2,9 +2,10 @@
  * DescribeConfigs: returns the settings of resources with their values and sources.
  *
  * Behaviour: a topic has all topic settings, a broker all broker settings, and the broker "" only the cluster-wide
- *            values that are set. Passwords have no value. Versions: v1+ has synonyms on request, v3+ types and
- *            documentation on request.
+ *            values that are set. Passwords have no value. The loggers of a node are `root` with its level.
+ * Versions: v1+ has synonyms on request, v3+ types and documentation on request.
  */
+import { describeLogger } from "../../../core/config/describe.js"
 import { resourceTypes } from "../../metadata/image.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { describeConfigs } from "../../../core/protocol/messages/describe-configs.js"
@@ -29,9 +30,11 @@ export const describeConfigsHandler = nodeHandler(describeConfigs, (services, re
       if (refused !== undefined) return { ...refused, resourceType, resourceName, configs: [] }
       const wanted =
         configurationKeys === null || configurationKeys.length === 0 ? undefined : new Set(configurationKeys)
-      const entries = services.configs
-        .describe(resourceType, resourceName)
-        .filter(({ name }) => wanted === undefined || wanted.has(name))
+      const all =
+        resourceType === resourceTypes.brokerLogger
+          ? [describeLogger(services.env.log.level ?? "DEBUG")]
+          : services.configs.describe(resourceType, resourceName)
+      const entries = all.filter(({ name }) => wanted === undefined || wanted.has(name))
       return {
         errorCode: Errors.NONE,
         errorMessage: "",

@@ -5,13 +5,14 @@
  * control the terminal.
  */
 import type { Logger, LogLevel } from "../env.js"
+import { type LevelMemory, type LoggerLevel, levelMemory, loggerLevels, lowestLines } from "../log-levels.js"
 
 const order: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3 }
 const fieldCharactersMax = 4096
 
 export interface LoggerOptions {
-  /** Messages below this level are dropped. Default: `info`. */
-  level?: LogLevel
+  /** Messages below this level are dropped. Loggers with the same memory have one level. Default: `info`. */
+  level?: LogLevel | LevelMemory
   json?: boolean
   /** Receives whole lines including the line feed. Default: standard error. */
   write?: (line: string) => void
@@ -52,12 +53,20 @@ function fieldText(value: unknown): string {
 }
 
 export function createLogger(options: LoggerOptions = {}): Logger {
-  const least = order[options.level ?? "info"]
+  const { level: given = "info" } = options
+  const memory = typeof given === "string" ? levelMemory(given, new ArrayBuffer(1)) : given
+  const present = (): LoggerLevel => loggerLevels[memory[0]!]!
   const write = options.write ?? ((line: string) => void process.stderr.write(line))
   const wallMs = options.wallMs ?? Date.now
   return {
+    get level(): LoggerLevel {
+      return present()
+    },
+    set level(level: LoggerLevel) {
+      memory[0] = loggerLevels.indexOf(level)
+    },
     log(level, message, fields) {
-      if (order[level] < least) return
+      if (order[level] < order[lowestLines[present()]]) return
       const time = new Date(wallMs()).toISOString()
       if (options.json) {
         const line: Record<string, unknown> = { time, level, message }

@@ -7,7 +7,7 @@ import type { GetFlags, SetFlags } from "./configs.js"
 
 const resource = {
   parse: String,
-  brief: "topic/<name>, broker/<id>, broker (all brokers) or group/<id>",
+  brief: "topic/<name>, broker/<id>, broker (all brokers), logger/<id> (log level of a node) or group/<id>",
   placeholder: "resource",
 } as const
 
@@ -39,7 +39,7 @@ const set = defineCommand({
   docs: {
     brief: "Change settings",
     fullDescription:
-      "Changes all given settings or none. Sizes and durations may have units.\nExamples:\n  ottla config set topic/orders retention.ms=7d segment.bytes=64MiB --dry-run\n  ottla config set broker max.connections=5000",
+      "Changes all given settings or none. Sizes and durations may have units.\nExamples:\n  ottla config set topic/orders retention.ms=7d segment.bytes=64MiB --dry-run\n  ottla config set broker max.connections=5000\n  ottla config set logger/1 root=DEBUG",
   },
   parameters: {
     flags: { ...listing, dryRun, yes },

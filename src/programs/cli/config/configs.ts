@@ -31,7 +31,8 @@ export const get = (io: Io, flags: GetFlags, target: string, names: readonly str
       const { meantSetting } = await import("./meant-setting.js")
       throw new NotFoundError(`${target} has no setting ${missing}${meantSetting(resource.type, missing)}`)
     }
-    const isOwn = (source: string) => source !== "default" && (resource.type === "broker" || source === resource.type)
+    const isNode = resource.type === "broker" || resource.type === "broker-logger"
+    const isOwn = (source: string) => source !== "default" && (isNode || source === resource.type)
     const rows = described!.configs
       .filter(({ source }) => flags.all || names.length > 0 || isOwn(source))
       .map(({ synonyms: _, documentation: __, ...entry }) => ({ resource: target, ...entry }))

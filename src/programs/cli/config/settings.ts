@@ -4,7 +4,13 @@ import type { ConfigChange, ConfigEntry, ConfigResource } from "../../../client/
 import { UsageError } from "../errors.js"
 import { settingValue } from "../units.js"
 
-const types = { topic: "topic", broker: "broker", group: "group", client: "client-metrics" } as const
+const types = {
+  topic: "topic",
+  broker: "broker",
+  logger: "broker-logger",
+  group: "group",
+  client: "client-metrics",
+} as const
 
 /**
  * Parses a resource such as `topic/orders`. `next`: the argument after it, for the hint if a user wrote `topic orders`.
@@ -14,15 +20,15 @@ export function parseResource(text: string, next = ""): ConfigResource {
   const [word = "", ...rest] = text.split("/")
   const type = ownValue(types, word)
   const name = rest.join("/")
-  const isName = next !== "" && !next.includes("=") && (type !== "broker" || /^\d+$/.test(next))
+  const isNode = type === "broker" || type === "broker-logger"
+  const isName = next !== "" && !next.includes("=") && (!isNode || /^\d+$/.test(next))
   if (type !== undefined && rest.length === 0 && isName)
     throw new UsageError(`${text} is not a resource; write ${text}/${next}`)
   if (type === undefined || (name === "" && type !== "broker"))
     throw new UsageError(
-      `${text} is not a resource; write topic/<name>, broker/<id>, broker (all brokers) or group/<id>`,
+      `${text} is not a resource; write topic/<name>, broker/<id>, broker (all brokers), logger/<id> or group/<id>`,
     )
-  if (type === "broker" && !/^\d*$/.test(name))
-    throw new UsageError(`${text}: write a broker with its id, as in broker/1`)
+  if (isNode && !/^\d*$/.test(name)) throw new UsageError(`${text}: write a ${word} with its id, as in ${word}/1`)
   return { type, name }
 }
 

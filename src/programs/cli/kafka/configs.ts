@@ -36,6 +36,7 @@ const spec = {
 const types: Readonly<Record<string, ResourceType>> = {
   topics: "topic",
   brokers: "broker",
+  "broker-loggers": "broker-logger",
   groups: "group",
   "client-metrics": "client-metrics",
 }
@@ -43,6 +44,7 @@ const types: Readonly<Record<string, ResourceType>> = {
 const dynamicSources: Readonly<Record<string, readonly ConfigSource[]>> = {
   topic: ["topic"],
   broker: ["dynamic-broker"],
+  "broker-logger": ["dynamic-broker-logger"],
   group: ["group"],
   "client-metrics": ["client-metrics"],
 }
@@ -63,10 +65,8 @@ export async function configs(args: readonly string[], io: Io): Promise<number> 
   const options = readOptions(spec, args)
   if (options.has("describe") === options.has("alter"))
     throw new OptionError("Command must include exactly one action: --describe, --alter")
-  if (options.has("broker-logger"))
-    throw new OptionError("--broker-logger: the log level of a broker is set with --log when it starts")
   const run = actionOf(io, options)
-  return withCluster(io, options, async (session) => {
+  const command = async (session: Session): Promise<number | undefined> => {
     try {
       return await run(session)
     } catch (error) {
@@ -76,7 +76,9 @@ export async function configs(args: readonly string[], io: Io): Promise<number> 
       )
       return exitCodes.failed
     }
-  })
+  }
+  const isForLogger = options.has("broker-logger") || options.value("entity-type") === "broker-loggers"
+  return withCluster(io, options, command, undefined, isForLogger)
 }
 
 /** Everything after the name of a secret is removed, because a password can contain any character. */
@@ -91,12 +93,14 @@ function actionOf(io: Io, options: Options): (session: Session) => Promise<undef
         ? describeClients(io, admin, clients)
         : alterClients(io, admin, clients, changesOf(options))
   const { type, name } = entityOf(options)
+  if (type === "broker-logger" && !name && options.has("describe"))
+    throw new OptionError("An entity name must be specified with --describe of broker-loggers")
   return (session) => (options.has("describe") ? describe : alter)(session, options, type, name)
 }
 
 /** `name`: undefined for all resources of the type, "" for the default. Errors: OptionError. */
 function entityOf(options: Options): { type: ResourceType; name: string | undefined } {
-  for (const short of ["topic", "broker", "group", "client-metrics"] as const)
+  for (const short of ["topic", "broker", "broker-logger", "group", "client-metrics"] as const)
     if (options.has(short)) return { type: short, name: options.value(short) }
   if (options.has("broker-defaults")) return { type: "broker", name: "" }
   const word = options.value("entity-type")

@@ -75,19 +75,21 @@ export async function runKafkaTool(io: Io, [name = "", ...args]: readonly string
 /**
  * Runs a tool that connects to a cluster. `properties`: those of its client; default: --command-config and
  * --command-property. Errors of `run` are printed here. Errors in the options are thrown, and `runKafkaTool` prints
- * them.
+ * them. `acceptsController`: a controller answers all requests of `run`.
  */
 export async function withCluster(
   io: Io,
   options: Options,
   run: (session: Session) => Promise<number | undefined>,
   properties: ClientProperties = clientProperties(io, options),
+  acceptsController = false,
 ): Promise<number> {
-  if (options.has("bootstrap-controller"))
+  const controller = options.value("bootstrap-controller")
+  if (controller !== undefined && !acceptsController)
     throw new OptionError(
       "--bootstrap-controller is not supported: use --bootstrap-server with the address of a broker",
     )
-  const bootstrapServer = options.value("bootstrap-server") ?? properties.get("bootstrap.servers")
+  const bootstrapServer = controller ?? options.value("bootstrap-server") ?? properties.get("bootstrap.servers")
   if (bootstrapServer === undefined) throw new OptionError("--bootstrap-server must be specified")
   const unused = unusedText(properties)
   if (unused !== undefined) io.stderr.write(`${unused}\n`)

@@ -150,6 +150,24 @@ test("the console consumer reads as a member of a group and commits its offsets"
   await fails("console-consumer", "--topic member --group m --partition 0", /cannot be specified together/)
 })
 
+test("kafka-configs and ottla config show and change the log level", async () => {
+  const loggers = "--entity-type broker-loggers --entity-name 1"
+  await prints(
+    "configs",
+    `--alter ${loggers} --add-config root=TRACE`,
+    "Completed updating config for broker-logger 1.\n",
+  )
+  assert.match((await broker.run(["config", "get", "logger/1"])).out, /^root\s+TRACE\s/m)
+  assert.equal((await broker.run(["config", "set", "logger/1", "root=INFO"])).out, "logger/1 root: TRACE -> INFO\n")
+  await prints(
+    "configs",
+    "--describe --broker-logger 1",
+    "Dynamic configs for broker-logger 1 are:\n  root=INFO sensitive=false synonyms={}\n",
+  )
+  await fails("configs", `--alter ${loggers} --add-config root=LOUD`, /not a supported log level/)
+  await fails("configs", "--describe --entity-type broker-loggers", /An entity name must be specified/)
+})
+
 test("kafka-configs shows and changes settings", async () => {
   await prints("topics", "--create --topic conf", "Created topic conf.\n")
   await prints(

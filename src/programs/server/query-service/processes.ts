@@ -6,6 +6,7 @@
 import { fork } from "node:child_process"
 import { readdir, rm } from "node:fs/promises"
 import { join } from "node:path"
+import type { LevelMemory } from "../../../core/env/log-levels.js"
 import type { LoggerOptions } from "../../../core/env/node/logger.js"
 import type { Launched, Launcher, Report, StoredQuery } from "../../../services/query/service/options.js"
 import type { GatewayStartOptions } from "../gateway-start.js"
@@ -28,12 +29,14 @@ export interface QueryTask extends ProcessOptions {
   readonly stored: StoredQuery
 }
 
+export type ToQuery = QueryTask | { readonly logLevel: LevelMemory } | "stop"
 export type FromQuery = Report | { readonly error: string }
 
 /** Files of the bundle have another extension than those that tests run. */
 const processFile = `./query-process${import.meta.url.endsWith(".mjs") ? ".mjs" : ".js"}`
 /** The code needs a part of the heap. */
 const heapMebibytesMin = 64
+const logLevelIntervalMs = 500
 
 function launch(task: QueryTask, onReport: (report: Report) => void): Launched {
   const heapMebibytes = Math.max(heapMebibytesMin, Math.ceil(task.memoryBytes / 2 ** 20))
@@ -43,7 +46,7 @@ function launch(task: QueryTask, onReport: (report: Report) => void): Launched {
     serialization: "advanced",
     stdio: ["ignore", "ignore", "inherit", "ipc"],
   })
-  const send = (message: QueryTask | "stop"): void => {
+  const send = (message: ToQuery): void => {
     if (child.connected) child.send(message, () => {})
   }
   const ended = new Promise<string>((resolve) => {
@@ -60,7 +63,19 @@ function launch(task: QueryTask, onReport: (report: Report) => void): Launched {
     })
   })
   send(task)
+  if (typeof task.log.level === "object") passOnLogLevel(task.log.level, send, ended)
   return { ended, stop: () => send("stop"), kill: () => void child.kill("SIGKILL") }
+}
+
+/** Sends each change of the log level until the process has ended, because processes share no memory. */
+function passOnLogLevel(logLevel: LevelMemory, send: (message: ToQuery) => void, ended: Promise<unknown>): void {
+  let sent: number | undefined
+  const watching = setInterval(() => {
+    if (logLevel[0] === sent) return
+    sent = logLevel[0]
+    send({ logLevel })
+  }, logLevelIntervalMs).unref()
+  void ended.then(() => clearInterval(watching))
 }
 
 export const processLauncher = (options: () => ProcessOptions): Launcher => ({

@@ -3,6 +3,7 @@ import { join } from "node:path"
 import { thrownText } from "../../../client/thrown-text.js"
 import { loadServerConfig } from "../../../core/config/server-config.js"
 import type { Env } from "../../../core/env/env.js"
+import type { LevelMemory } from "../../../core/env/log-levels.js"
 import { createNodeEnv } from "../../../core/env/node/index.js"
 import { loadLmdb } from "../../../core/env/node/lmdb.js"
 import { ownAccess } from "../../../services/gateway/callers/access.js"
@@ -14,10 +15,11 @@ import { addressesOf } from "../broker-addresses.js"
 import { gatewayAccess } from "../gateway-access.js"
 import { taskAccess } from "../http-thread/task-access.js"
 import { reachingOwn } from "../own-addresses.js"
-import type { FromQuery, QueryTask } from "./processes.js"
+import type { FromQuery, QueryTask, ToQuery } from "./processes.js"
 import { usableDirectory } from "./state-directory.js"
 
 const stopping = new AbortController()
+let logLevel: LevelMemory | undefined
 const send = (message: FromQuery, sent: () => void = () => {}): void => void process.send!(message, undefined, {}, sent)
 
 async function loginOf(env: Env, source: QueryTask["access"]): Promise<ServiceLogin> {
@@ -57,8 +59,10 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => {})
 // Without the service, nothing checks the rights of the author.
 process.on("disconnect", () => process.kill(process.pid, "SIGKILL"))
 if (!process.connected) process.exit(1)
-process.on("message", (message: QueryTask | "stop") => {
+process.on("message", (message: ToQuery) => {
   if (message === "stop") return stopping.abort()
+  if ("logLevel" in message) return logLevel?.set(message.logLevel)
+  if (typeof message.log.level === "object") logLevel = message.log.level
   run(message).then(
     () => process.exit(0),
     (error: unknown) => send({ error: reasonOf(error, message) }, () => process.exit(1)),
