@@ -138,6 +138,14 @@ rule("the records of a member are released when its session or its connection en
   assert.equal(await c.acquire(), "2:2")
 })
 
+rule("a delivery counts also if the only session of the group loses its connection", async (q) => {
+  await q.produce(1)
+  const [a, b] = [await q.member(), await q.member()]
+  await a.take(1)
+  a.client.close()
+  assert.equal(await b.acquire(), "0:2")
+})
+
 rule(
   "sessions check their epochs and their number",
   async (q) => {

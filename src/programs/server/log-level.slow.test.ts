@@ -10,12 +10,14 @@ test("the process of a running query follows a change of the node's log level", 
   const settings = { "ottla.query.state.dir": temporaryDirectory("queries") }
   const broker = await BrokerProcess.start({ settings, flags: ["--log-level", "error"] })
   t.after(() => broker.kill())
+  await using client = new Client({ bootstrap: broker.bootstrap, logger: {} })
+  // A topic that the statement creates is compacted, and refuses records without a key.
+  await client.admin().createTopics([{ name: "visits" }])
   await askSql(
     broker.options.httpPort,
-    `CREATE TABLE visits (id STRING PRIMARY KEY, page STRING) WITH (KAFKA_TOPIC = 'visits', PARTITIONS = 1);
+    `CREATE TABLE visits (id STRING PRIMARY KEY, page STRING) WITH (KAFKA_TOPIC = 'visits');
      CREATE TABLE pages AS SELECT id, page FROM visits`,
   )
-  await using client = new Client({ bootstrap: broker.bootstrap, logger: {} })
   const producer = client.producer()
   const value = '{"page":"a"}'
   await producer.send({ topic: "visits", key: "a", value })
