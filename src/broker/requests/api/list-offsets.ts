@@ -7,8 +7,8 @@
  *            the last record in the object store, and -6 the one after it; both are -1 without tiered storage. A
  *            partition that is twice in the request gets INVALID_REQUEST, as in Kafka. A new leader that does not know
  *            the committed offset yet returns OFFSET_NOT_AVAILABLE, because its high watermark could be lower than
- *            before (KIP-207; LEADER_NOT_AVAILABLE before v5). With the replica id -2, which is for debugging, each replica
- *            responds from its whole log; only the leader knows the results for -5 and -6.
+ *            before (KIP-207; LEADER_NOT_AVAILABLE before v5). With the replica id -2, which is for debugging, each
+ *            replica responds from its whole log; only the leader knows the results for -5 and -6.
  * Versions: v2+ isolation levels, v4+ leader epochs, v7+ -3 (KIP-734), v8+ -4 (KIP-405), v9+ -5 (KIP-1005), v11+ -6
  *           (KIP-1023).
  */
