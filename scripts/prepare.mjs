@@ -46,11 +46,14 @@ export function sourceFiles(extension = ".ts", folders = sourceRoots) {
 }
 
 export function install() {
-  // npm runs this script after it has installed all dependencies, also from a git URL. `npm pack` installs none.
-  if (process.env.npm_lifecycle_event === "prepare" && existsSync(join(root, "node_modules", "esbuild"))) return
-  const lock = join(root, "package-lock.json")
   const installed = join(root, "node_modules", ".ottla-lock")
-  const wanted = readFileSync(lock, "utf8")
+  const lockText = () => readFileSync(join(root, "package-lock.json"), "utf8")
+  // npm runs this script after it has installed all dependencies, also from a git URL. `npm pack` installs none.
+  if (process.env.npm_lifecycle_event === "prepare" && existsSync(join(root, "node_modules", "esbuild"))) {
+    if (["ci", "install"].includes(process.env.npm_command)) writeFileSync(installed, lockText())
+    return
+  }
+  const wanted = lockText()
   if (existsSync(installed) && readFileSync(installed, "utf8") === wanted) return
   say("installing dependencies (first time, or package-lock.json changed) ...")
   const npm = process.platform === "win32" ? "npm.cmd" : "npm"
@@ -67,7 +70,16 @@ export function install() {
 }
 
 const common = { format: "esm", platform: "node", target: "node20.19", logLevel: "warning" }
-const buildSync = (options) => createRequire(join(root, "package.json"))("esbuild").buildSync(options)
+
+function buildSync(options) {
+  try {
+    return createRequire(join(root, "package.json"))("esbuild").buildSync(options)
+  } catch (error) {
+    // esbuild has printed the errors in the source.
+    if (error.errors?.length > 0) process.exit(1)
+    throw error
+  }
+}
 
 /** Everything is built again when one of these changes. */
 const recipe = ["package-lock.json", "scripts/prepare.mjs", "scripts/build-console.mjs"].map((name) => join(root, name))

@@ -8,15 +8,15 @@ import { availableParallelism } from "node:os"
 import { join, relative } from "node:path"
 import { budgetMinutes, seconds, timeReport } from "./budget.mjs"
 import { buildBundles, buildModules, install, root, sourceFiles } from "./prepare.mjs"
-import { groupsOf, kindOf, kinds, select } from "./testing/plan.mjs"
+import { needsBundles } from "./testing/bundle-use.mjs"
+import { groupsOf, kindOf, kinds, readArguments, select } from "./testing/plan.mjs"
 import { builtFile, runGroup } from "./testing/run.mjs"
 
 const processesMax = 8
 
 // Commands must not reach the cluster of a developer's profile.
 process.env.OTTLA_PROFILE = ""
-const words = process.argv.slice(2).filter((argument) => !argument.startsWith("--"))
-const options = process.argv.slice(2).filter((argument) => argument.startsWith("--"))
+const { words, options } = readArguments(process.argv.slice(2), root)
 const ownOptions = [...Object.keys(kinds), "all", "long"].map((name) => `--${name}`)
 const wantedKinds = Object.keys(kinds).filter((kind) => options.includes(`--${kind}`) || options.includes("--all"))
 // These examples need other packages. `npm run compat -- examples` installs them, checks the types and runs the tests.
@@ -30,7 +30,7 @@ if (selected.length === 0) {
 }
 install()
 buildModules()
-if (selected.some((file) => kindOf(file) !== "quick")) buildBundles()
+if (needsBundles(selected, builtFile)) buildBundles()
 const passed = (await import("../build/verify/harness/passed.js")).Passed.ofThisStep()
 const files = selected.filter((file) => !passed.has(file))
 if (options.includes("--long")) process.env.OTTLA_TEST_LONG = "1"

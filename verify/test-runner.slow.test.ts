@@ -3,9 +3,12 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { basename, join } from "node:path"
 import { type TestContext, test } from "node:test"
 
-const { runGroup } = await import(new URL("../../scripts/testing/run.mjs", import.meta.url).href)
+const { builtFile, runGroup } = await import(new URL("../../scripts/testing/run.mjs", import.meta.url).href)
 
-const { groupsOf, kindOf, select } = await import(new URL("../../scripts/testing/plan.mjs", import.meta.url).href)
+const { groupsOf, kindOf, readArguments, select } = await import(
+  new URL("../../scripts/testing/plan.mjs", import.meta.url).href
+)
+const { needsBundles } = await import(new URL("../../scripts/testing/bundle-use.mjs", import.meta.url).href)
 
 const named = ["a/x.test.ts", "a/x.slow.test.ts", "a/x.process.test.ts", "a/y.process.test.ts", "a/b/x.browser.test.ts"]
 
@@ -14,6 +17,18 @@ test("without words only quick files run, and words select all that need no brow
   assert.deepEqual(select(named, ["a/"], []), named.slice(0, 4))
   assert.deepEqual(select(named, ["a/b/"], []), ["a/b/x.browser.test.ts"])
   assert.deepEqual(select(named, ["x."], ["slow", "browser"]), ["a/x.slow.test.ts", "a/b/x.browser.test.ts"])
+})
+
+test("a word can be a path, and the value of an option of Node is not a word", () => {
+  assert.deepEqual(readArguments(["./a/x", "/repo/a/y", "/login.", "--test-name-pattern", "size", "--slow"], "/repo"), {
+    words: ["a/x", "a/y", "/login."],
+    options: ["--test-name-pattern=size", "--slow"],
+  })
+})
+
+test("the bundles are built for a slow file only if it uses them", () => {
+  assert.equal(needsBundles(["src/broker/storage/open-log.slow.test.ts"], builtFile), false)
+  assert.equal(needsBundles(["src/programs/server/log-level.slow.test.ts"], builtFile), true)
 })
 
 test("each file is in one group, and a file of the kind process is alone in it", () => {

@@ -1,4 +1,5 @@
 // Reads the kind of a test file from its name, selects files, and decides which of them share a process.
+import { isAbsolute, relative } from "node:path"
 
 /** `msMax` is the time that a file of the kind should need on a quiet machine. */
 export const kinds = {
@@ -17,6 +18,21 @@ const filesPerGroupMax = 60
 /** `*.test.ts` is quick, and other kinds are named, as in `*.slow.test.ts`. The examples use the built package. */
 export const kindOf = (file) =>
   /\.(slow|process|browser)\.test\.ts$/.exec(file)?.[1] ?? (file.startsWith("examples/") ? "slow" : "quick")
+
+/** Separates words and options. A word can be a path as a shell completes it or an editor copies it. */
+export function readArguments(args, root) {
+  const [words, options] = [[], []]
+  for (let at = 0; at < args.length; at++) {
+    const argument = args[at]
+    if (/^--test-(name-pattern|skip-pattern|reporter|timeout|concurrency)$/.test(argument)) options.push(`${argument}=${args[++at] ?? ""}`)
+    else if (argument.startsWith("--")) options.push(argument)
+    else {
+      const path = isAbsolute(argument) && argument.startsWith(root) ? relative(root, argument) : argument
+      words.push(path.replaceAll("\\", "/").replace(/^\.\//, ""))
+    }
+  }
+  return { words, options }
+}
 
 /**
  * Returns the files of these kinds whose paths contain all words. Without kinds, words select all that need no browser,
