@@ -54,7 +54,8 @@ export async function playRounds(plan: RoundsPlan, options: Options): Promise<Ro
   if (clients !== undefined && !clientChoices.includes(clients))
     throw new Error(`--clients ${clients}: use ${clientChoices.join(" or ")}`)
   const endMs = Date.now() + 1000 * positive(options, "seconds", secondsMax)
-  const goesOn = () => reports.length < rounds && Date.now() < endMs
+  // The first start can use up the time, because it builds clients.
+  const goesOn = () => reports.length < rounds && (reports.length === 0 || Date.now() < endMs)
   const random = new SeededRandom(seed)
   const network = await openNetwork(parseNetworkChoice(options.network), nodeCount)
   const disks = (await plan.disks?.(() => random.int(2 ** 31))) ?? []
