@@ -15,6 +15,10 @@ import { BrokerError } from "./errors.js"
 export interface Capabilities {
   /** Settings have the effects that Ottla documents. False also for releases of Ottla before exact mirrors. */
   readonly isOttla: boolean
+  /** The broker answers DescribeLoad. */
+  readonly describesLoad: boolean
+  /** The broker answers DescribeConditions. */
+  readonly describesConditions: boolean
   /** The broker has exact mirrors and read-only topics. */
   readonly hasExactMirrors: boolean
   /** The broker reports the tiered storage of its partitions. */
@@ -25,19 +29,22 @@ export interface Capabilities {
   readonly hasSyncKey: boolean
 }
 
-type Answer = Pick<ResponseOf<typeof describeCluster>, "describesLoad" | "hasQueues">
+type Answer = Pick<ResponseOf<typeof describeCluster>, "describesLoad" | "describesConditions" | "hasQueues">
 
 const question = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false, asksForLoad: true }
 
-const capabilitiesOf = ({ describesLoad, hasQueues }: Answer): Capabilities => ({
+/** For a caller that needs other fields of DescribeCluster too. Its request must set `asksForLoad`. */
+export const capabilitiesOf = ({ describesLoad, describesConditions, hasQueues }: Answer): Capabilities => ({
   isOttla: describesLoad,
+  describesLoad,
+  describesConditions,
   hasExactMirrors: describesLoad,
   describesRemoteLogs: describesLoad,
   hasQueues,
   hasSyncKey: hasQueues,
 })
 
-const noCapabilities = capabilitiesOf({ describesLoad: false, hasQueues: false })
+export const noCapabilities = capabilitiesOf({ describesLoad: false, describesConditions: false, hasQueues: false })
 
 const isUnsupported = (error: unknown): boolean =>
   error instanceof BrokerError && error.errorCode === Errors.UNSUPPORTED_VERSION

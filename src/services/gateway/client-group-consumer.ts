@@ -1,8 +1,8 @@
 /**
  * Opens consumers of groups for the gateway.
  *
- * Each has its own client, so that a waiting poll delays no other request. If the cluster lacks the consumer protocol,
- * the classic one is used.
+ * Each has its own client, so that a waiting poll delays no other request. The classic protocol is used only if the
+ * cluster lacks the consumer protocol: it waits three seconds for more members, so a short first poll returns nothing.
  */
 import { zeroUuid } from "../../core/base/ids.js"
 import { unlessAborted } from "../../client/abort.js"

@@ -6,6 +6,7 @@ import type { ResponseOf } from "../../../core/protocol/message.js"
 import { describeCluster } from "../../../core/protocol/messages/describe-cluster.js"
 import { describeConditions } from "../../../core/protocol/messages/describe-conditions.js"
 import type { BrokerConnection } from "../../broker-connection.js"
+import { capabilitiesOf } from "../../capabilities.js"
 import { type Cluster, describeError } from "../../cluster.js"
 import type { Admin } from "../admin.js"
 import type { BrokerDescription } from "../cluster.js"
@@ -61,7 +62,7 @@ async function askBroker(
   const error = await withConnection(cluster, broker, async (connection) => {
     const probe = { includeClusterAuthorizedOperations: true, includeFencedBrokers: false, asksForLoad: true }
     const { response } = await connection.request(describeCluster, probe, { timeoutMs })
-    if (response.describesConditions && allows(response.clusterAuthorizedOperations, "describe"))
+    if (capabilitiesOf(response).describesConditions && allows(response.clusterAuthorizedOperations, "describe"))
       await addReport(connection, broker.id, timeoutMs, survey)
   })
   if (error === undefined || error.code === "unsupported" || broker.isFenced) survey.silent.delete(broker.id)

@@ -27,4 +27,4 @@ export const isPassing = ({ code, retriable }: ClientError): boolean =>
 
 /** Sends a request that only Ottla has. Undefined: the brokers lack it. Apache Kafka would log an error for it. */
 export const askOttla = async <T>({ lookup }: UserClients, ask: () => Promise<T>): Promise<T | undefined> =>
-  (await listBrokers(lookup.cluster)).describesLoad ? ask() : undefined
+  (await listBrokers(lookup.cluster)).capabilities.isOttla ? ask() : undefined
