@@ -7,11 +7,13 @@
  * Appends of producers are delayed meanwhile, not refused. After a refusal, a later batch of a pipeline could be stored
  * before an earlier one.
  */
+import { resolve } from "node:path"
 import { invariant } from "../../core/base/assert.js"
 import { topicPartitionName, zeroUuid } from "../../core/base/ids.js"
 import { DiskError, type Env } from "../../core/env/env.js"
 import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
 import { reasons } from "../storage/deletion-reasons.js"
+import { isShortened } from "../storage/folder-names.js"
 import type { Log } from "../storage/log.js"
 import type { LogDirectory } from "../storage/log-directory.js"
 import type { LogManager } from "../storage/log-manager.js"
@@ -74,7 +76,9 @@ export class DirectoryMoves {
    */
   async begin(topic: string, index: number, path: string): Promise<ErrorCode> {
     const { logs } = this.options
-    const target = logs.directories.find((directory) => directory.path === path)
+    // After a crash, a copy with a shortened name would not be found as this replica.
+    if (isShortened(topic, index, "future")) return Errors.INVALID_TOPIC_EXCEPTION
+    const target = logs.directories.find((directory) => resolve(directory.path) === resolve(path))
     if (target === undefined) return Errors.LOG_DIR_NOT_FOUND
     if (target.failureReason !== undefined) return Errors.KAFKA_STORAGE_ERROR
     for (let other = this.#moving.get(topicPartitionName(topic, index)); other !== undefined; ) {
@@ -85,6 +89,7 @@ export class DirectoryMoves {
     }
     const partition = this.options.partition(topic, index)
     if (partition === undefined) {
+      logs.preferDirectory(topic, index, target)
       return this.options.absenceOf(topic, index)
     }
     if (partition.log.offlineReason !== undefined) return Errors.KAFKA_STORAGE_ERROR

@@ -1,9 +1,11 @@
 /** Describes the log directories and their logs for DescribeLogDirs. */
+import { isAbsolute, resolve } from "node:path"
 import { DiskError, type Env } from "../../core/env/env.js"
 import type { LogDirectory } from "../storage/log-directory.js"
 import type { LogManager } from "../storage/log-manager.js"
 
 export interface DescribedDirectory {
+  /** Absolute, as in Kafka. */
   readonly path: string
   readonly failed: boolean
   readonly totalBytes: number
@@ -17,6 +19,8 @@ export interface DescribedDirectory {
   }[]
 }
 
+const absolute = (path: string): string => (isAbsolute(path) ? path : resolve(path))
+
 export async function describeDirectories(
   env: Env,
   logs: LogManager,
@@ -24,7 +28,7 @@ export async function describeDirectories(
 ): Promise<DescribedDirectory[]> {
   const described: DescribedDirectory[] = []
   for (const directory of logs.directories) {
-    const failed = { path: directory.path, failed: true, totalBytes: -1, freeBytes: -1, logs: [] }
+    const failed = { path: absolute(directory.path), failed: true, totalBytes: -1, freeBytes: -1, logs: [] }
     if (directory.failureReason !== undefined) {
       described.push(failed)
       continue
@@ -65,5 +69,5 @@ async function describeDirectory(
       isFuture,
     })
   }
-  return { path, failed: false, totalBytes: total, freeBytes: free, logs: entries }
+  return { path: absolute(path), failed: false, totalBytes: total, freeBytes: free, logs: entries }
 }

@@ -44,3 +44,6 @@ export function folderName(topic: string, partition: number, kind: "delete" | "f
     ? name + tail
     : `${topic.slice(0, room - String(partition).length - 1)}-${partition}${tail}`
 }
+
+export const isShortened = (topic: string, partition: number, kind: "delete" | "future" | "stray"): boolean =>
+  !folderName(topic, partition, kind, Buffer.alloc(16)).startsWith(`${topicPartitionName(topic, partition)}.`)

@@ -92,11 +92,13 @@ export const logManagerDefaults = {
 const cleanerPauseMsMin = 100
 /** Files for Kafka have small numbers, because there each recovery needs a thread. */
 const recoveriesPerDirectoryMin = 8
+/** Logs that do not exist yet and have a preferred directory. The oldest wish is forgotten first. */
+const preferencesMax = 100_000
 
 export interface CreateLogOptions {
   readonly topicId: Uuid
   readonly config: LogConfig
-  /** The directory for the log. Default: the online directory with the fewest logs. */
+  /** The directory for the log. Default: the preferred one, or the online directory with the fewest logs. */
   readonly directoryId?: Uuid
   /** See `neverInSyncFile`. */
   readonly neverInSync?: boolean
@@ -107,6 +109,7 @@ export class LogManager {
   readonly #work: RecurringWork
   /** Number of logs that are being created in each directory. */
   readonly #making = new Map<LogDirectory, number>()
+  readonly #preferred = new Map<string, LogDirectory>()
   #loaded = false
   #trustedClock: TrustedClock
   readonly cleaner: LogCleaner
@@ -321,6 +324,12 @@ export class LogManager {
     await directory.renameFolder(log.path, name)
   }
 
+  /** Chooses the directory of a log that is created later, so that a reassignment copies it only once. */
+  preferDirectory(topic: string, partition: number, directory: LogDirectory): void {
+    this.#preferred.set(topicPartitionName(topic, partition), directory)
+    if (this.#preferred.size > preferencesMax) this.#preferred.delete(this.#preferred.keys().next().value!)
+  }
+
   /**
    * Creates an empty log. Resolves when its folder and topic id are on the disk; the first append creates its first
    * file. The caller has checked that there is no such log. Rejects with `DiskError` (disk full), and if no directory
@@ -335,8 +344,11 @@ export class LogManager {
     const online = this.directories.filter((directory) => directory.failureReason === undefined)
     // Includes the logs that are being created, which may be thousands.
     const size = (directory: LogDirectory) => directory.logs.size + (this.#making.get(directory) ?? 0)
+    const preferred = this.#preferred.get(topicPartitionName(topic, partition))
+    this.#preferred.delete(topicPartitionName(topic, partition))
     const directory =
       online.find((candidate) => candidate.directoryId === options.directoryId) ??
+      online.find((candidate) => candidate === preferred) ??
       online.reduce<LogDirectory | undefined>(
         (best, candidate) => (best === undefined || size(candidate) < size(best) ? candidate : best),
         undefined,

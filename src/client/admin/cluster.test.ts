@@ -1,4 +1,5 @@
 import assert from "node:assert/strict"
+import { resolve } from "node:path"
 import { test } from "node:test"
 import { errorOf, inAdminWorld, inThreeNodes, refusal } from "./fixtures/admin-world.js"
 
@@ -108,6 +109,50 @@ test("log directories are described by broker, and replicas move between them", 
       )
       assert.equal(moved!.error, undefined)
       assert.match(refusal(nowhere), /^LOG_DIR_NOT_FOUND: replica t-0 of broker 1: /)
+    },
+    { settings: { "log.dirs": "/data,/more" } },
+  ))
+
+const directoryOf = async (admin, topic: string): Promise<string | undefined> =>
+  (await admin.describeLogDirs([1]))[0].directories.find(({ replicas }) => replicas.some((one) => one.topic === topic))
+    ?.path
+
+test("a relative log directory is described by its absolute path, and a move accepts both", () =>
+  inAdminWorld(
+    async (_t, admin) => {
+      await admin.createTopics([{ name: "moved", partitions: 1 }])
+      const path = (await directoryOf(admin, "moved"))!
+      assert.equal(path, resolve("data"))
+      for (const each of [path, `${path}/`, "data"])
+        assert.equal(
+          (await admin.alterReplicaLogDirs([{ broker: 1, topic: "moved", partition: 0, path: each }]))[0]!.error,
+          undefined,
+        )
+    },
+    { settings: { "log.dirs": "data" } },
+  ))
+
+test("a replica is created in the directory to which it was moved before it existed", () =>
+  inAdminWorld(
+    async (_t, admin) => {
+      for (const topic of ["a", "b", "c"]) {
+        const [early] = await admin.alterReplicaLogDirs([{ broker: 1, topic, partition: 0, path: "/more" }])
+        assert.match(refusal(early), /^UNKNOWN_TOPIC_OR_PARTITION/)
+        await admin.createTopics([{ name: topic, partitions: 1 }])
+        assert.equal(await directoryOf(admin, topic), "/more")
+      }
+    },
+    { settings: { "log.dirs": "/data,/more" } },
+  ))
+
+test("a replica is not moved if the folder of its copy cannot have the whole name of the topic", () =>
+  inAdminWorld(
+    async (_t, admin) => {
+      const topic = "x".repeat(249)
+      await admin.createTopics([{ name: topic, partitions: 1 }])
+      const path = (await directoryOf(admin, topic)) === "/data" ? "/more" : "/data"
+      const [moved] = await admin.alterReplicaLogDirs([{ broker: 1, topic, partition: 0, path }])
+      assert.match(refusal(moved), /^INVALID_TOPIC_EXCEPTION/)
     },
     { settings: { "log.dirs": "/data,/more" } },
   ))
