@@ -107,6 +107,8 @@ test("the settings of a streams group have the limits of the broker, and the fea
     assert.equal((await send(t, beat("app", "m", epoch))).heartbeatIntervalMs, 7000)
     await admin.updateFeatures([{ name: "streams.version", level: 0, type: "safe-downgrade" }])
     assert.equal((await send(t, beat("app", "m", epoch))).errorCode, Errors.UNSUPPORTED_VERSION)
+    const [described] = await admin.describeStreamsGroups(["app"])
+    assert.match(refusal(described), /^UNSUPPORTED_VERSION/)
     await admin.updateFeatures([{ name: "streams.version", level: 1 }])
     assert.equal((await send(t, beat("app", "m", epoch))).errorCode, Errors.NONE)
   }, options))

@@ -248,11 +248,13 @@ export class GroupCoordinator {
 
   /** Returns GROUP_ID_NOT_FOUND if the group does not exist or does not use the consumer protocol. */
   describeConsumerGroup(groupId: string): Promise<DescribedConsumerGroup | ErrorCode> {
+    if (!this.options.settings.isConsumerProtocolEnabled) return Promise.resolve(Errors.UNSUPPORTED_VERSION)
     return this.#shards.read(groupId, (state) => state.describeConsumer(groupId) ?? Errors.GROUP_ID_NOT_FOUND)
   }
 
   /** Returns GROUP_ID_NOT_FOUND if the group does not exist or is not a streams group. */
   describeStreamsGroup(groupId: string): Promise<DescribedStreamsGroup | ErrorCode> {
+    if (!this.options.settings.isStreamsProtocolEnabled) return Promise.resolve(Errors.UNSUPPORTED_VERSION)
     return this.#shards.read(groupId, (state) => state.describeStreams(groupId) ?? Errors.GROUP_ID_NOT_FOUND)
   }
 

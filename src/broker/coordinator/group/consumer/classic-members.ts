@@ -52,14 +52,14 @@ export class ClassicMembers {
     if (group === undefined) return this.classic.join(request, client, respond, now)
     // The group has no member that needs the consumer protocol.
     if (group.isEmpty) return this.classic.join(request, client, respond, now, tombstonesOf(group))
-    const refuse = (errorCode: ErrorCode, memberId = request.memberId): GroupOutcome => {
+    const refuse = (errorCode: ErrorCode, memberId = ""): GroupOutcome => {
       respond(joinResponse(client.version, { errorCode, memberId }))
       return nothingToWrite
     }
     const { settings, random } = this.changes.context
     if (settings.consumerMigrationPolicy === "disabled") return refuse(Errors.INCONSISTENT_GROUP_PROTOCOL)
     if (sessionTimeoutMs < settings.minSessionTimeoutMs || sessionTimeoutMs > settings.maxSessionTimeoutMs)
-      return refuse(Errors.INVALID_SESSION_TIMEOUT)
+      return refuse(Errors.INVALID_SESSION_TIMEOUT, request.memberId)
     if (group.members.size >= settings.consumerMaxSize && !isKnown(group, request))
       return refuse(Errors.GROUP_MAX_SIZE_REACHED)
     if (!isSupported(group, request)) return refuse(Errors.INCONSISTENT_GROUP_PROTOCOL)
@@ -73,7 +73,7 @@ export class ClassicMembers {
     // A later version wrote this member's state, and this version cannot read it. The member can only start again
     // without partitions.
     if (found.member.state === memberStates.unknown && subscription.ownedPartitions.length > 0)
-      return refuse(Errors.UNKNOWN_MEMBER_ID, "")
+      return refuse(Errors.UNKNOWN_MEMBER_ID)
     return this.#join({ group, request, client, now }, found, subscription, respond)
   }
 

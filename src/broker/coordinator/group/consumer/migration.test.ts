@@ -163,6 +163,13 @@ test("a conversion that cannot be written leaves the group unchanged", () => {
   assert.equal(down.beat("c"), "NONE")
 })
 
+test("a refused join of a classic member returns no member id", () => {
+  const group = new MigrationTest({ t: 4 })
+  group.join("a")
+  group.classicJoin("b")
+  assert.equal(group.classicJoin("b", { protocolType: "connect" }).answer.memberId, "")
+})
+
 test("a classic member receives the errors of the classic protocol", () => {
   const group = new MigrationTest({ t: 4 })
   group.join("a")
