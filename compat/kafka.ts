@@ -90,18 +90,19 @@ const mainClasses = {
 
 export type KafkaTool = keyof typeof mainClasses
 
+/** An artifact is `group:name:version`, optionally followed by `:classifier`. */
+function dependency(artifact: string): string {
+  const tags = ["groupId", "artifactId", "version", "classifier"]
+  const parts = artifact.split(":").map((value, index) => `<${tags[index]}>${value}</${tags[index]}>`)
+  return `    <dependency>${parts.join("")}</dependency>`
+}
+
 const pom = (list: readonly string[]) => `<?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>local</groupId><artifactId>kafka-class-path</artifactId><version>1</version><packaging>pom</packaging>
   <dependencies>
-${list
-  .map((artifact) => artifact.split(":"))
-  .map(
-    ([group, name, version]) =>
-      `    <dependency><groupId>${group}</groupId><artifactId>${name}</artifactId><version>${version}</version></dependency>`,
-  )
-  .join("\n")}
+${list.map(dependency).join("\n")}
   </dependencies>
 </project>
 `

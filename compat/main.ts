@@ -65,6 +65,7 @@ import { oneFullDisk } from "./resources/one-full-disk.js"
 import { upgradeChecks } from "./upgrade/checks.js"
 import { MovingCluster } from "./cluster/moving-cluster.js"
 import { killLoop, powerCut } from "./crashes/loop.js"
+import { kafkaSuite } from "./kafka-suite/suite.js"
 import { librdkafkaSuite } from "./librdkafka/suite.js"
 import { exactMirrorChecks } from "./mirror/exact.js"
 import { failBackAfterChanges } from "./mirror/fail-back.js"
@@ -202,6 +203,7 @@ const commands: Readonly<Record<string, (options: Readonly<Record<string, string
   "cluster-kill-loop": clusterKillLoop,
   "cluster-power-cut": clusterPowerCut,
   "cluster-tools": clusterTools,
+  "kafka-suite": kafkaSuite,
   "librdkafka-suite": librdkafkaSuite,
 }
 
@@ -231,6 +233,7 @@ npm run compat -- cluster-kill-loop [--rounds N] [--seconds S] [--seed N] [--par
 npm run compat -- cluster-power-cut [--cuts N] [--seconds S] [--seed N] [--clients few|bank] [--without librdkafka] [--faults power-one,power-pair,power-all,dead-disk,full-disk] [--journal FILE]
 npm run compat -- churn [--minutes N]
 npm run compat -- cluster-tools [--only WORDS]
+npm run compat -- kafka-suite [--against kafka] [--groups quick,share] [--classes TransactionsTest] [--methods REGEX] [--continue] [--once] [--jobs N] [--list] [--logs DIR]
 npm run compat -- librdkafka-suite [--against kafka] [--groups core,admin,cluster] [--tests 0001,0002] [--list] [--update] [--logs DIR] [--seconds S]
 
 checks: ${checks.map(({ name }) => name).join(", ")}

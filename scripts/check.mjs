@@ -48,6 +48,7 @@ const steps = {
   "small-disk": [built("compat", "small-disk")],
   regression: [built("bench", "regression")],
   librdkafka: [built("compat", "librdkafka-suite", "--groups", "core")],
+  "kafka-suite": [built("compat", "kafka-suite", "--groups", "quick")],
   soak: [built("verify/soak", "--report")],
 }
 
@@ -73,7 +74,7 @@ function nodeOfImage() {
 function resultsFolder() {
   const git = (...args) => spawnSync("git", args, { cwd: root, encoding: "utf8" }).stdout?.trim()
   const commit = git("rev-parse", "HEAD")
-  if (!commit || git("status", "--porcelain") !== "") {
+  if (!commit || git("status", "--porcelain", "--", ".", ":!verify/soak/results.tsv") !== "") {
     say("there are changes without a commit, so no result is stored")
     return undefined
   }

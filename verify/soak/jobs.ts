@@ -56,6 +56,8 @@ export async function soakJobs(): Promise<Map<string, Job>> {
     jobs.set(`mutants ${workload}`, () => built("verify/simulate", "--mutants", "--workload", workload))
   for (const group of await listed("librdkafka-suite"))
     jobs.set(`librdkafka ${group}`, () => built("compat", "librdkafka-suite", "--groups", group))
+  for (const group of await listed("kafka-suite"))
+    jobs.set(`kafka-suite ${group}`, () => built("compat", "kafka-suite", "--groups", group))
   for (const name of await listed("--tier", "soak"))
     jobs.set(`compat ${name}`, () => built("compat", name, "--tier", "soak"))
   return jobs

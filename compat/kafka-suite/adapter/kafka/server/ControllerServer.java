@@ -1,0 +1,64 @@
+package kafka.server;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import kafka.network.SocketServer;
+import kafka.raft.KafkaRaftManager;
+import org.apache.kafka.common.internals.Plugin;
+import org.apache.kafka.common.metadata.FeatureLevelRecord;
+import org.apache.kafka.controller.Controller;
+import org.apache.kafka.metadata.KafkaConfigSchema;
+import org.apache.kafka.metadata.bootstrap.BootstrapDirectory;
+import org.apache.kafka.metadata.bootstrap.BootstrapMetadata;
+import org.apache.kafka.server.authorizer.Authorizer;
+import org.apache.kafka.server.common.ApiMessageAndVersion;
+import org.apache.kafka.server.common.MetadataVersion;
+import ottla.Node;
+import scala.Option;
+
+/** Takes the place of Kafka's controller on the class path, and runs a process of Ottla instead. */
+public class ControllerServer {
+    private final SharedServer shared;
+    private final Node node;
+
+    public ControllerServer(SharedServer shared, KafkaConfigSchema schema, BootstrapMetadata firstRecords) {
+        this.shared = shared;
+        node = Node.of(shared);
+        node.beforeFirstStart(() -> store(firstRecords));
+    }
+
+    /**
+     * Writes the first records of the cluster where a process reads them. Tests ask for the unreleased metadata.version
+     * by default, and get the newest released one.
+     */
+    private void store(BootstrapMetadata wanted) {
+        short released = MetadataVersion.latestProduction().featureLevel();
+        var records = BootstrapMetadata.fromRecords(wanted.records().stream().map(record ->
+            record.message() instanceof FeatureLevelRecord feature && feature.featureLevel() > released
+                ? new ApiMessageAndVersion(feature.duplicate().setFeatureLevel(released), record.version())
+                : record).toList(), wanted.source());
+        try {
+            var folder = config().metadataLogDir();
+            Files.deleteIfExists(Path.of(folder, BootstrapDirectory.BINARY_BOOTSTRAP_FILENAME));
+            new BootstrapDirectory(folder).writeBinaryFile(records);
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+    }
+
+    public void startup() { node.start("controller"); }
+    public void shutdown() { node.stop("controller"); }
+    public void awaitShutdown() {}
+
+    public SharedServer sharedServer() { return shared; }
+    public KafkaConfig config() { return node.config; }
+    public String clusterId() { return shared.clusterId(); }
+    public CompletableFuture<Integer> socketServerFirstBoundPortFuture() { return node.controllerPort; }
+    public SocketServer socketServer() { return node.views.socketServer(); }
+    public Option<Plugin<Authorizer>> authorizerPlugin() { return node.views.authorizer(); }
+    public KafkaRaftManager<?> raftManager() { return node.views.raftManager(); }
+    public Controller controller() { return node.views.controller(); }
+}
