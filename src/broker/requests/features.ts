@@ -1,6 +1,5 @@
 /**
- * Lists the feature levels that this broker supports and those of a new cluster, and finds levels that an older cluster
- * lacks.
+ * Lists the feature levels that this broker supports and those of a new cluster.
  *
  * Both lists equal those of Apache Kafka 4.3, so that Ottla can continue with the data of Kafka, and Kafka with the
  * data of Ottla. Some levels belong to features that Ottla does not have. Clients do not use them, because they also
@@ -30,16 +29,6 @@ const needed: ReadonlyMap<string, number> = new Map([
 
 export const metadataVersionNeeded = (feature: string, level: number): number | undefined =>
   level === 0 ? undefined : needed.get(feature)
-
-/**
- * Levels that an older cluster lacks. Without `group.version` groups cannot use the consumer protocol, and clients do
- * not learn why.
- */
-export function missingFeatures(levels: ReadonlyMap<string, number>): { name: string; featureLevel: number }[] {
-  const isMissing =
-    !levels.has("group.version") && (levels.get("metadata.version") ?? 0) >= needed.get("group.version")!
-  return isMissing ? [{ name: "group.version", featureLevel: 1 }] : []
-}
 
 /** Set by the first records of a new cluster. */
 export const bootstrapFeatures: readonly { name: string; featureLevel: number }[] = [

@@ -16,12 +16,7 @@ import { controllerHandlers } from "../../broker/requests/api/index.js"
 import { configProblem } from "../../broker/requests/config-view.js"
 import type { LocalController } from "../../broker/requests/controller-channel.js"
 import { probe } from "../../broker/controller/probe.js"
-import {
-  bootstrapFeatures,
-  metadataVersionNeeded,
-  missingFeatures,
-  supportedFeatures,
-} from "../../broker/requests/features.js"
+import { bootstrapFeatures, metadataVersionNeeded, supportedFeatures } from "../../broker/requests/features.js"
 import { MetadataController } from "../../broker/controller/metadata-controller.js"
 import { ownContext } from "../../broker/requests/own-context.js"
 import type { RequestCounts } from "../../broker/requests/request-counts.js"
@@ -149,8 +144,6 @@ export class ControllerRole {
         },
       ])
     if (machine.head.offset < 0) write(this.#firstRecords())
-    const missing = missingFeatures(machine.head.features)
-    if (missing.length > 0) write(missing.map((value) => ({ type: "FeatureLevelRecord", value })))
   }
 
   #firstRecords(): MetadataRecord[] {

@@ -6,7 +6,7 @@ import { createTopics } from "../../core/protocol/messages/create-topics.js"
 import { deleteTopics } from "../../core/protocol/messages/delete-topics.js"
 import { initProducerId } from "../../core/protocol/messages/init-producer-id.js"
 import { apiVersions } from "../../core/protocol/messages/api-versions.js"
-import { bootstrapFeatures, missingFeatures } from "../../broker/requests/features.js"
+import { bootstrapFeatures } from "../../broker/requests/features.js"
 import { Node, StartError } from "./node.js"
 import { type BrokerWorld, inBrokerWorld } from "./fixtures/broker-world.js"
 import { loadServerConfig } from "../../core/config/server-config.js"
@@ -239,23 +239,17 @@ test("a directory that kafka-storage has formatted is used with its features", a
   )
 })
 
-test("a cluster without group.version gets it at the next start and keeps it", async () => {
+test("a feature that the administrator has left off stays off", async () => {
   await inBrokerWorld(
     async (t) => {
       await formattedByKafka(t, "kafka-4.3.1-bootstrap-group-version-0.checkpoint")
       await t.start()
-      assert.equal((await finalizedFeatures(t)).get("group.version"), 1)
+      assert.equal((await finalizedFeatures(t)).get("group.version"), undefined)
       await t.restart()
-      assert.equal((await finalizedFeatures(t)).get("group.version"), 1)
+      assert.equal((await finalizedFeatures(t)).get("group.version"), undefined)
     },
     { notStarted: true },
   )
-})
-
-test("group.version needs a metadata.version that supports it", () => {
-  assert.deepEqual(missingFeatures(new Map([["metadata.version", 21]])), [])
-  assert.deepEqual(missingFeatures(new Map([["metadata.version", 22]])), [{ name: "group.version", featureLevel: 1 }])
-  assert.deepEqual(missingFeatures(new Map(bootstrapFeatures.map((each) => [each.name, each.featureLevel]))), [])
 })
 
 test("two brokers can run in one process", async () => {

@@ -168,10 +168,12 @@ export class GroupCoordinator {
       heartbeatIntervalMs: 0,
       assignment: null,
     })
-    if (!this.options.settings.isConsumerProtocolEnabled)
+    if (!this.options.settings.isConsumerProtocolEnabled) {
+      const needs = 'It needs group.version 1, and "consumer" in group.coordinator.rebalance.protocols.'
       return Promise.resolve(
-        refused(Errors.UNSUPPORTED_VERSION, "The consumer group protocol is not enabled on this broker."),
+        refused(Errors.UNSUPPORTED_VERSION, `The consumer group protocol is not enabled. ${needs}`),
       )
+    }
     if (request.groupId === "") return Promise.resolve(refused(Errors.INVALID_REQUEST, "GroupId can't be empty."))
     return this.#shards.askInTime(request.groupId, refused, (state, respond, now) =>
       state.consumerHeartbeat(request, client, respond, now),
