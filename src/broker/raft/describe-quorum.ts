@@ -54,7 +54,7 @@ export function describeQuorumResponse(
   const own = options.ownEndpoint()
   return {
     errorCode: Errors.NONE,
-    errorMessage: null,
+    errorMessage: "",
     topics: [
       {
         topicName: metadataTopic,
@@ -62,7 +62,7 @@ export function describeQuorumResponse(
           {
             partitionIndex: 0,
             errorCode: Errors.NONE,
-            errorMessage: null,
+            errorMessage: "",
             leaderId: core.leaderId,
             leaderEpoch: core.epoch,
             highWatermark: core.highWatermark > state.epochStartOffset ? core.highWatermark : -1,

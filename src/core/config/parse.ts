@@ -76,9 +76,9 @@ function outOfRange(valid: string | undefined, value: number): string | undefine
   const match = valid === undefined ? null : numericRange.exec(valid)
   if (match === null) return undefined
   if (match[3] !== undefined && value === Number(match[3])) return undefined
-  if (value < Number(match[1])) return `Value must be at least ${match[1]} (valid: ${valid})`
-  if (match[2] !== undefined && value > Number(match[2]))
-    return `Value must be no more than ${match[2]} (valid: ${valid})`
+  const other = match[3] === undefined ? "" : ` (valid: ${valid})`
+  if (value < Number(match[1])) return `Value must be at least ${match[1]}${other}`
+  if (match[2] !== undefined && value > Number(match[2])) return `Value must be no more than ${match[2]}${other}`
   return undefined
 }
 

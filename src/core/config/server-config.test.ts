@@ -126,7 +126,7 @@ test("a misspelt controller listener does not open the controller's port to clie
 
 test("an invalid value is an error with the setting, the value and the range", () => {
   assert.deepEqual(errorsOf("num.partitions=0"), [
-    "Invalid value 0 for configuration num.partitions: Value must be at least 1 (valid: [1,...])",
+    "Invalid value 0 for configuration num.partitions: Value must be at least 1",
   ])
 })
 

@@ -6,6 +6,7 @@ import { createTopics } from "../../core/protocol/messages/create-topics.js"
 import { describeProducers } from "../../core/protocol/messages/describe-producers.js"
 import { fetch } from "../../core/protocol/messages/fetch.js"
 import { listOffsets } from "../../core/protocol/messages/list-offsets.js"
+import { metadata } from "../../core/protocol/messages/metadata.js"
 import { offsetForLeaderEpoch } from "../../core/protocol/messages/offset-for-leader-epoch.js"
 import { produce } from "../../core/protocol/messages/produce.js"
 import { batchOf, produceRequest } from "./fixtures/broker-world.js"
@@ -70,4 +71,17 @@ test("the replica id -2 fetches like a consumer, and only the leader returns the
       topics: [{ topic: "t", partitions: [{ partition: 0, currentLeaderEpoch: -1, leaderEpoch: 0 }] }],
     })
     assert.equal(ends.topics[0]!.partitions[0]!.errorCode, Errors.NOT_LEADER_OR_FOLLOWER)
+  }))
+
+test("only version 0 of Metadata leaves out the replica of a stopped broker, and reports it as an error", () =>
+  withFollower(async (t) => {
+    await t.stop(follower)
+    const replicasIn = async (version: number): Promise<unknown> => {
+      const { topics } = await t.ask(leader, metadata, metadata.request.create({ topics: [{ name: "t" }] }), {
+        version,
+      })
+      return [topics[0]!.partitions[0]!.errorCode, topics[0]!.partitions[0]!.replicaNodes]
+    }
+    assert.deepEqual(await replicasIn(0), [Errors.REPLICA_NOT_AVAILABLE, [leader]])
+    assert.deepEqual(await replicasIn(1), [Errors.NONE, [leader, follower]])
   }))

@@ -6,8 +6,8 @@
  *            leader that was lost just now is returned only after the controller had time to elect another one. The
  *            returned controller is a live broker, which forwards admin requests (KRaft). An entry with an id asks for
  *            that id, whatever its name is. A repeated topic is returned once.
- * Versions: v4+ allowAutoTopicCreation, v10+ topic ids in the response, v12+ topic ids in the request, v13+ an error at
- *           the top (never set here).
+ * Versions: v0 lists only replicas on running brokers, v4+ allowAutoTopicCreation, v10+ topic ids in the response, v12+
+ *           topic ids in the request, v13+ an error at the top (never set here).
  */
 import { isValidTopicName, type Uuid, zeroUuid } from "../../../core/base/ids.js"
 import { isAlive, type MetadataImage, type TopicImage, topicById } from "../../metadata/image.js"
@@ -16,7 +16,7 @@ import type { ResponseInputOf } from "../../../core/protocol/message.js"
 import { metadata } from "../../../core/protocol/messages/metadata.js"
 import { accessOf } from "../access/access.js"
 import { clusterMetadataTopic, isInternalTopic } from "../internal-topics.js"
-import { endpointFor, handler, type Services } from "../services.js"
+import { endpointFor, handler, type RequestContext, type Services } from "../services.js"
 import { subjectResource } from "../../../core/security/acl.js"
 
 type TopicAnswer = ResponseInputOf<typeof metadata>["topics"][number]
@@ -45,7 +45,7 @@ export const metadataHandler = handler(metadata, (services, request, context) =>
     const topics = all
       ? [...image.topics.values()]
           .filter(({ name }) => sees(name))
-          .map((topic) => describe(services, image, topic, listenerName))
+          .map((topic) => describe(services, image, topic, context))
       : requested.flatMap((wanted) => {
           const { byId, name, topicId } = wanted
           const topic = topicOf(image, wanted)
@@ -57,7 +57,7 @@ export const metadataHandler = handler(metadata, (services, request, context) =>
             // The request may have both its name and its id.
             if (described.has(topic)) return []
             described.add(topic)
-            return describe(services, image, topic, listenerName)
+            return describe(services, image, topic, context)
           }
           // Before version 12 topics are requested by name only, so the response needs a name.
           if (byId)
@@ -157,7 +157,7 @@ function describe(
   services: Services,
   image: MetadataImage,
   topic: TopicImage,
-  listenerName: string,
+  { listenerName, version }: RequestContext,
 ): TopicAnswer & { topicAuthorizedOperations?: number } {
   return {
     errorCode: Errors.NONE,
@@ -168,17 +168,20 @@ function describe(
       const { leader } = partition
       const hasLeader = leader !== -1 && isAlive(image, leader)
       const offline = services.replicas.offlineReplicas(topic.name, partitionIndex, partition.replicas)
+      const listed = (ids: readonly number[]) => (version === 0 ? ids.filter((id) => isAlive(image, id)) : [...ids])
+      const replicaNodes = listed(partition.replicas)
+      const replicasError = replicaNodes.length < partition.replicas.length ? Errors.REPLICA_NOT_AVAILABLE : Errors.NONE
       return {
         errorCode: !hasLeader
           ? Errors.LEADER_NOT_AVAILABLE
           : endpointFor(image, leader, listenerName) === undefined
             ? Errors.LISTENER_NOT_FOUND
-            : Errors.NONE,
+            : replicasError,
         partitionIndex,
         leaderId: hasLeader ? leader : -1,
         leaderEpoch: partition.leaderEpoch,
-        replicaNodes: [...partition.replicas],
-        isrNodes: [...partition.isr],
+        replicaNodes,
+        isrNodes: listed(partition.isr),
         offlineReplicas: partition.replicas.filter((id) => !isAlive(image, id) || offline.includes(id)),
       }
     }),

@@ -25,7 +25,7 @@ const say = (client: WireClient, text: string) => client.send(saslAuthenticate, 
 
 test("in each state of a login, every API except those of the login closes the connection without a response", () =>
   inSecuredWorld(async (t) => {
-    const during = ["SaslHandshake", "SaslAuthenticate"]
+    const during = ["SaslHandshake", "ApiVersions", "SaslAuthenticate"]
     const states: [(client: WireClient) => Promise<unknown>, string[]][] = [
       [async () => {}, ["SaslHandshake", "ApiVersions"]],
       [(client) => handshake(client), during],

@@ -129,6 +129,11 @@ export class SaslSession {
     }
     if (exchange !== undefined && apiKey === saslAuthenticate.key && saslAuthenticate.supports(apiVersion))
       return this.#authenticate(exchange, saslAuthenticate.request.read(reader, apiVersion).authBytes, header)
+    if (exchange !== undefined && apiKey === apiVersions.key && apiVersions.supports(apiVersion)) {
+      const response = { errorCode: Errors.ILLEGAL_SASL_STATE, apiKeys: [] }
+      const payloads = encodeResponse(apiVersions, apiVersion, correlationId, response)
+      return this.#refuse("the client has sent ApiVersions during its login", { payloads, isLast: true })
+    }
     const name = apiByKey(apiKey)?.name ?? "an unknown request"
     return this.#refuse(`the listener requires a SASL login, but the client has sent ${name}`, "close")
   }
