@@ -19,6 +19,7 @@ const artifacts = [
   ),
   "org.mockito:mockito-core:5.20.0",
   "org.bouncycastle:bcpkix-jdk18on:1.80",
+  "junit:junit:4.13.2",
   "org.hamcrest:hamcrest:3.0",
   "org.slf4j:slf4j-simple:1.7.36",
 ]

@@ -50,6 +50,7 @@ public final class Node {
         views = new Views(this, config);
         output = Run.newFile("node-" + config.nodeId());
         shared.loader_$eq(views.loader());
+        shared.raftManager_$eq(views.raftManager());
     }
 
     public static synchronized Node of(SharedServer shared) {

@@ -2,14 +2,15 @@ package ottla;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.File;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import kafka.cluster.Partition;
 import kafka.log.LogManager;
 import kafka.network.SocketServer;
@@ -36,6 +37,8 @@ import org.apache.kafka.controller.ResultOrError;
 import org.apache.kafka.image.MetadataImage;
 import org.apache.kafka.image.loader.MetadataLoader;
 import org.apache.kafka.metadata.KRaftMetadataCache;
+import org.apache.kafka.raft.KafkaRaftClient;
+import org.apache.kafka.raft.LeaderAndEpoch;
 import org.apache.kafka.raft.LogOffsetMetadata;
 import org.apache.kafka.raft.RaftLog;
 import org.apache.kafka.security.CredentialProvider;
@@ -43,6 +46,7 @@ import org.apache.kafka.server.IntegrationTestUtils;
 import org.apache.kafka.server.authorizer.AclCreateResult;
 import org.apache.kafka.server.authorizer.AclDeleteResult;
 import org.apache.kafka.server.authorizer.Authorizer;
+import org.apache.kafka.server.common.ApiMessageAndVersion;
 import org.apache.kafka.server.common.KRaftVersion;
 import org.apache.kafka.storage.internals.log.UnifiedLog;
 import org.apache.kafka.test.TestUtils;
@@ -91,14 +95,22 @@ public final class Views {
             .get();
     }
 
-    public KafkaRaftManager<?> raftManager() {
+    @SuppressWarnings("unchecked")
+    public KafkaRaftManager<ApiMessageAndVersion> raftManager() {
         var raftLog = new View<>(RaftLog.class).with("endOffset", args -> new LogOffsetMetadata(image().offset() + 1));
-        return new View<>(KafkaRaftManager.class).with("raftLog", args -> raftLog.get()).get();
+        var client = new View<>(KafkaRaftClient.class).with("leaderAndEpoch", args -> quorumLeader());
+        return new View<>(KafkaRaftManager.class).with("raftLog", args -> raftLog.get()).with("client", args -> client.get()).get();
+    }
+
+    private LeaderAndEpoch quorumLeader() throws IOException {
+        var state = new ObjectMapper().readTree(Path.of(config.metadataLogDir(), "__cluster_metadata-0", "quorum-state").toFile());
+        int id = state.get("leaderId").asInt();
+        return new LeaderAndEpoch(id < 0 ? OptionalInt.empty() : OptionalInt.of(id), state.get("leaderEpoch").asInt());
     }
 
     public Controller controller() {
         return new View<>(Controller.class)
-            .with("isActive", args -> isActiveController())
+            .with("isActive", args -> node.runs("controller") && quorumLeader().isLeader(config.nodeId()))
             .with("waitForReadyBrokers", args -> {
                 TestUtils.waitForCondition(() -> unfencedBrokers() >= (int) args[0], 60_000, "brokers are fenced");
                 return completedFuture(null);
@@ -114,11 +126,6 @@ public final class Views {
 
     private long unfencedBrokers() {
         return image().cluster().brokers().values().stream().filter(broker -> !broker.fenced()).count();
-    }
-
-    private boolean isActiveController() throws Exception {
-        var state = Files.readString(Path.of(config.metadataLogDir(), "__cluster_metadata-0", "quorum-state"));
-        return node.runs("controller") && state.matches("(?s).*\"leaderId\":\\s*" + config.nodeId() + "\\D.*");
     }
 
     @SuppressWarnings("unchecked")
@@ -187,6 +194,7 @@ public final class Views {
         boolean leads = state.isPresent() && state.get().leader() == config.nodeId();
         return Option.apply(new View<>(Partition.class)
             .with("isLeader", args -> leads)
+            .with("getLeaderEpoch", args -> state.orElseThrow().leaderEpoch())
             .with("leaderIdIfLocal", args -> leads ? Option.apply(config.nodeId()) : Option.empty())
             .with("leaderLogIfLocal", args -> leads ? logOf(partition) : Option.empty())
             .get());

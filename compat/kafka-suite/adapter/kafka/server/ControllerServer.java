@@ -13,6 +13,7 @@ import org.apache.kafka.controller.Controller;
 import org.apache.kafka.metadata.KafkaConfigSchema;
 import org.apache.kafka.metadata.bootstrap.BootstrapDirectory;
 import org.apache.kafka.metadata.bootstrap.BootstrapMetadata;
+import org.apache.kafka.metadata.properties.PropertiesUtils;
 import org.apache.kafka.server.authorizer.Authorizer;
 import org.apache.kafka.server.common.ApiMessageAndVersion;
 import org.apache.kafka.server.common.MetadataVersion;
@@ -44,6 +45,9 @@ public class ControllerServer {
             var folder = config().metadataLogDir();
             Files.deleteIfExists(Path.of(folder, BootstrapDirectory.BINARY_BOOTSTRAP_FILENAME));
             new BootstrapDirectory(folder).writeBinaryFile(records);
+            // A test can give Kafka another directory id than the one in the file.
+            var identity = shared.metaPropsEnsemble().logDirProps().get(folder);
+            if (identity != null) PropertiesUtils.writePropertiesFile(identity.toProperties(), folder + "/meta.properties", false);
         } catch (IOException error) {
             throw new UncheckedIOException(error);
         }
