@@ -36,8 +36,9 @@ createRequire(join(root, "package.json"))("esbuild").buildSync({
   define: { "import.meta.url": "moduleUrl" },
   banner: { js: 'const moduleUrl = require("node:url").pathToFileURL(__filename).href' },
 })
+// Each entry copies its exports to plain properties, because Jest cannot mock the getters that esbuild writes.
 for (const name of entries)
-  writeFileSync(join(dist, `${name}.cjs`), `module.exports = require("./library.cjs").${name}\n`)
+  writeFileSync(join(dist, `${name}.cjs`), `module.exports = { ...require("./library.cjs").${name} }\n`)
 
 const { status } = spawnSync(process.execPath, [tools.tsc, "-p", "tsconfig.types.json"], {
   cwd: root,

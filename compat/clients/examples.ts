@@ -17,6 +17,26 @@ const runners = {
   jest: ["test:jest", /Tests: +(\d+) passed/],
 } as const
 
+/** A test for Jest: each function and class of each entry can be replaced, in both ways that Jest has. */
+const mockingTest = `
+const entries = Object.keys(require("ottla/package.json").exports).filter((path) => !path.endsWith(".json"))
+test.each(entries.map((path) => path.replace(".", "ottla")))("%s can be mocked", (entry) => {
+  const actual = require(entry)
+  const names = Object.keys(actual).filter((name) => typeof actual[name] === "function")
+  expect(names).not.toEqual([])
+  for (const name of names) jest.spyOn(actual, name).mockRestore()
+  jest.mock(entry)
+  expect(names.filter((name) => !jest.isMockFunction(require(entry)[name]))).toEqual([])
+  jest.unmock(entry)
+})`
+
+async function checkMocking(): Promise<void> {
+  writeFileSync(join(project, "mocking.cjs"), mockingTest)
+  const jest = ["run", "test:jest", "--", "--testMatch", "<rootDir>/mocking.cjs"]
+  const { code, stdout, stderr } = await run("npm", jest, { cwd: project, env: { NO_COLOR: "1" }, timeoutMs })
+  expect(code === 0, `jest cannot mock the entries:\n${tail(stdout + stderr, 80)}`)
+}
+
 /** Creates the project from the examples in the package, with the package file in place of the checkout. */
 async function installExamples(): Promise<void> {
   const packed = temporaryDirectory("examples")
@@ -56,6 +76,7 @@ export const examples: Check = {
       counts.add(passed.exec(stdout + stderr)?.[1])
     }
     expect(counts.size === 1 && !counts.has(undefined), `the runners passed ${[...counts].join(", ")} tests`)
-    return `${[...counts][0]} tests pass under each of ${Object.keys(runners).join(", ")}`
+    await checkMocking()
+    return `${[...counts][0]} tests pass under each of ${Object.keys(runners).join(", ")}; jest mocks each entry`
   },
 }
