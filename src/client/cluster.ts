@@ -43,6 +43,8 @@ export interface TopicView {
   readonly errorCode: number
   /** By index. */
   readonly partitions: readonly PartitionView[]
+  /** The partitions as the last response has described them, with their replicas. */
+  readonly described: ResponseOf<typeof metadata>["topics"][number]["partitions"]
 }
 
 const noTopicId = "AAAAAAAAAAAAAAAAAAAAAA"
@@ -234,7 +236,7 @@ export class Cluster {
         views[partitionIndex] =
           known !== undefined && known.leaderEpoch > leaderEpoch ? known : { leaderId, leaderEpoch }
       }
-      this.#topics.set(name, { topicId, errorCode, partitions: views })
+      this.#topics.set(name, { topicId, errorCode, partitions: views, described: partitions })
     }
   }
 

@@ -8,7 +8,7 @@ import type { ClientCore } from "../core.js"
 import { type Observer, unobserved } from "../observer.js"
 import type { Timers } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
-import { KafkaJSConnectionError, KafkaJSError, translated } from "./errors.js"
+import { KafkaJSConnectionError, KafkaJSError, KafkaJSNonRetriableError, translated } from "./errors.js"
 import type { Logger } from "./logger.js"
 import { type NetworkEventParts, type NetworkListeners, networkEvents } from "./network-events.js"
 import { pauseAfterMs, type RetryOptions, retriesOf } from "./retry.js"
@@ -26,6 +26,8 @@ export class Connection {
   #admin: Admin | undefined
   /** Defined while the client connects. */
   #opening: { readonly done: Promise<void>; readonly stop: AbortController } | undefined
+  /** Number of clients that are being closed. */
+  #closing = 0
   #observer: Observer = unobserved
   /** Known after the first `open`. */
   clusterId: string | undefined
@@ -96,6 +98,13 @@ export class Connection {
     return this.#client !== undefined
   }
 
+  /** Errors: KafkaJSError before `open` and after `close`; KafkaJSNonRetriableError during `close`. */
+  checkOpen(): void {
+    if (this.isOpen) return
+    if (this.#closing === 0) throw this.#disconnected()
+    throw new KafkaJSNonRetriableError(`The ${this.parts.name} is disconnecting, and accepts no more messages`)
+  }
+
   /** Errors: KafkaJSError before `open`. */
   get client(): ClientCore {
     if (this.#client === undefined) throw this.#disconnected()
@@ -107,14 +116,18 @@ export class Connection {
     return this.#admin
   }
 
-  /** Refuses further use at once. The client stays open for earlier calls until `earlier` has resolved. */
-  async close(earlier?: Promise<unknown>): Promise<void> {
+  /** Refuses further use at once. The client still sends the records that it has. */
+  async close(): Promise<void> {
     this.#opening?.stop.abort()
     this.#opening = undefined
     const client = this.#client
     this.#client = undefined
     this.#admin = undefined
-    if (earlier !== undefined) await earlier
-    await client?.close()
+    this.#closing++
+    try {
+      await client?.close()
+    } finally {
+      this.#closing--
+    }
   }
 }

@@ -136,8 +136,8 @@ function ofGroup(error: GroupError): Error {
 }
 
 function ofTransaction(error: TransactionError): Error {
-  // The error of a single record, or of the consumer group.
-  if (error.cause instanceof ClientError) return asKafkaJSError(error.cause)
+  // The error of a single record, of the consumer group, or of the program's partitioner.
+  if (error.cause instanceof ClientError || (error.code === "INTERNAL" && error.cause !== undefined)) return asKafkaJSError(error.cause)
   const errorCode = (Errors as Readonly<Record<string, number>>)[error.code]
   if (errorCode !== undefined) return new KafkaJSProtocolError(Object.assign(error, { errorCode }))
   const cause = new KafkaJSTimeout(error, { cause: error })

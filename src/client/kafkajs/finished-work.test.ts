@@ -35,7 +35,7 @@ for (const [name, config] of Object.entries(configs)) {
       await producer.connect()
       const sent = Promise.allSettled(values.map((value) => producer.send({ topic: "t", messages: [{ value }] })))
       const disconnected = producer.disconnect()
-      await assert.rejects(producer.send({ topic: "t", messages: [{ value: "late" }] }), /disconnected/)
+      await assert.rejects(producer.send({ topic: "t", messages: [{ value: "late" }] }), /is disconnecting/)
       await disconnected
       assert.deepEqual(await t.readAll(), values)
       assert.ok((await sent).every(({ status }) => status === "fulfilled"))

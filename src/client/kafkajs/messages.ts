@@ -29,7 +29,7 @@ export interface KafkaMessage {
 }
 
 /** Errors: KafkaJSNonRetriableError for an invalid message. */
-export function recordOf(topic: string, message: Message, partition = message.partition): ProducerRecord {
+export function recordOf(topic: string, message: Message, partition = message.partition ?? null): ProducerRecord {
   const { key = null, value, headers, timestamp } = message
   if (value === undefined)
     throw new KafkaJSNonRetriableError(`Invalid message without value for topic "${topic}": ${JSON.stringify(message)}`)
@@ -38,7 +38,7 @@ export function recordOf(topic: string, message: Message, partition = message.pa
     throw new KafkaJSNonRetriableError(`timestamp: "${timestamp}" is not a number of milliseconds since 1970`)
   return {
     ...{ topic, key, value },
-    ...(partition !== undefined && { partition }),
+    ...(partition !== null && { partition }),
     ...(time !== undefined && { timestamp: time }),
     ...(headers !== undefined && {
       headers: Object.fromEntries(Object.entries(headers).map(([name, each]) => [name, each ?? null])),

@@ -12,15 +12,13 @@ import type {
 } from "../producer/producer.js"
 import type { TransactionalProducer } from "../producer/transactional-producer.js"
 import type { Clock } from "../../core/env/env.js"
-import { deferred } from "../../core/env/waiting.js"
 import type { Connection } from "./connection.js"
 import { CompressionTypes } from "./constants.js"
 import { KafkaJSNonRetriableError, KafkaJSNotImplemented, translated } from "./errors.js"
 import { Events } from "./events.js"
-import { partitionsOf } from "./topic-partitions.js"
 import type { Logger } from "./logger.js"
-import { compressionOf, type Message, recordOf } from "./messages.js"
-import type { ICustomPartitioner } from "./partitioners.js"
+import { compressionOf, type Message } from "./messages.js"
+import { type ICustomPartitioner, type Partitioner, recordsOf } from "./partitioners.js"
 import type { RetryOptions } from "./retry.js"
 import { beginTransaction, type Transaction } from "./transaction.js"
 
@@ -91,9 +89,7 @@ export class Producer {
   #transactional: TransactionalProducer | undefined
   #transaction: Transaction | undefined
   #isBeginning = false
-  /** One promise for each call of `send` whose messages the client does not have yet. They do not reject. */
-  readonly #preparing = new Set<Promise<void>>()
-  readonly #choose: ReturnType<ICustomPartitioner> | undefined
+  readonly #choose: Partitioner | undefined
 
   constructor(
     private readonly parts: ProducerParts,
@@ -113,7 +109,7 @@ export class Producer {
   async disconnect(): Promise<void> {
     this.#producers.clear()
     this.#transactional = this.#transaction = undefined
-    await translated(this.parts.connection.close(Promise.all(this.#preparing)))
+    await translated(this.parts.connection.close())
     this.#events.emit("producer.disconnect", null)
   }
 
@@ -148,18 +144,17 @@ export class Producer {
           ...(transactionTimeout !== undefined && { transactionTimeoutMs: transactionTimeout }),
         }),
       )
-      this.#transaction = await beginTransaction(
-        this.#transactional,
-        (batch, sink) => this.#send(batch, true, sink),
-        () => Promise.all(this.#preparing),
-      )
+      this.#transaction = await beginTransaction(this.#transactional, (batch, sink) => this.#send(batch, true, sink))
       return this.#transaction
     } finally {
       this.#isBeginning = false
     }
   }
 
-  /** Resolves when all messages are stored, with one result per partition. Errors: KafkaJSError and its subclasses. */
+  /**
+   * Resolves when all messages are stored, with one result per partition. With `acks: 0` it resolves when they are
+   * sent, without results. Errors: KafkaJSError and its subclasses.
+   */
   send({ topic, messages, ...rest }: ProducerRecord): Promise<RecordMetadata[]> {
     return this.sendBatch({ ...rest, topicMessages: [{ topic, messages }] })
   }
@@ -170,13 +165,13 @@ export class Producer {
     )
   }
 
+  /** Gives the messages to the client before its first `await`, so that `disconnect` and `commit` include them. */
   async #send(
     batch: ProducerBatch,
     isIdempotent: boolean,
     sink: (batch: ProducerBatch) => RecordSink,
   ): Promise<RecordMetadata[]> {
     const { acks = -1, topicMessages = [] } = batch
-    const { admin } = this.parts.connection
     for (const { topic, messages } of topicMessages) {
       if (typeof topic !== "string" || topic === "") throw new KafkaJSNonRetriableError("Invalid topic")
       if (!Array.isArray(messages))
@@ -186,37 +181,21 @@ export class Producer {
       throw new KafkaJSNonRetriableError(
         "Not requiring ack for all messages invalidates the idempotent producer's EoS guarantees",
       )
-    const prepared = deferred()
-    this.#preparing.add(prepared.promise)
-    let stored: Promise<Stored[]>
-    try {
-      const producer = await translated(() => sink(batch))
-      const records: CoreRecord[] = []
-      for (const { topic, messages } of topicMessages) {
-        const partitionMetadata =
-          this.#choose === undefined || messages.length === 0 ? [] : await partitionsOf(admin, topic)
-        for (const message of messages)
-          records.push(
-            recordOf(topic, message, this.#choose?.({ topic, partitionMetadata, message }) ?? message.partition),
-          )
-      }
-      stored = producer.sendAll(records)
-    } finally {
-      this.#preparing.delete(prepared.promise)
-      prepared.resolve()
-    }
-    return answers(await translated(stored))
+    const records = topicMessages.flatMap(({ topic, messages }) => recordsOf(topic, messages, this.#choose))
+    this.parts.connection.checkOpen()
+    const stored = await translated(() => sink(batch).sendAll(records))
+    return acks === 0 ? [] : answers(stored)
   }
 
   #producer(acks = -1, compression: CompressionTypes = CompressionTypes.None, timeoutMs = defaultTimeoutMs) {
-    if (acks !== -1 && acks !== 1)
-      throw new KafkaJSNotImplemented(`acks: ${acks} is not supported. Use -1 (all in-sync replicas) or 1 (the leader)`)
+    if (acks !== -1 && acks !== 1 && acks !== 0)
+      throw new KafkaJSNotImplemented(`acks: ${acks} is neither -1 (all in-sync replicas), 1 (the leader) nor 0`)
     const key = `${acks}/${compression}/${timeoutMs}`
     let producer = this.#producers.get(key)
     if (producer === undefined) {
       producer = this.parts.connection.client.producer({
         ...this.#coreOptions(timeoutMs),
-        acks: acks === -1 ? "all" : 1,
+        acks: acks === -1 ? "all" : acks,
         compression: compressionOf(compression),
       })
       this.#producers.set(key, producer)

@@ -7,7 +7,6 @@ import {
   logLevel,
   type PartitionAssigner,
   PartitionAssigners,
-  Partitioners,
 } from "./index.js"
 
 const notImplemented = { name: "KafkaJSNotImplemented" }
@@ -113,16 +112,3 @@ test("a producer tells whether it is idempotent", () =>
   inWorld(async ({ kafka }) => {
     for (const idempotent of [true, false]) assert.equal(kafka.producer({ idempotent }).isIdempotent(), idempotent)
   }))
-
-test("JavaCompatiblePartitioner has the hash of Java, and LegacyPartitioner is refused", () => {
-  const partitionMetadata = Array.from({ length: 100 }, (_, partitionId) => ({
-    partitionId,
-    partitionErrorCode: 0,
-    leader: 1,
-    replicas: [1],
-    isr: [1],
-  }))
-  const message = { key: "abc", value: null }
-  assert.equal(Partitioners.JavaCompatiblePartitioner()({ topic: "t", partitionMetadata, message }), 479470107 % 100)
-  assert.throws(() => Partitioners.LegacyPartitioner(), notImplemented)
-})

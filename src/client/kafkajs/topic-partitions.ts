@@ -1,7 +1,6 @@
-/** Requests the partitions of a topic, and converts descriptions of partitions to the types of kafkajs. */
+/** Converts descriptions of partitions to the types of kafkajs. */
 import { byTopic } from "../../core/base/group-by.js"
 import type { Admin } from "../admin/admin.js"
-import { throwFirst, translated } from "./errors.js"
 import type { PartitionMetadata } from "./partitioners.js"
 
 type Described = Awaited<ReturnType<Admin["describeTopics"]>>[number]
@@ -13,13 +12,6 @@ export function partitionsIn(described: Described): PartitionMetadata[] {
       ...{ replicas: [...replicas], isr: [...isr], offlineReplicas: [...offline] },
     }),
   )
-}
-
-/** Errors: KafkaJSError and its subclasses. */
-export async function partitionsOf(admin: Admin, topic: string): Promise<PartitionMetadata[]> {
-  const results = await translated(admin.describeTopics([topic]))
-  throwFirst(results)
-  return partitionsIn(results[0]!)
 }
 
 export function partitionsByTopic(

@@ -19,12 +19,7 @@ export interface Transaction {
 /** Sends the messages of a batch to the place that `sink` returns for its options. */
 export type SendBatch = (batch: ProducerBatch, sink: (batch: ProducerBatch) => RecordSink) => Promise<RecordMetadata[]>
 
-/** `handedOver` resolves when the earlier calls of `sendBatch` have given their messages to their sinks. */
-export async function beginTransaction(
-  producer: TransactionalProducer,
-  sendBatch: SendBatch,
-  handedOver: () => Promise<unknown>,
-): Promise<Transaction> {
+export async function beginTransaction(producer: TransactionalProducer, sendBatch: SendBatch): Promise<Transaction> {
   const core = (await translated(producer.begin())) as OpenTransaction
   let isEnding = false
   const isActive = () => core.isOpen && !isEnding
@@ -60,7 +55,7 @@ export async function beginTransaction(
       )
       await translated(core.sendOffsets({ groupId: consumerGroupId, offsets }))
     },
-    commit: () => end(() => handedOver().then(() => core.commit())),
+    commit: () => end(() => core.commit()),
     abort: () => end(() => core.abort()),
   }
 }

@@ -54,6 +54,17 @@ export interface ProducerRecord {
   readonly delay?: Duration | undefined
 }
 
+/** The key of a field of records that is not exported from the package. */
+export const partitioner: unique symbol = Symbol("partitioner")
+
+export interface PartitionedRecord extends ProducerRecord {
+  /**
+   * Chooses the partition when the topic is known, and may be called again if the record has to wait. Undefined: the
+   * usual rule applies. If it throws, the record fails.
+   */
+  readonly [partitioner]?: (topic: TopicView) => number | undefined
+}
+
 export interface RecordMetadata {
   readonly topic: string
   readonly partition: number
@@ -318,7 +329,13 @@ export class Producer implements AsyncDisposable {
       return true
     }
     const { key, value, headers } = record
-    const partition = this.#partitionFor(record, topic)
+    let partition: number
+    try {
+      partition = this.#partitionFor(record, topic)
+    } catch (error) {
+      delivery.failed(error as Error, "no")
+      return true
+    }
     if (partition >= topic.partitions.length) {
       delivery.viewsNeeded ??= this.cluster.views + viewsWithoutPartition
       if (this.cluster.views < delivery.viewsNeeded) {
@@ -375,8 +392,9 @@ export class Producer implements AsyncDisposable {
     return queue.ready.length > 0 && hasMemory && !queue.refusesLargeBatches ? followingBatchBytes : batchBytes
   }
 
-  #partitionFor(record: ProducerRecord, topic: TopicView): number {
-    if (record.partition !== undefined) return record.partition
+  #partitionFor(record: PartitionedRecord, topic: TopicView): number {
+    const chosen = record[partitioner]?.(topic) ?? record.partition
+    if (chosen !== undefined) return chosen
     const { key } = record
     if (key !== null && key !== undefined) return partitionOfKey(key, topic.partitions.length)
     const known = this.#sticky.get(record.topic)
