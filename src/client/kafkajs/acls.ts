@@ -2,6 +2,7 @@
 import type { Acl as NamedAcl, AclFilter as NamedFilter, NewAcl } from "../admin/acls.js"
 import type { Admin } from "../admin/admin.js"
 import { Operation, PatternType, Permission, ResourceType } from "../../core/security/acl.js"
+import { check, checkArray } from "./arguments.js"
 import type { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } from "./constants.js"
 import { asKafkaJSError, KafkaJSNonRetriableError, throwFirst, translated } from "./errors.js"
 
@@ -38,13 +39,16 @@ export type DeleteAclResponse = { throttleTime: number; filterResponses: DeleteA
 /** kafkajs returns null, although its types do not say so. */
 const succeeded = { errorCode: 0, errorMessage: null } as unknown as Outcome
 
-function named(given: AclFilter, isFilter: boolean): NamedFilter {
+/** `list`: what the messages of errors call the list that has the entry. */
+function named(given: AclFilter, list?: "ACL" | "ACL Filter"): NamedFilter {
   for (const field of textFields)
-    if (typeof given[field] !== "string" && !(isFilter && given[field] === undefined))
-      throw new KafkaJSNonRetriableError(`Invalid ${field}, the ${field} have to be a valid string`)
+    check(
+      typeof given[field] === "string" || (list !== "ACL" && given[field] === undefined),
+      `${list === undefined ? `${field}, the ${field}` : `${list} array, the ${field}s`} have to be a valid string`,
+    )
   const nameOf = <Name extends string>(table: Record<Name, number>, code: number, what: string) => {
     const name = (Object.keys(table) as Name[]).find((each) => table[each] === code)
-    if (name === undefined) throw new KafkaJSNonRetriableError(`Invalid ${what} type ${code}: ${JSON.stringify(given)}`)
+    check(name !== undefined, `${what} type ${code}${list === undefined ? "" : `: ${JSON.stringify(given)}`}`)
     // The client accepts "any" in a filter, and refuses it in a new ACL.
     return name as Exclude<Name, "any">
   }
@@ -53,14 +57,18 @@ function named(given: AclFilter, isFilter: boolean): NamedFilter {
     host: given.host,
     resourceName: given.resourceName,
     operation: nameOf(Operation, given.operation, "operation"),
-    patternType: nameOf(PatternType, given.resourcePatternType, "resource pattern"),
+    patternType: nameOf(
+      PatternType,
+      given.resourcePatternType,
+      `resource pattern${list === undefined ? " filter" : ""}`,
+    ),
     permission: nameOf(Permission, given.permissionType, "permission"),
     resourceType: nameOf(ResourceType, given.resourceType, "resource"),
   }
 }
 
 function listOf<T>(items: T[], what: string): T[] {
-  if (!Array.isArray(items)) throw new KafkaJSNonRetriableError(`Invalid ${what} array ${items}`)
+  checkArray(what, items)
   if (items.length === 0) throw new KafkaJSNonRetriableError(`Empty ${what} array`)
   return items
 }
@@ -79,13 +87,13 @@ const entryOf = ({ principal, host, operation, permission }: NamedAcl): Acl => (
 })
 
 export async function createAcls(admin: Admin, acls: AclEntry[]): Promise<boolean> {
-  throwFirst(await translated(admin.createAcls(listOf(acls, "ACL").map((acl) => named(acl, false) as NewAcl))))
+  throwFirst(await translated(admin.createAcls(listOf(acls, "ACL").map((acl) => named(acl, "ACL") as NewAcl))))
   return true
 }
 
 export async function describeAcls(admin: Admin, filter: AclFilter): Promise<DescribeAclResponse> {
   const resources = new Map<string, DescribeAclResource>()
-  for (const acl of await translated(admin.describeAcls(named(filter, true)))) {
+  for (const acl of await translated(admin.describeAcls(named(filter)))) {
     const resource = resourceOf(acl)
     const key = JSON.stringify(resource)
     if (!resources.has(key)) resources.set(key, { ...resource, acls: [] })
@@ -95,7 +103,9 @@ export async function describeAcls(admin: Admin, filter: AclFilter): Promise<Des
 }
 
 export async function deleteAcls(admin: Admin, filters: AclFilter[]): Promise<DeleteAclResponse> {
-  const results = await translated(admin.deleteAcls(listOf(filters, "ACL Filter").map((each) => named(each, true))))
+  const results = await translated(
+    admin.deleteAcls(listOf(filters, "ACL Filter").map((each) => named(each, "ACL Filter"))),
+  )
   const filterResponses = results.map((result) => {
     if (result.error !== undefined) throw asKafkaJSError(result.error)
     return {

@@ -7,15 +7,22 @@ import { BrokerError } from "../errors.js"
 import type { Clock } from "../../core/env/env.js"
 import { Errors } from "../../core/protocol/errors.js"
 import * as acls from "./acls.js"
+import { check, checkArray, checkName, checkTopics, isId, isName } from "./arguments.js"
 import type { Connection } from "./connection.js"
 import { ConfigResourceTypes, ConfigSource } from "./constants.js"
 import type { PartitionOffset, TopicPartitions } from "./consumer-types.js"
 import {
   asKafkaJSError,
   KafkaJSAggregateError,
+  KafkaJSAlterPartitionReassignmentsError,
+  KafkaJSBrokerNotFound,
+  KafkaJSCreateTopicError,
   KafkaJSDeleteGroupsError,
+  KafkaJSDeleteTopicRecordsError,
   KafkaJSError,
   KafkaJSNonRetriableError,
+  KafkaJSOffsetOutOfRange,
+  type KafkaJSProtocolError,
   throwFirst,
   translated,
 } from "./errors.js"
@@ -77,6 +84,8 @@ const sources: Readonly<Record<string, ConfigSource>> = {
   default: ConfigSource.DEFAULT_CONFIG,
 }
 
+const memberErrors: readonly number[] = [Errors.UNKNOWN_MEMBER_ID, Errors.REBALANCE_IN_PROGRESS]
+
 type Failing = { readonly error?: unknown }
 
 export class Admin {
@@ -129,7 +138,16 @@ export class Admin {
     timeout?: number
     topics: ITopicConfig[]
   }): Promise<boolean> {
-    if (!Array.isArray(topics)) throw new KafkaJSNonRetriableError(`Invalid topics array ${String(topics)}`)
+    checkTopics(topics)
+    for (const { topic, configEntries = [] } of topics) {
+      const what = `configEntries for topic "${topic}"`
+      check(Array.isArray(configEntries), `${what}, must be an array`)
+      for (const [index, entry] of configEntries.entries()) {
+        check(typeof entry === "object" && entry !== null, `${what}. Entry ${index} must be an object`)
+        for (const field of ["name", "value"] as const)
+          check(entry[field] !== undefined, `${what}. Entry ${index} must have a valid "${field}" property`)
+      }
+    }
     const wanted = topics.map(({ topic, numPartitions, replicationFactor, replicaAssignment, configEntries = [] }) => ({
       name: topic,
       ...(numPartitions !== undefined && numPartitions > 0 && { partitions: numPartitions }),
@@ -145,12 +163,19 @@ export class Admin {
       error instanceof BrokerError && error.errorCode === Errors.TOPIC_ALREADY_EXISTS
     throwAll(
       "Topic creation errors",
-      results.filter((result) => !isThere(result)),
+      results
+        .filter((result) => !isThere(result))
+        .map(({ name, error }) => errorOfItem(KafkaJSCreateTopicError, error, { topic: name })),
     )
     return !results.some(isThere)
   }
 
   async deleteTopics({ topics, timeout }: { topics: string[]; timeout?: number }): Promise<void> {
+    checkArray("topics", topics)
+    check(
+      topics.every((topic) => typeof topic === "string"),
+      "topics array, the names must be a valid string",
+    )
     const options = timeout === undefined ? {} : { timeoutMs: timeout }
     throwFirst(await translated(this.#core.deleteTopics(topics, options)))
   }
@@ -164,6 +189,7 @@ export class Admin {
     timeout?: number
     topicPartitions: ITopicPartitionConfig[]
   }): Promise<boolean> {
+    checkTopics(topicPartitions, "topic partitions")
     const wanted = topicPartitions.map(({ topic, count, assignments }) => ({
       ...{ name: topic, count },
       ...(assignments !== undefined && { assignments }),
@@ -174,7 +200,7 @@ export class Admin {
   }
 
   async fetchTopicMetadata({ topics }: { topics?: string[] } = {}): Promise<{ topics: ITopicMetadata[] }> {
-    const results = await translated(this.#core.describeTopics(topics))
+    const results = await translated(this.#core.describeTopics(topicNames(topics)))
     throwFirst(results)
     return {
       topics: results.map((result) => ({
@@ -223,12 +249,14 @@ export class Admin {
     topics?: string[]
     resolveOffsets?: boolean
   }): Promise<{ topic: string; partitions: (PartitionOffset & { metadata: string | null })[] }[]> {
+    checkName("groupId", groupId)
+    const wanted = topicNames(topics)
     const committed = await translated(this.#core.listGroupOffsets(groupId))
-    const names = topics ?? [...new Set(committed.map(({ topic }) => topic))]
+    const names = wanted ?? [...new Set(committed.map(({ topic }) => topic))]
     return Promise.all(
       names.map(async (topic) => {
         const ends = resolveOffsets ? await this.#offsets(topic, "latest") : undefined
-        const partitions = topics === undefined ? undefined : await this.#partitions(topic)
+        const partitions = wanted === undefined ? undefined : await this.#partitions(topic)
         const known = committed.filter((each) => each.topic === topic)
         const all = partitions ?? known.map(({ partition }) => partition)
         return {
@@ -244,16 +272,28 @@ export class Admin {
   }
 
   async setOffsets({ groupId, topic, partitions }: { groupId: string; topic: string; partitions: SeekEntry[] }) {
+    checkName("groupId", groupId)
+    checkName("topic", topic)
+    check(Array.isArray(partitions), "partitions")
     const [earliest, latest] = [await this.#offsets(topic, "earliest"), await this.#offsets(topic, "latest")]
     const offsets = partitions.map(({ partition, offset }) => {
       const given = BigInt(offset)
       const named = given === -1n ? latest.get(partition) : given === -2n ? earliest.get(partition) : given
       return { topic, partition, offset: named ?? given }
     })
-    throwFirst(await translated(this.#core.alterGroupOffsets(groupId, offsets)))
+    try {
+      throwFirst(await translated(this.#core.alterGroupOffsets(groupId, offsets)))
+    } catch (error) {
+      // A coordinator refuses the commit in this way while the group has members.
+      if (!memberErrors.includes((error as KafkaJSProtocolError).code)) throw error
+      const { state } = (await this.describeGroups([groupId])).groups[0]!
+      const message = `The consumer group must have no running instances, current state: ${state}`
+      throw new KafkaJSNonRetriableError(message, error)
+    }
   }
 
   async resetOffsets({ groupId, topic, earliest = false }: { groupId: string; topic: string; earliest?: boolean }) {
+    checkName("groupId", groupId)
     const partitions = await this.#partitions(topic)
     const offset = earliest ? "-2" : "-1"
     await this.setOffsets({ groupId, topic, partitions: partitions.map((partition) => ({ partition, offset })) })
@@ -279,10 +319,13 @@ export class Admin {
     resources: ResourceConfigQuery[]
     includeSynonyms?: boolean
   }) {
-    const wanted = resources.map(({ type, name, configNames }) => ({
-      ...{ type: typeOf(type), name },
-      ...(configNames !== undefined && { keys: configNames }),
-    }))
+    checkArray("resources", resources)
+    const wanted = resources.map((resource) => {
+      const { configNames = null } = resource
+      const named = resourceOf(resource)
+      check(Array.isArray(configNames ?? []), `resource configNames ${configNames}: ${JSON.stringify(resource)}`)
+      return { ...named, ...(configNames !== null && { keys: configNames }) }
+    })
     const results = await translated(this.#core.describeConfigs(wanted, { includeSynonyms }))
     throwFirst(results)
     return {
@@ -303,10 +346,17 @@ export class Admin {
 
   /** Changes only the given settings. kafkajs also resets all others to their defaults. */
   async alterConfigs({ validateOnly = false, resources }: { validateOnly?: boolean; resources: IResourceConfig[] }) {
-    const wanted = resources.map(({ type, name, configEntries }) => ({
-      ...{ type: typeOf(type), name },
-      changes: configEntries.map((entry) => ({ name: entry.name, value: entry.value })),
-    }))
+    checkArray("resources", resources)
+    const wanted = resources.map((resource) => {
+      const { configEntries } = resource
+      const named = resourceOf(resource)
+      check(Array.isArray(configEntries), `resource configEntries ${configEntries}: ${JSON.stringify(resource)}`)
+      check(
+        configEntries.every((entry) => isName(entry?.name) && entry.value !== undefined),
+        `resource config value: ${JSON.stringify(resource)}`,
+      )
+      return { ...named, changes: configEntries.map(({ name, value }) => ({ name, value })) }
+    })
     throwFirst(await translated(this.#core.incrementalAlterConfigs(wanted, { validateOnly })))
     return {
       throttleTime: 0,
@@ -326,6 +376,8 @@ export class Admin {
   }
 
   async deleteGroups(groupIds: string[]): Promise<{ groupId: string; errorCode: number }[]> {
+    checkArray("groupIds", groupIds)
+    for (const groupId of groupIds) check(typeof groupId === "string", `groupId name: ${String(groupId)}`)
     const results = await translated(this.#core.deleteGroups(groupIds))
     const groups = results.flatMap(({ groupId, error }) => {
       if (error === undefined) return []
@@ -338,11 +390,25 @@ export class Admin {
   }
 
   async deleteTopicRecords({ topic, partitions }: { topic: string; partitions: SeekEntry[] }): Promise<void> {
+    check(isName(topic), `topic "${topic}"`)
+    check(Array.isArray(partitions), "partitions")
+    const existing = await this.#partitions(topic)
+    const error = new KafkaJSBrokerNotFound("Could not find the leader for the partition", { retriable: false })
+    const missing = partitions.filter(({ partition }) => !existing.includes(Number(partition)))
+    if (missing.length > 0) throw deletionError(missing.map(({ partition, offset }) => ({ partition, offset, error })))
     const wanted = partitions.map(({ partition, offset }) => ({
       ...{ topic, partition },
       before: offset === "-1" ? ("latest" as const) : BigInt(offset),
     }))
-    throwFirst(await translated(this.#core.deleteRecords(wanted)))
+    const failed = (await translated(this.#core.deleteRecords(wanted))).flatMap(({ partition, error }, index) => {
+      if (error === undefined) return []
+      const isOutside = error instanceof BrokerError && error.errorCode === Errors.OFFSET_OUT_OF_RANGE
+      const its = isOutside ? errorOfItem(KafkaJSOffsetOutOfRange, error, { topic, partition })! : asKafkaJSError(error)
+      return [{ partition, offset: partitions[index]!.offset, error: its }]
+    })
+    if (failed.length === 0) return
+    const cause = deletionError(failed)
+    throw new KafkaJSNonRetriableError(cause, cause)
   }
 
   async alterPartitionReassignments({
@@ -351,26 +417,44 @@ export class Admin {
     topics: { topic: string; partitionAssignment: { partition: number; replicas: number[] }[] }[]
     timeout?: number
   }): Promise<void> {
-    const wanted = topics.flatMap(({ topic, partitionAssignment }) =>
-      partitionAssignment.map(({ partition, replicas }) => ({ topic, partition, replicas })),
-    )
+    checkTopics(topics)
+    const wanted = topics.flatMap(({ topic, partitionAssignment }) => {
+      check(Array.isArray(partitionAssignment), `partitions array: ${partitionAssignment} for topic: ${topic}`)
+      return partitionAssignment.map(({ partition, replicas }) => {
+        check(isId(partition), `partitions index: ${partition} for topic: ${topic}`)
+        // Null cancels a reassignment.
+        check(
+          replicas === null || (Array.isArray(replicas) && replicas.every(isId)),
+          `replica assignment: ${replicas} for topic: ${topic} on partition: ${partition}`,
+        )
+        return { topic, partition, replicas }
+      })
+    })
+    const results = await translated(this.#core.alterPartitionReassignments(wanted))
     throwAll(
       "Errors altering partition reassignments",
-      await translated(this.#core.alterPartitionReassignments(wanted)),
+      results.map(({ topic, partition, error }) =>
+        errorOfItem(KafkaJSAlterPartitionReassignmentsError, error, { topic, partition }),
+      ),
     )
   }
 
+  /** The result has the names of kafkajs's types, `topic` and `partitionIndex`, and those that kafkajs returns. */
   async listPartitionReassignments({ topics }: { topics?: TopicPartitions[]; timeout?: number } = {}) {
-    const wanted = topics?.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
+    checkTopics(topics ?? [])
+    const wanted = topics?.flatMap(({ topic, partitions }) => {
+      check(Array.isArray(partitions) && partitions.every(isId), `partition array: ${partitions} for topic: ${topic}`)
+      return partitions.map((partition) => ({ topic, partition }))
+    })
     const ongoing = await translated(this.#core.listPartitionReassignments(wanted))
     const names = [...new Set(ongoing.map(({ topic }) => topic))]
     return {
       topics: names.map((topic) => ({
-        topic,
+        ...{ topic, name: topic },
         partitions: ongoing
           .filter((each) => each.topic === topic)
           .map(({ partition, replicas, adding, removing }) => ({
-            ...{ partitionIndex: partition, replicas: [...replicas] },
+            ...{ partitionIndex: partition, partition, replicas: [...replicas] },
             ...{ addingReplicas: [...adding], removingReplicas: [...removing] },
           })),
       })),
@@ -390,14 +474,35 @@ export class Admin {
   }
 }
 
-function typeOf(type: ConfigResourceTypes): "topic" | "broker" {
-  if (type === ConfigResourceTypes.TOPIC || type === ConfigResourceTypes.BROKER) return resourceTypes[type]
-  throw new KafkaJSNonRetriableError(
-    `Invalid resource type ${type}: use ConfigResourceTypes.TOPIC or ConfigResourceTypes.BROKER`,
-  )
+/** Undefined: all topics, which an empty list also means. */
+function topicNames(topics: string[] | undefined): string[] | undefined {
+  checkArray("topics", topics ?? [])
+  for (const topic of topics ?? []) checkName("topic", topic)
+  return topics?.length ? topics : undefined
 }
 
-function throwAll(message: string, results: readonly Failing[]): void {
-  const errors = results.flatMap(({ error }) => (error === undefined ? [] : [asKafkaJSError(error)]))
+function resourceOf(resource: ResourceConfigQuery): { type: "topic" | "broker"; name: string } {
+  const { type, name } = resource
+  if (type !== ConfigResourceTypes.TOPIC && type !== ConfigResourceTypes.BROKER)
+    throw new KafkaJSNonRetriableError(
+      `Invalid resource type ${type}: use ConfigResourceTypes.TOPIC or ConfigResourceTypes.BROKER`,
+    )
+  check(typeof name === "string", `resource name ${name}: ${JSON.stringify(resource)}`)
+  return { type: resourceTypes[type], name }
+}
+
+/** Gives a refusal of a broker the class `Kind` and the fields that name its item. */
+function errorOfItem(Kind: typeof KafkaJSProtocolError, error: unknown, item: object): Error | undefined {
+  if (error === undefined) return undefined
+  return Object.assign(error instanceof BrokerError ? new Kind(error) : asKafkaJSError(error), item)
+}
+
+function throwAll(message: string, ofItems: readonly (Error | undefined)[]): void {
+  const errors = ofItems.filter((error) => error !== undefined)
   if (errors.length > 0) throw new KafkaJSAggregateError(message, errors)
+}
+
+function deletionError(partitions: KafkaJSDeleteTopicRecordsError["partitions"]): KafkaJSDeleteTopicRecordsError {
+  const message = `Error while deleting records: ${partitions[0]!.error.message}`
+  return Object.assign(new KafkaJSDeleteTopicRecordsError(message, { retriable: false }), { partitions })
 }

@@ -117,7 +117,9 @@ export class BatchProcessing {
     // The log was truncated, and these messages replace some that were resolved.
     if (assigned.resolved !== undefined && assigned.resolved > first) assigned.resolved = first
     const next = () => (assigned.resolved !== undefined && assigned.resolved > first ? assigned.resolved : first)
-    const batch = batchOf(topic, partition, messages, core.lag(topic, partition) ?? 0)
+    const readTo = core.position(topic, partition) ?? 0n
+    const end = readTo > last ? readTo : last + 1n
+    const batch = batchOf(topic, partition, messages, end, core.lag(topic, partition) ?? 0)
     const payload = {
       ...{ topic, partition, highWatermark: batch.highWatermark, batchSize: messages.length },
       ...{ offsetLag: batch.offsetLag(), offsetLagLow: batch.offsetLagLow() },
@@ -136,6 +138,7 @@ export class BatchProcessing {
       // The log was truncated during this batch, and reading continues at its new end.
       if (position !== undefined && position <= last) assigned.resolved = position
       else if (isCurrent && next() <= last) core.seek(topic, partition, next())
+      else if (position !== undefined && position < end) assigned.resolved = position
       if (isCurrent) await offsets.commitIfDue(core, partitions.all, true)
       assigned.work = undefined
       if (partitions.get(topic, partition) === assigned) {
@@ -150,6 +153,13 @@ export class BatchProcessing {
     const { topic, partition } = assigned
     const { eachBatch, eachMessage, eachBatchAutoResolve = true } = config
     const pause = () => this.parts.pause(topic, partition)
+    const lastMessage = batch.messages.at(-1)!.offset
+    // The last message also resolves the markers and aborted records after it, which would otherwise count as lag.
+    const resolve = (offset: string): void => {
+      if (assigned.isStale) return
+      assigned.resolved = BigInt(String(offset) === lastMessage ? batch.lastOffset() : offset) + 1n
+      assigned.count++
+    }
     const heartbeat = async () => {
       core.keepAlive()
       // Other members wait for this partition. A message that takes too long is given up and read again by the next
@@ -179,7 +189,7 @@ export class BatchProcessing {
         resolveOffset: (offset) => {
           core.keepAlive()
           resolvesOffsets = true
-          resolve(assigned, offset)
+          resolve(offset)
         },
         commitOffsetsIfNecessary: (given) =>
           given === undefined
@@ -191,13 +201,13 @@ export class BatchProcessing {
         isRunning: () => !tellToEnd(signal.aborted),
         isStale: () => assigned.isStale || tellToEnd(resolvesOffsets && (signal.aborted || !isKept(core, assigned))),
       })
-      if (eachBatchAutoResolve && !isToldToEnd) resolve(assigned, batch.lastOffset())
+      if (eachBatchAutoResolve && !isToldToEnd) resolve(batch.lastOffset())
     } else if (eachMessage !== undefined)
       for (const message of batch.messages) {
         if (this.#isOver(assigned)) break
         await call(eachMessage, message.offset, { topic, partition, message, heartbeat, pause })
         core.keepAlive()
-        resolve(assigned, message.offset)
+        resolve(message.offset)
         await offsets.commitIfDue(core, partitions.all)
       }
   }
@@ -207,12 +217,6 @@ export class BatchProcessing {
     const { core, partitions, signal } = this.parts
     return !isKept(core, assigned) || assigned.isStale || signal.aborted || partitions.isPaused(assigned)
   }
-}
-
-function resolve(assigned: AssignedPartition, offset: string): void {
-  if (assigned.isStale) return
-  assigned.resolved = BigInt(offset) + 1n
-  assigned.count++
 }
 
 /** Thrown by `heartbeat()`. The program's function should let it pass. */

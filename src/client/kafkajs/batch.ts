@@ -16,11 +16,14 @@ export interface Batch {
   offsetLagLow(): string
 }
 
-/** `lag`: number of records after the last message. */
-export function batchOf(topic: string, partition: number, messages: KafkaMessage[], lag: number): Batch {
+/**
+ * `end`: the offset after the messages and after the markers and aborted records that follow them. `lag`: number of
+ * records from there on.
+ */
+export function batchOf(topic: string, partition: number, messages: KafkaMessage[], end: bigint, lag: number): Batch {
   const first = messages[0]?.offset ?? null
-  const last = messages.at(-1)?.offset ?? "-1"
-  const highWatermark = BigInt(last) + 1n + BigInt(lag)
+  const last = String(end - 1n)
+  const highWatermark = end + BigInt(lag)
   const behind = (offset: string): string => String(highWatermark - 1n - BigInt(offset))
   return {
     ...{ topic, partition, messages, highWatermark: String(highWatermark) },

@@ -7,8 +7,10 @@ import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import { type InternalGroupConfig, ownAssignors } from "../consumer/group/group-options.js"
 import type { Joined } from "../consumer/group/membership.js"
 import type { RebalanceEvent } from "../consumer/group/rebalance-listeners.js"
+import { byTopic } from "../../core/base/group-by.js"
 import type { Env } from "../../core/env/env.js"
 import { type Deferred, deferred, pause } from "../../core/env/waiting.js"
+import { checkName, namedPartitions, offsetOf, partitionOf } from "./arguments.js"
 import { AssignedPartitions } from "./assigned-partitions.js"
 import { Cluster } from "./assigner-cluster.js"
 import { assignorsOf } from "./assigners.js"
@@ -38,6 +40,8 @@ import { partitionsByTopic } from "./topic-partitions.js"
  * max.poll.interval.ms.
  */
 const silenceMsMax = 300_000
+/** Replaces a `heartbeatInterval` of 0, with which kafkajs sends a heartbeat after each fetch. */
+const eagerHeartbeatMs = 100
 const earliestOffset = "-2"
 const latestOffset = "-1"
 
@@ -79,6 +83,11 @@ export class Consumer {
   ) {
     if (typeof config.groupId !== "string" || config.groupId === "")
       throw new KafkaJSNonRetriableError("Consumer groupId must be a non-empty string.")
+    const { heartbeatIntervalMs, sessionTimeoutMs } = this.#times
+    if (heartbeatIntervalMs >= sessionTimeoutMs)
+      throw new KafkaJSNonRetriableError(
+        `Consumer heartbeatInterval (${heartbeatIntervalMs}) must be lower than sessionTimeout (${sessionTimeoutMs})`,
+      )
     this.#assignors = assignorsOf(
       { cluster: new Cluster(parts.connection), groupId: config.groupId, logger: parts.logger },
       config.partitionAssigners,
@@ -98,8 +107,13 @@ export class Consumer {
     })
   }
 
-  get #rebalanceTimeoutMs(): number {
-    return this.config.rebalanceTimeout ?? 60_000
+  get #times(): { sessionTimeoutMs: number; heartbeatIntervalMs: number; rebalanceTimeoutMs: number } {
+    const { sessionTimeout, heartbeatInterval, rebalanceTimeout } = this.config
+    return {
+      sessionTimeoutMs: sessionTimeout ?? 30_000,
+      heartbeatIntervalMs: heartbeatInterval === 0 ? eagerHeartbeatMs : (heartbeatInterval ?? 3_000),
+      rebalanceTimeoutMs: rebalanceTimeout ?? 60_000,
+    }
   }
 
   #inGeneration() {
@@ -129,6 +143,7 @@ export class Consumer {
       throw new KafkaJSNonRetriableError("Cannot subscribe to topic while consumer is running")
     const { fromBeginning = false } = subscription
     const { topic: only, topics = [only] } = subscription as Partial<ConsumerSubscribeTopics & ConsumerSubscribeTopic>
+    if (!only && !("topics" in subscription)) throw new KafkaJSNonRetriableError('Missing required argument "topics"')
     if (!Array.isArray(topics)) throw new KafkaJSNonRetriableError('Argument "topics" must be an array')
     for (const topic of topics)
       if (!(topic instanceof RegExp) && (typeof topic !== "string" || topic === ""))
@@ -188,9 +203,7 @@ export class Consumer {
       autoCommit: false,
       from: [...beginnings.values()].some(Boolean) ? "earliest" : "latest",
       [ownAssignors]: this.#assignors,
-      sessionTimeoutMs: config.sessionTimeout ?? 30_000,
-      heartbeatIntervalMs: config.heartbeatInterval ?? 3_000,
-      rebalanceTimeoutMs: this.#rebalanceTimeoutMs,
+      ...this.#times,
       maxPollIntervalMs: silenceMsMax,
       ...(config.maxWaitTimeInMs !== undefined && { maxWaitMs: config.maxWaitTimeInMs }),
       ...(config.minBytes !== undefined && { minBytes: config.minBytes }),
@@ -295,7 +308,7 @@ export class Consumer {
       partitions: this.#partitions,
       offsets: this.#offsets,
       events: this.#events,
-      rebalanceTimeoutMs: this.#rebalanceTimeoutMs,
+      rebalanceTimeoutMs: this.#times.rebalanceTimeoutMs,
       commitOffsets: (offsets) => this.commitOffsets(offsets),
       pause: (topic, partition) => this.#pauseOne(topic, partition),
     }).run()
@@ -336,35 +349,45 @@ export class Consumer {
     }
   }
 
-  async commitOffsets(topicPartitions: TopicPartitionOffsetAndMetadata[]): Promise<void> {
+  async commitOffsets(topicPartitions: TopicPartitionOffsetAndMetadata[] = []): Promise<void> {
+    const offsets = topicPartitions.map(({ topic, partition, offset, metadata }) => {
+      checkName("topic", topic)
+      return {
+        ...{ topic, partition: partitionOf(partition), offset: offsetOf(offset) },
+        ...(typeof metadata === "string" && { metadata }),
+      }
+    })
     const current = this.#running("commitOffsets")
     await this.#joining.promise
     const core = current ?? this.#core
     if (core === undefined) throw new KafkaJSNonRetriableError("The consumer has not joined its group")
-    await translated(
-      core.commit(
-        topicPartitions.map(({ topic, partition, offset, metadata }) => ({
-          ...{ topic, partition, offset: offsetOf(offset) },
-          ...(typeof metadata === "string" && { metadata }),
-        })),
-      ),
-    )
+    await translated(core.commit(offsets))
+    for (const { topic, partition, offset } of offsets) {
+      const assigned = this.#partitions.get(topic, partition)
+      if (assigned?.resolved === offset) assigned.count = 0
+    }
+    const topics = [...byTopic(offsets)].map(([topic, all]) => ({
+      topic,
+      partitions: all.map(({ topic: _, offset, ...rest }) => ({ ...rest, offset: String(offset) })),
+    }))
+    if (topics.length > 0) this.#events.emit("consumer.commit_offsets", { ...this.#inGeneration(), topics })
   }
 
   /** Also commits the offset, unless `autoCommit` is off. */
   seek({ topic, partition, offset }: TopicPartitionOffset): void {
+    checkName("topic", topic)
     const core = this.#running("seek")
     const text = String(offset)
     const to = text === earliestOffset ? "earliest" : text === latestOffset ? "latest" : offsetOf(text)
-    this.#partitions.seek(core, topic, partition, to)
+    this.#partitions.seek(core, topic, partitionOf(partition), to)
   }
 
-  pause(topics: { topic: string; partitions?: number[] }[]): void {
-    this.#partitions.pause(this.#running("pause"), topics)
+  pause(topics: { topic: string; partitions?: number[] }[] = []): void {
+    this.#partitions.pause(this.#running("pause"), namedPartitions(topics))
   }
 
-  resume(topics: { topic: string; partitions?: number[] }[]): void {
-    this.#partitions.resume(this.#running("resume"), topics)
+  resume(topics: { topic: string; partitions?: number[] }[] = []): void {
+    this.#partitions.resume(this.#running("resume"), namedPartitions(topics))
   }
 
   paused(): TopicPartitions[] {
@@ -428,11 +451,4 @@ export class Consumer {
     await translated(this.parts.connection.close())
     this.#events.emit("consumer.disconnect", null)
   }
-}
-
-function offsetOf(text: string): bigint {
-  if (/^\d+$/.test(text)) return BigInt(text)
-  throw new KafkaJSNonRetriableError(
-    `offset: "${text}" is not an offset. Use a string of digits, "-1" (latest) or "-2" (earliest)`,
-  )
 }

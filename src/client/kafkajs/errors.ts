@@ -43,11 +43,53 @@ export class KafkaJSProtocolError extends KafkaJSError {
   override name = "KafkaJSProtocolError"
   readonly code: number
   readonly type: string
-  constructor(error: ClientError & { readonly errorCode: number }) {
-    super(error, { retriable: error.retriable, cause: error })
-    this.code = error.errorCode
-    this.type = error.code
+  /** Takes an error of the client, or the fields that a program gives to the class of kafkajs. */
+  constructor(error: ClientError & { readonly errorCode: number })
+  constructor(error: ProtocolErrorFields | string)
+  constructor(error: (ClientError & { readonly errorCode: number }) | ProtocolErrorFields | string) {
+    const fields: ProtocolErrorFields =
+      typeof error === "string"
+        ? { message: error }
+        : "errorCode" in error
+          ? { message: error.message, retriable: error.retriable, type: error.code, code: error.errorCode }
+          : error
+    super(fields.message, { retriable: fields.retriable ?? true, cause: error })
+    this.code = fields.code ?? Errors.UNKNOWN_SERVER_ERROR
+    this.type = fields.type ?? "UNKNOWN"
   }
+}
+
+interface ProtocolErrorFields {
+  readonly message: string
+  readonly type?: string
+  readonly code?: number
+  readonly retriable?: boolean
+}
+
+export class KafkaJSCreateTopicError extends KafkaJSProtocolError {
+  override name = "KafkaJSCreateTopicError"
+  declare readonly topic: string
+}
+
+export class KafkaJSAlterPartitionReassignmentsError extends KafkaJSProtocolError {
+  override name = "KafkaJSAlterPartitionReassignmentsError"
+  declare readonly topic: string
+  declare readonly partition: number
+}
+
+export class KafkaJSOffsetOutOfRange extends KafkaJSProtocolError {
+  override name = "KafkaJSOffsetOutOfRange"
+  declare readonly topic: string
+  declare readonly partition: number
+}
+
+export class KafkaJSBrokerNotFound extends KafkaJSError {
+  override name = "KafkaJSBrokerNotFound"
+}
+
+export class KafkaJSDeleteTopicRecordsError extends KafkaJSError {
+  override name = "KafkaJSDeleteTopicRecordsError"
+  readonly partitions: readonly { readonly partition: number; readonly offset: string; readonly error: Error }[] = []
 }
 
 export class KafkaJSConnectionError extends KafkaJSError {
@@ -137,7 +179,8 @@ function ofGroup(error: GroupError): Error {
 
 function ofTransaction(error: TransactionError): Error {
   // The error of a single record, of the consumer group, or of the program's partitioner.
-  if (error.cause instanceof ClientError || (error.code === "INTERNAL" && error.cause !== undefined)) return asKafkaJSError(error.cause)
+  if (error.cause instanceof ClientError || (error.code === "INTERNAL" && error.cause !== undefined))
+    return asKafkaJSError(error.cause)
   const errorCode = (Errors as Readonly<Record<string, number>>)[error.code]
   if (errorCode !== undefined) return new KafkaJSProtocolError(Object.assign(error, { errorCode }))
   const cause = new KafkaJSTimeout(error, { cause: error })

@@ -33,8 +33,10 @@ export class Events<Names extends Readonly<Record<string, keyof EventPayloads>>>
     name: Name,
     listener: (event: InstrumentationEvent<EventPayloads[Name]>) => unknown,
   ): RemoveInstrumentationEventListener<Name> {
-    if (!Object.values(this.names).includes(name))
-      throw new KafkaJSNonRetriableError(`Event name should be one of ${Object.keys(this.names).join(", ")}`)
+    if (!Object.values(this.names).includes(name)) {
+      const all = Object.entries(this.names).map(([key, type]) => `${type.split(".")[0]}.events.${key}`)
+      throw new KafkaJSNonRetriableError(`Event name should be one of ${all.join(", ")}`)
+    }
     let listeners = this.#listeners.get(name)
     if (listeners === undefined) this.#listeners.set(name, (listeners = new Set()))
     listeners.add(listener as Listener)

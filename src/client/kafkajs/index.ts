@@ -55,12 +55,17 @@ export type * from "./consumer-types.js"
 export type { AuthenticationProviderArgs, Authenticator, Mechanism, SaslAuthenticateArgs } from "./custom-mechanism.js"
 export {
   KafkaJSAggregateError,
+  KafkaJSAlterPartitionReassignmentsError,
+  KafkaJSBrokerNotFound,
   KafkaJSConnectionError,
+  KafkaJSCreateTopicError,
   KafkaJSDeleteGroupsError,
+  KafkaJSDeleteTopicRecordsError,
   KafkaJSError,
   KafkaJSNonRetriableError,
   KafkaJSNotImplemented,
   KafkaJSNumberOfRetriesExceeded,
+  KafkaJSOffsetOutOfRange,
   KafkaJSProtocolError,
   KafkaJSSASLAuthenticationError,
   KafkaJSTimeout,

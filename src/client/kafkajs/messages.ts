@@ -26,6 +26,9 @@ export interface KafkaMessage {
   attributes: number
   offset: string
   headers: IHeaders
+  /** kafkajs has these two fields, although its types do not say so. */
+  magicByte?: number
+  isControlRecord?: boolean
 }
 
 /** Errors: KafkaJSNonRetriableError for an invalid message. */
@@ -58,6 +61,8 @@ export function messageOf({ key, value, timestamp, offset, headers }: ConsumerRe
     key,
     value,
     timestamp: String(timestamp),
+    magicByte: 2,
+    isControlRecord: false,
     attributes: 0,
     offset: String(offset),
     headers: Object.fromEntries(named),

@@ -1,17 +1,8 @@
 /**
  * Error classes of kafkajs that are never thrown here. They exist so that programs that refer to them load and compile.
  */
-import { KafkaJSError, KafkaJSNonRetriableError, KafkaJSProtocolError } from "./errors.js"
+import { KafkaJSError, KafkaJSNonRetriableError } from "./errors.js"
 
-export class KafkaJSOffsetOutOfRange extends KafkaJSProtocolError {
-  override name = "KafkaJSOffsetOutOfRange"
-}
-export class KafkaJSAlterPartitionReassignmentsError extends KafkaJSProtocolError {
-  override name = "KafkaJSAlterPartitionReassignmentsError"
-}
-export class KafkaJSCreateTopicError extends KafkaJSProtocolError {
-  override name = "KafkaJSCreateTopicError"
-}
 export class KafkaJSRequestTimeoutError extends KafkaJSError {
   override name = "KafkaJSRequestTimeoutError"
 }
@@ -30,9 +21,6 @@ export class KafkaJSStaleTopicMetadataAssignment extends KafkaJSError {
 export class KafkaJSServerDoesNotSupportApiKey extends KafkaJSNonRetriableError {
   override name = "KafkaJSServerDoesNotSupportApiKey"
 }
-export class KafkaJSBrokerNotFound extends KafkaJSError {
-  override name = "KafkaJSBrokerNotFound"
-}
 export class KafkaJSPartialMessageError extends KafkaJSError {
   override name = "KafkaJSPartialMessageError"
 }
@@ -44,7 +32,4 @@ export class KafkaJSLockTimeout extends KafkaJSError {
 }
 export class KafkaJSUnsupportedMagicByteInMessageSet extends KafkaJSError {
   override name = "KafkaJSUnsupportedMagicByteInMessageSet"
-}
-export class KafkaJSDeleteTopicRecordsError extends KafkaJSError {
-  override name = "KafkaJSDeleteTopicRecordsError"
 }

@@ -79,7 +79,11 @@ export function recordsOf(topic: string, messages: readonly Message[], choose?: 
   const chooseAll = (view: TopicView): NonNullable<typeof outcome> => {
     const partitionMetadata = metadataOf(view)
     try {
-      return { partitions: all.map((message) => checked(topic, choose({ topic, partitionMetadata, message }) ?? message.partition)) }
+      return {
+        partitions: all.map((message) =>
+          checked(topic, choose({ topic, partitionMetadata, message }) ?? message.partition),
+        ),
+      }
     } catch (thrown) {
       return { thrown }
     }

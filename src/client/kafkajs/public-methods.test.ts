@@ -1,13 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { inWorld, produce, until } from "./fixtures/stage.js"
-import {
-  AssignerProtocol,
-  ConfigResourceTypes,
-  logLevel,
-  type PartitionAssigner,
-  PartitionAssigners,
-} from "./index.js"
+import { AssignerProtocol, ConfigResourceTypes, logLevel, type PartitionAssigner, PartitionAssigners } from "./index.js"
 
 const notImplemented = { name: "KafkaJSNotImplemented" }
 

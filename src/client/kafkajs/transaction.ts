@@ -1,6 +1,7 @@
 /** The transactions of kafkajs, on top of a transactional producer of Ottla's client. */
 import type { OpenTransaction } from "../producer/transaction.js"
 import type { TransactionalProducer } from "../producer/transactional-producer.js"
+import { partitionOf } from "./arguments.js"
 import type { Offsets } from "./consumer-types.js"
 import { KafkaJSNonRetriableError, translated } from "./errors.js"
 import { compressionOf } from "./messages.js"
@@ -40,18 +41,25 @@ export async function beginTransaction(producer: TransactionalProducer, sendBatc
       isEnding = false
     }
   }
-  const send = async (batch: ProducerBatch) => {
-    check()
-    return sendBatch(batch, sink)
-  }
   return {
     isActive,
-    sendBatch: send,
-    send: ({ topic, messages, ...rest }) => send({ ...rest, topicMessages: [{ topic, messages }] }),
+    sendBatch: async (batch) => {
+      check()
+      return sendBatch(batch, sink)
+    },
+    send: async (record) => {
+      check()
+      const { topic, messages, ...rest } = record
+      return sendBatch({ ...rest, topicMessages: [{ topic, messages }] }, sink)
+    },
     sendOffsets: async ({ consumerGroupId, topics }) => {
       check()
       const offsets = topics.flatMap(({ topic, partitions }) =>
-        partitions.map(({ partition, offset }) => ({ topic, partition, offset: BigInt(offset) })),
+        partitions.map(({ partition, offset }) => ({
+          topic,
+          partition: partitionOf(partition),
+          offset: BigInt(offset),
+        })),
       )
       await translated(core.sendOffsets({ groupId: consumerGroupId, offsets }))
     },

@@ -1,0 +1,90 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { inWorld, produce, until } from "./fixtures/stage.js"
+import type { ConsumerRunConfig, Offsets } from "./index.js"
+
+const handlers: Record<string, ConsumerRunConfig> = {
+  eachMessage: { eachMessage: async () => {} },
+  eachBatch: { eachBatch: async () => {} },
+  resolveOffset: {
+    eachBatchAutoResolve: false,
+    eachBatch: async ({ batch, resolveOffset }) => resolveOffset(batch.messages.at(-1)!.offset),
+  },
+}
+
+test("the last message of a batch resolves the marker of its transaction too, so the group has no lag", () =>
+  inWorld(
+    async ({ t, kafka }) => {
+      await t.createTopic()
+      const [producer, admin] = [kafka.producer({ transactionalId: "p" }), kafka.admin()]
+      await producer.connect()
+      const transaction = await producer.transaction()
+      await transaction.send({ topic: "t", messages: [{ value: "a" }, { value: "b" }] })
+      await transaction.commit()
+      await t.passTime(100)
+      for (const [groupId, config] of Object.entries(handlers)) {
+        const consumer = kafka.consumer({ groupId })
+        const ends: string[] = []
+        consumer.on("consumer.end_batch_process", ({ payload }) => ends.push(payload.lastOffset, payload.highWatermark))
+        await consumer.subscribe({ topic: "t", fromBeginning: true })
+        await consumer.run(config)
+        await until(t, () => ends.length > 0)
+        await consumer.disconnect()
+        const [committed] = await admin.fetchOffsets({ groupId })
+        assert.deepEqual([...ends, committed?.partitions[0]?.offset], ["2", "3", "3"], groupId)
+      }
+      await Promise.all([producer.disconnect(), admin.disconnect()])
+    },
+    { settings: { "transaction.state.log.num.partitions": "1" } },
+  ))
+
+test("uncommittedOffsets leaves out what the program has committed, and its commits have an event", () =>
+  inWorld(async ({ t, kafka }) => {
+    await t.createTopic()
+    await produce(kafka, ["a", "b"])
+    const consumer = kafka.consumer({ groupId: "g" })
+    const left: Offsets[] = []
+    const events: unknown[] = []
+    consumer.on("consumer.commit_offsets", ({ payload }) => events.push({ topics: payload.topics }))
+    const at = (offset: string): Offsets => ({ topics: [{ topic: "t", partitions: [{ partition: 0, offset }] }] })
+    await consumer.subscribe({ topic: "t", fromBeginning: true })
+    await consumer.run({
+      autoCommit: false,
+      async eachBatch({ resolveOffset, commitOffsetsIfNecessary, uncommittedOffsets }) {
+        resolveOffset("1")
+        for (const offset of ["1", "2"]) {
+          await commitOffsetsIfNecessary(at(offset))
+          left.push(uncommittedOffsets())
+        }
+      },
+    })
+    await until(t, () => left.length === 2)
+    await consumer.disconnect()
+    assert.deepEqual(left, [at("2"), { topics: [] }])
+    assert.deepEqual(events, [at("1"), at("2")])
+  }))
+
+test("a consumer works with heartbeatInterval 0, and its messages have the fields of a record batch", () =>
+  inWorld(async ({ t, kafka }) => {
+    await t.createTopic()
+    await produce(kafka, ["a"])
+    const consumer = kafka.consumer({ groupId: "g", heartbeatInterval: 0 })
+    const seen: unknown[] = []
+    await consumer.subscribe({ topic: "t", fromBeginning: true })
+    await consumer.run({
+      eachMessage: async ({ message }) => void seen.push(message.magicByte, message.isControlRecord),
+    })
+    await until(t, () => seen.length > 0)
+    await consumer.disconnect()
+    assert.deepEqual(seen, [2, false])
+  }))
+
+test("an empty list of topics means all topics", () =>
+  inWorld(async ({ t, kafka }) => {
+    await t.createTopic()
+    const admin = kafka.admin()
+    await admin.resetOffsets({ groupId: "g", topic: "t" })
+    assert.ok((await admin.fetchTopicMetadata({ topics: [] })).topics.some(({ name }) => name === "t"))
+    assert.equal((await admin.fetchOffsets({ groupId: "g", topics: [] }))[0]?.topic, "t")
+    await admin.disconnect()
+  }))
