@@ -7,7 +7,7 @@ import { BrokerError } from "../errors.js"
 import type { Clock } from "../../core/env/env.js"
 import { Errors } from "../../core/protocol/errors.js"
 import * as acls from "./acls.js"
-import { check, checkArray, checkName, checkTopics, isId, isName } from "./arguments.js"
+import { check, checkArray, checkDistinctTopics, checkName, checkTopics, isId, isName } from "./arguments.js"
 import type { Connection } from "./connection.js"
 import { ConfigResourceTypes, ConfigSource } from "./constants.js"
 import type { PartitionOffset, TopicPartitions } from "./consumer-types.js"
@@ -138,7 +138,7 @@ export class Admin {
     timeout?: number
     topics: ITopicConfig[]
   }): Promise<boolean> {
-    checkTopics(topics)
+    checkDistinctTopics(topics)
     for (const { topic, configEntries = [] } of topics) {
       const what = `configEntries for topic "${topic}"`
       check(Array.isArray(configEntries), `${what}, must be an array`)
@@ -189,7 +189,7 @@ export class Admin {
     timeout?: number
     topicPartitions: ITopicPartitionConfig[]
   }): Promise<boolean> {
-    checkTopics(topicPartitions, "topic partitions")
+    checkDistinctTopics(topicPartitions, "topic partitions")
     const wanted = topicPartitions.map(({ topic, count, assignments }) => ({
       ...{ name: topic, count },
       ...(assignments !== undefined && { assignments }),

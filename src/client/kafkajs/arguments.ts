@@ -28,6 +28,13 @@ export function checkTopics(items: readonly { readonly topic: string }[], what =
   )
 }
 
+/** Like `checkTopics`, for requests in which a broker refuses a topic that is named twice. */
+export function checkDistinctTopics(items: readonly { readonly topic: string }[], what = "topics"): void {
+  checkTopics(items, what)
+  const names = new Set(items.map(({ topic }) => topic))
+  check(names.size === items.length, `${what} array, it cannot have multiple entries for the same topic`)
+}
+
 /** The id of a partition or of a broker. */
 export const isId = (id: unknown): boolean => /^\d+$/.test(String(id))
 

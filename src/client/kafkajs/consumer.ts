@@ -224,14 +224,17 @@ export class Consumer {
   }
 
   #emitJoin(core: GroupConsumer, joined: Joined): void {
-    const memberAssignment = partitionsByTopic(core.assignment)
+    const topics = [...this.#subscriptions.keys()]
+    const memberAssignment = partitionsByTopic(
+      core.assignment.toSorted((a, b) => topics.indexOf(a.topic) - topics.indexOf(b.topic)),
+    )
     const { memberId } = core
     const { leaderId, assignor, durationMs, generationId, ignoredTopics } = joined
     if (ignoredTopics !== undefined) {
       const payload = {
         ...{ groupId: this.config.groupId, memberId, generationId },
         assignedTopics: [...Object.keys(memberAssignment), ...ignoredTopics],
-        ...{ topicsSubscribed: [...this.#subscriptions.keys()], topicsNotSubscribed: [...ignoredTopics] },
+        ...{ topicsSubscribed: topics, topicsNotSubscribed: [...ignoredTopics] },
       }
       this.#events.emit("consumer.received_unsubscribed_topics", payload)
       this.parts.logger.warn(

@@ -14,6 +14,7 @@ test("the admin client refuses invalid arguments with the error class of kafkajs
     const mistakes: [method: string, argument: unknown, message: RegExp][] = [
       ["createTopics", { topics: [{ topic: 1 }] }, /topic names/],
       ["createTopics", { topics: [{ topic: "t", configEntries: [{ name: "a" }] }] }, /configEntries/],
+      ["createTopics", { topics: [{ topic: "t" }, { topic: "t" }] }, /multiple entries/],
       ["deleteTopics", { topics: "t" }, /topics array t/],
       ["createPartitions", { topicPartitions: null }, /topic partitions array null/],
       ["fetchTopicMetadata", { topics: [null] }, /topic null/],

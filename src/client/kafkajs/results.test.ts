@@ -79,6 +79,21 @@ test("a consumer works with heartbeatInterval 0, and its messages have the field
     assert.deepEqual(seen, [2, false])
   }))
 
+test("group_join lists the topics in the order of the subscription", () =>
+  inWorld(async ({ t, kafka }) => {
+    const topics = ["b", "c", "a"]
+    const admin = kafka.admin()
+    await admin.createTopics({ topics: topics.map((topic) => ({ topic })) })
+    const consumer = kafka.consumer({ groupId: "g" })
+    let assigned: string[] = []
+    consumer.on("consumer.group_join", ({ payload }) => (assigned = Object.keys(payload.memberAssignment)))
+    await consumer.subscribe({ topics })
+    await consumer.run({ eachMessage: async () => {} })
+    await until(t, () => assigned.length > 0)
+    await Promise.all([consumer.disconnect(), admin.disconnect()])
+    assert.deepEqual(assigned, topics)
+  }))
+
 test("an empty list of topics means all topics", () =>
   inWorld(async ({ t, kafka }) => {
     await t.createTopic()
