@@ -165,10 +165,17 @@ export function asKafkaJSError(error: unknown): Error {
   // The client refuses a record that is too large for its own limit. In kafkajs, only the broker does this.
   if (error instanceof ClientError && error.code === "RECORD_TOO_LARGE")
     return new KafkaJSProtocolError(new BrokerError(Errors.MESSAGE_TOO_LARGE, "the messages", error.message))
-  if (error instanceof ClientError) return new KafkaJSError(error, { retriable: error.retriable, cause: error })
+  if (error instanceof ClientError)
+    return protocolErrorOf(error) ?? new KafkaJSError(error, { retriable: error.retriable, cause: error })
   if (error instanceof Error) return error
   const { message } = (error ?? {}) as { readonly message?: unknown }
   return new KafkaJSError(typeof message === "string" ? message : contentOf(error), { cause: error })
+}
+
+/** Undefined: the code of the error is none of Kafka's. */
+function protocolErrorOf(error: ClientError): KafkaJSProtocolError | undefined {
+  const errorCode = (Errors as Readonly<Record<string, number>>)[error.code]
+  return errorCode === undefined ? undefined : new KafkaJSProtocolError(Object.assign(error, { errorCode }))
 }
 
 function ofGroup(error: GroupError): Error {
@@ -181,8 +188,8 @@ function ofTransaction(error: TransactionError): Error {
   // The error of a single record, of the consumer group, or of the program's partitioner.
   if (error.cause instanceof ClientError || (error.code === "INTERNAL" && error.cause !== undefined))
     return asKafkaJSError(error.cause)
-  const errorCode = (Errors as Readonly<Record<string, number>>)[error.code]
-  if (errorCode !== undefined) return new KafkaJSProtocolError(Object.assign(error, { errorCode }))
+  const ofBroker = protocolErrorOf(error)
+  if (ofBroker !== undefined) return ofBroker
   const cause = new KafkaJSTimeout(error, { cause: error })
   return error.code === "TIMED_OUT"
     ? new KafkaJSNumberOfRetriesExceeded(error, cause)

@@ -97,6 +97,18 @@ test("the error of a call with several items tells which have failed", () =>
     await admin.disconnect()
   }))
 
+test("an invalid topic name is a KafkaJSProtocolError with its type", () =>
+  inWorld(async ({ kafka }) => {
+    const producer = kafka.producer()
+    await producer.connect()
+    await assert.rejects(producer.send({ topic: "a*b", messages: [{ value: "a" }] }), {
+      name: "KafkaJSProtocolError",
+      type: "INVALID_TOPIC_EXCEPTION",
+      code: 17,
+    })
+    await producer.disconnect()
+  }))
+
 test("a program can make a KafkaJSProtocolError as with kafkajs", () => {
   const { type, code, retriable } = new KafkaJSProtocolError({ message: "m", type: "T", code: 3, retriable: true })
   assert.deepEqual([type, code, retriable], ["T", 3, true])
