@@ -26,7 +26,7 @@ import type {
   TopicPartitionOffsetAndMetadata,
   TopicPartitions,
 } from "./consumer-types.js"
-import { asKafkaJSError, KafkaJSNonRetriableError, translated } from "./errors.js"
+import { asKafkaJSError, contentOf, KafkaJSNonRetriableError, KafkaJSProtocolError, translated } from "./errors.js"
 import { Events } from "./events.js"
 import { clientFailure, type Failure } from "./failures.js"
 import { describedGroups, type GroupDescriptions } from "./group-descriptions.js"
@@ -322,7 +322,11 @@ export class Consumer {
     const { groupId } = this.config
     const { logger } = this.parts
     const joining = this.#joining
-    logger.error(`Crash: ${crash.name}: ${crash.message}`, { groupId })
+    logger.error(`Crash: ${crash.name}: ${crash.message}`, {
+      groupId,
+      // The message of a protocol error may not name the topic.
+      ...(crash instanceof KafkaJSProtocolError && { cause: contentOf(crash.cause) }),
+    })
     const restart = !isFinal && (await this.#wantsRestart(crash))
     try {
       // A listener of the event may start the consumer again immediately.

@@ -11,6 +11,7 @@ import {
   TransactionError,
 } from "../errors.js"
 import { thrownText } from "../thrown-text.js"
+import { fixedMessages, formerTypes, loginMessage } from "./error-texts.js"
 
 export class KafkaJSError extends Error {
   override name = "KafkaJSError"
@@ -48,11 +49,7 @@ export class KafkaJSProtocolError extends KafkaJSError {
   constructor(error: ProtocolErrorFields | string)
   constructor(error: (ClientError & { readonly errorCode: number }) | ProtocolErrorFields | string) {
     const fields: ProtocolErrorFields =
-      typeof error === "string"
-        ? { message: error }
-        : "errorCode" in error
-          ? { message: error.message, retriable: error.retriable, type: error.code, code: error.errorCode }
-          : error
+      typeof error === "string" ? { message: error } : "errorCode" in error ? fieldsOf(error) : error
     super(fields.message, { retriable: fields.retriable ?? true, cause: error })
     this.code = fields.code ?? Errors.UNKNOWN_SERVER_ERROR
     this.type = fields.type ?? "UNKNOWN"
@@ -64,6 +61,11 @@ interface ProtocolErrorFields {
   readonly type?: string
   readonly code?: number
   readonly retriable?: boolean
+}
+
+function fieldsOf(error: ClientError & { readonly errorCode: number }): ProtocolErrorFields {
+  const { code, message, retriable, errorCode } = error
+  return { message: fixedMessages[code] ?? message, type: formerTypes[code] ?? code, code: errorCode, retriable }
 }
 
 export class KafkaJSCreateTopicError extends KafkaJSProtocolError {
@@ -154,7 +156,7 @@ export function asKafkaJSError(error: unknown): Error {
   if (error instanceof ConfigError) return new KafkaJSNonRetriableError(error, error)
   if (error instanceof GroupError) return ofGroup(error)
   if (error instanceof AuthenticationError && error.code === "SASL_AUTHENTICATION_FAILED")
-    return new KafkaJSSASLAuthenticationError(error, error)
+    return new KafkaJSSASLAuthenticationError(loginMessage(error.message), error)
   if (error instanceof AuthenticationError && error.code !== "TLS_FAILED")
     return new KafkaJSProtocolError(Object.assign(error, { errorCode: Errors[error.code] }))
   // For kafkajs, a failure of TLS is a failure of the connection.
@@ -180,7 +182,7 @@ function protocolErrorOf(error: ClientError): KafkaJSProtocolError | undefined {
 
 function ofGroup(error: GroupError): Error {
   const converted = new KafkaJSProtocolError(error)
-  converted.message = error.message.replace("option assignors", "option partitionAssigners")
+  converted.message = converted.message.replace("option assignors", "option partitionAssigners")
   return converted
 }
 
