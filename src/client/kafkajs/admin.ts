@@ -3,6 +3,7 @@
  *
  * If one item of a call fails, the whole call fails, as in kafkajs.
  */
+import type { ConfigResource } from "../admin/configs.js"
 import { BrokerError } from "../errors.js"
 import type { Clock } from "../../core/env/env.js"
 import { Errors } from "../../core/protocol/errors.js"
@@ -73,7 +74,10 @@ const adminEvents = {
   REQUEST_QUEUE_SIZE: "admin.network.request_queue_size",
 } as const
 
-const resourceTypes = { [ConfigResourceTypes.TOPIC]: "topic", [ConfigResourceTypes.BROKER]: "broker" } as const
+const resourceTypes: Readonly<Partial<Record<ConfigResourceTypes, ConfigResource["type"]>>> = {
+  [ConfigResourceTypes.TOPIC]: "topic",
+  [ConfigResourceTypes.BROKER]: "broker",
+}
 
 const sources: Readonly<Record<string, ConfigSource>> = {
   topic: ConfigSource.TOPIC_CONFIG,
@@ -145,7 +149,10 @@ export class Admin {
       for (const [index, entry] of configEntries.entries()) {
         check(typeof entry === "object" && entry !== null, `${what}. Entry ${index} must be an object`)
         for (const field of ["name", "value"] as const)
-          check(entry[field] !== undefined, `${what}. Entry ${index} must have a valid "${field}" property`)
+          check(
+            typeof entry[field] === "string" || (field === "value" && entry.value === null),
+            `${what}. Entry ${index} must have a valid "${field}" property`,
+          )
       }
     }
     const wanted = topics.map(({ topic, numPartitions, replicationFactor, replicaAssignment, configEntries = [] }) => ({
@@ -319,10 +326,9 @@ export class Admin {
     resources: ResourceConfigQuery[]
     includeSynonyms?: boolean
   }) {
-    checkArray("resources", resources)
-    const wanted = resources.map((resource) => {
+    const wanted = namedResources(resources).map((named, index) => {
+      const resource = resources[index]!
       const { configNames = null } = resource
-      const named = resourceOf(resource)
       check(Array.isArray(configNames ?? []), `resource configNames ${configNames}: ${JSON.stringify(resource)}`)
       return { ...named, ...(configNames !== null && { keys: configNames }) }
     })
@@ -346,10 +352,9 @@ export class Admin {
 
   /** Changes only the given settings. kafkajs also resets all others to their defaults. */
   async alterConfigs({ validateOnly = false, resources }: { validateOnly?: boolean; resources: IResourceConfig[] }) {
-    checkArray("resources", resources)
-    const wanted = resources.map((resource) => {
+    const wanted = namedResources(resources).map((named, index) => {
+      const resource = resources[index]!
       const { configEntries } = resource
-      const named = resourceOf(resource)
       check(Array.isArray(configEntries), `resource configEntries ${configEntries}: ${JSON.stringify(resource)}`)
       check(
         configEntries.every((entry) => isName(entry?.name) && entry.value !== undefined),
@@ -392,6 +397,7 @@ export class Admin {
   async deleteTopicRecords({ topic, partitions }: { topic: string; partitions: SeekEntry[] }): Promise<void> {
     check(isName(topic), `topic "${topic}"`)
     check(Array.isArray(partitions), "partitions")
+    if (partitions.length === 0) return
     const existing = await this.#partitions(topic)
     const error = new KafkaJSBrokerNotFound("Could not find the leader for the partition", { retriable: false })
     const missing = partitions.filter(({ partition }) => !existing.includes(Number(partition)))
@@ -443,7 +449,9 @@ export class Admin {
   async listPartitionReassignments({ topics }: { topics?: TopicPartitions[]; timeout?: number } = {}) {
     checkTopics(topics ?? [])
     const wanted = topics?.flatMap(({ topic, partitions }) => {
-      check(Array.isArray(partitions) && partitions.every(isId), `partition array: ${partitions} for topic: ${topic}`)
+      const what = `partition array: ${partitions} for topic: ${topic}`
+      check(Array.isArray(partitions), what)
+      check(partitions.every(isId), `${what}. The partition indices have to be a valid number greater than 0.`)
       return partitions.map((partition) => ({ topic, partition }))
     })
     const ongoing = await translated(this.#core.listPartitionReassignments(wanted))
@@ -481,14 +489,14 @@ function topicNames(topics: string[] | undefined): string[] | undefined {
   return topics?.length ? topics : undefined
 }
 
-function resourceOf(resource: ResourceConfigQuery): { type: "topic" | "broker"; name: string } {
-  const { type, name } = resource
-  if (type !== ConfigResourceTypes.TOPIC && type !== ConfigResourceTypes.BROKER)
-    throw new KafkaJSNonRetriableError(
-      `Invalid resource type ${type}: use ConfigResourceTypes.TOPIC or ConfigResourceTypes.BROKER`,
-    )
-  check(typeof name === "string", `resource name ${name}: ${JSON.stringify(resource)}`)
-  return { type: resourceTypes[type], name }
+/** Checks all types and then all names, so that the error is about the same mistake as in kafkajs. */
+function namedResources(resources: readonly ResourceConfigQuery[]): ConfigResource[] {
+  checkArray("resources", resources)
+  for (const each of resources) check(each.type in resourceTypes, `resource type ${each.type}: ${JSON.stringify(each)}`)
+  return resources.map((each) => {
+    check(typeof each.name === "string", `resource name ${each.name}: ${JSON.stringify(each)}`)
+    return { type: resourceTypes[each.type]!, name: each.name }
+  })
 }
 
 /** Gives a refusal of a broker the class `Kind` and the fields that name its item. */

@@ -12,8 +12,9 @@ export function check(isValid: boolean, what: string): void {
 
 export const isName = (name: unknown): boolean => typeof name === "string" && name !== ""
 
+/** A group id may be empty, because a broker keeps offsets for that id too. */
 export function checkName(what: "topic" | "groupId", name: unknown): void {
-  check(isName(name), `${what} ${String(name)}`)
+  check(isName(name) || (what === "groupId" && name === ""), `${what} ${String(name)}`)
 }
 
 export function checkArray(what: string, items: unknown): void {

@@ -86,7 +86,7 @@ export class Consumer {
     const { heartbeatIntervalMs, sessionTimeoutMs } = this.#times
     if (heartbeatIntervalMs >= sessionTimeoutMs)
       throw new KafkaJSNonRetriableError(
-        `Consumer heartbeatInterval (${heartbeatIntervalMs}) must be lower than sessionTimeout (${sessionTimeoutMs})`,
+        `Consumer heartbeatInterval (${heartbeatIntervalMs}) must be lower than sessionTimeout (${sessionTimeoutMs}). It is recommended to set heartbeatInterval to approximately a third of the sessionTimeout.`,
       )
     this.#assignors = assignorsOf(
       { cluster: new Cluster(parts.connection), groupId: config.groupId, logger: parts.logger },

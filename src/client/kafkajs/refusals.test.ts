@@ -15,6 +15,7 @@ test("the admin client refuses invalid arguments with the error class of kafkajs
       ["createTopics", { topics: [{ topic: 1 }] }, /topic names/],
       ["createTopics", { topics: [{ topic: "t", configEntries: [{ name: "a" }] }] }, /configEntries/],
       ["createTopics", { topics: [{ topic: "t" }, { topic: "t" }] }, /multiple entries/],
+      ["createTopics", { topics: [{ topic: "t", configEntries: [{ name: "a", value: 1 }] }] }, /"value" property/],
       ["deleteTopics", { topics: "t" }, /topics array t/],
       ["createPartitions", { topicPartitions: null }, /topic partitions array null/],
       ["fetchTopicMetadata", { topics: [null] }, /topic null/],
@@ -24,6 +25,7 @@ test("the admin client refuses invalid arguments with the error class of kafkajs
       ["resetOffsets", { topic: "t" }, /groupId undefined/],
       ["describeConfigs", { resources: [{ type: 2 }] }, /resource name/],
       ["alterConfigs", { resources: [{ type: 2, name: "t", configEntries: [{}] }] }, /config value/],
+      ["alterConfigs", { resources: [{ type: 2 }, { type: 77 }] }, /type 77: {"type":77}/],
       ["deleteGroups", "g", /groupIds array g/],
       ["deleteTopicRecords", { topic: ["t"] }, /topic "t"/],
       ["alterPartitionReassignments", { topics: [{ topic: "t", partitionAssignment: [{}] }] }, /partitions index/],
@@ -31,6 +33,20 @@ test("the admin client refuses invalid arguments with the error class of kafkajs
     ]
     for (const [method, argument, message] of mistakes)
       await assert.rejects(call(admin, method, argument), { name, message }, method)
+    await admin.disconnect()
+  }))
+
+test("the admin client accepts what a release has carried out, although kafkajs refuses it", () =>
+  inWorld(async ({ t, kafka }) => {
+    await t.createTopic()
+    const admin = kafka.admin()
+    await admin.resetOffsets({ groupId: "", topic: "t" })
+    assert.equal((await admin.fetchOffsets({ groupId: "" }))[0]?.partitions[0]?.offset, "0")
+    await admin.setOffsets({ groupId: "g", topic: "t", partitions: [] })
+    await admin.deleteTopicRecords({ topic: "absent", partitions: [] })
+    assert.deepEqual((await admin.describeConfigs({ resources: [] })).resources, [])
+    const twice = [0, 1].map((partition) => ({ topic: "t", partitions: [partition] }))
+    assert.deepEqual(await admin.listPartitionReassignments({ topics: twice }), { topics: [] })
     await admin.disconnect()
   }))
 
