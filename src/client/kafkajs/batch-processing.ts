@@ -11,7 +11,7 @@ import type { Clock } from "../../core/env/env.js"
 import { deferred } from "../../core/env/waiting.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { type AssignedPartition, type AssignedPartitions, isKept } from "./assigned-partitions.js"
-import { type Batch, batchOf } from "./batch.js"
+import { type Batch, batchOf, payloadOf } from "./batch.js"
 import type { consumerEvents } from "./consumer-events.js"
 import type { ConsumerRunConfig, EachBatchPayload, TopicPartitionOffsetAndMetadata } from "./consumer-types.js"
 import { KafkaJSProtocolError } from "./errors.js"
@@ -35,12 +35,17 @@ export interface BatchProcessingParts {
   readonly rebalanceTimeoutMs: number
   /** Aborted when the consumer is stopped. */
   readonly signal: AbortSignal
+  /** Called after each poll. `isIdle`: there is no partition to fetch. */
+  readonly polled: (isIdle: boolean) => void
   /** Methods of the consumer that are also offered to the program's functions. */
   readonly commitOffsets: (offsets: TopicPartitionOffsetAndMetadata[]) => Promise<void>
   readonly pause: (topic: string, partition: number) => () => void
 }
 
 export class BatchProcessing {
+  /** Offsets without messages were resolved since the last empty poll. */
+  #hasSkipped = false
+
   constructor(private readonly parts: BatchProcessingParts) {}
 
   /** Processes batches until the consumer is stopped or something fails. */
@@ -50,6 +55,7 @@ export class BatchProcessing {
     const inWork = new Set<Promise<void>>()
     let failure: Failure | undefined
     let previous: AssignedPartition | undefined
+    core.onSkipped = ({ topic, partition }, start) => this.#skipped(topic, partition, start)
     while (!signal.aborted && failure === undefined) {
       if (inWork.size >= concurrency) {
         await Promise.race(inWork)
@@ -66,8 +72,11 @@ export class BatchProcessing {
       const first = records[0]
       const assigned = first === undefined ? undefined : partitions.get(first.topic, first.partition)
       previous = assigned
+      this.parts.polled(assigned === undefined && partitions.all.every((each) => partitions.isPaused(each)))
       if (assigned === undefined) {
-        await offsets.commitIfDue(core, partitions.all)
+        const isBatchOver = this.#hasSkipped
+        this.#hasSkipped = false
+        await offsets.commitIfDue(core, partitions.all, isBatchOver)
         continue
       }
       // The next poll must not return this partition before its batch is processed. Without concurrency there is no
@@ -108,6 +117,23 @@ export class BatchProcessing {
     return polling
   }
 
+  /**
+   * Resolves markers and aborted records that have arrived without a message, because they would count as lag. All
+   * earlier messages are resolved: otherwise `#process` has moved the position back to them.
+   */
+  #skipped(topic: string, partition: number, start: bigint): void {
+    const { core, partitions, events } = this.parts
+    const assigned = partitions.get(topic, partition)
+    if (assigned === undefined || assigned.work !== undefined) return
+    const end = core.position(topic, partition)!
+    assigned.resolved = end
+    assigned.count++
+    this.#hasSkipped = true
+    const payload = payloadOf(batchOf(assigned, [], { start, end, lag: core.lag(topic, partition) ?? 0 }))
+    events.emitSoon("consumer.start_batch_process", payload)
+    events.emitSoon("consumer.end_batch_process", { ...payload, duration: 0 })
+  }
+
   async #process(assigned: AssignedPartition, records: readonly ConsumerRecord[]): Promise<void> {
     const { core, partitions, offsets, events, clock } = this.parts
     const { topic, partition } = assigned
@@ -119,12 +145,8 @@ export class BatchProcessing {
     const next = () => (assigned.resolved !== undefined && assigned.resolved > first ? assigned.resolved : first)
     const readTo = core.position(topic, partition) ?? 0n
     const end = readTo > last ? readTo : last + 1n
-    const batch = batchOf(topic, partition, messages, end, core.lag(topic, partition) ?? 0)
-    const payload = {
-      ...{ topic, partition, highWatermark: batch.highWatermark, batchSize: messages.length },
-      ...{ offsetLag: batch.offsetLag(), offsetLagLow: batch.offsetLagLow() },
-      ...{ firstOffset: batch.firstOffset() ?? "", lastOffset: batch.lastOffset() },
-    }
+    const batch = batchOf(assigned, messages, { start: first, end, lag: core.lag(topic, partition) ?? 0 })
+    const payload = payloadOf(batch)
     const startMs = clock.monotonicMs()
     try {
       events.emit("consumer.start_batch_process", payload)

@@ -2,6 +2,7 @@
  * The batch of messages that kafkajs passes to `eachBatch`. Its high watermark is computed from the number of records
  * left to read.
  */
+import type { BatchPayload } from "./event-payloads.js"
 import type { KafkaMessage } from "./messages.js"
 
 export interface Batch {
@@ -17,11 +18,15 @@ export interface Batch {
 }
 
 /**
- * `end`: the offset after the messages and after the markers and aborted records that follow them. `lag`: number of
- * records from there on.
+ * `start`: the first offset. `end`: the offset after the messages and after the markers and aborted records that follow
+ * them. `lag`: number of records from there on.
  */
-export function batchOf(topic: string, partition: number, messages: KafkaMessage[], end: bigint, lag: number): Batch {
-  const first = messages[0]?.offset ?? null
+export function batchOf(
+  { topic, partition }: { readonly topic: string; readonly partition: number },
+  messages: KafkaMessage[],
+  { start, end, lag }: { readonly start: bigint; readonly end: bigint; readonly lag: number },
+): Batch {
+  const first = String(start)
   const last = String(end - 1n)
   const highWatermark = end + BigInt(lag)
   const behind = (offset: string): string => String(highWatermark - 1n - BigInt(offset))
@@ -31,6 +36,16 @@ export function batchOf(topic: string, partition: number, messages: KafkaMessage
     firstOffset: () => first,
     lastOffset: () => last,
     offsetLag: () => behind(last),
-    offsetLagLow: () => (first === null ? "0" : behind(first)),
+    offsetLagLow: () => behind(first),
+  }
+}
+
+/** The payload of the events at the start and the end of a batch. */
+export function payloadOf(batch: Batch): BatchPayload {
+  const { topic, partition, highWatermark, messages } = batch
+  return {
+    ...{ topic, partition, highWatermark, batchSize: messages.length },
+    ...{ offsetLag: batch.offsetLag(), offsetLagLow: batch.offsetLagLow() },
+    ...{ firstOffset: batch.firstOffset() ?? "", lastOffset: batch.lastOffset() },
   }
 }

@@ -30,6 +30,7 @@ import { asKafkaJSError, contentOf, KafkaJSNonRetriableError, KafkaJSProtocolErr
 import { Events } from "./events.js"
 import { clientFailure, type Failure } from "./failures.js"
 import { describedGroups, type GroupDescriptions } from "./group-descriptions.js"
+import { IdleFetches } from "./idle-fetches.js"
 import { type Logger, logThrown } from "./logger.js"
 import { OffsetCommits } from "./offset-commits.js"
 import { pauseAfterMs, retriesOf } from "./retry.js"
@@ -42,6 +43,8 @@ import { partitionsByTopic } from "./topic-partitions.js"
 const silenceMsMax = 300_000
 /** Replaces a `heartbeatInterval` of 0, with which kafkajs sends a heartbeat after each fetch. */
 const eagerHeartbeatMs = 100
+/** The default of `maxWaitTimeInMs` in kafkajs. */
+const idleFetchMs = 5_000
 const earliestOffset = "-2"
 const latestOffset = "-1"
 
@@ -302,6 +305,7 @@ export class Consumer {
 
   #process(config: ConsumerRunConfig, signal: AbortSignal): Promise<Failure | undefined> {
     const { env, logger } = this.parts
+    const idle = new IdleFetches(env.clock, this.#events, this.config.maxWaitTimeInMs ?? idleFetchMs)
     return new BatchProcessing({
       core: this.#core!,
       config,
@@ -312,6 +316,7 @@ export class Consumer {
       offsets: this.#offsets,
       events: this.#events,
       rebalanceTimeoutMs: this.#times.rebalanceTimeoutMs,
+      polled: (isIdle) => idle.polled(isIdle && this.#joined !== undefined && !this.#isRebalancing),
       commitOffsets: (offsets) => this.commitOffsets(offsets),
       pause: (topic, partition) => this.#pauseOne(topic, partition),
     }).run()

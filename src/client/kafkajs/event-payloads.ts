@@ -30,7 +30,7 @@ export interface RequestPayload {
   readonly size: number
 }
 
-interface BatchPayload {
+export interface BatchPayload {
   readonly topic: string
   readonly partition: number
   readonly highWatermark: string

@@ -65,6 +65,11 @@ const lastHandlersMs = 30_000
 export class GroupConsumer extends RecordReader {
   /** The part that transactional producers use, for `sendOffsets` and `process`. */
   readonly transactional: TransactionalReading
+  /**
+   * Called during a poll that has passed only offsets without records, such as those of an aborted transaction.
+   * @internal
+   */
+  onSkipped: ((partition: TopicPartition, fromOffset: bigint) => void) | undefined
   readonly #coordinator: Coordinator
   readonly #membership: Membership
   readonly #loop: MembershipLoop
@@ -226,6 +231,7 @@ export class GroupConsumer extends RecordReader {
     if (this.#run !== undefined) this.options.tracing?.look()
     this.#processed.handedOut(position, fromOffset, records)
     if (records.length > 0) this.#commits.busy()
+    else if (position.offset > fromOffset) this.onSkipped?.(position, BigInt(fromOffset))
   }
 
   protected override waitsForRecords(): void {
