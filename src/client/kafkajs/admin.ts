@@ -77,6 +77,7 @@ const adminEvents = {
 const resourceTypes: Readonly<Partial<Record<ConfigResourceTypes, ConfigResource["type"]>>> = {
   [ConfigResourceTypes.TOPIC]: "topic",
   [ConfigResourceTypes.BROKER]: "broker",
+  [ConfigResourceTypes.BROKER_LOGGER]: "broker-logger",
 }
 
 const sources: Readonly<Record<string, ConfigSource>> = {
@@ -86,6 +87,7 @@ const sources: Readonly<Record<string, ConfigSource>> = {
   "dynamic-default-broker": ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG,
   "static-broker": ConfigSource.STATIC_BROKER_CONFIG,
   default: ConfigSource.DEFAULT_CONFIG,
+  "dynamic-broker-logger": ConfigSource.DYNAMIC_BROKER_LOGGER_CONFIG,
 }
 
 const memberErrors: readonly number[] = [Errors.UNKNOWN_MEMBER_ID, Errors.REBALANCE_IN_PROGRESS]

@@ -4,9 +4,10 @@
  * Pauses and seeks of the program also apply to partitions that are assigned later.
  */
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
-import type { TopicPartitions } from "./consumer-types.js"
-import type { OffsetCommits, Resolved } from "./offset-commits.js"
+import type { Offsets, TopicPartitions } from "./consumer-types.js"
+import { type OffsetCommits, type Resolved, uncommitted } from "./offset-commits.js"
 import { PausedPartitions } from "./paused-partitions.js"
+import type { CommittedOffset } from "./transaction-commits.js"
 
 export interface AssignedPartition extends Resolved {
   /** The partition is lost, or the program has called `seek`. The current batch is outdated. */
@@ -15,6 +16,8 @@ export interface AssignedPartition extends Resolved {
   work: Promise<void> | undefined
   /** How often the program's function has failed in a row. */
   failures: number
+  /** The last offset that the program or a transaction has committed since the last `seek`. */
+  committed?: bigint | undefined
 }
 
 export type SeekTarget = bigint | "earliest" | "latest"
@@ -102,6 +105,20 @@ export class AssignedPartitions {
     for (const { topic, partition } of going) this.#assigned.delete(keyOf(topic, partition))
   }
 
+  committedByProgram(offsets: readonly CommittedOffset[]): void {
+    for (const { topic, partition, offset } of offsets) {
+      const assigned = this.get(topic, partition)
+      if (assigned === undefined) continue
+      assigned.committed = offset
+      if (assigned.resolved === offset) assigned.count = 0
+    }
+  }
+
+  /** A program may commit an offset before it is resolved. */
+  uncommitted(): Offsets {
+    return uncommitted(this.all.filter(({ resolved, committed }) => resolved !== committed))
+  }
+
   clear(): void {
     this.#assigned.clear()
   }
@@ -120,6 +137,7 @@ export class AssignedPartitions {
     core.seek(assigned.topic, assigned.partition, to)
     const isCommitted = typeof to === "bigint" && this.offsets.isAutomatic
     assigned.resolved = isCommitted ? to : undefined
+    assigned.committed = undefined
     assigned.count = isCommitted ? 1 : 0
     if (isCommitted) void this.offsets.commit(core, [assigned])
   }

@@ -19,7 +19,7 @@ import type { Events } from "./events.js"
 import { clientFailure, type Failure, functionFailure } from "./failures.js"
 import { type Logger, logThrown } from "./logger.js"
 import { messageOf } from "./messages.js"
-import { type OffsetCommits, uncommitted } from "./offset-commits.js"
+import type { OffsetCommits } from "./offset-commits.js"
 
 /** Largest number of messages in a batch. */
 const batchMessagesMax = 2_000
@@ -219,7 +219,7 @@ export class BatchProcessing {
             : commitOffsets(
                 given.topics.flatMap((each) => each.partitions.map((one) => ({ topic: each.topic, ...one }))),
               ),
-        uncommittedOffsets: () => uncommitted(partitions.all),
+        uncommittedOffsets: () => partitions.uncommitted(),
         isRunning: () => !tellToEnd(signal.aborted),
         isStale: () => assigned.isStale || tellToEnd(resolvesOffsets && (signal.aborted || !isKept(core, assigned))),
       })

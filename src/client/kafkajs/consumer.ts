@@ -35,6 +35,7 @@ import { type Logger, logThrown } from "./logger.js"
 import { OffsetCommits } from "./offset-commits.js"
 import { pauseAfterMs, retriesOf } from "./retry.js"
 import { partitionsByTopic } from "./topic-partitions.js"
+import type { TransactionCommits } from "./transaction-commits.js"
 
 /**
  * How long a program may run without a processed message or a call of `heartbeat()`. The default of Kafka's
@@ -52,6 +53,7 @@ export interface ConsumerParts {
   readonly connection: Connection
   readonly env: Env
   readonly logger: Logger
+  readonly transactionCommits?: TransactionCommits
 }
 
 export class Consumer {
@@ -70,6 +72,8 @@ export class Consumer {
   /** Also undefined while `run` connects. */
   #core: GroupConsumer | undefined
   #joined: Joined | undefined
+  /** Removes the member's listener for the commits of transactions. */
+  #endListening: (() => void) | undefined
   #loop: Promise<void> | undefined
   /** Resolves when the consumer has joined its group, has crashed or has stopped. */
   #joining: Deferred = deferred()
@@ -194,6 +198,9 @@ export class Consumer {
       throw asKafkaJSError(error)
     }
     this.#core = core
+    this.#endListening = this.parts.transactionCommits?.listen(({ groupId, offsets }) => {
+      if (groupId === this.config.groupId) this.#partitions.committedByProgram(offsets)
+    })
     core.onRebalance((event) => this.#rebalanced(core, event, beginnings))
     core.onJoin((joined) => this.#hasJoined(core, joined))
   }
@@ -374,10 +381,7 @@ export class Consumer {
     const core = current ?? this.#core
     if (core === undefined) throw new KafkaJSNonRetriableError("The consumer has not joined its group")
     await translated(core.commit(offsets))
-    for (const { topic, partition, offset } of offsets) {
-      const assigned = this.#partitions.get(topic, partition)
-      if (assigned?.resolved === offset) assigned.count = 0
-    }
+    this.#partitions.committedByProgram(offsets)
     const topics = [...byTopic(offsets)].map(([topic, all]) => ({
       topic,
       partitions: all.map(({ topic: _, offset, ...rest }) => ({ ...rest, offset: String(offset) })),
@@ -454,6 +458,7 @@ export class Consumer {
   async #leave(): Promise<void> {
     const core = this.#core
     this.#core = undefined
+    this.#endListening?.()
     this.#joined = undefined
     this.#partitions.clear()
     if (core !== undefined) await translated(core.close())

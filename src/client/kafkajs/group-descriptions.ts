@@ -13,7 +13,7 @@ export interface MemberDescription {
   memberId: string
   clientId: string
   clientHost: string
-  /** Always empty: the subscriptions of members are not available here. */
+  /** Empty unless the group uses the classic protocol. */
   memberMetadata: Buffer
   memberAssignment: Buffer
 }
@@ -36,27 +36,26 @@ export interface GroupDescriptions {
 
 /** A group that does not exist has the state "Dead". Errors: KafkaJSError and its subclasses. */
 export async function describedGroups(admin: Admin, groupIds: readonly string[]): Promise<GroupDescriptions> {
-  const results = await translated(admin.describeGroups(groupIds))
+  const results = await translated(admin.describeGroupDetails(groupIds))
   return {
     groups: results.map((result): GroupDescription => {
       const { groupId, error } = result
       if (error instanceof BrokerError && error.errorCode === Errors.GROUP_ID_NOT_FOUND)
         return { errorCode: 0, groupId, protocolType: "", protocol: "", state: "Dead", members: [] }
       if (error !== undefined) throw asKafkaJSError(error)
+      const { protocolType, memberBytes } = result.details
       return {
-        ...{
-          errorCode: 0,
-          groupId,
-          protocolType: result.type === "share" ? "share" : "consumer",
-          protocol: result.assignor,
-        },
+        ...{ errorCode: 0, groupId, protocolType, protocol: result.assignor },
         state: result.state as ConsumerGroupState,
         members: result.members.map(({ memberId, clientId, clientHost, assignment }) => ({
-          ...{ memberId, clientId, clientHost, memberMetadata: Buffer.alloc(0) },
-          memberAssignment: AssignerProtocol.MemberAssignment.encode({
-            version: 0,
-            assignment: partitionsByTopic(assignment),
-          }),
+          ...{ memberId, clientId, clientHost },
+          memberMetadata: memberBytes?.get(memberId)?.subscription ?? Buffer.alloc(0),
+          memberAssignment:
+            memberBytes?.get(memberId)?.assignment ??
+            AssignerProtocol.MemberAssignment.encode({
+              version: 0,
+              assignment: partitionsByTopic(assignment),
+            }),
         })),
       }
     }),

@@ -20,6 +20,7 @@ import { plainObject } from "./plain-object.js"
 import { Producer, type ProducerConfig } from "./producer.js"
 import type { RetryOptions } from "./retry.js"
 import { type SASLOptions, type SslOptions, saslOf, tlsOf } from "./security.js"
+import { TransactionCommits } from "./transaction-commits.js"
 import { channels } from "../channels.js"
 
 export type BrokersFunction = () => string[] | Promise<string[]>
@@ -61,6 +62,7 @@ export const created: unique symbol = Symbol.for("ottla.kafkajs.created")
 const rootLogger: unique symbol = Symbol("logger")
 const configOf: unique symbol = Symbol("config")
 const connectionOf: unique symbol = Symbol("connection")
+const commitsOf: unique symbol = Symbol("commits")
 
 /** All other methods of an admin client connect if necessary, as in kafkajs. */
 const methodsWithoutRequests: readonly string[] = ["connect", "disconnect", "logger"]
@@ -69,6 +71,7 @@ export class KafkaCore {
   private readonly [rootLogger]: Logger
   /** It has secrets, which `util.inspect` must not show. */
   private readonly [configOf]: () => KafkaConfig
+  private readonly [commitsOf]: TransactionCommits = new TransactionCommits()
 
   /**
    * `write`: writes log lines if the program has no `logCreator`. `wantedLevel`: a level such as "info" that overrides
@@ -126,7 +129,10 @@ export class KafkaCore {
   producer(config: ProducerConfig = {}): Producer {
     const logger = this[rootLogger].namespace("Producer")
     const connection = this[connectionOf]("producer", config)
-    const producer = new Producer({ connection, clock: this.env.clock, logger }, config)
+    const producer = new Producer(
+      { connection, clock: this.env.clock, logger, transactionCommits: this[commitsOf] },
+      config,
+    )
     return this[created](plainObject(producer), "producer", connection)
   }
 
@@ -136,7 +142,10 @@ export class KafkaCore {
     const { retries: _, ...shared } = this[configOf]().retry ?? {}
     const retry = { ...shared, ...config.retry }
     const connection = this[connectionOf]("consumer", config)
-    const consumer = new Consumer({ connection, env: this.env, logger }, { ...config, retry })
+    const consumer = new Consumer(
+      { connection, env: this.env, logger, transactionCommits: this[commitsOf] },
+      { ...config, retry },
+    )
     return this[created](plainObject(consumer), "consumer", connection)
   }
 

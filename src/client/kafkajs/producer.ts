@@ -5,6 +5,7 @@
  * share a producer and keep their order.
  */
 import { excludesWaiting } from "../options.js"
+import type { ReportedLog } from "../producer/partition-queue.js"
 import type {
   Producer as CoreProducer,
   ProducerRecord as CoreRecord,
@@ -21,6 +22,7 @@ import { compressionOf, type Message } from "./messages.js"
 import { type ICustomPartitioner, type Partitioner, recordsOf } from "./partitioners.js"
 import type { RetryOptions } from "./retry.js"
 import { beginTransaction, type Transaction } from "./transaction.js"
+import type { TransactionCommits } from "./transaction-commits.js"
 
 export interface ProducerConfig {
   createPartitioner?: ICustomPartitioner
@@ -59,11 +61,13 @@ export interface RecordMetadata {
   errorCode: number
   baseOffset?: string
   logAppendTime?: string
+  logStartOffset?: string
 }
 
 /** A producer or a transaction of Ottla's client. */
 export interface RecordSink {
   sendAll(records: readonly CoreRecord[]): Promise<Stored[]>
+  logOf(topic: string, partition: number): ReportedLog | undefined
 }
 
 const producerEvents = {
@@ -80,6 +84,7 @@ export interface ProducerParts {
   readonly connection: Connection
   readonly clock: Pick<Clock, "wallMs">
   readonly logger: Logger
+  readonly transactionCommits?: TransactionCommits
 }
 
 export class Producer {
@@ -144,7 +149,11 @@ export class Producer {
           ...(transactionTimeout !== undefined && { transactionTimeoutMs: transactionTimeout }),
         }),
       )
-      this.#transaction = await beginTransaction(this.#transactional, (batch, sink) => this.#send(batch, true, sink))
+      this.#transaction = await beginTransaction(
+        this.#transactional,
+        (batch, sink) => this.#send(batch, true, sink),
+        this.parts.transactionCommits,
+      )
       return this.#transaction
     } finally {
       this.#isBeginning = false
@@ -183,8 +192,11 @@ export class Producer {
       )
     const records = topicMessages.flatMap(({ topic, messages }) => recordsOf(topic, messages, this.#choose))
     this.parts.connection.checkOpen()
-    const stored = await translated(() => sink(batch).sendAll(records))
-    return acks === 0 ? [] : answers(stored)
+    return translated(async () => {
+      const target = sink(batch)
+      const stored = await target.sendAll(records)
+      return acks === 0 ? [] : answers(stored, target)
+    })
   }
 
   #producer(acks = -1, compression: CompressionTypes = CompressionTypes.None, timeoutMs = defaultTimeoutMs) {
@@ -218,18 +230,22 @@ export class Producer {
   }
 }
 
-function answers(stored: readonly Stored[]): RecordMetadata[] {
-  const byPartition = new Map<string, { topic: string; partition: number; offset: bigint }>()
-  for (const { topic, partition, offset } of stored) {
-    const key = `${topic}/${partition}`
-    const known = byPartition.get(key)
-    if (known === undefined || offset < known.offset) byPartition.set(key, { topic, partition, offset })
+function answers(stored: readonly Stored[], sink: RecordSink): RecordMetadata[] {
+  const firsts = new Map<string, Stored>()
+  for (const each of stored) {
+    const key = `${each.topic}/${each.partition}`
+    const known = firsts.get(key)
+    if (known === undefined || each.offset < known.offset) firsts.set(key, each)
   }
-  return [...byPartition.values()].map(({ topic, partition, offset }) => ({
-    topicName: topic,
-    partition,
-    errorCode: 0,
-    baseOffset: String(offset),
-    logAppendTime: "-1",
-  }))
+  return [...firsts.values()].map(({ topic, partition, offset, timestamp }) => {
+    const log = sink.logOf(topic, partition)
+    return {
+      topicName: topic,
+      partition,
+      errorCode: 0,
+      baseOffset: String(offset),
+      logAppendTime: String(log?.hasAppendTime ? timestamp : -1),
+      logStartOffset: String(log?.logStartOffset ?? -1),
+    }
+  })
 }

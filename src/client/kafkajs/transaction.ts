@@ -6,6 +6,7 @@ import type { Offsets } from "./consumer-types.js"
 import { KafkaJSNonRetriableError, translated } from "./errors.js"
 import { compressionOf } from "./messages.js"
 import type { ProducerBatch, ProducerRecord, RecordMetadata, RecordSink } from "./producer.js"
+import type { GroupOffsets, TransactionCommits } from "./transaction-commits.js"
 
 export interface Transaction {
   send(record: ProducerRecord): Promise<RecordMetadata[]>
@@ -20,8 +21,13 @@ export interface Transaction {
 /** Sends the messages of a batch to the place that `sink` returns for its options. */
 export type SendBatch = (batch: ProducerBatch, sink: (batch: ProducerBatch) => RecordSink) => Promise<RecordMetadata[]>
 
-export async function beginTransaction(producer: TransactionalProducer, sendBatch: SendBatch): Promise<Transaction> {
+export async function beginTransaction(
+  producer: TransactionalProducer,
+  sendBatch: SendBatch,
+  commits?: TransactionCommits,
+): Promise<Transaction> {
   const core = (await translated(producer.begin())) as OpenTransaction
+  const sent: GroupOffsets[] = []
   let isEnding = false
   const isActive = () => core.isOpen && !isEnding
   const check = () => {
@@ -61,9 +67,14 @@ export async function beginTransaction(producer: TransactionalProducer, sendBatc
           offset: BigInt(offset),
         })),
       )
-      await translated(core.sendOffsets({ groupId: consumerGroupId, offsets }))
+      const ofGroup = { groupId: consumerGroupId, offsets }
+      await translated(core.sendOffsets(ofGroup))
+      sent.push(ofGroup)
     },
-    commit: () => end(() => core.commit()),
+    commit: async () => {
+      await end(() => core.commit())
+      for (const ofGroup of sent) commits?.report(ofGroup)
+    },
     abort: () => end(() => core.abort()),
   }
 }

@@ -28,6 +28,13 @@ export interface Lane {
   requests: number
 }
 
+/** What a leader has reported about its log when it stored a batch. */
+export interface ReportedLog {
+  readonly logStartOffset: number
+  /** The timestamps of the records are the broker's time. */
+  readonly hasAppendTime: boolean
+}
+
 export class PartitionQueue {
   /** The batch to which records are added. */
   open: ProducerBatch | undefined
@@ -51,6 +58,8 @@ export class PartitionQueue {
   mayGapClose = false
   /** The topic has refused a batch because of its size. */
   refusesLargeBatches = false
+  /** From the response for the last stored batch. */
+  log: ReportedLog | undefined
   #identity: ProducerIdentity | undefined
   #producerEpoch = -1
   #nextSequence = 0

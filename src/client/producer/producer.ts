@@ -25,7 +25,7 @@ import {
   Settling,
   SettlingDelivery,
 } from "./deliveries.js"
-import { PartitionQueue } from "./partition-queue.js"
+import { PartitionQueue, type ReportedLog } from "./partition-queue.js"
 import { type Bytes, type Headers, ProducerBatch } from "./producer-batch.js"
 import { problemOf } from "./record-problems.js"
 import { Sender, type SenderEvents, type SenderOptions } from "./sender.js"
@@ -221,6 +221,14 @@ export class Producer implements AsyncDisposable {
    */
   get hasWaiting(): boolean {
     return !this.#waiting.isEmpty
+  }
+
+  /**
+   * Undefined: this producer has stored nothing in the partition.
+   * @internal
+   */
+  logOf(topic: string, partition: number): ReportedLog | undefined {
+    return this.#queues.get(topic)?.[partition]?.log
   }
 
   #settle(

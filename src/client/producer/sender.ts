@@ -466,6 +466,7 @@ export class Sender {
     if (errorCode === Errors.NONE || errorCode === Errors.DUPLICATE_SEQUENCE_NUMBER) {
       if (!queue.landed(batch)) return
       queue.storedMs = this.env.clock.monotonicMs()
+      queue.log = { logStartOffset: answer.logStartOffset, hasAppendTime: logAppendTimeMs >= 0 }
       this.#delivered(queue, batch, baseOffset, logAppendTimeMs)
       return
     }

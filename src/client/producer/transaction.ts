@@ -16,6 +16,7 @@ import type { TopicPartition } from "../consumer/record-reader.js"
 import { BrokerError, ClientError, ConfigError, copyOf, GroupError, type Stored, TransactionError } from "../errors.js"
 import type { ProducerIdentity } from "./partition-queue.js"
 import type { Producer, ProducerRecord, RecordMetadata } from "./producer.js"
+import type { ReportedLog } from "./partition-queue.js"
 import type { ProducerControl } from "./sender-transactions.js"
 import {
   expiredMessage,
@@ -147,6 +148,11 @@ export class OpenTransaction implements Transaction {
     this.#sending.add(sent)
     sent.catch(() => {}).finally(() => this.#sending.delete(sent))
     return sent
+  }
+
+  /** Undefined: the producer has stored nothing in the partition. */
+  logOf(topic: string, partition: number): ReportedLog | undefined {
+    return this.parts.producer.logOf(topic, partition)
   }
 
   /** Applies to records that are sent from now on. */
