@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { inWorld, until } from "./fixtures/stage.js"
+import { inWorld, produce, until } from "./fixtures/stage.js"
 
 test("an aborted transaction alone is a batch without messages, and its offsets are committed", () =>
   inWorld(
@@ -38,3 +38,24 @@ test("a member that has nothing to fetch still emits the events of a fetch, once
     await consumer.disconnect()
     assert.deepEqual(events, ["consumer.fetch_start", "consumer.fetch", "consumer.fetch_start", "consumer.fetch"])
   }))
+
+test("an aborted transaction after a message that is not resolved is not committed", () =>
+  inWorld(
+    async ({ t, kafka }) => {
+      await t.createTopic()
+      await produce(kafka, ["a"])
+      const [producer, admin] = [kafka.producer({ transactionalId: "p" }), kafka.admin()]
+      const consumer = kafka.consumer({ groupId: "g" })
+      await consumer.subscribe({ topic: "t", fromBeginning: true })
+      await consumer.run({ partitionsConsumedConcurrently: 2, eachMessage: () => Promise.reject(new Error("not yet")) })
+      await producer.connect()
+      const transaction = await producer.transaction()
+      await transaction.send({ topic: "t", messages: [{ value: "b" }] })
+      await transaction.abort()
+      await t.passTime(5_000)
+      await consumer.disconnect()
+      assert.deepEqual(await admin.fetchOffsets({ groupId: "g" }), [])
+      await Promise.all([producer.disconnect(), admin.disconnect()])
+    },
+    { settings: { "transaction.state.log.num.partitions": "1" } },
+  ))

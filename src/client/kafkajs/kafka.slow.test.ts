@@ -32,7 +32,9 @@ test("messages have the types of kafkajs: offsets and timestamps are strings, he
         { value: null },
       ],
     })
-    assert.deepEqual(answers, [{ topicName: "t", partition: 0, errorCode: 0, baseOffset: "0", logAppendTime: "-1" }])
+    assert.deepEqual(answers, [
+      { topicName: "t", partition: 0, errorCode: 0, baseOffset: "0", logAppendTime: "-1", logStartOffset: "0" },
+    ])
     await producer.disconnect()
     const seen: unknown[] = []
     const consumer = await begin(kafka, {
