@@ -1,4 +1,4 @@
-/** The types and messages of errors that programs for kafkajs compare, where they differ from those of Ottla's client. */
+/** The types and messages of errors that programs for kafkajs compare, where the client has others. */
 import type { Errors } from "../../core/protocol/errors.js"
 
 type ByError = Readonly<Record<string, string | undefined>>
