@@ -38,6 +38,7 @@ export interface FeatureUpdate {
   readonly upgradeType: number
 }
 
+const allFailed = "The update failed for all features since the following feature had an error:"
 const metadataVersionFeature = "metadata.version"
 export const raftVersionFeature = "kraft.version"
 
@@ -62,7 +63,7 @@ export function updateFeatures(
       return {
         records: [],
         upgradesVoters: false,
-        failure: failure(Errors.INVALID_UPDATE_VERSION, refused).failure,
+        failure: failure(Errors.INVALID_UPDATE_VERSION, `${allFailed} ${refused}`).failure,
       }
     const { feature: name, maxVersionLevel: featureLevel } = update
     if (featureLevel === (current.get(name) ?? 0)) continue
