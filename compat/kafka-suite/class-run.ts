@@ -1,5 +1,5 @@
 /** Fetches Apache Kafka's tests, compiles the adapter, and runs one class of tests in a JVM of its own. */
-import { createWriteStream, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs"
+import { createWriteStream, mkdirSync, readdirSync, rmSync } from "node:fs"
 import { once } from "node:events"
 import { delimiter, join } from "node:path"
 import { createInterface } from "node:readline"
@@ -45,10 +45,6 @@ export async function classPathFor(isOttla: boolean): Promise<string> {
     .map((file) => join(source, "adapter", file))
   const compileOnly = ["-sourcepath", join(source, "compile-only"), "-implicit:none", "-Xprefer:source"]
   await runOk("javac", ["-proc:none", ...compileOnly, "-cp", libs, "-d", classes, ...files], { timeoutMs: 600_000 })
-  // Mockito's default needs seconds to attach an agent to each JVM.
-  mkdirSync(join(classes, "mockito-extensions"))
-  writeFileSync(join(classes, "mockito-extensions/org.mockito.plugins.MockMaker"), "mock-maker-subclass")
-  writeFileSync(join(classes, "mockito-extensions/org.mockito.plugins.MemberAccessor"), "member-accessor-reflection")
   if (!isOttla) rmSync(join(classes, "kafka/server"), { recursive: true })
   return [classes, libs].join(delimiter)
 }

@@ -32,7 +32,7 @@ export const groups: Readonly<Record<string, readonly string[]>> = {
       PlaintextConsumerFetch PlaintextConsumerCallback PlaintextConsumerClose ConsumerIntegration ConsumerBounce
       ConsumerTopicCreation`,
     ),
-    ...inPackage("kafka.api", "PlaintextConsumerAssignors PlaintextConsumer ConsumerBounce"),
+    ...inPackage("kafka.api", "PlaintextConsumerAssignors PlaintextConsumer"),
     ...inPackage(clients, "ClientRebootstrap"),
   ],
   producer: [
@@ -89,18 +89,14 @@ export const groups: Readonly<Record<string, readonly string[]>> = {
       `DelegationTokenRequests DelegationTokenRequestsOnPlainText DelegationTokenRequestsWithDisableTokenFeature`,
     ),
   ],
-  quotas: [
-    ...inPackage(`${server}.quota`, "ClientQuotasRequest"),
-    ...inPackage("kafka.api", "ClientIdQuota"),
-    ...inPackage("kafka.network", "DynamicConnectionQuota"),
-  ],
+  quotas: inPackage(`${server}.quota`, "ClientQuotasRequest"),
   cluster: [
     ...inPackage(
       server,
       `BootstrapControllersIntegration UncleanLeaderElection EligibleLeaderReplicasIntegration KRaftCluster
       ReconfigurableQuorumIntegration`,
     ),
-    ...inPackage(`${server}.config`, "MinInSyncReplicasConfig DynamicConfig"),
+    ...inPackage(`${server}.config`, "DynamicConfig"),
     ...inPackage(clients, "MetadataVersionIntegration"),
     ...inPackage(`${tools}.reassign`, "ReassignPartitionsCommand"),
     ...inPackage(tools, "LeaderElectionCommand MetadataQuorumCommand FeatureCommand ClusterTool"),

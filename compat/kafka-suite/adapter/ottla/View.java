@@ -2,6 +2,7 @@ package ottla;
 
 import java.util.HashMap;
 import java.util.Map;
+import org.mockito.MockMakers;
 import org.mockito.Mockito;
 
 /** Builds an object of one of Kafka's classes that has only the given methods. The others throw NeedsInternals. */
@@ -24,7 +25,7 @@ public final class View<T> {
     }
 
     public T get() {
-        return Mockito.mock(type, Mockito.withSettings().stubOnly().defaultAnswer(call -> {
+        return Mockito.mock(type, Mockito.withSettings().mockMaker(MockMakers.SUBCLASS).stubOnly().defaultAnswer(call -> {
             var name = call.getMethod().getName();
             // Scala has a method for the default value of each parameter.
             if (name.contains("$default$")) return call.callRealMethod();
