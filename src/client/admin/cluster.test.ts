@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { resolve } from "node:path"
 import { test } from "node:test"
+import type { Admin } from "./admin.js"
 import { errorOf, inAdminWorld, inThreeNodes, refusal } from "./fixtures/admin-world.js"
 
 test("brokers and the quorum are described, and a lost broker is fenced", () =>
@@ -113,9 +114,10 @@ test("log directories are described by broker, and replicas move between them", 
     { settings: { "log.dirs": "/data,/more" } },
   ))
 
-const directoryOf = async (admin, topic: string): Promise<string | undefined> =>
-  (await admin.describeLogDirs([1]))[0].directories.find(({ replicas }) => replicas.some((one) => one.topic === topic))
-    ?.path
+const directoryOf = async (admin: Admin, topic: string): Promise<string | undefined> =>
+  (await admin.describeLogDirs([1]))
+    .flatMap((broker) => (broker.error === undefined ? broker.directories : []))
+    .find(({ replicas }) => replicas.some((one) => one.topic === topic))?.path
 
 test("a relative log directory is described by its absolute path, and a move accepts both", () =>
   inAdminWorld(

@@ -77,9 +77,14 @@ test("only version 0 of Metadata leaves out the replica of a stopped broker, and
   withFollower(async (t) => {
     await t.stop(follower)
     const replicasIn = async (version: number): Promise<unknown> => {
-      const { topics } = await t.ask(leader, metadata, metadata.request.create({ topics: [{ name: "t" }] }), {
-        version,
-      })
+      const { topics } = await t.ask(
+        leader,
+        metadata,
+        metadata.request.create({ topics: [{ name: "t", topicId: zeroUuid }] }),
+        {
+          version,
+        },
+      )
       return [topics[0]!.partitions[0]!.errorCode, topics[0]!.partitions[0]!.replicaNodes]
     }
     assert.deepEqual(await replicasIn(0), [Errors.REPLICA_NOT_AVAILABLE, [leader]])
