@@ -66,7 +66,7 @@ export async function runClass(
   const args = [
     ...["-Xmx1500m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-ea", "-cp", classPath],
     ...Object.entries(properties).map(([key, value]) => `-D${key}=${value}`),
-    ...["ottla.Run", name, methods],
+    ...["bridge.Run", name, methods],
   ]
   const java = start("java", args, { cwd: directory, detached: true, stdio: ["ignore", "pipe", "pipe"] })
   const endNodes = atEnd(() => {

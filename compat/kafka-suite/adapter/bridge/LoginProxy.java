@@ -1,4 +1,4 @@
-package ottla;
+package bridge;
 
 import java.io.Closeable;
 import java.io.DataInputStream;

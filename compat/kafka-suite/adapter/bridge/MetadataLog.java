@@ -1,4 +1,4 @@
-package ottla;
+package bridge;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;

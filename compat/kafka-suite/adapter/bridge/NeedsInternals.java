@@ -1,4 +1,4 @@
-package ottla;
+package bridge;
 
 /** Says that a test needs an object or a plugin inside Kafka's server. It is an Error, so that no test waits it out. */
 public class NeedsInternals extends LinkageError {

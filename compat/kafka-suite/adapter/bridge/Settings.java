@@ -1,4 +1,4 @@
-package ottla;
+package bridge;
 
 import java.io.IOException;
 import java.net.InetAddress;
@@ -67,8 +67,13 @@ final class Settings {
     }
 
     private static String addresses(List<Endpoint> listeners, Map<String, Integer> ports) {
-        return listeners.stream().map(one -> one.listener() + "://localhost:" + ports.getOrDefault(one.listener(), one.port()))
+        return listeners.stream().map(one -> one.listener() + "://" + (isOfThisMachine(one)
+            ? "localhost:" + ports.getOrDefault(one.listener(), one.port()) : one.host() + ":" + one.port()))
             .collect(Collectors.joining(","));
+    }
+
+    private static boolean isOfThisMachine(Endpoint address) {
+        return Utils.isBlank(address.host()) || List.of("localhost", "127.0.0.1").contains(address.host());
     }
 
     /** Refuses settings that name a class of the tests: Kafka would run it inside the server. */

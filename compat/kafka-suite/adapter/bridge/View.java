@@ -1,5 +1,6 @@
-package ottla;
+package bridge;
 
+import java.lang.reflect.Modifier;
 import java.util.HashMap;
 import java.util.Map;
 import org.mockito.MockMakers;
@@ -25,7 +26,9 @@ public final class View<T> {
     }
 
     public T get() {
-        return Mockito.mock(type, Mockito.withSettings().mockMaker(MockMakers.SUBCLASS).stubOnly().defaultAnswer(call -> {
+        // Only the slower maker can replace the methods of a final class.
+        var maker = Modifier.isFinal(type.getModifiers()) ? MockMakers.INLINE : MockMakers.SUBCLASS;
+        return Mockito.mock(type, Mockito.withSettings().mockMaker(maker).stubOnly().defaultAnswer(call -> {
             var name = call.getMethod().getName();
             // Scala has a method for the default value of each parameter.
             if (name.contains("$default$")) return call.callRealMethod();

@@ -1,4 +1,4 @@
-package ottla;
+package bridge;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
@@ -194,6 +194,7 @@ public final class Views {
         boolean leads = state.isPresent() && state.get().leader() == config.nodeId();
         return Option.apply(new View<>(Partition.class)
             .with("isLeader", args -> leads)
+            .with("leaderReplicaIdOpt", args -> Option.apply(state.map(known -> known.leader()).orElse(null)))
             .with("getLeaderEpoch", args -> state.orElseThrow().leaderEpoch())
             .with("leaderIdIfLocal", args -> leads ? Option.apply(config.nodeId()) : Option.empty())
             .with("leaderLogIfLocal", args -> leads ? logOf(partition) : Option.empty())

@@ -15,9 +15,9 @@ import org.apache.kafka.metadata.KRaftMetadataCache;
 import org.apache.kafka.security.CredentialProvider;
 import org.apache.kafka.server.BrokerLifecycleManager;
 import org.apache.kafka.server.authorizer.Authorizer;
-import ottla.Node;
-import ottla.View;
-import ottla.Views;
+import bridge.Node;
+import bridge.View;
+import bridge.Views;
 import scala.Option;
 
 /**
@@ -40,7 +40,7 @@ public class BrokerServer implements KafkaBroker {
     public void shutdown(Duration timeout) { shutdown(); }
     public void awaitShutdown() {}
     public boolean isShutdown() { return !node.runs("broker"); }
-    public BrokerState brokerState() { return isShutdown() ? BrokerState.NOT_RUNNING : BrokerState.RUNNING; }
+    public BrokerState brokerState() { return isShutdown() ? BrokerState.SHUTTING_DOWN : BrokerState.RUNNING; }
 
     public SharedServer sharedServer() { return shared; }
     public KafkaConfig config() { return node.config; }

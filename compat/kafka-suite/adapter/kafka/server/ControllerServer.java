@@ -17,7 +17,7 @@ import org.apache.kafka.metadata.properties.PropertiesUtils;
 import org.apache.kafka.server.authorizer.Authorizer;
 import org.apache.kafka.server.common.ApiMessageAndVersion;
 import org.apache.kafka.server.common.MetadataVersion;
-import ottla.Node;
+import bridge.Node;
 import scala.Option;
 
 /** Takes the place of Kafka's controller on the class path, and runs a process of Ottla instead. */

@@ -2,7 +2,7 @@ package kafka.security.minikdc;
 
 import java.io.File;
 import java.util.Properties;
-import ottla.NeedsInternals;
+import bridge.NeedsInternals;
 
 /** Takes the place of the Kerberos server of Kafka's tests. All tests of logins load it, and it needs many libraries. */
 public class MiniKdc {
