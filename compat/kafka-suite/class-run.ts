@@ -24,8 +24,11 @@ const artifacts = [
   "org.slf4j:slf4j-simple:1.7.36",
 ]
 
-/** `internals`: the case asked for an object or a plugin inside Kafka's server. `skipped`: it skipped itself. */
-export type Verdict = "passed" | "failed" | "internals" | "skipped"
+/**
+ * `crashed`: a node ended by itself or did not stop. `internals`: the case asked for an object or a plugin inside
+ * Kafka's server. `skipped`: it skipped itself.
+ */
+export type Verdict = "passed" | "failed" | "crashed" | "internals" | "skipped"
 
 export interface CaseResult {
   /** The method, with `#` and a number if it has several cases. */

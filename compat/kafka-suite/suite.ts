@@ -42,7 +42,9 @@ function readExplained(): Map<string, Explanation> {
       .map((line) => {
         const [id, reason] = line.split(" ")
         expect(Object.hasOwn(reasons, reason ?? ""), `explained.txt: use ${Object.keys(reasons)} in "${line}"`)
-        return [id!, { reason: reason!, cause: /"([^"]+)"$/.exec(line)?.[1] ?? "" }]
+        const cause = /"([^"]+)"$/.exec(line)?.[1]
+        expect(cause !== undefined, `explained.txt: end "${line}" with a part of the cause in quotes`)
+        return [id!, { reason: reason!, cause: cause! }]
       }),
   )
 }
@@ -93,6 +95,9 @@ export async function kafkaSuite(options: Options): Promise<boolean> {
     const results: Results = continues ? JSON.parse(readFileSync(stored, "utf8")) : {}
     const failed = () => Object.values(results).filter((result) => judge(name, result) === "failed")
     const startedMs = Date.now()
+    // A crash of a node is a fault even if the case passes later. `--continue` tries again, as after a fix.
+    const isFinal = (result?: CaseResult) =>
+      result?.verdict === "passed" || (result?.verdict === "crashed" && !continues)
     const run = async (methods: string) => {
       delete results["(class)"]
       await runClass(classPath, { name, methods, log }, (result) => {
@@ -100,7 +105,7 @@ export async function kafkaSuite(options: Options): Promise<boolean> {
           log,
           `--- ${result.name} ${result.verdict} after ${result.ms} ms ${result.cause.slice(0, causeMax)}\n`,
         )
-        if (results[result.name]?.verdict !== "passed") results[result.name] = result
+        if (!isFinal(results[result.name])) results[result.name] = result
       })
       if (options.methods === undefined) writeFileSync(stored, JSON.stringify(results, undefined, 1))
     }

@@ -26,6 +26,12 @@ import scala.jdk.javaapi.CollectionConverters;
  * the broker of a combined node alone. The process then starts again with the role that remains.
  */
 public final class Node {
+    static final class Crash extends AssertionError {
+        Crash(String what) {
+            super(what);
+        }
+    }
+
     private static final int START_AND_STOP_SECONDS = 120;
     private static final Map<SharedServer, Node> NODES = new IdentityHashMap<>();
 
@@ -159,10 +165,11 @@ public final class Node {
         try {
             roles = Set.of();
             if (process == null) return;
-            if (!process.isAlive()) Run.notice(new AssertionError("a node ended by itself: " + lastLine()));
+            if (!process.isAlive()) Run.notice(new Crash("a node ended by itself: " + lastLine()));
             if (isOrderly) process.destroy();
             if (isOrderly && !process.waitFor(START_AND_STOP_SECONDS, TimeUnit.SECONDS))
-                Run.notice(new AssertionError("a node did not stop: " + lastLine()));
+                Run.notice(new Crash("a node did not stop: " + lastLine()));
+            else if (isOrderly && process.exitValue() != 0) Run.notice(new Crash("a node failed in its stop: " + lastLine()));
         } catch (IOException | InterruptedException error) {
             throw new IllegalStateException(error);
         } finally {

@@ -33,7 +33,7 @@ public final class Run implements TestExecutionListener {
 
     /** Fails the running case with this cause, even if the test or its harness ignores the exception. */
     static void notice(Throwable cause) {
-        NOTICED.compareAndSet(null, cause);
+        NOTICED.updateAndGet(earlier -> earlier == null || cause instanceof Node.Crash ? cause : earlier);
     }
 
     static Path newFile(String name) {
@@ -81,11 +81,13 @@ public final class Run implements TestExecutionListener {
         var failure = noticed != null ? noticed : result.getThrowable().orElse(null);
         var internals = internalsOf(failure);
         var verdict = failure == null ? "passed"
+            : failure instanceof Node.Crash ? "crashed"
             : internals != null ? "internals"
             : noticed == null && result.getStatus() == TestExecutionResult.Status.ABORTED ? "skipped" : "failed";
         var cause = internals != null ? internals : failure == null ? "" : failure.toString();
-        if (verdict.equals("failed")) failure.printStackTrace(details);
-        for (var output : outputs) copy(output, verdict.equals("failed"));
+        boolean needsDetails = verdict.equals("failed") || verdict.equals("crashed");
+        if (needsDetails) failure.printStackTrace(details);
+        for (var output : outputs) copy(output, needsDetails);
         results.println(String.join("\t", "CASE", nameOf(test), verdict,
             String.valueOf(System.currentTimeMillis() - startedMs), cause.replaceAll("\\s+", " ")));
     }
