@@ -359,7 +359,9 @@ export class Admin {
       const { configEntries } = resource
       check(Array.isArray(configEntries), `resource configEntries ${configEntries}: ${JSON.stringify(resource)}`)
       check(
-        configEntries.every((entry) => isName(entry?.name) && entry.value !== undefined),
+        configEntries.every(
+          (entry) => isName(entry?.name) && (typeof entry.value === "string" || entry.value === null),
+        ),
         `resource config value: ${JSON.stringify(resource)}`,
       )
       return { ...named, changes: configEntries.map(({ name, value }) => ({ name, value })) }

@@ -2,7 +2,13 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Errors } from "../../core/protocol/errors.js"
 import { AuthenticationError, BrokerError } from "../errors.js"
-import { asKafkaJSError, KafkaJSProtocolError } from "./errors.js"
+import {
+  asKafkaJSError,
+  KafkaJSProtocolError,
+  KafkaJSConnectionError,
+  KafkaJSNumberOfRetriesExceeded,
+} from "./errors.js"
+import { recordOf } from "./messages.js"
 import { inWorld, produce, until } from "./fixtures/stage.js"
 
 test("a common refusal has the message of kafkajs, and its cause names the item", () =>
@@ -41,3 +47,15 @@ test("the log of a crash has the details that the message of the error lacks", (
     await consumer.disconnect()
     assert.match(String(Reflect.get(crash()!, "cause")), /salaries/)
   }))
+
+test("errors that a program constructs keep the options of kafkajs", () => {
+  const last = new KafkaJSConnectionError("x", { broker: "b", code: "ECONNREFUSED" })
+  assert.deepEqual([last.broker, last.code], ["b", "ECONNREFUSED"])
+  const exceeded = new KafkaJSNumberOfRetriesExceeded(last, { retryCount: 5, retryTime: 3 })
+  assert.deepEqual([exceeded.retryCount, exceeded.retryTime, exceeded.cause], [5, 3, last])
+  assert.equal(new KafkaJSProtocolError({ message: "m", retriable: true }, { retriable: false }).retriable, false)
+})
+
+test("the partition of a message can be a string of digits", () => {
+  assert.equal(recordOf("t", { value: "v", partition: "1" as unknown as number }).partition, 1)
+})

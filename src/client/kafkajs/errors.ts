@@ -31,12 +31,24 @@ export class KafkaJSNonRetriableError extends KafkaJSError {
   }
 }
 
+interface Retries {
+  readonly retryCount?: number
+  readonly retryTime?: number
+}
+
 /** All attempts have failed. `cause` is the last error. */
 export class KafkaJSNumberOfRetriesExceeded extends KafkaJSNonRetriableError {
   override name = "KafkaJSNumberOfRetriesExceeded"
-  /** Ottla's client does not count its attempts, so both are 0. */
-  readonly retryCount = 0
-  readonly retryTime = 0
+  /** Ottla's client does not count its attempts, so both are 0 in its errors. */
+  readonly retryCount: number
+  readonly retryTime: number
+  /** The second argument is the cause, or the counts that a program gives to the class of kafkajs. */
+  constructor(error: Error | string, given?: unknown) {
+    const counts = given?.constructor === Object && "retryCount" in (given as object) ? (given as Retries) : undefined
+    super(error, counts === undefined ? given : error)
+    this.retryCount = counts?.retryCount ?? 0
+    this.retryTime = counts?.retryTime ?? 0
+  }
 }
 
 /** An error that a broker returned. `type` is Kafka's name of the error, `code` its number. */
@@ -46,11 +58,14 @@ export class KafkaJSProtocolError extends KafkaJSError {
   readonly type: string
   /** Takes an error of the client, or the fields that a program gives to the class of kafkajs. */
   constructor(error: ClientError & { readonly errorCode: number })
-  constructor(error: ProtocolErrorFields | string)
-  constructor(error: (ClientError & { readonly errorCode: number }) | ProtocolErrorFields | string) {
+  constructor(error: ProtocolErrorFields | string, options?: { retriable?: boolean })
+  constructor(
+    error: (ClientError & { readonly errorCode: number }) | ProtocolErrorFields | string,
+    options?: { retriable?: boolean },
+  ) {
     const fields: ProtocolErrorFields =
       typeof error === "string" ? { message: error } : "errorCode" in error ? fieldsOf(error) : error
-    super(fields.message, { retriable: fields.retriable ?? true, cause: error })
+    super(fields.message, { retriable: options?.retriable ?? fields.retriable ?? true, cause: error })
     this.code = fields.code ?? Errors.UNKNOWN_SERVER_ERROR
     this.type = fields.type ?? "UNKNOWN"
   }
@@ -97,9 +112,15 @@ export class KafkaJSDeleteTopicRecordsError extends KafkaJSError {
 export class KafkaJSConnectionError extends KafkaJSError {
   override name = "KafkaJSConnectionError"
   readonly broker: string
-  constructor(error: Error | string, { broker = "", cause }: { broker?: string; cause?: unknown } = {}) {
+  /** Set only by programs. In Ottla's errors, `cause` has the code. */
+  readonly code?: string
+  constructor(
+    error: Error | string,
+    { broker = "", code, cause }: { broker?: string; code?: string; cause?: unknown } = {},
+  ) {
     super(error, { cause })
     this.broker = broker
+    if (code !== undefined) this.code = code
   }
 }
 

@@ -41,7 +41,7 @@ export function recordOf(topic: string, message: Message, partition = message.pa
     throw new KafkaJSNonRetriableError(`timestamp: "${timestamp}" is not a number of milliseconds since 1970`)
   return {
     ...{ topic, key, value },
-    ...(partition !== null && { partition }),
+    ...(partition !== null && { partition: numberOf(partition) }),
     ...(time !== undefined && { timestamp: time }),
     ...(headers !== undefined && {
       headers: Object.fromEntries(Object.entries(headers).map(([name, each]) => [name, each ?? null])),
@@ -76,3 +76,6 @@ export function compressionOf(type: CompressionTypes = CompressionTypes.None): (
   if (name === undefined) throw new KafkaJSNonRetriableError(`compression: ${type} is not one of CompressionTypes`)
   return name
 }
+
+/** kafkajs also accepts a partition as a string of digits. Other values are refused later. */
+export const numberOf = (partition: number): number => (/^\d+$/.test(String(partition)) ? Number(partition) : partition)

@@ -9,7 +9,7 @@ import type { TopicView } from "../cluster.js"
 import { type PartitionedRecord, partitioner } from "../producer/producer.js"
 import { problemOf } from "../producer/record-problems.js"
 import { KafkaJSNonRetriableError } from "./errors.js"
-import { type Message, recordOf } from "./messages.js"
+import { type Message, numberOf, recordOf } from "./messages.js"
 
 export interface PartitionMetadata {
   readonly partitionErrorCode: number
@@ -99,8 +99,9 @@ export function recordsOf(topic: string, messages: readonly Message[], choose?: 
 }
 
 /** Errors: KafkaJSNonRetriableError if the result of a partitioner is no partition number. */
-function checked(topic: string, partition: number | null | undefined): number | undefined {
-  if (partition === undefined || partition === null) return undefined
+function checked(topic: string, given: number | null | undefined): number | undefined {
+  if (given === undefined || given === null) return undefined
+  const partition = numberOf(given)
   const problem = problemOf({ topic, partition })
   if (problem !== undefined) throw new KafkaJSNonRetriableError(problem)
   return partition

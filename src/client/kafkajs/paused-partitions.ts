@@ -4,27 +4,36 @@ interface Named {
   readonly partitions?: readonly number[]
 }
 
+interface PausedTopic {
+  /** Includes partitions that are created later. */
+  readonly isWhole: boolean
+  /** The partitions that were paused (true) or resumed (false) since the last call for the whole topic. */
+  readonly named: Map<number, boolean>
+}
+
 export class PausedPartitions {
-  /** By topic. "all" includes partitions that are created later. */
-  readonly #byTopic = new Map<string, Set<number | "all">>()
+  readonly #byTopic = new Map<string, PausedTopic>()
 
   add(topics: readonly Named[]): void {
-    for (const { topic, partitions = ["all" as const] } of topics) {
-      const paused = this.#byTopic.get(topic) ?? new Set()
-      this.#byTopic.set(topic, paused)
-      for (const partition of partitions) paused.add(partition)
-    }
+    this.#set(topics, true)
   }
 
   /** A topic without `partitions` is resumed completely. */
   remove(topics: readonly Named[]): void {
-    for (const { topic, partitions } of topics)
-      if (partitions === undefined) this.#byTopic.delete(topic)
-      else for (const partition of partitions) this.#byTopic.get(topic)?.delete(partition)
+    this.#set(topics, false)
   }
 
   has(topic: string, partition: number): boolean {
     const paused = this.#byTopic.get(topic)
-    return paused !== undefined && (paused.has("all") || paused.has(partition))
+    return paused?.named.get(partition) ?? paused?.isWhole ?? false
+  }
+
+  #set(topics: readonly Named[], isPaused: boolean): void {
+    for (const { topic, partitions } of topics) {
+      const known = partitions === undefined ? undefined : this.#byTopic.get(topic)
+      const paused = known ?? { isWhole: partitions === undefined && isPaused, named: new Map() }
+      this.#byTopic.set(topic, paused)
+      for (const partition of partitions ?? []) paused.named.set(partition, isPaused)
+    }
   }
 }
