@@ -71,12 +71,14 @@ const refused: readonly [what: string, update: [string, number, number?], text: 
   ],
 ]
 
+const allFailed = "The update failed for all features since the following feature had an error:"
+
 for (const [what, wanted, text] of refused)
   test(`${what} is refused, together with the rest of the request`, () => {
     const t = new ClusterTest()
     if (what.includes("broker")) t.start([2])
     const { records, failure } = update(t, ["eligible.leader.replicas.version", 0, 2], wanted)
-    assert.deepEqual([records.length, failure], [0, { errorCode: 95, errorMessage: text }])
+    assert.deepEqual([records.length, failure], [0, { errorCode: 95, errorMessage: `${allFailed} ${text}` }])
   })
 
 test("a level that another one requires may be in the same request (KIP-1022)", () => {
@@ -84,7 +86,7 @@ test("a level that another one requires may be in the same request (KIP-1022)", 
   t.apply([{ type: "FeatureLevelRecord", value: { name: "metadata.version", featureLevel: 21 } }])
   assert.equal(
     update(t, ["group.version", 1]).failure?.errorMessage,
-    "Invalid update version 1 for feature group.version. group.version could not be set to 1 because it depends on metadata.version level 22",
+    `${allFailed} Invalid update version 1 for feature group.version. group.version could not be set to 1 because it depends on metadata.version level 22`,
   )
   assert.equal(update(t, ["group.version", 1], ["metadata.version", 30]).records.length, 2)
 })
