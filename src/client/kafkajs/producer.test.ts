@@ -5,9 +5,13 @@ import { Partitioners as originals } from "original-kafkajs"
 import { inWorld } from "./fixtures/stage.js"
 import { type Message, type PartitionerArgs, Partitioners } from "./index.js"
 
-for (const name of ["LegacyPartitioner", "DefaultPartitioner", "JavaCompatiblePartitioner"] as const)
+for (const [name, ours] of [
+  ["LegacyPartitioner", Partitioners.LegacyPartitioner()],
+  ["DefaultPartitioner", Partitioners.DefaultPartitioner()],
+  ["JavaCompatiblePartitioner", Partitioners.JavaCompatiblePartitioner()],
+] as const)
   test(`${name} gives each key the partition that it has with kafkajs`, () => {
-    const [ours, theirs] = [Partitioners[name](), originals[name]()]
+    const theirs = originals[name]()
     const keys = Array.from({ length: 1_000 }, (_, index) => {
       const bytes = createHash("sha512").update(`${index}`).digest()
       return [bytes.subarray(0, index % 65), `key-${index}`, bytes.toString("utf16le", 0, index % 20)]

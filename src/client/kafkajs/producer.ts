@@ -67,6 +67,7 @@ export interface RecordMetadata {
 /** A producer or a transaction of Ottla's client. */
 export interface RecordSink {
   sendAll(records: readonly CoreRecord[]): Promise<Stored[]>
+  /** @internal */
   logOf(topic: string, partition: number): ReportedLog | undefined
 }
 
