@@ -52,7 +52,7 @@ export function offsetOf(offset: string): bigint {
   )
 }
 
-interface Named {
+export interface Named {
   readonly topic: string
   readonly partitions?: readonly number[]
 }

@@ -5,6 +5,7 @@
 import type { ConsumerRecord } from "../consumer/record.js"
 import type { ProducerRecord } from "../producer/producer.js"
 import { CompressionTypes } from "./constants.js"
+import { isId } from "./arguments.js"
 import { KafkaJSNonRetriableError } from "./errors.js"
 
 export interface IHeaders {
@@ -78,4 +79,4 @@ export function compressionOf(type: CompressionTypes = CompressionTypes.None): (
 }
 
 /** kafkajs also accepts a partition as a string of digits. Other values are refused later. */
-export const numberOf = (partition: number): number => (/^\d+$/.test(String(partition)) ? Number(partition) : partition)
+export const numberOf = (partition: number): number => (isId(partition) ? Number(partition) : partition)

@@ -1,8 +1,5 @@
 /** The topics and partitions that a program has paused, whether they are assigned to its consumer or not. */
-interface Named {
-  readonly topic: string
-  readonly partitions?: readonly number[]
-}
+import type { Named } from "./arguments.js"
 
 interface PausedTopic {
   /** Includes partitions that are created later. */

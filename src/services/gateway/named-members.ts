@@ -154,7 +154,7 @@ export class NamedMembers {
     if (error !== undefined && !(error instanceof BrokerError && goneErrors.has(error.errorCode))) throw error
   }
 
-  /** Sends a heartbeat with the member's ids. LeaveGroup cannot keep its place, and older brokers refuse it. */
+  /** Sends a leaving heartbeat with the member's ids. Unlike LeaveGroup, it can keep the member's place. */
   async #sendLeave({ group, name }: MemberName, memberId: string, memberEpoch: number): Promise<void> {
     const coordinator = new Coordinator(this.env, this.cluster, group)
     const request = { groupId: group, memberId, memberEpoch, instanceId: this.instanceIdOf(name) }

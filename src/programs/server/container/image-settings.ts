@@ -6,6 +6,7 @@
 import { ownValue } from "../../../core/base/own-value.js"
 import { parseProperties } from "../../../core/config/properties.js"
 import type { LogLevel } from "../../../core/env/env.js"
+import { lowestLines } from "../../../core/env/log-levels.js"
 import { dataDirectory, type Folders, imageVolume } from "./data-directory.js"
 import { jaasSettings } from "./jaas-file.js"
 
@@ -39,16 +40,7 @@ const secretVariables: Readonly<Record<string, string>> = {
   KAFKA_SSL_TRUSTSTORE_CREDENTIALS: "ssl.truststore.password",
 }
 
-const logLevels: Readonly<Record<string, LogLevel>> = {
-  ALL: "debug",
-  TRACE: "debug",
-  DEBUG: "debug",
-  INFO: "info",
-  WARN: "warn",
-  ERROR: "error",
-  FATAL: "error",
-  OFF: "error",
-}
+const logLevels: Readonly<Record<string, LogLevel>> = { ...lowestLines, ALL: "debug", OFF: "error" }
 
 /** Kafka's own defaults, where those of `ottla server start` differ. */
 const kafkaDefaults: Readonly<Record<string, string>> = {
