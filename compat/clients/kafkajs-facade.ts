@@ -16,7 +16,7 @@ const samples = join(repository, "compat/clients/kafkajs-samples")
 
 /**
  * Checks that objects of one library are accepted where the other library's types are expected. The exceptions are
- * listed in docs/build/kafkajs.md.
+ * listed in docs/reference/kafkajs.md.
  */
 const types = `
 import type * as theirs from "kafkajs"
@@ -78,17 +78,19 @@ export class Writer {
 `
 
 /**
- * Checks that every exported type of kafkajs exists, except those in the row "other types" of docs/build/kafkajs.md.
+ * Checks that every exported type of kafkajs exists, except those in the row "other types" of its reference page.
  */
 function names(directory: string): string {
   const declared = readFileSync(join(directory, "node_modules/kafkajs/types/index.d.ts"), "utf8")
-  const readme = readFileSync(join(repository, "docs/build/kafkajs.md"), "utf8")
+  const readme = readFileSync(join(repository, "docs/reference/kafkajs.md"), "utf8")
   const row = readme.split("\n").find((line) => line.startsWith("| other types"))
   const absent = new Set([...(row ?? "").matchAll(/`(\w+)`/g)].map(([, name]) => name))
   return [...declared.matchAll(/^export (?:const|type|interface|class|enum|var) (\w+)/gm)]
     .map(([, name]) => {
       const line = `export type { ${name} } from "ottla/compat/kafkajs"`
-      return absent.has(name) ? `// @ts-expect-error: docs/build/kafkajs.md says that it is missing.\n${line}` : line
+      return absent.has(name)
+        ? `// @ts-expect-error: docs/reference/kafkajs.md says that it is missing.\n${line}`
+        : line
     })
     .join("\n")
 }

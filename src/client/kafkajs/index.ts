@@ -1,7 +1,7 @@
 /**
  * `ottla/compat/kafkajs`: the API of kafkajs on top of Ottla's client.
  *
- * Programs only change their import. docs/build/kafkajs.md lists the differences.
+ * Programs only change their import. docs/reference/kafkajs.md lists the differences.
  */
 import { createNodeEnv } from "../../core/env/node/index.js"
 import { created, KafkaCore, type KafkaConfig } from "./kafka.js"
