@@ -192,7 +192,7 @@ function writeBundles() {
   // import the code of the start, so that code is one file and not dozens.
   bundle({
     entryPoints: ["cli/server-main", "server/server-worker"].map((name) => join(root, `src/programs/${name}.ts`)),
-    inject: [join(root, "src/programs/server/server-start.ts")],
+    inject: ["server-globals", "server-start"].map((name) => join(root, `src/programs/server/${name}.ts`)),
     entryNames: "[name]",
     chunkNames: "server-[hash]",
   })

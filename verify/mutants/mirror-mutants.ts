@@ -96,7 +96,7 @@ export const mirrorMutants: readonly Mutant[] = [
   mutant(
     "accepts writes while it copies",
     "",
-    edit("broker/requests/api/produce", "writeRefusal(this.services.image(), topic.topicId, index)", "void 0"),
+    edit("broker/requests/produce/destination", "writeRefusal(image, topic.topicId, index)", "void 0"),
   ),
   mutant(
     "takes a gap for an incomplete write after a restart",

@@ -235,7 +235,7 @@ const logAndBrokerMutants: readonly Mutant[] = [
   ),
   one(
     "gives memory back that the log still needs",
-    "broker/requests/api/produce.js",
+    "broker/requests/produce/round.js",
     "this.#holders++;",
     "this.#holders += 0;",
   ),

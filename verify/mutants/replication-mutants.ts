@@ -93,7 +93,7 @@ export const replicationMutants: readonly Mutant[] = [
   ),
   one(
     "replication: all in-sync replicas are one (acks)",
-    "broker/requests/api/produce.js",
+    "broker/requests/produce/round.js",
     "const waiters = acks === -1 ? partition.offsets.acknowledged : partition.offsets.safeHere;",
     "const waiters = partition.offsets.safeHere;",
   ),
@@ -135,7 +135,7 @@ export const replicationMutants: readonly Mutant[] = [
   ),
   one(
     "replication: a retry is answered before what it repeats is safe",
-    "broker/requests/api/produce.js",
+    "broker/requests/produce/round.js",
     "if (acks === 0 || isSafe) {",
     "if (acks === 0 || isSafe || result.duplicate) {",
   ),

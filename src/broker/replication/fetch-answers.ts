@@ -160,8 +160,13 @@ export class FetchAnswers {
    * regular checkpoint.
    */
   #maybeCheckpointStart(state: FollowerState): void {
+    const { logStartOffset, durableStartOffset } = state.log
+    if (durableStartOffset < logStartOffset && state.checkpointedStartOffset < logStartOffset)
+      this.#checkpointStart(state)
+  }
+
+  #checkpointStart(state: FollowerState): void {
     const { log, partition } = state
-    if (log.durableStartOffset >= log.logStartOffset || state.checkpointedStartOffset >= log.logStartOffset) return
     state.checkpointedStartOffset = log.logStartOffset
     this.options
       .checkpointLogStart(partition)
@@ -351,10 +356,10 @@ export class SharedRelease {
 
   hold(): () => void {
     this.#holders++
-    return () => this.release()
+    return this.release
   }
 
-  release(): void {
+  readonly release = (): void => {
     if (--this.#holders === 0) this.free()
   }
 }

@@ -21,10 +21,18 @@ export interface SessionRequest
 }
 
 const noSession = 0
+const none: readonly never[] = []
+
+interface FollowedTopic {
+  /** By partition. */
+  readonly states: (FollowerState | undefined)[]
+  /** Its part of the request that is being built. */
+  reported: FetchTopic["partitions"][number][] | undefined
+}
 
 export class FetchSession {
   readonly states = new Set<FollowerState>()
-  readonly #byTopic = new Map<Uuid, (FollowerState | undefined)[]>()
+  readonly #byTopic = new Map<Uuid, FollowedTopic>()
   #toReport: FollowerState[] = []
   #toForget: FollowerState[] = []
   #id = noSession
@@ -51,14 +59,14 @@ export class FetchSession {
   }
 
   ofTopic(topicId: Uuid): readonly (FollowerState | undefined)[] | undefined {
-    return this.#byTopic.get(topicId)
+    return this.#byTopic.get(topicId)?.states
   }
 
   add(state: FollowerState): void {
     const { topicId, partition } = state.partition
-    let states = this.#byTopic.get(topicId)
-    if (states === undefined) this.#byTopic.set(topicId, (states = []))
-    states[partition] = state
+    let topic = this.#byTopic.get(topicId)
+    if (topic === undefined) this.#byTopic.set(topicId, (topic = { states: [], reported: undefined }))
+    topic.states[partition] = state
     this.states.add(state)
     state.isQueued = false
     state.isInSession = false
@@ -68,7 +76,7 @@ export class FetchSession {
 
   remove(state: FollowerState): void {
     const { topicId, partition } = state.partition
-    const states = this.#byTopic.get(topicId)
+    const states = this.#byTopic.get(topicId)?.states
     if (states?.[partition] === state) delete states[partition]
     if (states !== undefined && !states.some((each) => each !== undefined)) this.#byTopic.delete(topicId)
     this.states.delete(state)
@@ -93,15 +101,15 @@ export class FetchSession {
   /**
    * The session's part of the next request. Undefined: a new session would have no partitions, so no request is needed.
    */
-  next(number: number): SessionRequest | undefined {
+  next(number: number, nowMs: number): SessionRequest | undefined {
     const isFull = this.#id === noSession
     if (isFull) {
       this.#toForget = []
       this.#toReport = [...this.states]
       for (const state of this.states) state.isInSession = false
     }
-    const topics = this.#report(number)
-    const forgottenTopicsData = this.#forget()
+    const topics = this.#report(number, nowMs)
+    const forgottenTopicsData = this.#toForget.length === 0 ? none : this.#forget()
     if (isFull) {
       // A full fetch ends the session that it names.
       const session = { sessionId: this.#abandonedId, sessionEpoch: initialSessionEpoch }
@@ -136,14 +144,13 @@ export class FetchSession {
     }
   }
 
-  #report(number: number): FetchInput["topics"] {
-    const nowMs = this.options.env.clock.monotonicMs()
-    const topics = new Map<Uuid, FetchTopic["partitions"][number][]>()
+  #report(number: number, nowMs: number): FetchInput["topics"] {
+    const topics: FetchTopic[] = []
     const queued = this.#toReport
     this.#toReport = []
-    const forgotten = this.#forgottenEpochs()
+    const forgotten = this.#toForget.length === 0 ? undefined : this.#forgottenEpochs()
     for (const state of queued) {
-      if (forgotten.get(state.partition.topicId)?.get(state.partition.partition) === state.leaderEpoch) {
+      if (forgotten?.get(state.partition.topicId)?.get(state.partition.partition) === state.leaderEpoch) {
         this.#toReport.push(state)
         continue
       }
@@ -160,9 +167,10 @@ export class FetchSession {
       state.reported(number)
       state.isInSession = true
       const { partition, log } = state
-      let partitions = topics.get(partition.topicId)
-      if (partitions === undefined) topics.set(partition.topicId, (partitions = []))
-      partitions.push({
+      const { topicId } = partition
+      const topic = this.#byTopic.get(topicId)!
+      if (topic.reported === undefined) topics.push({ topic: "", topicId, partitions: (topic.reported = []) })
+      topic.reported.push({
         partition: partition.partition,
         currentLeaderEpoch: state.leaderEpoch,
         fetchOffset: log.logEndOffset,
@@ -174,7 +182,8 @@ export class FetchSession {
         replicaDirectoryId: this.options.directoryIdOf(log),
       })
     }
-    return [...topics].map(([topicId, partitions]) => ({ topic: "", topicId, partitions }))
+    for (const { topicId } of topics) this.#byTopic.get(topicId)!.reported = undefined
+    return topics
   }
 
   /**
@@ -195,7 +204,7 @@ export class FetchSession {
     const topics = new Map<Uuid, number[]>()
     for (const { partition } of this.#toForget) {
       // The same request reports this partition with a new epoch or a new replica, which replaces the old entry.
-      if (this.#byTopic.get(partition.topicId)?.[partition.partition]?.isInSession) continue
+      if (this.ofTopic(partition.topicId)?.[partition.partition]?.isInSession) continue
       const partitions = topics.get(partition.topicId)
       if (partitions === undefined) topics.set(partition.topicId, [partition.partition])
       else partitions.push(partition.partition)

@@ -39,9 +39,10 @@ export type FetchedRecords =
     }
   | { readonly ok: false; readonly problem: string }
 
+const bad = (problem: string): FetchedRecords => ({ ok: false, problem })
+
 /** An incomplete batch at the end is ignored, because a leader may fill the allowed bytes exactly. */
 export function checkFetchedRecords(records: Buffer, rules: FetchedRecordRules): FetchedRecords {
-  const bad = (problem: string): FetchedRecords => ({ ok: false, problem })
   let nextOffset = -1
   let epoch = rules.lastEpoch
   let at = 0
@@ -71,7 +72,7 @@ export function checkFetchedRecords(records: Buffer, rules: FetchedRecordRules):
   }
   return {
     ok: true,
-    bytes: records.subarray(0, at),
+    bytes: at === records.length ? records : records.subarray(0, at),
     baseOffset: at === 0 ? rules.fetchOffset : batchBaseOffset(records),
     hasGaps,
     hasOldFormats,

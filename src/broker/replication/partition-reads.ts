@@ -98,7 +98,7 @@ export function readRecords(
       : isolation === "read_committed"
         ? lastStableOffset
         : log.writtenOffset
-  const frame = {
+  const read: Draft = {
     errorCode: Errors.NONE,
     highWatermark,
     lastStableOffset,
@@ -106,27 +106,42 @@ export function readRecords(
     readableOffset,
     records: undefined,
     aborted: undefined,
-  } satisfies PartitionRead
-  if (request.fetchOffset >= readableOffset) return frame
-  const done = (result: ReadResult): PartitionRead | Promise<PartitionRead> => {
-    if (!result.ok) {
-      const isRemote = result.error === Errors.OFFSET_MOVED_TO_TIERED_STORAGE && isolation !== "written"
-      return isRemote ? { ...frame, isRemote } : failedRead(result.error as ErrorCode)
-    }
-    if (isolation !== "read_committed") return { ...frame, records: result }
-    const withAborted = (aborted: readonly AbortedTransaction[]): PartitionRead => {
-      if (request.fetchOffset >= log.localStartOffset) return { ...frame, records: result, aborted }
-      // The segment was removed meanwhile, and its aborted transactions with it.
-      result.release()
-      return request.fetchOffset < log.logStartOffset ? failedRead(Errors.OFFSET_OUT_OF_RANGE) : frame
-    }
-    const aborted = log.abortedTransactions(request.fetchOffset, result.nextOffset)
-    return aborted instanceof Promise ? aborted.then(withAborted) : withAborted(aborted)
   }
-  const result = log.read(request.fetchOffset, {
-    maxBytes: request.maxBytes,
-    maxOffset: readableOffset,
-    minOneMessage: request.minOneMessage,
-  })
-  return result instanceof Promise ? result.then(done) : done(result)
+  const { fetchOffset, maxBytes, minOneMessage } = request
+  if (fetchOffset >= readableOffset) return read
+  const result = log.read(fetchOffset, { maxBytes, maxOffset: readableOffset, minOneMessage })
+  if (result instanceof Promise) return result.then(complete.bind(undefined, read, log, fetchOffset, isolation))
+  return complete(read, log, fetchOffset, isolation, result)
+}
+
+type Draft = { -readonly [Field in keyof PartitionRead]: PartitionRead[Field] }
+
+/** Adds the result of the log to the offsets that the partition had before the read. */
+function complete(
+  read: Draft,
+  log: Log,
+  fetchOffset: Offset,
+  isolation: Isolation,
+  result: ReadResult,
+): PartitionRead | Promise<PartitionRead> {
+  if (!result.ok) {
+    const isRemote = result.error === Errors.OFFSET_MOVED_TO_TIERED_STORAGE && isolation !== "written"
+    return isRemote ? { ...read, isRemote } : failedRead(result.error as ErrorCode)
+  }
+  read.records = result
+  if (isolation !== "read_committed") return read
+  const aborted = log.abortedTransactions(fetchOffset, result.nextOffset)
+  if (aborted instanceof Promise) return aborted.then(addAborted.bind(undefined, read, log, fetchOffset))
+  return addAborted(read, log, fetchOffset, aborted)
+}
+
+function addAborted(read: Draft, log: Log, fetchOffset: Offset, aborted: readonly AbortedTransaction[]): PartitionRead {
+  if (fetchOffset >= log.localStartOffset) {
+    read.aborted = aborted
+    return read
+  }
+  // The segment was removed meanwhile, and its aborted transactions with it.
+  read.records!.release()
+  read.records = undefined
+  return fetchOffset < log.logStartOffset ? failedRead(Errors.OFFSET_OUT_OF_RANGE) : read
 }

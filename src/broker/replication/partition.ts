@@ -11,7 +11,14 @@ import { topicPartitionName } from "../../core/base/ids.js"
 import type { PartitionImage } from "../metadata/image.js"
 import { Errors, type ErrorCode } from "../../core/protocol/errors.js"
 import type { EpochEndOffset } from "../storage/leader-epoch-cache.js"
-import { type AppendOptions, type AppendResult, type Log, type LogListener, silentListener } from "../storage/log.js"
+import {
+  type AppendOptions,
+  type AppendResult,
+  type Log,
+  type LogListener,
+  refusedAppend,
+  silentListener,
+} from "../storage/log.js"
 import { type FollowerFetch, LeaderState, type ReplicaBrokers } from "./leader-state.js"
 import { checkPosition, failedRead, type PartitionRead, type ReadRequest, readRecords } from "./partition-reads.js"
 import { PartitionOffsets } from "./partition-offsets.js"
@@ -322,24 +329,23 @@ export class Partition implements LogListener {
     batch: Buffer,
     options: Omit<AppendOptions, "leaderEpoch"> & { readonly requiredAcks: number },
   ): AppendResult {
-    const refuse = (error: ErrorCode, message: string): AppendResult => {
-      options.release?.()
-      return { ok: false, error, message }
-    }
-    if (this.#stoppedFor !== undefined) return refuse(this.#stoppedFor, `${this.name} is no longer on this broker`)
+    if (this.#stoppedFor !== undefined)
+      return refusedAppend(options, this.#stoppedFor, `${this.name} is no longer on this broker`)
     if (this.#leader === undefined || this.#isSuperseded)
-      return refuse(Errors.NOT_LEADER_OR_FOLLOWER, this.#whyNotLeading)
+      return refusedAppend(options, Errors.NOT_LEADER_OR_FOLLOWER, this.#whyNotLeading)
     if (this.#appendsHeld !== undefined)
-      return refuse(Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} is moving to another directory`)
+      return refusedAppend(options, Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} is moving to another directory`)
     const { minInsyncReplicas } = this.#log.config
     if (options.requiredAcks === -1 && this.#leader.isUnderMinIsr(minInsyncReplicas)) {
-      return refuse(
+      return refusedAppend(
+        options,
         Errors.NOT_ENOUGH_REPLICAS,
         `The size of the current ISR [${this.#state.isr.join(", ")}] is insufficient to satisfy the min.isr requirement of ${minInsyncReplicas} for partition ${this.name}`,
       )
     }
     if (options.requiredAcks === -1 && this.#leader.blockedAt === this.highWatermark)
-      return refuse(
+      return refusedAppend(
+        options,
         Errors.NOT_LEADER_OR_FOLLOWER,
         `the leader of ${this.name} reaches neither a controller nor all in-sync replicas`,
       )
@@ -371,22 +377,18 @@ export class Partition implements LogListener {
     options: Pick<AppendOptions, "nowMs" | "release"> & { readonly currentLeaderEpoch: LeaderEpoch },
   ): AppendResult {
     const refused = this.#checkFollowing(options.currentLeaderEpoch)
-    if (refused !== undefined) {
-      options.release?.()
-      return { ok: false, error: Errors.NOT_LEADER_OR_FOLLOWER, message: refused }
-    }
+    if (refused !== undefined) return refusedAppend(options, Errors.NOT_LEADER_OR_FOLLOWER, refused)
     // A follower keeps records in memory only for consumers. Otherwise each fetch would use new memory, and catching up
     // would need a third more processor time.
     const isCold = !this.#wasRead && !this.offsets.readers.hasConsumers
-    return this.#log.append(batches, { origin: "replication", leaderEpoch: -1, isCold, ...options })
+    const { nowMs, release } = options
+    return this.#log.append(batches, { origin: "replication", leaderEpoch: -1, nowMs, release, isCold })
   }
 
   /** Appends verified batches of a mirror's source as the leader. They keep their offsets and epochs. */
   appendMirrored(batches: Buffer, options: Pick<AppendOptions, "nowMs" | "release">): AppendResult {
-    if (!this.#leadsUndisturbed(this.leaderEpoch)) {
-      options.release?.()
-      return { ok: false, error: Errors.NOT_LEADER_OR_FOLLOWER, message: `${this.name} is moving or being truncated` }
-    }
+    if (!this.#leadsUndisturbed(this.leaderEpoch))
+      return refusedAppend(options, Errors.NOT_LEADER_OR_FOLLOWER, `${this.name} is moving or being truncated`)
     const isCold = this.#state.replicas.length === 1 && !this.#wasRead && !this.offsets.readers.hasConsumers
     const result = this.#log.append(batches, {
       origin: "replication",

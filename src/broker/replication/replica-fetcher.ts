@@ -5,6 +5,7 @@
  * the follower has something to report. With the flush policy `flush`, a follower reports two positions: the end of its
  * log, and the offset up to which its disk has it (`flushedOffset`, Ottla's own field).
  */
+import { type Deferred, defer } from "../../core/base/deferred.js"
 import type { BrokerId } from "../../core/base/ids.js"
 import type { Timer } from "../../core/env/env.js"
 import { backoffMs } from "../../core/env/waiting.js"
@@ -13,7 +14,7 @@ import { Errors } from "../../core/protocol/errors.js"
 import type { RequestInputOf } from "../../core/protocol/message.js"
 import { fetch } from "../../core/protocol/messages/fetch.js"
 import { type AnsweredFetcher, FetchAnswers, SharedRelease } from "./fetch-answers.js"
-import { FetchSession } from "./fetch-session.js"
+import { FetchSession, type SessionRequest } from "./fetch-session.js"
 import type { FetcherOptions } from "./fetcher-options.js"
 import { type FollowerState, neverReported } from "./follower-state.js"
 import { PartitionPauses } from "./partition-pauses.js"
@@ -40,11 +41,12 @@ interface InFlight {
   readonly isFull: boolean
   /** Monotonic time. */
   readonly sentMs: number
+  readonly generation: number
 }
 
 type Answer = PeerAnswer<typeof fetch>
 
-export class ReplicaFetcher implements AnsweredFetcher {
+export class ReplicaFetcher implements AnsweredFetcher, Deferred {
   readonly #answers: FetchAnswers
   readonly #session: FetchSession
   readonly #readAhead: ReadAhead
@@ -202,39 +204,47 @@ export class ReplicaFetcher implements AnsweredFetcher {
     for (const state of this.#session.states) state.fetcher = undefined
   }
 
-  /** Combines all changes of one turn of the event loop in one request. */
+  /** Combines all changes of one event in one request. */
   #schedule(): void {
-    if (this.#isScheduled || this.#stopped) return
+    if (this.#isScheduled || !this.#isDue) return
     this.#isScheduled = true
-    this.options.env.timers.soon(() => {
-      this.#isScheduled = false
-      this.#sendIfDue()
-    })
+    defer(this)
+  }
+
+  runDeferred(): void {
+    this.#isScheduled = false
+    this.#sendIfDue()
   }
 
   #sendIfDue(): void {
-    if (this.#stopped || this.#retry !== undefined) return
-    const [first] = this.#inFlight
-    if (first === undefined) {
-      if (this.#session.states.size > 0 && (this.#isUrgent || this.#readAhead.mayFetch)) this.#send()
-    } else if (this.#inFlight.length === 1 && first.mayWait && (this.#isUrgent || this.#readAhead.hasProgress))
-      this.#send()
+    if (this.#isDue) this.#send()
+  }
+
+  get #isDue(): boolean {
+    if (this.#stopped || this.#retry !== undefined) return false
+    const inFlight = this.#inFlight
+    if (inFlight.length === 0) return this.#session.states.size > 0 && (this.#isUrgent || this.#readAhead.mayFetch)
+    return inFlight.length === 1 && inFlight[0]!.mayWait && (this.#isUrgent || this.#readAhead.hasProgress)
   }
 
   #send(): void {
-    const { settings, nodeId } = this.options
     const peer = this.peer()
     if (peer === undefined) {
       this.#failed("its address is unknown")
       return
     }
     const number = ++this.#requests
-    const next = this.#session.next(number)
+    const sentMs = this.options.env.clock.monotonicMs()
+    const next = this.#session.next(number, sentMs)
     this.#isUrgent = this.#session.hasChanges
     this.#readAhead.onSent()
+    if (next !== undefined) this.#request(peer, next, number, sentMs)
     if (this.#isUrgent) this.#schedule()
-    if (next === undefined) return
-    const { isFull, ...session } = next
+  }
+
+  #request(peer: Peer, next: SessionRequest, number: number, sentMs: number): void {
+    const { settings, nodeId } = this.options
+    const { isFull } = next
     // While records are being synced, the leader may wait only if the end of the sync can interrupt this wait.
     const mayWait = !isFull && (!this.#readAhead.hasUnsafe || this.#readAhead.isBehind)
     const request: RequestInputOf<typeof fetch> = {
@@ -242,23 +252,27 @@ export class ReplicaFetcher implements AnsweredFetcher {
       maxWaitMs: mayWait ? settings.waitMaxMs : 0,
       minBytes: settings.minBytes,
       maxBytes: Math.min(settings.responseMaxBytes, this.#readAhead.responseBytesMax),
-      ...session,
+      sessionId: next.sessionId,
+      sessionEpoch: next.sessionEpoch,
+      topics: next.topics,
+      forgottenTopicsData: next.forgottenTopicsData,
     }
-    const sent: InFlight = { number, mayWait, isFull, sentMs: this.options.env.clock.monotonicMs() }
+    const sent: InFlight = { number, mayWait, isFull, sentMs, generation: this.#generation }
     this.#inFlight.push(sent)
-    const generation = this.#generation
-    peer
-      .request(fetch, request, { timeoutMs: settings.socketTimeoutMs })
-      .then(
-        (answer) => {
-          if (generation === this.#generation) this.#answered(sent, answer)
-          else answer.release()
-        },
-        (error: unknown) => {
-          if (generation === this.#generation) this.#failed(error)
-        },
-      )
-      .catch((error: unknown) => this.options.onBroken(error))
+    const ended = (outcome: Answer | Error): void => this.#ended(sent, outcome)
+    peer.request(fetch, request, { timeoutMs: settings.socketTimeoutMs }).then(ended, ended)
+  }
+
+  #ended(sent: InFlight, outcome: Answer | Error): void {
+    try {
+      const isCurrent = sent.generation === this.#generation
+      if (outcome instanceof Error) {
+        if (isCurrent) this.#failed(outcome)
+      } else if (isCurrent) this.#answered(sent, outcome)
+      else outcome.release()
+    } catch (error) {
+      this.options.onBroken(error)
+    }
   }
 
   peer(): Peer | undefined {
@@ -325,7 +339,7 @@ export class ReplicaFetcher implements AnsweredFetcher {
     }
     frame.release()
     this.#readAhead.onResponse(this.#readAhead.bytes - bytesBefore, tookMs)
-    this.#settleHandOvers()
+    if (this.#handOvers.length > 0) this.#settleHandOvers()
     this.#sendIfDue()
   }
 

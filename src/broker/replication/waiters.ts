@@ -87,6 +87,9 @@ export interface AdvanceListener {
  */
 export type ReaderKind = "consumer" | "follower"
 
+const tellAdvanced = (listener: AdvanceListener, bytes: number): void => listener.advanced(bytes)
+const tellNoted = (listener: AdvanceListener): void => listener.noted()
+
 /** All listeners of one partition. */
 export class AdvanceListeners {
   readonly #consumers = new Bag<AdvanceListener>()
@@ -120,16 +123,17 @@ export class AdvanceListeners {
   /** Appends from `endOffset` on were undone. */
   lost(endOffset: Offset): void {
     this.#invisible = this.#invisible.filter(({ nextOffset }) => nextOffset <= endOffset)
+    this.changed()
   }
 
   /** Followers may read more records. */
   written(): void {
-    this.#followers?.each((listener) => listener.advanced(1))
+    this.#followers?.each(tellAdvanced, 1)
   }
 
   /** The high watermark has increased to `offset`. */
   committed(offset: Offset): void {
-    this.#followers?.each((listener) => listener.noted())
+    this.#followers?.each(tellNoted)
     if (this.#consumers.size === 0) return
     let bytes = 0
     let count = 0
@@ -137,13 +141,12 @@ export class AdvanceListeners {
       bytes += this.#invisible[count++]!.bytes
     this.#invisible.splice(0, count)
     // At least one: the records may have been appended before the first listener was added.
-    const visible = Math.max(1, bytes)
-    this.#consumers.each((listener) => listener.advanced(visible))
+    this.#consumers.each(tellAdvanced, Math.max(1, bytes))
   }
 
   /** All waiting requests must check again. */
   changed(): void {
-    this.#followers?.each((listener) => listener.advanced(0))
-    this.#consumers.each((listener) => listener.advanced(0))
+    this.#followers?.each(tellAdvanced, 0)
+    this.#consumers.each(tellAdvanced, 0)
   }
 }

@@ -4,6 +4,7 @@
  * The node that carries out a request writes its lines; for most APIs this is the active controller. Each entry of the
  * table selects its fields, so that no secret is written.
  */
+import { invariant } from "../../core/base/assert.js"
 import { configEntry } from "../../core/config/config-tables.js"
 import { isMirrorSecret } from "../../core/config/mirror-configs.js"
 import { quotaKey, resourceTypes } from "../metadata/image.js"
@@ -31,7 +32,7 @@ import { updateFeatures } from "../../core/protocol/messages/update-features.js"
 import { Operation, PatternType, Permission, ResourceType } from "../../core/security/acl.js"
 import { scramMechanismOf } from "../../core/security/sasl/scram.js"
 import type { Sender } from "./access/access.js"
-import type { ApiHandler, Handled, NodeServices, ResponseOrEnd } from "./services.js"
+import { type ApiHandler, isAnnounced, type NodeServices, type ResponseOrEnd } from "./services.js"
 
 type Change = Readonly<Record<string, unknown>>
 type ChangesOf<A extends Api = Api> = (request: RequestOf<A>, response: ResponseInputOf<A>) => Change[]
@@ -180,14 +181,15 @@ export function audited<S extends NodeServices>(handler: ApiHandler<Api, S>): Ap
   return {
     ...handler,
     handle: (services, request, context) => {
-      const record = async (reply: Handled<Api>): Promise<ResponseOrEnd<Api>> => {
+      const record = async (reply: ResponseOrEnd<Api> | Promise<ResponseOrEnd<Api>>): Promise<ResponseOrEnd<Api>> => {
         const response = await reply
         if (typeof response === "object") await auditChanges(services, context, request, response)
         return response
       }
       const handled = handler.handle(services, request, context)
-      if (typeof handled !== "object" || !("accepted" in handled)) return record(handled)
-      return { accepted: true, reply: record(handled.reply as Handled<Api>) }
+      if (!isAnnounced(handled)) return record(handled)
+      invariant(handled.reply !== "later", "the handler of an audited change returns its response")
+      return { accepted: true, reply: record(handled.reply) }
     },
   }
 }

@@ -7,7 +7,6 @@
  */
 import type { Uuid } from "../../core/base/ids.js"
 import { arrayElementsMax, MalformedError, Reader } from "../../core/base/reader.js"
-import type { Clock } from "../../core/env/env.js"
 import type { HandledRequest, InboundFrame, Reply } from "../../core/net/server-connection.js"
 import { apiVersions } from "../../core/protocol/messages/api-versions.js"
 import { produce } from "../../core/protocol/messages/produce.js"
@@ -20,14 +19,24 @@ import {
   type RequestHeader,
   responseBody,
 } from "../../core/protocol/request-header.js"
-import type { Identity } from "../../core/security/identity.js"
 import { ClosingLog, requestFields } from "./closing-log.js"
 import { earlierAppends } from "./connection-order.js"
+import { type Ending, Exchange } from "./exchange.js"
 import { type Decoded, elementsPerTurn, LargeRequests } from "./large-requests.js"
 import { isExempt } from "./quotas/exemptions.js"
 import { RequestMeter } from "./quotas/request-meter.js"
 import { type ApiCounts, payloadBytes, RequestCounts } from "./request-counts.js"
-import type { ApiHandler, Handled, NodeServices, RequestConnection, RequestContext, ResponseOrEnd } from "./services.js"
+import {
+  acceptedForLater,
+  type ApiHandler,
+  type Handled,
+  isAnnounced,
+  type Later,
+  type NodeServices,
+  type RequestConnection,
+  respondsLater,
+  type ResponseOrEnd,
+} from "./services.js"
 
 export interface DispatchOptions<S extends NodeServices> {
   readonly handlers: readonly ApiHandler<Api, S>[]
@@ -58,8 +67,16 @@ export interface RequestDispatch {
   answer(request: Buffer, connection: RequestConnection, requestId: Uuid): Promise<Buffer | undefined>
 }
 
+/** What all requests of one API need. */
+interface Route<S extends NodeServices> extends ApiHandler<Api, S> {
+  /** Undefined: there was no request yet. */
+  counts: ApiCounts | undefined
+}
+
 export function requestDispatch<S extends NodeServices>(services: S, options: DispatchOptions<S>): RequestDispatch {
-  const handlers = new Map(options.handlers.map((each) => [each.api.key, each]))
+  const routes = new Map<number, Route<S>>(
+    options.handlers.map(({ api, handle }) => [api.key, { api, handle, counts: undefined }]),
+  )
   const forwarded = new Map(options.forwarding?.apis.map((api) => [api.key, api]))
   const { env, quotas } = services
   const allCounts = options.counts ?? new RequestCounts()
@@ -83,17 +100,17 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     }
     const { apiKey, apiVersion } = header
     const earlier = apiKey === produce.key || innerId !== undefined ? undefined : earlierAppends(connection)
-    if (earlier !== undefined) return { reply: earlier.then(() => handle(frame, connection).reply) }
-    const entry = handlers.get(apiKey)
+    if (earlier !== undefined) return handleAfter(earlier, frame, connection)
+    const entry = routes.get(apiKey)
     if (entry === undefined && forwarded.get(apiKey)?.supports(apiVersion)) {
       const request = { header, bytes: frame.bytes, bodyOffset: reader.position }
       return { reply: forward(frame, request, connection, allCounts.of(forwarded.get(apiKey)!)) }
     }
     if (!entry?.api.supports(apiVersion)) return unsupported(entry?.api ?? forwarded.get(apiKey), connection, header)
     // A request in an Envelope was counted where it arrived.
-    const counts = innerId !== undefined ? undefined : allCounts.of(entry.api)
+    const counts = innerId !== undefined ? undefined : (entry.counts ??= allCounts.of(entry.api))
     const listenerName = options.listenerName(connection)
-    const context = new Exchange(entry.api, header, connection, listenerName, frame, counts, env.clock, innerId)
+    const context = new Exchange(ending, entry.api, header, connection, listenerName, frame, counts, env.clock, innerId)
     const mayPause = largeRequests.hasRoom
     if (mayPause) reader.elementsLeft = elementsPerTurn
     try {
@@ -101,12 +118,20 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
       return run(entry, context, entry.api.request.read(reader, apiVersion), 0)
     } catch (error) {
       if (!mayPause || !(error instanceof TooManyElementsError)) return malformedOrFailed(context, error)
-      const reply = largeRequests.decode(entry.api, frame.bytes).then(
-        ({ request, pausedMs }) => run(entry, context, request, pausedMs).reply,
-        (error: unknown) => malformedOrFailed(context, error).reply,
-      )
-      return { reply }
+      return decodeAndRun(entry, context)
     }
+  }
+
+  function handleAfter(earlier: Promise<void>, frame: InboundFrame, connection: RequestConnection): HandledRequest {
+    return { reply: earlier.then(() => handle(frame, connection).reply) }
+  }
+
+  function decodeAndRun(entry: ApiHandler<Api, S>, context: Exchange): HandledRequest {
+    const reply = largeRequests.decode(entry.api, context.frame.bytes).then(
+      ({ request, pausedMs }) => run(entry, context, request, pausedMs).reply,
+      (error: unknown) => malformedOrFailed(context, error).reply,
+    )
+    return { reply }
   }
 
   function run(
@@ -123,10 +148,10 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
       const handled: Handled<Api> =
         context.meter?.begin(request, context.frame.bytes.length) ?? entry.handle(services, request, context)
       context.meter?.worked(context.beganMs + pausedMs)
-      if (handled instanceof Promise) return { reply: encodeLater(context, handled) }
-      if (typeof handled === "object" && "accepted" in handled)
-        return { accepted: true, reply: encodeLater(context, handled.reply as Promise<ResponseOrEnd<Api>>) }
-      return { reply: encode(context, handled) }
+      if (handled instanceof Promise) return respondWhen(handled, context, respondsLater)
+      if (!isAnnounced(handled)) return { reply: encode(context, handled) }
+      if (handled.reply !== "later") return respondWhen(handled.reply, context, acceptedForLater)
+      return context.handlerReturned() ?? handled
     } catch (error) {
       return malformedOrFailed(context, error)
     }
@@ -140,12 +165,16 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
     return refuse(`the request ${problem}`, context.connection, context.header)
   }
 
-  function encodeLater(context: Exchange, response: Promise<ResponseOrEnd<Api>>): Promise<Reply> {
-    return response.then(
-      (ready) => encode(context, ready),
-      (error: unknown) => failed(context, error),
+  function respondWhen(response: Promise<ResponseOrEnd<Api>>, context: Exchange, later: Later): HandledRequest {
+    context.handlerReturned()
+    response.then(
+      (ready) => context.respond(ready),
+      (error: unknown) => context.fail(error),
     )
+    return later
   }
+
+  const ending: Ending = { encode, failed }
 
   function encode(context: Exchange, response: ResponseOrEnd<Api>): Reply {
     const { api, version, correlationId, meter, counts, beganMs } = context
@@ -217,7 +246,10 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
   }
 
   async function answer(request: Buffer, connection: RequestConnection, requestId: Uuid): Promise<Buffer | undefined> {
-    const reply = await handle({ bytes: request, isReusable: false, release() {} }, connection, requestId).reply
+    const reply = await new Promise<Reply>((answer, reject) => {
+      const handled = handle({ bytes: request, isReusable: false, release() {}, answer }, connection, requestId)
+      Promise.resolve(handled.reply).then((ready) => ready === "later" || answer(ready), reject)
+    })
     if (reply === "none" || reply === "close") return undefined
     const bytes = Buffer.concat(reply.payloads as readonly Uint8Array[])
     reply.sent?.()
@@ -225,7 +257,7 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
   }
 
   /** As in Kafka, a malformed or unsupported request closes the connection without a response. */
-  function refuse(reason: string, { identity }: RequestConnection, header?: RequestHeader): HandledRequest {
+  function refuse(reason: string, { identity }: RequestConnection, header?: RequestHeader): { reply: Reply } {
     refusals.closed(identity.address, header, reason)
     return { reply: "close" }
   }
@@ -245,71 +277,6 @@ export function requestDispatch<S extends NodeServices>(services: S, options: Di
   }
 
   return { handle: (frame, connection) => handle(frame, connection), answer }
-}
-
-/** A request until its response is encoded. It is one object, because thousands of requests can wait. */
-class Exchange implements RequestContext {
-  readonly identity: Identity
-  readonly version: number
-  readonly correlationId: number
-  readonly clientId: string | null
-  readonly nowMs: number
-  readonly beganMs: number
-  admitPartitions: RequestContext["admitPartitions"] = undefined
-  meter: RequestMeter | undefined = undefined
-  unsentErrors: readonly number[] | undefined = undefined
-  closingReason: string | undefined = undefined
-  /** Runs all that was passed to `onSent`. */
-  sent: (() => void) | undefined = undefined
-  #onSent: (() => void)[] | undefined
-  #isKept = false
-
-  constructor(
-    readonly api: Api,
-    header: RequestHeader,
-    readonly connection: RequestConnection,
-    readonly listenerName: string,
-    readonly frame: InboundFrame,
-    readonly counts: ApiCounts | undefined,
-    clock: Clock,
-    readonly requestId: Uuid | undefined,
-  ) {
-    this.identity = connection.identity
-    this.version = header.apiVersion
-    this.correlationId = header.correlationId
-    this.clientId = header.clientId
-    this.nowMs = clock.wallMs()
-    this.beganMs = clock.monotonicMs()
-  }
-
-  get header(): RequestHeader {
-    return {
-      api: this.api,
-      apiKey: this.api.key,
-      apiVersion: this.version,
-      correlationId: this.correlationId,
-      clientId: this.clientId,
-    }
-  }
-
-  keepFrame(): void {
-    this.#isKept = true
-  }
-
-  releaseFrame(): void {
-    if (!this.#isKept) this.frame.release()
-  }
-
-  onSent(run: () => void): void {
-    if (this.#onSent === undefined) {
-      const all: (() => void)[] = []
-      this.#onSent = all
-      this.sent = () => {
-        for (const each of all) each()
-      }
-    }
-    this.#onSent.push(run)
-  }
 }
 
 function unsupportedApiVersions(correlationId: number): Reply {

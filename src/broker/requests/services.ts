@@ -11,6 +11,7 @@ import type { KeyCoordinator } from "../coordinator/keys/key-coordinator.js"
 import type { ShareStates } from "../coordinator/share/contract.js"
 import type { SegmentCoordinator } from "../coordinator/tiered/segment-coordinator.js"
 import type { TransactionCoordinator } from "../coordinator/transaction/transaction-coordinator.js"
+import type { DeadlineQueue } from "../../core/env/deadline-queue.js"
 import type { Env } from "../../core/env/env.js"
 import type { Endpoint, MetadataImage } from "../metadata/image.js"
 import type { InboundFrame, ServerConnection } from "../../core/net/server-connection.js"
@@ -26,7 +27,7 @@ import type { SchemaRule } from "../../core/config/log-config.js"
 import type { RefusedBatch } from "../../core/protocol/batch-validator.js"
 import type { LargeBatches } from "./large-batches.js"
 import type { DoubtfulLeaders } from "./doubtful-leaders.js"
-import type { FetchSessions } from "./fetch-sessions.js"
+import type { FetchSessions } from "./fetch/sessions.js"
 import type { InternalTopicCreation } from "./internal-topic-creation.js"
 import type { MetadataController } from "../controller/metadata-controller.js"
 import type { OutdatedMetadata } from "./outdated-metadata.js"
@@ -110,6 +111,8 @@ export interface Services extends NodeServices {
   readonly queues: QueueDefinitions
   readonly letters: LetterWriter
   readonly fetchSessions: FetchSessions
+  /** Of the Produce and Fetch requests that wait. */
+  readonly deadlines: DeadlineQueue
   readonly producerIds: ProducerIds
   readonly doubtfulLeaders: DoubtfulLeaders
   readonly largeBatches: LargeBatches
@@ -184,7 +187,7 @@ export interface Limits {
 export type RequestConnection = Pick<ServerConnection, "state" | "onClosed" | "identity"> &
   Partial<Pick<ServerConnection, "listenerName" | "mute">>
 
-export interface RequestContext {
+export interface RequestContext<A extends Api = Api> {
   readonly api: Api
   /** The sender. For a forwarded request: the client, not the broker. */
   readonly identity: Identity
@@ -196,10 +199,17 @@ export interface RequestContext {
   /** The listener of the request. It determines the addresses in the response. */
   readonly listenerName: string
   /** The memory of the request. It is released after the response, unless the handler calls `keepFrame`. */
-  readonly frame: InboundFrame
+  readonly frame: Omit<InboundFrame, "answer">
   /** The handler releases the memory itself. */
   keepFrame(): void
-  /** Runs when the kernel has the response, or when it will not be sent. */
+  /**
+   * Ends a request whose handler returns `respondsLater` or `acceptedForLater`, also before it has returned. The
+   * connection's next request may start during this call, so code that is changing a partition must `defer` it.
+   */
+  respond(response: ResponseOrEnd<A>): void
+  /** Like `respond`, after an unexpected exception. */
+  fail(error: unknown): void
+  /** Runs when the kernel has the response, or when it will not be sent. At most one call. */
   onSent(run: () => void): void
   readonly nowMs: number
   /** Monotonic time. */
@@ -215,15 +225,27 @@ export interface RequestContext {
 /** "none": no response (acks=0). "close": closes the connection. */
 export type ResponseOrEnd<A extends Api> = ResponseInputOf<A> | "none" | "close"
 
-export type Handled<A extends Api> =
-  | ResponseOrEnd<A>
-  | Promise<ResponseOrEnd<A>>
-  /** The connection's next request can start, and the response follows. */
-  | { readonly accepted: true; readonly reply: Promise<ResponseOrEnd<A>> }
+export type Handled<A extends Api> = ResponseOrEnd<A> | Promise<ResponseOrEnd<A>> | Accepted<A> | Later
+
+/** The connection's next request can start, and the response follows. */
+interface Accepted<A extends Api> {
+  readonly accepted: true
+  readonly reply: Promise<ResponseOrEnd<A>>
+}
+
+/** The handler calls `respond` or `fail` of its context, so a request that waits needs no promise. */
+export const respondsLater = { reply: "later" } as const
+/** The same, and the connection's next request can start. */
+export const acceptedForLater = { accepted: true, reply: "later" } as const
+export type Later = typeof respondsLater | typeof acceptedForLater
+
+/** Whether the handler has only announced its response. */
+export const isAnnounced = <A extends Api>(handled: Handled<A>): handled is Accepted<A> | Later =>
+  (handled as Partial<Later>).reply !== undefined
 
 export interface ApiHandler<A extends Api = Api, S extends NodeServices = Services> {
   readonly api: A
-  handle(services: S, request: RequestOf<A>, context: RequestContext): Handled<A>
+  handle(services: S, request: RequestOf<A>, context: RequestContext<A>): Handled<A>
 }
 
 export const handler = <A extends Api>(api: A, handle: ApiHandler<A>["handle"]): ApiHandler =>
@@ -248,3 +270,15 @@ export const controllerHandler = <A extends Api>(
 export function endpointFor(image: MetadataImage, brokerId: BrokerId, listenerName: string): Endpoint | undefined {
   return image.brokers.get(brokerId)?.endPoints.find(({ name }) => name === listenerName)
 }
+
+/** The addresses of new leaders, for a response (KIP-951). */
+export const leaderEndpoints = (
+  image: MetadataImage,
+  leaderIds: Iterable<BrokerId>,
+  listenerName: string,
+): { nodeId: BrokerId; host: string; port: number; rack: string | null }[] =>
+  [...new Set(leaderIds)].flatMap((nodeId) => {
+    const endpoint = endpointFor(image, nodeId, listenerName)
+    if (endpoint === undefined) return []
+    return [{ nodeId, host: endpoint.host, port: endpoint.port, rack: image.brokers.get(nodeId)!.rack }]
+  })

@@ -95,6 +95,16 @@ export type AppendResult =
     }
   | { readonly ok: false; readonly error: number; readonly message: string }
 
+/** Releases the buffer of an append that is not possible, and returns its result. */
+export function refusedAppend(
+  { release }: Pick<AppendOptions, "release">,
+  error: number,
+  message: string,
+): AppendResult {
+  release?.()
+  return { ok: false, error, message }
+}
+
 export interface ReadOptions {
   readonly maxBytes: number
   /** Exclusive. Batches that reach this offset are not included. Default: the log's end. */

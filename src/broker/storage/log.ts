@@ -31,14 +31,15 @@ import { bufferOverheadBytes, HotBuffer } from "./hot-cache.js"
 import { LogCompaction } from "./compaction/log-compaction.js"
 import type { EpochEndOffset, EpochEntry, LeaderEpochCache } from "./leader-epoch-cache.js"
 import { LogCommon } from "./log-common.js"
-import type {
-  AppendOptions,
-  AppendResult,
-  LogHome,
-  LogListener,
-  LogState,
-  ReadOptions,
-  ReadResult,
+import {
+  type AppendOptions,
+  type AppendResult,
+  type LogHome,
+  type LogListener,
+  type LogState,
+  type ReadOptions,
+  type ReadResult,
+  refusedAppend,
 } from "./log-contract.js"
 import { LogMemory } from "./log-memory.js"
 import { emptyRead, joinReads, LogReader, movedToRemote, storageError } from "./log-reader.js"
@@ -302,20 +303,18 @@ export class Log {
    */
   append(bytes: Buffer, options: AppendOptions): AppendResult {
     const { origin, release } = options
-    const refuse = (error: number, message: string): AppendResult => {
-      release?.()
-      return { ok: false, error, message }
-    }
-    if (this.#common.offlineReason !== undefined) return refuse(Errors.KAFKA_STORAGE_ERROR, this.#common.offlineReason)
+    if (this.#common.offlineReason !== undefined)
+      return refusedAppend(options, Errors.KAFKA_STORAGE_ERROR, this.#common.offlineReason)
     if (this.#common.closing || this.#common.appendsHeld > 0)
-      return refuse(Errors.KAFKA_STORAGE_ERROR, `${this.#common.name} does not accept appends now`)
+      return refusedAppend(options, Errors.KAFKA_STORAGE_ERROR, `${this.#common.name} does not accept appends now`)
     const { space } = this.#common.home
     const rank = rankOfAppend(this.topic, bytes, origin === "replication" && !options.canWait)
-    if (!space.takes(rank)) return refuse(Errors.KAFKA_STORAGE_ERROR, space.reason)
+    if (!space.takes(rank)) return refusedAppend(options, Errors.KAFKA_STORAGE_ERROR, space.reason)
     if (bytes.length > this.#common.config.segmentBytes) {
       if (batchBytes(bytes) < bytes.length) return this.#appendOneByOne(bytes, options)
       if (origin !== "replication")
-        return refuse(
+        return refusedAppend(
+          options,
           Errors.RECORD_LIST_TOO_LARGE,
           `${bytes.length} bytes do not fit into a segment of ${this.#common.config.segmentBytes}`,
         )
@@ -329,7 +328,8 @@ export class Log {
         setBatchBaseOffset(bytes, at, nextOffset)
         setBatchLeaderEpoch(bytes, at, options.leaderEpoch)
       } else if (batchBaseOffset(bytes, at) < nextOffset)
-        return refuse(
+        return refusedAppend(
+          options,
           Errors.OFFSET_OUT_OF_RANGE,
           `${this.#common.name} ends at ${nextOffset}, a replicated batch starts at ${batchBaseOffset(bytes, at)}`,
         )
@@ -346,7 +346,7 @@ export class Log {
       )
       const check = this.#common.producers.check(bytes)
       if (check.kind !== "append") this.#common.producers.heard(batchProducerId(bytes), this.#monotonicMs())
-      if (check.kind === "error") return refuse(check.error, check.message)
+      if (check.kind === "error") return refusedAppend(options, check.error, check.message)
       if (check.kind === "duplicate") {
         release?.()
         return {
@@ -491,7 +491,7 @@ export class Log {
     const limit = Math.min(options.maxOffset ?? this.#common.logEndOffset, this.#common.logEndOffset)
     const minOne = options.minOneMessage ?? true
     if (offset >= limit || (options.maxBytes === 0 && !minOne)) return emptyRead(offset)
-    const { segmentOffset, truncations } = this.#common
+    const { segmentOffset } = this.#common
     // The offset may be in a gap between the files and the memory.
     const from = offset < segmentOffset ? offset : Math.max(offset, this.#memory.startOffset ?? 0)
     if (from >= limit) return emptyRead(offset)
@@ -499,10 +499,15 @@ export class Log {
     if (inMemory !== undefined) return inMemory
     const inFile = this.#reader.read(offset, Math.min(limit, segmentOffset), options.maxBytes, minOne)
     if (limit <= segmentOffset || !(inFile instanceof Promise)) return inFile
-    // The backlog follows in the same response, as if the file had it.
+    return this.#withBacklog(inFile, limit, options.maxBytes)
+  }
+
+  /** The backlog follows in the same response, as if the file had it. */
+  #withBacklog(inFile: Promise<ReadResult>, limit: number, maxBytes: number): Promise<ReadResult> {
+    const { segmentOffset, truncations } = this.#common
     return inFile.then((first) =>
       first.ok && first.nextOffset === segmentOffset && this.#common.truncations === truncations
-        ? joinReads(first, this.#memory.read(segmentOffset, limit, options.maxBytes - first.bytes, false))
+        ? joinReads(first, this.#memory.read(segmentOffset, limit, maxBytes - first.bytes, false))
         : first,
     )
   }

@@ -37,8 +37,8 @@ export class Bag<T> {
   }
 
   /** Calls `visit` for every current member. A visit may remove its own member and add new ones. */
-  each(visit: (value: T) => void): void {
-    for (let slot = this.#entries.length - 1; slot >= 0; slot--) visit(this.#entries[slot]!.value)
+  each<A = undefined>(visit: (value: T, argument: A) => void, argument?: A): void {
+    for (let slot = this.#entries.length - 1; slot >= 0; slot--) visit(this.#entries[slot]!.value, argument as A)
   }
 
   clear(): void {

@@ -25,12 +25,6 @@ export type TimestampMs = Brand<number, "TimestampMs">
  */
 export type Uuid = Brand<string, "Uuid">
 
-/**
- * The characters of a uuid's text. Reader and Writer convert with a table, which takes half the time of Buffer's
- * conversion. Topic ids are in every message.
- */
-export const base64UrlLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
-
 export const zeroUuid: Uuid = "AAAAAAAAAAAAAAAAAAAAAA"
 
 /** Producer ids that the controller assigns to a broker at once. */

@@ -4,7 +4,7 @@
  * Every read checks the remaining length before it reads or allocates memory. Numbers are big-endian, varints are those
  * of Protocol Buffers. Errors are `MalformedError` and contain the position.
  */
-import { base64UrlLetters, zeroUuid, type Uuid } from "./ids.js"
+import { zeroUuid, type Uuid } from "./ids.js"
 
 export class MalformedError extends Error {
   override name = "MalformedError"
@@ -12,22 +12,23 @@ export class MalformedError extends Error {
 
 const two32 = 4294967296
 
-const letters = Uint8Array.from(Buffer.from(base64UrlLetters))
+export const int32At = (b: Uint8Array, at: number): number =>
+  (b[at]! << 24) | (b[at + 1]! << 16) | (b[at + 2]! << 8) | b[at + 3]!
 
-/** Like `toString("base64url")`. */
-function uuidText(bytes: Uint8Array, at: number): Uuid {
-  const three = (index: number) => (bytes[index]! << 16) | (bytes[index + 1]! << 8) | bytes[index + 2]!
-  const [a, b, c, d, e, f] = [three(at), three(at + 3), three(at + 6), three(at + 9), three(at + 12), bytes[at + 15]!]
-  // biome-ignore format: one row for each three bytes
-  return String.fromCharCode(
-    letters[a >> 18]!, letters[(a >> 12) & 63]!, letters[(a >> 6) & 63]!, letters[a & 63]!,
-    letters[b >> 18]!, letters[(b >> 12) & 63]!, letters[(b >> 6) & 63]!, letters[b & 63]!,
-    letters[c >> 18]!, letters[(c >> 12) & 63]!, letters[(c >> 6) & 63]!, letters[c & 63]!,
-    letters[d >> 18]!, letters[(d >> 12) & 63]!, letters[(d >> 6) & 63]!, letters[d & 63]!,
-    letters[e >> 18]!, letters[(e >> 12) & 63]!, letters[(e >> 6) & 63]!, letters[e & 63]!,
-    letters[f >> 2]!, letters[(f & 3) << 4]!,
-  )
+/**
+ * The signed 64-bit number at `at`. Exact up to 2^53, rounded above. A small one is computed without floating point,
+ * because otherwise each object that stores it needs a second allocation for it.
+ */
+export function int64At(bytes: Uint8Array, at: number): number {
+  const high = int32At(bytes, at)
+  const low = int32At(bytes, at + 4)
+  return high === low >> 31 ? low : high * two32 + (low >>> 0)
 }
+
+const uuidBytes = 16
+/** By their last byte. A string that is used again keeps its hash for lookups. */
+const recentUuids = new Array<Uuid>(256).fill(zeroUuid)
+const recentUuidBytes = new Uint8Array(recentUuids.length * uuidBytes)
 
 /**
  * Default limit for the total number of array elements in a message. An element can be two bytes in a message and needs
@@ -95,9 +96,7 @@ export class Reader {
   }
 
   int32(): number {
-    const at = this.take(4)
-    const b = this.bytes
-    return (b[at]! << 24) | (b[at + 1]! << 16) | (b[at + 2]! << 8) | b[at + 3]!
+    return int32At(this.bytes, this.take(4))
   }
 
   uint32(): number {
@@ -106,8 +105,7 @@ export class Reader {
 
   /** Exact up to 2^53, rounded above. */
   int64(): number {
-    const high = this.int32()
-    return high * two32 + (this.int32() >>> 0)
+    return int64At(this.bytes, this.take(8))
   }
 
   float64(): number {
@@ -115,10 +113,15 @@ export class Reader {
   }
 
   uuid(): Uuid {
-    const at = this.take(16)
-    const b = this.bytes
-    for (let i = at; i < at + 16; i++) if (b[i] !== 0) return uuidText(b, at)
-    return zeroUuid
+    const { bytes } = this
+    const at = this.take(uuidBytes)
+    const slot = bytes[at + uuidBytes - 1]!
+    const recentAt = slot * uuidBytes
+    let same = 0
+    while (same < uuidBytes && recentUuidBytes[recentAt + same] === bytes[at + same]) same++
+    if (same === uuidBytes) return recentUuids[slot]!
+    for (; same < uuidBytes; same++) recentUuidBytes[recentAt + same] = bytes[at + same]!
+    return (recentUuids[slot] = bytes.toString("base64url", at, at + uuidBytes))
   }
 
   /** An unsigned varint with at most 32 bits. */

@@ -4,11 +4,13 @@
  * It is the counterpart of `Reader`. `finish` returns the parts of the message without copying attached bytes, such as
  * the records of a response. Only `finishBuffer` copies them into one buffer.
  */
-import { base64UrlLetters, type Uuid } from "./ids.js"
+import { invariant } from "./assert.js"
+import type { Uuid } from "./ids.js"
 
 const two32 = 4294967296
 const int64Max = 2 ** 63
 
+const base64UrlLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 const sextets = new Int8Array(128).fill(-1)
 for (const [value, letter] of Buffer.from(base64UrlLetters).entries()) sextets[letter] = value
 
@@ -41,6 +43,13 @@ export function varintBytes(value: number): number {
   return count
 }
 
+export function setInt32At(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value >> 24
+  bytes[at + 1] = value >> 16
+  bytes[at + 2] = value >> 8
+  bytes[at + 3] = value
+}
+
 /** The type of an attachment: bytes, or any object with a length that the receiver of `finish` can send. */
 export type Attachment = { readonly length: number }
 
@@ -48,7 +57,7 @@ export class Writer<A extends Attachment = never> {
   #bytes: Buffer
   #start = 0
   #position = 0
-  readonly #done: (Buffer | A)[] = []
+  #done: (Buffer | A)[] = []
   #doneBytes = 0
 
   constructor(initialBytes = 256) {
@@ -95,16 +104,15 @@ export class Writer<A extends Attachment = never> {
 
   int32(value: number): void {
     const at = this.#room(4)
-    const b = this.#bytes
-    b[at] = value >> 24
-    b[at + 1] = value >> 16
-    b[at + 2] = value >> 8
-    b[at + 3] = value
+    setInt32At(this.#bytes, at, value)
   }
 
   /** Values outside the range of 64 bits, such as a rounded 2^63 - 1, become its nearest end. */
   int64(value: number): void {
-    if (value >= int64Max) {
+    if ((value | 0) === value) {
+      this.int32(value >> 31)
+      this.int32(value)
+    } else if (value >= int64Max) {
       this.int32(0x7fffffff)
       this.int32(-1)
     } else if (value <= -int64Max) {
@@ -128,13 +136,17 @@ export class Writer<A extends Attachment = never> {
     const bytes = this.#bytes
     let seen = value.length === 22 ? 0 : -1
     for (let i = 0; i < 20; i += 4) {
-      const [a, b, c, d] = [sextet(value, i), sextet(value, i + 1), sextet(value, i + 2), sextet(value, i + 3)]
+      const a = sextet(value, i)
+      const b = sextet(value, i + 1)
+      const c = sextet(value, i + 2)
+      const d = sextet(value, i + 3)
       seen |= a | b | c | d
       bytes[at++] = (a << 2) | (b >> 4)
       bytes[at++] = (b << 4) | (c >> 2)
       bytes[at++] = (c << 6) | d
     }
-    const [a, b] = [sextet(value, 20), sextet(value, 21)]
+    const a = sextet(value, 20)
+    const b = sextet(value, 21)
     bytes[at] = (a << 2) | (b >> 4)
     if ((seen | a | b) < 0) throw new RangeError(`"${value}" is not a uuid`)
   }
@@ -219,19 +231,49 @@ export class Writer<A extends Attachment = never> {
     this.#start = this.#position
   }
 
-  /** Sets four bytes that were written before the first attachment. */
-  patchInt32(position: number, value: number): void {
-    if (this.#done.length === 0) this.#bytes.writeInt32BE(value, this.#start + position)
-    else (this.#done[0] as Buffer).writeInt32BE(value, position)
+  /** Writes what `write` writes, with its number of bytes as an unsigned varint before it. It must attach nothing. */
+  sized<Value>(write: (writer: this, value: Value) => void, value: Value): void {
+    this.int8(0)
+    const doneBytes = this.#doneBytes
+    const from = this.#position - this.#start
+    write(this, value)
+    invariant(this.#doneBytes === doneBytes, "a value with a size before it has no attachments")
+    const size = this.#position - this.#start - from
+    if (size <= 0x7f) {
+      this.#bytes[this.#start + from - 1] = size
+      return
+    }
+    const content = Buffer.from(this.#bytes.subarray(this.#start + from, this.#position))
+    this.#position -= size + 1
+    this.uvarint(size)
+    this.raw(content)
   }
 
-  /** Returns the parts of the message in order. The writer must not be used afterwards. */
+  /** Sets four bytes that were written before the first attachment. */
+  patchInt32(position: number, value: number): void {
+    if (this.#done.length === 0) setInt32At(this.#bytes, this.#start + position, value)
+    else setInt32At(this.#done[0] as Buffer, position, value)
+  }
+
+  /**
+   * Begins another message in the rest of the memory, and leaves the parts of earlier ones as they are. Returns false
+   * if the memory has grown beyond `bytesMax`, or if fewer than `freeBytesMin` are left.
+   */
+  beginNext(freeBytesMin: number, bytesMax: number): boolean {
+    this.#start = this.#position
+    return this.#bytes.length <= bytesMax && this.#bytes.length - this.#position >= freeBytesMin
+  }
+
+  /** Returns the parts of the message in order. Only `beginNext` may follow. */
   finish(): (Buffer | A)[] {
     // An array that grows by `push` reserves 17 elements.
     if (this.#done.length === 0 && this.#position > this.#start)
       return [this.#bytes.subarray(this.#start, this.#position)]
     this.#endChunk()
-    return this.#done
+    const parts = this.#done
+    this.#done = []
+    this.#doneBytes = 0
+    return parts
   }
 
   /** Returns the message as one buffer. This copies attachments. */

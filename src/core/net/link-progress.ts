@@ -30,7 +30,8 @@ export class LinkProgress {
   /** See `uploadFactorMax`. */
   uploadFactor = 1
   nextUploadFactor = 1
-  #hasUpload = false
+  /** At the last measurement. */
+  hasUpload = false
   #uploadedMs = 0
   /** At the last measurement. Undefined: there was no upload. */
   #deliveredBytes: number | undefined
@@ -46,7 +47,7 @@ export class LinkProgress {
     const before = this.#deliveredBytes
     const measured = this.undeliveredBytes()
     const undelivered = measured ?? 0
-    this.#hasUpload = measured !== undefined
+    this.hasUpload = measured !== undefined
     this.#deliveredBytes = undelivered === 0 ? undefined : this.sentBytes - undelivered
     if (before !== undefined && undelivered > 0 && before !== this.#deliveredBytes)
       this.#uploadedMs = this.env.clock.monotonicMs()
@@ -55,23 +56,51 @@ export class LinkProgress {
 
   /** Calls `late` when the time of a request that is sent now is over. It starts again after a throttle time. */
   deadline(timeoutMs: number, countsProgress: boolean, late: (limitMs: number) => void): Timer {
-    const { clock, timers } = this.env
-    const sentMs = clock.monotonicMs()
-    this.sentMs = sentMs
-    const stepMs = countsProgress ? timeoutMs / measurementsPerLimit : timeoutMs
-    const check = (): void => {
-      const progressMs = countsProgress ? Math.min(this.measure(), sentMs + transferMsMax) : sentMs
-      const isUpload = countsProgress && this.#hasUpload
-      const limitMs = isUpload ? timeoutMs * this.uploadFactor : timeoutMs
-      const leftMs = Math.max(sentMs, progressMs, this.quietUntilMs) + limitMs - clock.monotonicMs()
-      if (leftMs >= 1) timer = afterInput(timers, Math.min(leftMs, stepMs), check)
-      else {
-        if (isUpload) this.nextUploadFactor = Math.min(uploadFactorMax, 2 * this.uploadFactor)
-        late(limitMs)
-      }
+    this.sentMs = this.env.clock.monotonicMs()
+    return new Deadline(this, this.env, timeoutMs, countsProgress, late)
+  }
+}
+
+class Deadline implements Timer {
+  readonly #sentMs: number
+  /** Undefined: it was cancelled. */
+  #timer: Timer | undefined
+
+  constructor(
+    private readonly link: LinkProgress,
+    private readonly env: Env,
+    private readonly timeoutMs: number,
+    private readonly countsProgress: boolean,
+    private readonly late: (limitMs: number) => void,
+  ) {
+    this.#sentMs = link.sentMs
+    this.#checkAfter(timeoutMs)
+  }
+
+  cancel(): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+  }
+
+  #checkAfter(leftMs: number): void {
+    const stepMs = this.countsProgress ? this.timeoutMs / measurementsPerLimit : this.timeoutMs
+    // As in `afterInput`, received data is read first.
+    this.#timer = this.env.timers.after(Math.min(leftMs, stepMs), () => this.env.timers.soon(() => this.#check()))
+  }
+
+  #check(): void {
+    if (this.#timer === undefined) return
+    const { link, timeoutMs, countsProgress } = this
+    const sentMs = this.#sentMs
+    const progressMs = countsProgress ? Math.min(link.measure(), sentMs + transferMsMax) : sentMs
+    const isUpload = countsProgress && link.hasUpload
+    const limitMs = isUpload ? timeoutMs * link.uploadFactor : timeoutMs
+    const leftMs = Math.max(sentMs, progressMs, link.quietUntilMs) + limitMs - this.env.clock.monotonicMs()
+    if (leftMs >= 1) this.#checkAfter(leftMs)
+    else {
+      if (isUpload) link.nextUploadFactor = Math.min(uploadFactorMax, 2 * link.uploadFactor)
+      this.late(limitMs)
     }
-    let timer = afterInput(timers, stepMs, check)
-    return { cancel: () => timer.cancel() }
   }
 }
 

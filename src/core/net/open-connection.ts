@@ -58,18 +58,18 @@ export interface ConnectionOptions {
 
 type Versions = ReadonlyMap<number, { readonly min: number; readonly max: number }>
 
+/** A request until its response has arrived. */
 interface Waiting {
+  readonly api: Api
+  readonly version: number
   readonly correlationId: number
   readonly countsProgress: boolean
   /** The bytes of all earlier requests. */
   readonly sentBefore: number
-  take(frame: PeerFrame): void
-  fail(error: PeerError): void
-}
-
-interface PeerFrame {
-  readonly bytes: Buffer
-  release(): void
+  readonly timer: Timer
+  readonly watched: WatchedRequest | undefined
+  readonly resolve: (answer: PeerAnswer<never>) => void
+  readonly reject: (error: PeerError) => void
 }
 
 export class OpenConnection implements Receiver, FrameConsumer {
@@ -246,9 +246,10 @@ export class OpenConnection implements Receiver, FrameConsumer {
 
   request<A extends Api>(api: A, request: PeerRequest<A>, timeoutMs: number): Promise<PeerAnswer<A>> {
     const watched = this.options.watcher?.created(this.name, api)
-    return new Promise((resolve, reject) =>
-      this.#whenHeard(() => this.#ask(api, request, timeoutMs, resolve, reject, watched), reject, timeoutMs),
-    )
+    return new Promise((resolve, reject) => {
+      if (this.#maySend(timeoutMs)) this.#ask(api, request, timeoutMs, resolve, reject, watched)
+      else this.#hold(() => this.#ask(api, request, timeoutMs, resolve, reject, watched), reject, timeoutMs)
+    })
   }
 
   #ask<A extends Api>(
@@ -268,34 +269,26 @@ export class OpenConnection implements Receiver, FrameConsumer {
       const what = this.#reader.isPartial ? "did not complete its response to" : "did not respond to"
       this.end("timed out", `${what} ${api.name} within ${Math.round(limitMs)} ms`)
     })
-    this.#waiting.push({
-      correlationId,
-      countsProgress,
-      sentBefore: this.progress.sentBytes,
-      take: ({ bytes, release }) => {
-        timer.cancel()
-        const reader = responseBody(bytes, api, version)
-        const isRefusedVersion =
-          api.key === apiVersions.key && bytes[4] === 0 && bytes[5] === Errors.UNSUPPORTED_VERSION
-        // KIP-511: such a response has version 0.
-        const response = api.response.decode(reader, isRefusedVersion ? 0 : version) as PeerAnswer<A>["response"]
-        this.#isProven ||= api.key !== apiVersions.key
-        this.#keepQuiet(api, version, response)
-        watched?.answered(bytes.length)
-        resolve({ response, version, release })
-      },
-      fail: (error) => {
-        timer.cancel()
-        watched?.failed(error)
-        reject(error)
-      },
-    })
+    const sentBefore = this.progress.sentBytes
+    this.#waiting.push({ api, version, correlationId, countsProgress, sentBefore, timer, watched, resolve, reject })
     this.#send(frame)
   }
 
-  #keepQuiet(api: Api, version: number, response: object): void {
-    const throttleTimeMs = "throttleTimeMs" in response ? Number(response.throttleTimeMs) : 0
-    if (throttleTimeMs <= 0 || !waitsAfterAnswer(api, version)) return
+  #take({ api, version, timer, watched, resolve }: Waiting, bytes: Buffer, release: () => void): void {
+    timer.cancel()
+    const reader = responseBody(bytes, api, version)
+    const isRefusedVersion = api.key === apiVersions.key && bytes[4] === 0 && bytes[5] === Errors.UNSUPPORTED_VERSION
+    // KIP-511: such a response has version 0.
+    const response = api.response.decode(reader, isRefusedVersion ? 0 : version)
+    this.#isProven ||= api.key !== apiVersions.key
+    const { throttleTimeMs } = response as { readonly throttleTimeMs?: number }
+    if (throttleTimeMs !== undefined && throttleTimeMs > 0 && waitsAfterAnswer(api, version))
+      this.#keepQuiet(throttleTimeMs)
+    watched?.answered(bytes.length)
+    resolve({ response: response as never, version, release })
+  }
+
+  #keepQuiet(throttleTimeMs: number): void {
     const { clock, timers } = this.options.env
     const isQuiet = this.progress.quietUntilMs > clock.monotonicMs()
     this.progress.quietUntilMs = Math.max(this.progress.quietUntilMs, clock.monotonicMs() + throttleTimeMs)
@@ -313,14 +306,19 @@ export class OpenConnection implements Receiver, FrameConsumer {
     for (const send of this.#held.splice(0)) send()
   }
 
-  /** Sends now, or when the throttle time of the peer and a login are over. */
-  #whenHeard(send: () => void, failed: (error: PeerError) => void, timeoutMs: number): void {
+  /** False: a request must wait until the throttle time of the peer and a login are over. */
+  #maySend(timeoutMs: number): boolean {
     const isHeard =
       this.progress.quietUntilMs === 0 || this.progress.quietUntilMs <= this.options.env.clock.monotonicMs()
-    if (this.isClosed || (isHeard && this.#held.length === 0 && !this.#maybeRenew(timeoutMs))) {
-      send()
-      return
-    }
+    return this.isClosed || (isHeard && this.#held.length === 0 && !this.#maybeRenew(timeoutMs))
+  }
+
+  #whenHeard(send: () => void, failed: (error: PeerError) => void, timeoutMs: number): void {
+    if (this.#maySend(timeoutMs)) send()
+    else this.#hold(send, failed, timeoutMs)
+  }
+
+  #hold(send: () => void, failed: (error: PeerError) => void, timeoutMs: number): void {
     if (this.#held.length >= peerRequestsMax)
       throw unsent(new PeerError("timed out", `${peerRequestsMax} requests to ${this.name} are waiting`))
     this.options.watcher?.held(this.name, this.#held.length + 1)
@@ -437,7 +435,7 @@ export class OpenConnection implements Receiver, FrameConsumer {
     this.#quietTimer?.cancel()
     this.#failHandshake?.(error())
     this.#sendHeld()
-    for (const { fail } of this.#waiting.splice(0)) fail(error())
+    for (const waiting of this.#waiting.splice(0)) fail(waiting, error())
     this.#postsEnded?.()
   }
 
@@ -476,22 +474,24 @@ export class OpenConnection implements Receiver, FrameConsumer {
   }
 
   frame(memory: Buffer, frame: Buffer, pooled: boolean): void {
-    const release = () => {
-      if (pooled) this.options.pool.give(memory)
-    }
+    const release = pooled ? givingBack(this.options.pool, memory) : nothing
     const waiting = this.#waiting.shift()
     const correlationId = frame.readInt32BE(0)
     if (waiting === undefined || waiting.correlationId !== correlationId) {
       release()
-      waiting?.fail(new PeerError("malformed", `${this.name} responded to request ${correlationId} in the wrong order`))
+      if (waiting !== undefined)
+        fail(
+          waiting,
+          new PeerError("malformed", `${this.name} responded to request ${correlationId} in the wrong order`),
+        )
       this.end("malformed", "sent a response without a request")
       return
     }
     try {
-      waiting.take({ bytes: frame, release: once(release) })
+      this.#take(waiting, frame, release)
     } catch (error) {
       release()
-      waiting.fail(new PeerError("malformed", `${this.name} sent an invalid response: ${(error as Error).message}`))
+      fail(waiting, new PeerError("malformed", `${this.name} sent an invalid response: ${(error as Error).message}`))
       if (error instanceof MalformedError) this.end("malformed", "sent an invalid response")
       else this.failed(error)
     }
@@ -526,12 +526,19 @@ export function unsent(error: unknown): unknown {
   return error
 }
 
-/** Memory must be released only once. Otherwise another response would be written into memory that is still read. */
-function once(run: () => void): () => void {
-  let done = false
+function fail({ timer, watched, reject }: Waiting, error: PeerError): void {
+  timer.cancel()
+  watched?.failed(error)
+  reject(error)
+}
+
+const nothing = (): void => {}
+
+/** Only its first call counts. Otherwise another response would be written into memory that is still read. */
+function givingBack(pool: FramePool, memory: Buffer): () => void {
+  let isGiven = false
   return () => {
-    if (done) return
-    done = true
-    run()
+    if (!isGiven) pool.give(memory)
+    isGiven = true
   }
 }

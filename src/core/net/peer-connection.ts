@@ -30,12 +30,14 @@ export class PeerConnection implements Peer {
     private readonly options: ConnectionOptions,
   ) {}
 
-  async request<A extends Api>(
+  request<A extends Api>(
     api: A,
     request: PeerRequest<A>,
     { timeoutMs }: { readonly timeoutMs: number },
   ): Promise<PeerAnswer<A>> {
-    return this.#inTime(timeoutMs, (open, leftMs) => open.request(api, request, leftMs))
+    const ready = this.#ready()
+    if (ready !== undefined) return ready.request(api, request, timeoutMs)
+    return this.#whenOpen(timeoutMs, (open, leftMs) => open.request(api, request, leftMs))
   }
 
   /**
@@ -57,11 +59,18 @@ export class PeerConnection implements Peer {
     return this.#inTime(timeoutMs, async () => {})
   }
 
-  async #inTime<T>(timeoutMs: number, send: (open: OpenConnection, leftMs: number) => Promise<T>): Promise<T> {
+  /** The connection, if a request can be sent on it now. Then no further promise or timer is needed. */
+  #ready(): OpenConnection | undefined {
     if (this.idleMs >= connectionIdleMsMax) this.#open!.close()
-    // The usual case: the connection is open, and no promise or timer is needed.
-    if (this.#queued === undefined && !this.#isClosed && this.#open?.isClosed === false)
-      return send(this.#open, timeoutMs)
+    return this.#queued === undefined && !this.#isClosed && this.#open?.isClosed === false ? this.#open : undefined
+  }
+
+  async #inTime<T>(timeoutMs: number, send: (open: OpenConnection, leftMs: number) => Promise<T>): Promise<T> {
+    const ready = this.#ready()
+    return ready === undefined ? this.#whenOpen(timeoutMs, send) : send(ready, timeoutMs)
+  }
+
+  async #whenOpen<T>(timeoutMs: number, send: (open: OpenConnection, leftMs: number) => Promise<T>): Promise<T> {
     const { clock } = this.options.env
     const deadlineMs = clock.monotonicMs() + timeoutMs
     const before = this.#queued

@@ -22,7 +22,8 @@ export type Reply =
   | "close"
 
 export interface HandledRequest {
-  readonly reply: Reply | Promise<Reply>
+  /** "later": the handler calls `answer` of the frame, after it has returned. */
+  readonly reply: Reply | "later" | Promise<Reply | "later">
   /**
    * True: the next request of the connection may start, because only the response is missing. Otherwise it starts after
    * the response, as in Kafka.
@@ -43,6 +44,8 @@ export interface InboundFrame {
    * that waits for a long time should call it before its response. Without the call, the memory is only not reused.
    */
   release(): void
+  /** Gives the reply that was announced as "later". The connection's next request may start during this call. */
+  answer(reply: Reply): void
 }
 
 export interface ConnectionLimits {
@@ -67,7 +70,7 @@ class Request implements InboundFrame {
   #isReleased = false
 
   constructor(
-    private readonly released: (request: Request) => void,
+    private readonly owner: RequestOwner,
     readonly memory: Buffer,
     readonly bytes: Buffer,
     readonly isReusable: boolean,
@@ -76,8 +79,17 @@ class Request implements InboundFrame {
   release(): void {
     if (this.#isReleased) return
     this.#isReleased = true
-    this.released(this)
+    this.owner.released(this)
   }
+
+  answer(reply: Reply): void {
+    this.owner.answered(this, reply)
+  }
+}
+
+interface RequestOwner {
+  released(request: Request): void
+  answered(request: Request, reply: Reply): void
 }
 
 export class ServerConnection implements Receiver, FrameConsumer {
@@ -106,7 +118,8 @@ export class ServerConnection implements Receiver, FrameConsumer {
    * wait for a long time and so stop all others.
    */
   #waitingBytes = 0
-  #busy = false
+  /** The request whose reply the next one waits for. */
+  #blocking: Request | undefined
   #muted: { readonly untilMs: number; readonly timer: Timer } | undefined
   #paused = false
   #isClosed = false
@@ -258,7 +271,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
     this.#arriving = undefined
     this.clientId ??= clientIdIn(frame)
     this.#waitingBytes += frame.length
-    this.#frames.push(new Request(this.#released, memory, frame, pooled))
+    this.#frames.push(new Request(this.#owner, memory, frame, pooled))
     try {
       this.identify?.(this)
       this.#advance()
@@ -307,7 +320,7 @@ export class ServerConnection implements Receiver, FrameConsumer {
 
   /** Starts waiting requests in order, as far as the requests before them allow it. */
   #advance(): void {
-    while (!this.#busy && this.#muted === undefined && !this.#isClosed && this.#frames.length > 0) {
+    while (this.#blocking === undefined && this.#muted === undefined && !this.#isClosed && this.#frames.length > 0) {
       const slot = this.#frames.shift()!
       const { length } = slot.bytes
       this.#waitingBytes -= length
@@ -315,28 +328,35 @@ export class ServerConnection implements Receiver, FrameConsumer {
       this.memory.take(length)
       slot.countedBytes = length
       this.#replies.push(slot)
-      const handled = this.handle(slot, this)
-      if (handled.reply instanceof Promise) {
-        const serial = handled.accepted !== true
-        if (serial) this.#busy = true
-        handled.reply.then((reply) => this.#answered(slot, reply, serial), this.#rejected)
+      const { reply, accepted } = this.handle(slot, this)
+      if (reply === "later" || reply instanceof Promise) {
+        if (accepted !== true) this.#blocking = slot
+        if (reply !== "later") this.#await(slot, reply)
       } else {
-        slot.reply = handled.reply
+        slot.reply = reply
         this.#flush()
       }
     }
   }
 
-  #answered(slot: Request, reply: Reply, serial: boolean): void {
+  #await(slot: Request, reply: Promise<Reply | "later">): void {
+    reply.then(
+      (ready) => ready === "later" || slot.answer(ready),
+      (error: unknown) => this.failed(error),
+    )
+  }
+
+  #answered(slot: Request, reply: Reply): void {
     try {
       slot.reply = reply
       if (this.#isClosed) {
         discard(reply)
         return
       }
-      if (serial) this.#busy = false
+      const wasBlocking = this.#blocking === slot
+      if (wasBlocking) this.#blocking = undefined
       this.#flush()
-      if (!serial) return
+      if (!wasBlocking || this.#frames.length === 0) return
       this.#advance()
       this.#regulate()
     } catch (error) {
@@ -344,11 +364,12 @@ export class ServerConnection implements Receiver, FrameConsumer {
     }
   }
 
-  readonly #rejected = (error: unknown): void => this.failed(error)
-
-  readonly #released = (request: Request): void => {
-    this.#uncount(request)
-    if (request.isReusable) this.pool.give(request.memory)
+  readonly #owner: RequestOwner = {
+    answered: (request, reply) => this.#answered(request, reply),
+    released: (request) => {
+      this.#uncount(request)
+      if (request.isReusable) this.pool.give(request.memory)
+    },
   }
 
   /** No longer counts the request, because it has its response or its bytes are no longer needed. */

@@ -10,6 +10,9 @@
  * and the number of records. If an entry contains several messages, its offset is that of the last one, because the
  * first offset is known only after decompression.
  */
+import { int32At as int32, int64At as int64 } from "../base/reader.js"
+import { setInt32At as setInt32 } from "../base/writer.js"
+
 export const batchHeaderBytes = 61
 /** Base offset and length, which `batchLength` does not include. */
 export const batchLogOverheadBytes = 12
@@ -33,8 +36,6 @@ export const magicEndBytes = 17
 export const oldEntryBytesMin = 26
 
 const two32 = 4294967296
-const int32 = (b: Uint8Array, at: number) => (b[at]! << 24) | (b[at + 1]! << 16) | (b[at + 2]! << 8) | b[at + 3]!
-const int64 = (b: Uint8Array, at: number) => int32(b, at) * two32 + (int32(b, at + 4) >>> 0)
 
 export const batchBaseOffset = (b: Uint8Array, at = 0): number => int64(b, at)
 /** Size of the whole batch in bytes, including the header. Not verified: it may be negative or larger than the data. */
@@ -73,12 +74,7 @@ export const isControlBatch = (b: Uint8Array, at = 0): boolean =>
 export const isTransactionalBatch = (b: Uint8Array, at = 0): boolean =>
   !isOldFormat(b, at) && (b[at + 22]! & attributeBits.transactional) !== 0
 
-export function setInt32(b: Uint8Array, at: number, value: number): void {
-  b[at] = value >> 24
-  b[at + 1] = value >> 16
-  b[at + 2] = value >> 8
-  b[at + 3] = value
-}
+export { setInt32 }
 
 export function setInt64(b: Uint8Array, at: number, value: number): void {
   const high = Math.floor(value / two32)

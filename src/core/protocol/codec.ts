@@ -10,8 +10,8 @@
 import { invariant } from "../base/assert.js"
 import { zeroUuid } from "../base/ids.js"
 import { MalformedError, type Reader } from "../base/reader.js"
-import { utf8Bytes, Writer } from "../base/writer.js"
-import { type Payload, isFileRegion, type FileRegion } from "../env/env.js"
+import { utf8Bytes, type Writer } from "../base/writer.js"
+import { type FileRegion, isFileRegion, type Payload } from "../env/env.js"
 import { emptyDefault, type Field, type Fields, type RecordsPayload } from "./field.js"
 import { includesVersion } from "./versions.js"
 
@@ -164,7 +164,7 @@ const writeCompactBytes = (writer: MessageWriter, value: Uint8Array): void => {
   writer.raw(value)
 }
 
-const isOneBuffer = (value: RecordsPayload): value is Buffer => Buffer.isBuffer(value)
+const isOneBuffer = (value: RecordsPayload): value is Buffer => !Array.isArray(value)
 
 function recordsBytes(value: RecordsPayload): number {
   if (isOneBuffer(value)) return value.length
@@ -173,9 +173,17 @@ function recordsBytes(value: RecordsPayload): number {
   return length
 }
 
+/** Up to this size, a copy takes less time than two more parts of the message. */
+export const copiedRecordsBytesMax = 2048
+
+function attachPart(writer: MessageWriter, part: Payload): void {
+  if (part.length <= copiedRecordsBytesMax && !isFileRegion(part)) writer.raw(part)
+  else writer.attach(part as Buffer | FileRegion)
+}
+
 function attachRecords(writer: MessageWriter, value: RecordsPayload): void {
-  if (isOneBuffer(value)) writer.attach(value)
-  else for (const part of value) writer.attach(part)
+  if (isOneBuffer(value)) attachPart(writer, value)
+  else for (const part of value) attachPart(writer, part)
 }
 const writeRecords = (writer: MessageWriter, value: RecordsPayload): void => {
   writer.int32(recordsBytes(value))
@@ -184,26 +192,6 @@ const writeRecords = (writer: MessageWriter, value: RecordsPayload): void => {
 const writeCompactRecords = (writer: MessageWriter, value: RecordsPayload): void => {
   writer.uvarint(recordsBytes(value) + 1)
   attachRecords(writer, value)
-}
-
-/**
- * The size of a tagged field is written before the field. So a field without a fixed size is first encoded separately.
- * Such fields are rare and small.
- */
-function writeTag<Value>(
-  writer: MessageWriter,
-  tag: number,
-  value: Value,
-  encode: (writer: MessageWriter, value: Value) => void,
-): void {
-  const own = new Writer<FileRegion>(64)
-  encode(own, value)
-  writer.uvarint(tag)
-  writer.uvarint(own.length)
-  for (const part of own.finish() as Payload[]) {
-    invariant(!isFileRegion(part), "records in a tagged field are not supported")
-    writer.raw(part)
-  }
 }
 
 /** Functions for the generated code. The frozen default arrays are only encoded, never returned. */
@@ -231,7 +219,6 @@ const runtime = {
   writeCompactBytes,
   writeRecords,
   writeCompactRecords,
-  writeTag,
   zeroUuid,
   noBytes: Buffer.alloc(0),
 }
@@ -411,7 +398,7 @@ class Generator {
           continue
         }
         const one = this.#define("writeField", "w, f", this.#write(field, name, "f"))
-        body.push(`if (t${i}) writeTag(w, ${field.tag}, f${i}, ${one})`)
+        body.push(`if (t${i}) { w.uvarint(${field.tag}); w.sized(${one}, f${i}) }`)
       }
     }
     const name = this.#define("encode", "w, v", body)

@@ -67,8 +67,7 @@ export function encodeRequest<Q extends Fields, S extends Fields>(
   clientId: string | null,
   request: InputOf<Q>,
 ): (Buffer | FileRegion)[] {
-  const writer = new Writer<FileRegion>()
-  writer.int32(0)
+  const writer = beginFrame()
   const header = { requestApiKey: api.key, requestApiVersion: version, correlationId, clientId }
   requestHeader.encode(writer, header, api.requestHeaderVersion(version))
   api.request.encode(writer, request, version)
@@ -85,14 +84,29 @@ export function encodeResponse<Q extends Fields, S extends Fields>(
   correlationId: number,
   response: InputOf<S>,
 ): (Buffer | FileRegion)[] {
-  const writer = new Writer<FileRegion>()
-  writer.int32(0)
+  const writer = beginFrame()
   responseHeader.encode(writer, { correlationId }, api.responseHeaderVersion(version))
   api.response.encode(writer, response, version)
   return finishFrame(writer)
 }
 
+/** Frames share memory of this size, so that a small one allocates none. A frame that waits keeps all of it. */
+const sharedBytes = 16 * 1024
+const freeBytesMin = 2048
+
+/** The writer of the last frame, if it has room for another one. */
+let idleWriter: Writer<FileRegion> | undefined
+
+function beginFrame(): Writer<FileRegion> {
+  const writer = idleWriter ?? new Writer<FileRegion>(sharedBytes)
+  idleWriter = undefined
+  writer.int32(0)
+  return writer
+}
+
 function finishFrame(writer: Writer<FileRegion>): (Buffer | FileRegion)[] {
   writer.patchInt32(0, writer.length - 4)
-  return writer.finish()
+  const parts = writer.finish()
+  if (writer.beginNext(freeBytesMin, sharedBytes)) idleWriter = writer
+  return parts
 }

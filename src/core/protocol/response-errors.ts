@@ -6,38 +6,20 @@ import { includesVersion } from "./versions.js"
 /** Calls `found` for each code except NONE. Fields with a default may be missing in the value. */
 export type ErrorFinder = (value: object, found: (errorCode: number) => void) => void
 
-type Struct = Readonly<Record<string, unknown>>
-
+/** It is generated like a codec, because a function that reads fields of many messages is slow for each of them. */
 export const errorFinder = (api: Api, version: number): ErrorFinder =>
-  finderOf(api.response.fields, version) ?? (() => {})
+  new Function("v", "found", statementsOf(api.response.fields, version)) as ErrorFinder
 
-/** Undefined: these fields have no error code. */
-function finderOf(fields: Fields, version: number): ErrorFinder | undefined {
-  const finders: ErrorFinder[] = []
+/** Source code that visits the struct `v`. Empty: these fields have no error code. */
+function statementsOf(fields: Fields, version: number): string {
+  let source = ""
   for (const [name, field] of Object.entries(fields)) {
     if (!includesVersion(field.versions, version)) continue
     const nested = (field.element ?? field).fields
-    const inner = nested && finderOf(nested, version)
-    if (inner !== undefined) finders.push(inField(name, inner))
-    else if (/errorCode$/i.test(name)) finders.push(codeIn(name))
+    const inner = nested === undefined ? "" : statementsOf(nested, version)
+    const structs = field.element === undefined ? "[content]" : "content"
+    if (inner !== "") source += `{ const content = v.${name}; if (content) for (const v of ${structs}) {\n${inner}} }\n`
+    else if (/errorCode$/i.test(name)) source += `if (v.${name}) found(v.${name})\n`
   }
-  if (finders.length <= 1) return finders[0]
-  return (value, found) => {
-    for (const finder of finders) finder(value, found)
-  }
+  return source
 }
-
-const codeIn =
-  (name: string): ErrorFinder =>
-  (value, found) => {
-    const code = (value as Struct)[name] as number | undefined
-    if (code) found(code)
-  }
-
-const inField =
-  (name: string, inner: ErrorFinder): ErrorFinder =>
-  (value, found) => {
-    const content = (value as Struct)[name]
-    if (Array.isArray(content)) for (const element of content) inner(element, found)
-    else if (content != null) inner(content, found)
-  }

@@ -5,6 +5,7 @@
  * The parts ignore metadata that is older than this registration (R9). The broker serves clients only when the
  * controller allows it.
  */
+import { DeadlineQueue } from "../../core/env/deadline-queue.js"
 import { stackOf } from "../../core/base/assert.js"
 import type { BrokerId, ProducerId } from "../../core/base/ids.js"
 import { consumerOffsetsTopic } from "../../broker/coordinator/group/group-coordinator.js"
@@ -40,7 +41,7 @@ import { beginLife, lifeConfirmed } from "./directory-lives.js"
 import { LargeBatches } from "../../broker/requests/large-batches.js"
 import { DoubtfulLeaders } from "../../broker/requests/doubtful-leaders.js"
 import { supportedFeatures } from "../../broker/requests/features.js"
-import { FetchSessions } from "../../broker/requests/fetch-sessions.js"
+import { FetchSessions } from "../../broker/requests/fetch/sessions.js"
 import { forwarding } from "../../broker/requests/forwarding.js"
 import { InternalTopicCreation } from "../../broker/requests/internal-topic-creation.js"
 import { collectMetadata, collectPartitions } from "./node-metrics.js"
@@ -277,6 +278,7 @@ export class BrokerRole {
       fetchSessions: new FetchSessions(config.int("max.incremental.fetch.session.cache.slots"), (below) =>
         env.random.int(below),
       ),
+      deadlines: new DeadlineQueue(env.clock, env.timers),
       producerIds: this.#producerIds,
       isCutOff: () => this.#lifecycle.mayBeFenced || this.#lifecycle.withoutMajorityMs > successorFencesAfterMs(config),
       largeBatches: new LargeBatches(env.timers),

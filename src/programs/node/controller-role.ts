@@ -18,7 +18,7 @@ import type { LocalController } from "../../broker/requests/controller-channel.j
 import { probe } from "../../broker/controller/probe.js"
 import { bootstrapFeatures, metadataVersionNeeded, supportedFeatures } from "../../broker/requests/features.js"
 import { MetadataController } from "../../broker/controller/metadata-controller.js"
-import { ownContext } from "../../broker/requests/own-context.js"
+import { handleOwn } from "../../broker/requests/own-context.js"
 import type { RequestCounts } from "../../broker/requests/request-counts.js"
 import { type RequestDispatch, requestDispatch } from "../../broker/requests/request-dispatch.js"
 import type { ControllerServices, NodeServices, RequestConnection } from "../../broker/requests/services.js"
@@ -123,8 +123,7 @@ export class ControllerRole {
     this.local = async <A extends Api>(api: A, request: RequestInputOf<A>): Promise<ResponseOf<A>> => {
       const { handle } = byKey.get(api.key)!
       const full = api.request.create(request as never) as RequestOf<Api>
-      const handled = handle(services, full, ownContext(env, api, ownIdentity))
-      const response = await ("accepted" in Object(handled) ? (handled as { reply: Promise<unknown> }).reply : handled)
+      const response = await handleOwn<Api>(env, api, ownIdentity, (context) => handle(services, full, context))
       return api.response.create(response as ResponseInputOf<Api>) as ResponseOf<A>
     }
   }

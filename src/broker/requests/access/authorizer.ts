@@ -3,6 +3,7 @@
  *
  * Sets of operations are bit sets of their codes, as in `authorizedOperations` (KIP-430). Handlers use `access.ts`.
  */
+import { isValidTopicName } from "../../../core/base/ids.js"
 import { AclIndex, type PatternAcls, senderKey, wildcard } from "../../metadata/acl-index.js"
 import type { MetadataImage } from "../../metadata/image.js"
 import { Operation, type OperationName, PatternType, Permission, ResourceType } from "../../../core/security/acl.js"
@@ -23,9 +24,23 @@ const implyingDescribe = operationSet("read", "write", "delete", "alter")
 /** Kafka tests this name first when it asks whether a sender may write to any topic. */
 const sampleTopic = "hardcode"
 
+/** Writable topics whose operations are remembered for one sender. With more, it starts again. */
+export const rememberedTopicsMax = 256
+
+/** What is known about the sender of one connection. */
+interface KnownSender {
+  readonly keys: readonly string[]
+  /** Its operations by topic, for the ACLs of this version. */
+  readonly ofTopics: Map<string, number>
+  aclsVersion: number
+}
+
 export class Authorizer {
   readonly #index = new AclIndex()
-  readonly #senderKeys = new WeakMap<Identity, readonly string[]>()
+  readonly #senders = new WeakMap<Identity, KnownSender>()
+  #acls: MetadataImage["acls"] | undefined
+  /** Increases with each change of the ACLs. */
+  #aclsVersion = 0
   #isLoaded = false
 
   constructor(
@@ -44,6 +59,8 @@ export class Authorizer {
 
   /** The result is valid until the next call. A call after each change keeps the work of one call small. */
   updatedIndex({ acls } = this.image()): AclIndex {
+    if (acls !== this.#acls) this.#aclsVersion++
+    this.#acls = acls
     return this.#index.update(acls)
   }
 
@@ -56,9 +73,21 @@ export class Authorizer {
     if (this.isUnrestricted(identity)) return allOperations
     const asNode = identity.isNode && resourceType === ResourceType.cluster ? clusterAction : 0
     if (!this.#isLoaded) return asNode
-    const patterns = this.updatedIndex().ofResource(resourceType, name)
-    if (patterns.length === 0 && this.policy.allowsWithoutAcl) return allOperations
-    return asNode | allowedBy(patterns, this.#keysOf(identity))
+    const index = this.updatedIndex()
+    const { keys, ofTopics } = this.#known(identity)
+    if (resourceType !== ResourceType.topic) return asNode | this.#allowed(index.ofResource(resourceType, name), keys)
+    // Producers ask for the same topics in each request.
+    let operations = ofTopics.get(name)
+    if (operations === undefined) {
+      operations = this.#allowed(index.ofResource(resourceType, name), keys)
+      if (ofTopics.size >= rememberedTopicsMax) ofTopics.clear()
+      if (operations & write && isValidTopicName(name)) ofTopics.set(name, operations)
+    }
+    return operations
+  }
+
+  #allowed(patterns: readonly PatternAcls[], senders: readonly string[]): number {
+    return patterns.length === 0 && this.policy.allowsWithoutAcl ? allOperations : allowedBy(patterns, senders)
   }
 
   /** Whether there is a topic name that the sender may write to (KIP-679). */
@@ -67,7 +96,7 @@ export class Authorizer {
     if (this.operations(identity, topic, sampleTopic) & write) return true
     if (!this.#isLoaded) return false
     const index = this.updatedIndex()
-    const senders = this.#keysOf(identity)
+    const senders = this.#known(identity).keys
     for (const sender of senders)
       for (const { patternType, resourceName: name } of index.topicWritesOf(sender)) {
         const patterns =
@@ -79,14 +108,19 @@ export class Authorizer {
     return false
   }
 
-  #keysOf(identity: Identity): readonly string[] {
-    let keys = this.#senderKeys.get(identity)
-    if (keys === undefined) {
+  #known(identity: Identity): KnownSender {
+    let sender = this.#senders.get(identity)
+    if (sender === undefined) {
       const principals = [identity.principal, userPrincipal(wildcard)]
-      keys = principals.flatMap((principal) => [senderKey(principal, identity.address), senderKey(principal, wildcard)])
-      this.#senderKeys.set(identity, keys)
+      const keys = principals.flatMap((principal) => [
+        senderKey(principal, identity.address),
+        senderKey(principal, wildcard),
+      ])
+      this.#senders.set(identity, (sender = { keys, ofTopics: new Map(), aclsVersion: this.#aclsVersion }))
     }
-    return keys
+    if (sender.aclsVersion !== this.#aclsVersion) sender.ofTopics.clear()
+    sender.aclsVersion = this.#aclsVersion
+    return sender
   }
 }
 

@@ -29,8 +29,8 @@ export function guarded<S extends NodeServices>(
     return {
       ...handler,
       handle: (services, request, context) => {
-        const access = accessOf(services, context)
-        const refusal = access.isUnrestricted ? undefined : rule(access, request, context)
+        const isUnrestricted = services.authorizer.isUnrestricted(context.identity)
+        const refusal = isUnrestricted ? undefined : rule(accessOf(services, context), request, context)
         return refusal ?? handler.handle(services, request, context)
       },
     }

@@ -7,9 +7,9 @@ import { zeroUuid } from "../../../core/base/ids.js"
 import type { RequestOf, ResponseInputOf } from "../../../core/protocol/message.js"
 import { produce } from "../../../core/protocol/messages/produce.js"
 import { storeLetters } from "../../../core/protocol/messages/queue-definitions.js"
-import { ownContext } from "../own-context.js"
+import { handleOwn } from "../own-context.js"
 import { handler, type Services } from "../services.js"
-import { beginProduce, replyOf } from "./produce.js"
+import { produceNow } from "./produce.js"
 
 export type Letters = RequestOf<typeof storeLetters>
 export type LettersResult = ResponseInputOf<typeof storeLetters>
@@ -25,8 +25,9 @@ export async function appendLetters(services: Services, letters: Letters): Promi
     timeoutMs: lettersTimeoutMs,
     topicData: [{ name, topicId, partitionData: [{ index, records }] }],
   })
-  const handled = await beginProduce(services, request, ownContext(services.env, produce, { principal, address }))
-  const { responses } = (await replyOf(handled)) as ResponseInputOf<typeof produce>
+  const { responses } = (await handleOwn(services.env, produce, { principal, address }, (context) =>
+    produceNow(services, request, context),
+  )) as ResponseInputOf<typeof produce>
   const { errorCode, errorMessage = null } = responses[0]!.partitionResponses[0]!
   return { errorCode, errorMessage }
 }

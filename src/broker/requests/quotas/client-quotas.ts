@@ -37,6 +37,8 @@ export class ClientQuotas {
   readonly #burstMs: Readonly<Record<QuotaName, number>>
   #recent = new Map<string, Account>()
   #older = new Map<string, Account>()
+  #quotas: MetadataImage["quotas"] | undefined
+  #version = 0
   readonly #totals = new Map(Object.keys(quotaKinds).map((name) => [name, { count: 0, ms: 0 }]))
 
   constructor(
@@ -59,6 +61,14 @@ export class ClientQuotas {
     return this.image().quotas.size === 0
   }
 
+  /** Changes when `account` may return another result for a client. */
+  get version(): number {
+    const { quotas } = this.image()
+    if (quotas !== this.#quotas) this.#version++
+    this.#quotas = quotas
+    return this.#version
+  }
+
   /** Undefined: the client has no such quota. */
   account(name: QuotaName, client: QuotaEntity): Account | undefined {
     const rule = this.#rules.find(name, client)
@@ -75,7 +85,11 @@ export class ClientQuotas {
         lastThrottle: undefined,
       }
       this.#older.delete(key)
-      if (this.#recent.size >= accountsMax / 2) [this.#older, this.#recent] = [this.#recent, new Map()]
+      if (this.#recent.size >= accountsMax / 2) {
+        this.#older = this.#recent
+        this.#recent = new Map()
+        this.#version++
+      }
       this.#recent.set(key, account)
     }
     account.rule = rule

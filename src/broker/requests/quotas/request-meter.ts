@@ -9,11 +9,11 @@ import type { Api, RequestOf, ResponseInputOf } from "../../../core/protocol/mes
 import { fetch } from "../../../core/protocol/messages/fetch.js"
 import { shareFetch } from "../../../core/protocol/messages/share-fetch.js"
 import { produce } from "../../../core/protocol/messages/produce.js"
-import type { QuotaEntity, QuotaName } from "../../../core/protocol/quotas.js"
+import type { QuotaName } from "../../../core/protocol/quotas.js"
 import { type RequestHeader, responseBody } from "../../../core/protocol/request-header.js"
-import { splitPrincipal } from "../../../core/security/identity.js"
 import type { RequestConnection } from "../services.js"
 import type { Account, ClientQuotas } from "./client-quotas.js"
+import { ConnectionAccounts } from "./connection-accounts.js"
 
 /** The APIs that change partitions, with the first version that knows THROTTLING_QUOTA_EXCEEDED (KIP-599). */
 export const strictMutationVersions: Readonly<Record<string, number>> = {
@@ -31,7 +31,7 @@ const percentMs = 10
 type FetchRequest = RequestOf<typeof fetch> | RequestOf<typeof shareFetch>
 
 export class RequestMeter {
-  readonly #client: QuotaEntity
+  readonly #accounts: ConnectionAccounts
   #busyMs = 0
   #mutedUntilMs: number | undefined
 
@@ -42,8 +42,7 @@ export class RequestMeter {
     private readonly connection: RequestConnection,
     private readonly isForwarded = false,
   ) {
-    const { principal, address } = connection.identity
-    this.#client = { user: splitPrincipal(principal).name, clientId: header.clientId ?? "", ip: address }
+    this.#accounts = ConnectionAccounts.of(quotas, connection, header.clientId ?? "")
   }
 
   /** Call it before the handler. It may change the request. If it returns a response, the handler must not run. */
@@ -57,7 +56,7 @@ export class RequestMeter {
   }
 
   #limitFetch(request: FetchRequest): ResponseInputOf<Api> | undefined {
-    const account = this.quotas.account("consumer_byte_rate", this.#client)
+    const account = this.#accounts.get("consumer_byte_rate")
     if (account === undefined) return undefined
     request.maxBytes = Math.min(request.maxBytes, Math.ceil(account.bucket.capacity))
     // A new connection must not avoid the wait. Later requests have waited, and get their turn.
@@ -76,7 +75,7 @@ export class RequestMeter {
 
   /** Charges created or deleted partitions. False: the change is refused. */
   readonly admitPartitions = (count: number): boolean => {
-    const account = this.quotas.account("controller_mutation_rate", this.#client)
+    const account = this.#accounts.get("controller_mutation_rate")
     if (account === undefined) return true
     const isStrict = this.header.apiVersion >= strictMutationVersions[this.header.api!.name]!
     const waitMs = isStrict ? account.bucket.waitMs() : account.bucket.take(count)
@@ -93,7 +92,7 @@ export class RequestMeter {
   /** Charges the time and the response. Returns `throttleTimeMs`: the rest of the wait. */
   end(responseBytes: number): number {
     if (this.#fetches) this.#charge("consumer_byte_rate", responseBytes)
-    const account = this.quotas.account("request_percentage", this.#client)
+    const account = this.#accounts.get("request_percentage")
     if (account !== undefined) {
       const waitMs = account.bucket.take(this.#busyMs / percentMs, requestDebtMsMax)
       this.#throttle(account, Math.min(waitMs, requestThrottleMsMax))
@@ -111,7 +110,7 @@ export class RequestMeter {
     const head = answer.subarray(0, reader.position)
     const response = api.response.read(reader, version)
     const controllerMs = Number(response.throttleTimeMs ?? 0)
-    if (controllerMs > 0) this.#throttle(this.quotas.account("controller_mutation_rate", this.#client), controllerMs)
+    if (controllerMs > 0) this.#throttle(this.#accounts.get("controller_mutation_rate"), controllerMs)
     this.worked(beganMs)
     const throttleTimeMs = this.end(0)
     if (throttleTimeMs <= controllerMs) return answer
@@ -119,7 +118,7 @@ export class RequestMeter {
   }
 
   #charge(name: QuotaName, amount: number): void {
-    const account = this.quotas.account(name, this.#client)
+    const account = this.#accounts.get(name)
     if (account !== undefined) this.#throttle(account, account.bucket.take(amount))
   }
 
@@ -128,7 +127,7 @@ export class RequestMeter {
     if (ms === 0 || untilMs <= (this.#mutedUntilMs ?? Number.NEGATIVE_INFINITY)) return
     this.#mutedUntilMs = untilMs
     if (this.isForwarded) return
-    if (account !== undefined) this.quotas.noteThrottle(account, this.#client, ms)
+    if (account !== undefined) this.quotas.noteThrottle(account, this.#accounts.client, ms)
     this.connection.mute?.(ms)
   }
 }

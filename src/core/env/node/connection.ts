@@ -10,6 +10,7 @@
 import { writeSync, writevSync } from "node:fs"
 import * as net from "node:net"
 import { getSystemErrorName } from "node:util"
+import { type Deferred, defer } from "../../base/deferred.js"
 import { type Connection, isFileRegion, NetworkError, type FileRegion, type Payload, type Receiver } from "../env.js"
 import { NodeFile } from "./file.js"
 import { GuardedReceiver } from "./guarded-receiver.js"
@@ -49,11 +50,13 @@ export const networkError = (error: NodeJS.ErrnoException): NetworkError =>
 
 type Addresses = Pick<net.Socket, "remoteAddress" | "remotePort" | "localPort">
 
-export class NodeConnection implements Connection {
+export class NodeConnection implements Connection, Deferred {
   readonly remoteAddress: string
   readonly remotePort: number
   readonly localPort: number
   #socket: net.Socket
+  /** For calls that bypass the socket's stream. Invalid once the socket is destroyed. Undefined: they are not possible. */
+  readonly #fd: number | undefined
   #receiver: GuardedReceiver | undefined
   /** Undefined: the handle reads directly into the memory of the receiver. */
   #reader: StreamReader | undefined
@@ -74,6 +77,7 @@ export class NodeConnection implements Connection {
   /** `socket` is connected and was paused before it read anything. */
   constructor(socket: net.Socket, native: Native | undefined, regions: RegionBuffers, addresses: Addresses = socket) {
     this.#socket = socket
+    this.#fd = "encrypted" in socket ? undefined : descriptorOf(socket)
     this.#native = native
     this.#regions = regions
     this.remoteAddress = plainAddress(addresses.remoteAddress ?? "")
@@ -91,7 +95,8 @@ export class NodeConnection implements Connection {
 
   undeliveredBytes(): number {
     const fd = this.#fd
-    const inKernel = fd === undefined ? 0 : unacknowledgedBytes(fd, this.#socket.remoteFamily === "IPv6")
+    const inKernel =
+      fd === undefined || this.#socket.destroyed ? 0 : unacknowledgedBytes(fd, this.#socket.remoteFamily === "IPv6")
     // `queuedBytes` has a write until its end. Only the handle shows how far it is.
     return this.#queuedBytes + (handleOf(this.#socket)?.writeQueueSize ?? 0) + inKernel
   }
@@ -197,36 +202,12 @@ export class NodeConnection implements Connection {
     if (this.#pumpIsComing || this.#busy) return
     this.#pumpIsComing = true
     // Responses that are ready in the same turn, such as those after a sync, are passed to the kernel in one call.
-    NodeConnection.#pumpSoon(this)
+    defer(this)
   }
 
-  /** The connections with `#pumpIsComing`. They share one call of `nextTick`. */
-  static #toPump: NodeConnection[] = []
-  /** The `nextTick` that has the call. The fake timers of a test replace this function, and may discard the call. */
-  static #waitsFor: unknown
-
-  static #pumpSoon(connection: NodeConnection): void {
-    NodeConnection.#toPump.push(connection)
-    if (NodeConnection.#waitsFor === process.nextTick) return
-    NodeConnection.#waitsFor = process.nextTick
-    process.nextTick(NodeConnection.#pumpAll)
-  }
-
-  static #pumpAll(): void {
-    const connections = NodeConnection.#toPump
-    NodeConnection.#toPump = []
-    NodeConnection.#waitsFor = undefined
-    let done = 0
-    try {
-      while (done < connections.length) {
-        const connection = connections[done++]!
-        connection.#pumpIsComing = false
-        connection.#pump()
-      }
-    } finally {
-      // A callback has thrown an error. The other connections still send.
-      while (done < connections.length) NodeConnection.#pumpSoon(connections[done++]!)
-    }
+  runDeferred(): void {
+    this.#pumpIsComing = false
+    this.#pump()
   }
 
   end(): void {
@@ -310,13 +291,10 @@ export class NodeConnection implements Connection {
     // The connection was closed in the meantime, and the queue was discarded.
     if (this.#closed) return
     this.#queuedBytes -= bytes
-    for (const queued of this.#queue.splice(0, count)) this.#call(queued.sent)
+    const sent = this.#queue
+    this.#queue = count === sent.length ? [] : sent.splice(count)
+    for (let index = 0; index < count; index++) this.#call(sent[index]!.sent)
     this.#takeTurns(bytes)
-  }
-
-  /** The descriptor for calls that bypass the socket's stream, which has nothing queued when a send starts. */
-  get #fd(): number | undefined {
-    return "encrypted" in this.#socket ? undefined : descriptorOf(this.#socket)
   }
 
   /** Returns how many bytes the kernel has taken. The stream needs twice the time for a small message. */

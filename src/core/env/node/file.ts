@@ -27,15 +27,19 @@ export function call<T>(
   operation: string,
   path: string,
   run: (done: (error: unknown, value: T) => void) => void,
+  /** It is released when the call has ended. */
+  held?: NodeFile,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
+    const done = (error: unknown, value?: T): void => {
+      held?.release()
+      if (error) reject(diskError(error, operation, path))
+      else resolve(value as T)
+    }
     try {
-      run((error, value) => {
-        if (error) reject(diskError(error, operation, path))
-        else resolve(value)
-      })
+      run(done)
     } catch (error) {
-      reject(new DiskError("EINVAL", operation, path, error))
+      done(new DiskError("EINVAL", operation, path, error))
     }
   })
 }
@@ -95,7 +99,7 @@ export class NodeFile implements File {
 
   #use<T>(operation: string, run: (done: (error: unknown, value: T) => void) => void): Promise<T> {
     if (!this.hold()) return Promise.reject(new DiskError("EBADF", operation, this.path))
-    return call<T>(operation, this.path, run).finally(() => this.release())
+    return call<T>(operation, this.path, run, this)
   }
 
   read(target: Uint8Array, offset: number, length: number, position: number): Promise<number> {

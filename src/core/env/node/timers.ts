@@ -6,8 +6,8 @@
  * waits for the client may have nothing else.
  *
  * Most long timers of a server are time limits of requests, and are cancelled within milliseconds. Such a timer gets a
- * timer of the runtime only if it still exists after `armAfterMs`. So timers that are due in the same turn of the event
- * loop can run in any order, also if they have the same delay.
+ * timer of the runtime only if it still exists after up to a quarter of its delay. So timers that are due in the same
+ * turn of the event loop can run in any order, also if they have the same delay.
  */
 import { Bag, type BagEntry } from "../../base/bag.js"
 import type { Timer, Timers } from "../env.js"
@@ -15,8 +15,9 @@ import type { Timer, Timers } from "../env.js"
 /** The longest delay of the runtime. A longer one would run immediately. */
 const delayMsMax = 2 ** 31 - 1
 
-const armAfterMs = 50
-const longDelayMsMin = 4 * armAfterMs
+const longDelayMsMin = 200
+const armAfterShare = 1 / 4
+const armAfterMsMax = 5000
 
 class NodeTimer implements Timer {
   #timeout: ReturnType<typeof setTimeout> | undefined
@@ -64,15 +65,18 @@ export class NodeTimers implements Timers {
   readonly #unarmed = new Bag<LongTimer>()
   /** When `#arm` is due. A flag would stay set if the fake timers of a test discard the call. */
   #armingAtMs = 0
+  #arming: ReturnType<typeof setTimeout> | undefined
 
   constructor(private readonly keepAlive = false) {}
 
   after(delayMs: number, run: () => void): Timer {
     if (this.keepAlive || !(delayMs >= longDelayMsMin)) return new NodeTimer(Math.max(0, delayMs), run, this.keepAlive)
     const nowMs = performance.now()
-    if (nowMs >= this.#armingAtMs) {
+    const armAfterMs = Math.min(armAfterMsMax, delayMs * armAfterShare)
+    if (nowMs >= this.#armingAtMs || nowMs + armAfterMs < this.#armingAtMs) {
       this.#armingAtMs = nowMs + armAfterMs
-      setTimeout(this.#arm, armAfterMs).unref()
+      clearTimeout(this.#arming)
+      this.#arming = setTimeout(this.#arm, armAfterMs).unref()
     }
     return new LongTimer(this.#unarmed, nowMs + delayMs, run)
   }
@@ -100,9 +104,8 @@ export class NodeTimers implements Timers {
     } finally {
       // One function has thrown an error. The functions after it still run, in order, before those that were added in
       // the meantime.
-      const left = due.slice(done + 1)
-      if (left.length > 0) {
-        this.#due = [...left, ...this.#due]
+      if (done + 1 < due.length) {
+        this.#due = [...due.slice(done + 1), ...this.#due]
         setImmediate(this.#run)
       }
     }

@@ -1,0 +1,60 @@
+/**
+ * Keeps what the fetches of one connection share: the partitions of its last request without a session, and the
+ * requests that wait.
+ *
+ * Clients without sessions, such as librdkafka and kafkajs, name nearly the same partitions and offsets each time.
+ */
+import { Bag } from "../../../core/base/bag.js"
+import type { ReaderKind } from "../../replication/waiters.js"
+import type { RequestConnection } from "../services.js"
+import { type FetchRequest, WatchList } from "./watch-list.js"
+
+export class FetchingConnection {
+  /** They are woken when the connection is closed. */
+  readonly waiting = new Bag<{ wake(): void }>()
+  isClosed = false
+  /** Undefined: there is none, or a request is using it. */
+  #kept: WatchList | undefined
+  /** Of the request that has left the list. Its checks are true only for the same values. */
+  readonly #keptFor = { version: -1, isolationLevel: -1, rackId: "" }
+
+  private constructor(connection: RequestConnection) {
+    connection.onClosed(() => {
+      this.isClosed = true
+      this.#kept?.end()
+      this.#kept = undefined
+      this.waiting.each((request) => request.wake())
+    })
+  }
+
+  static of(connection: RequestConnection): FetchingConnection {
+    return (connection.state.fetching ??= new FetchingConnection(connection)) as FetchingConnection
+  }
+
+  /** Returns a list with the partitions of the request. It belongs to the caller until `keep`. */
+  listFor(request: FetchRequest, version: number, kind: ReaderKind): WatchList {
+    const kept = this.#kept
+    this.#kept = undefined
+    const before = this.#keptFor
+    const fits =
+      kept?.kind === kind &&
+      version === before.version &&
+      request.isolationLevel === before.isolationLevel &&
+      request.rackId === before.rackId
+    if (!fits) kept?.end()
+    const list = fits ? kept : new WatchList(kind, version >= 13)
+    list.replace(request.topics)
+    return list
+  }
+
+  keep(list: WatchList, { isolationLevel, rackId }: FetchRequest, version: number): void {
+    if (this.isClosed || this.#kept !== undefined) {
+      list.end()
+      return
+    }
+    this.#kept = list
+    this.#keptFor.version = version
+    this.#keptFor.isolationLevel = isolationLevel
+    this.#keptFor.rackId = rackId
+  }
+}
