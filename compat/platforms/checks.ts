@@ -4,7 +4,6 @@ import { join } from "node:path"
 import type { Check } from "../check.js"
 import {
   expect,
-  installed,
   installer,
   npmPackages,
   pathOf,
@@ -14,6 +13,7 @@ import {
   temporaryDirectory,
   workDirectory,
 } from "../work.js"
+import { condaNode } from "./conda-node.js"
 import { inNext, nextPackages } from "./next.js"
 
 const smoke = join(repository, "compat/platforms/smoke.mjs")
@@ -32,20 +32,6 @@ const project = installer(async (...others: string[]): Promise<string> => {
   const flags = ["--no-audit", "--no-fund", "--ignore-scripts"]
   await runOk("npm", ["install", ...flags, await packed(), ...others], { cwd, timeoutMs })
   return cwd
-})
-
-const condaNode = installer((name: string, program: string, ...wanted: string[]): Promise<string> => {
-  const folder = join(workDirectory, "platforms", name)
-  return installed(join(folder, program), "micromamba", [
-    "create",
-    "-q",
-    "-y",
-    "-p",
-    folder,
-    "-c",
-    "conda-forge",
-    ...wanted,
-  ])
 })
 
 async function smokeWith(program: string, ...args: string[]): Promise<string> {

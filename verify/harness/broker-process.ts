@@ -37,6 +37,8 @@ export interface BrokerOptions {
   readonly folder?: string
   /** More arguments of `ottla server start`. */
   readonly flags?: readonly string[]
+  /** The program of Node.js. Default: that of this process. */
+  readonly node?: string
   readonly nodeOptions?: readonly string[]
   /** Words to put before the command, for example to run it in a network namespace. */
   readonly commandPrefix?: readonly string[]
@@ -74,7 +76,7 @@ export class BrokerProcess extends RunningTool {
   /** Starts the process, and does not wait for it. */
   constructor(readonly options: ChosenOptions) {
     const { commandPrefix = [], nodeOptions = [], program = ownProgram, flags = [], killed } = options
-    const [command, ...words] = [...commandPrefix, process.execPath, ...nodeOptions, program]
+    const [command, ...words] = [...commandPrefix, options.node ?? process.execPath, ...nodeOptions, program]
     const args = [...words, "server", "start", ...flagsOf(options), ...flags]
     super("the broker", start(command!, args, { cwd: options.folder, ...options.spawn }))
     this.port = options.port

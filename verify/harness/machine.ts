@@ -170,10 +170,10 @@ function congestionControl(): string {
 }
 
 /** Describes the machine in one line, without names of hosts or paths. */
-export function machineLine(directory: string): string {
+export function machineLine(directory: string, nodeVersion: string = process.version): string {
   const model = cpus()[0]?.model.trim() ?? "unknown processor"
   const type =
     spawnSync("findmnt", ["-fno", "FSTYPE", "-T", directory], { encoding: "utf8" }).stdout?.trim() || "unknown"
   const memory = Math.round(totalmem() / gib)
-  return `${availableParallelism()} cores (${model}), ${memory} GiB, ${process.platform} ${release().split("-")[0]}, file system ${type}${congestionControl()}, Node ${process.version}`
+  return `${availableParallelism()} cores (${model}), ${memory} GiB, ${process.platform} ${release().split("-")[0]}, file system ${type}${congestionControl()}, Node ${nodeVersion}`
 }
