@@ -7,7 +7,7 @@
  */
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { join, resolve } from "node:path"
 import { rdkafkaPerformance, typescriptGenerator } from "./generator.js"
 import { acls } from "./groups/acls.js"
 import { catchUp } from "./groups/catch-up.js"
@@ -17,6 +17,7 @@ import { latency } from "./groups/latency.js"
 import { limits } from "./groups/limits.js"
 import { manyPartitions } from "./groups/many-partitions.js"
 import { manyReplicas } from "./groups/many-replicas.js"
+import { mission, type MissionContext } from "./groups/mission.js"
 import { ordinary, type OrdinaryContext } from "./groups/ordinary.js"
 import { quotas } from "./groups/quotas.js"
 import { recovery } from "./groups/recovery.js"
@@ -30,6 +31,8 @@ import { kafkaCluster, ottlaCluster } from "./clusters.js"
 import { codecSection } from "./clients/codecs.js"
 import { dataDirectory } from "./data-directory.js"
 import { freeDiskBytes, machineLine } from "../verify/harness/machine.js"
+import { writeMissionPages } from "./mission/pages.js"
+import { missionName } from "./mission/rows.js"
 import { parseOptions, usage, UsageError } from "./options.js"
 import { JavaClients } from "./ordinary/java-clients.js"
 import { shapeSyntax } from "./ordinary/shape.js"
@@ -41,9 +44,12 @@ import { plainTable, encodeResults, type Results, resultsText, Samples } from ".
 import { type GroupName, groupNames, mainName, type Row, rows, rowsWith, selectRows } from "./rows.js"
 import { summaryName, summaryRows, writeSummary } from "./summary.js"
 import { kafka, ottla } from "./systems.js"
-import { compiled, kafkaJars, rdkafkaProgram } from "./tools.js"
+import { compiled, compiledWithRdkafka, kafkaJars, rdkafkaProgram } from "./tools.js"
 
-const groups: Readonly<Record<GroupName, (context: OrdinaryContext, rows: readonly Row[]) => Promise<void>>> = {
+type FullContext = OrdinaryContext & MissionContext
+
+const groups: Readonly<Record<GroupName, (context: FullContext, rows: readonly Row[]) => Promise<void>>> = {
+  mission,
   ordinary,
   cloud: ordinary,
   limits,
@@ -80,7 +86,9 @@ async function main(): Promise<void> {
     return
   }
   const options = parseOptions(process.argv.slice(2), process.env)
-  const selected = selectRows(options.names.flatMap((name) => (name === summaryName ? summaryRows : name)))
+  const selected = selectRows(
+    options.names.flatMap((name) => (name === summaryName ? [missionName, ...summaryRows] : name)),
+  )
   const unknown = selected.unknown.filter((name) => name !== clientsName)
   if (unknown.length > 0) {
     const known = new Set([
@@ -94,11 +102,14 @@ async function main(): Promise<void> {
     throw new UsageError(`there is no ${unknown.join(", ")}; there are ${[...known].join(", ")}`)
   }
   const root = process.cwd()
+  const build = resolve(options.build ?? root)
+  if (!existsSync(join(build, "dist", "ottla.js"))) throw new UsageError(`--build: ${build} has no dist/ottla.js`)
   const resultsFile = join(root, "bench", "results.json")
   const before = existsSync(resultsFile) ? (JSON.parse(readFileSync(resultsFile, "utf8")) as Results) : {}
   const writePages = (results: Results, skipped: ReadonlyMap<string, string>): void => {
     writeSection(root, "Broker", resultsText(results, skipped))
-    if (writeSummary(root, results)) say("docs/reference/performance.md has these figures")
+    if (writeMissionPages(root, results)) say("README.md and docs/reference/performance.md have the group mission")
+    if (writeSummary(root, results)) say("docs/reference/performance.md has the summary")
   }
   if (options.isPageOnly) return writePages(before, new Map())
   const work = join(root, "bench", ".work")
@@ -122,10 +133,12 @@ async function main(): Promise<void> {
     say(`load comes from bench/load-worker.ts, as there is no rdkafka_performance: ${program.missing}`)
   const profiler = options.profiles ? await Profiler.open(processes, join(work, "profile"), selected.rows) : undefined
   const nodeOptions = profiler?.recorder.nodeOptions
-  const own = ottla(root, {}, nodeOptions)
-  const jars = await kafkaJars(processes, work, options.peer, say)
+  const own = ottla(build, {}, nodeOptions)
+  const needsPeer = known.some(({ row, group }) => selected.rows.has(row) && group !== missionName)
+  const jars = await kafkaJars(processes, work, needsPeer ? options.peer : "none", say)
   const peer = "path" in jars ? kafka(jars.path) : undefined
-  if ("missing" in jars && !options.profiles) say(`Ottla runs alone, as there is no Apache Kafka: ${jars.missing}`)
+  if ("missing" in jars && needsPeer && !options.profiles)
+    say(`Ottla runs alone, as there is no Apache Kafka: ${jars.missing}`)
   const drainProgram = await compiled(processes, work, join(root, "bench", "drain.c"))
   if ("missing" in drainProgram)
     say(`bench/load-worker.ts reads old records, which limits their rate: ${drainProgram.missing}`)
@@ -133,13 +146,15 @@ async function main(): Promise<void> {
   let otherHost: ReturnType<typeof openOtherHost> | undefined
   const clientJars = async () =>
     options.peer === "none" ? kafkaJars(processes, work, process.env.OTTLA_KAFKA, say) : jars
-  const context: OrdinaryContext = {
+  const context: FullContext = {
+    latencyProgram: () => compiledWithRdkafka(processes, work, join(root, "bench", "mission", "latency.c"), say),
+    clusterOn: (node) => ottlaCluster(build, nodeOptions, node),
     java: new JavaClients(processes, clientJars, directory),
     seconds: options.seconds,
     onFinished: (name) => report(known.filter(({ row }) => row === name)),
     processes,
     systems: peer === undefined ? [own] : [own, peer],
-    clusters: [ottlaCluster(root, nodeOptions), ...("path" in jars ? [kafkaCluster(jars.path)] : [])],
+    clusters: [ottlaCluster(build, nodeOptions), ...("path" in jars ? [kafkaCluster(jars.path)] : [])],
     generator,
     limits: await compiled(processes, work, join(root, "bench", "limits.c")),
     ...("path" in drainProgram && { drainProgram: drainProgram.path }),
@@ -178,7 +193,7 @@ async function main(): Promise<void> {
     const startedMs = performance.now()
     const ownLimits = group === "catch-up" ? rows.filter(({ row }) => row === "limit-copy") : []
     keep = () => report([...asked, ...ownLimits])
-    const run = () => groups[group](context, asked)
+    const run = () => groups[group](group === missionName ? { ...context, runs: options.missionRuns } : context, asked)
     if (profiler === undefined) await run()
     else process.stdout.write(`\n${await profiler.record(run)}`)
     keep()

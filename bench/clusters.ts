@@ -48,13 +48,17 @@ async function prepareNodes(directory: string, write: (folder: string, settings:
     await write(folderOf(directory, own.nodeId), { ...voterSettings(own, voters), ...replicated })
 }
 
-/** `nodeOptions`: options of Node.js for each node. */
-export function ottlaCluster(root: string, nodeOptions: readonly string[] = []): ClusterSystem {
+/** `nodeOptions` and `node`: the options and the program of Node.js for each node. */
+export function ottlaCluster(
+  root: string,
+  nodeOptions: readonly string[] = [],
+  node = process.execPath,
+): ClusterSystem {
   return {
     name: "ottla",
     title: "Ottla",
     prepare: (directory) => prepareNodes(directory, writeSettings),
-    startNode: (folder) => startBuild(root, folder, { folder, port: portIn(folder), nodeOptions }),
+    startNode: (folder) => startBuild(root, folder, { folder, port: portIn(folder), node, nodeOptions }),
   }
 }
 

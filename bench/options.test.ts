@@ -15,6 +15,15 @@ test("the default is five runs, and fewer with --quick", () => {
   assert.equal(parseOptions(["--quick", "--runs", "9"], {}).runs, 9)
 })
 
+test("the group mission has three runs, unless --runs is given", () => {
+  assert.deepEqual([parseOptions([], {}).missionRuns, parseOptions(["--runs", "5"], {}).missionRuns], [3, 5])
+})
+
+test("the figures of another build are not stored", () => {
+  const { build, writes } = parseOptions(["--build", "../before"], {})
+  assert.deepEqual({ build, writes }, { build: "../before", writes: false })
+})
+
 test("a profile is one run of Ottla alone, and its figures are not stored", () => {
   const { names, runs, peer, writes } = parseOptions(["--profile", "latency"], { OTTLA_KAFKA: "/kafka" })
   assert.deepEqual({ names, runs, peer, writes }, { names: ["latency"], runs: 1, peer: "none", writes: false })

@@ -12,7 +12,9 @@ export interface Options {
   readonly names: readonly string[]
   /** Number of runs of each system. Every figure is their median. */
   readonly runs: number
-  /** The duration of one run of an ordinary load. Undefined: each row has its own. */
+  /** The same for the group mission, which has many rows and long runs. */
+  readonly missionRuns: number
+  /** The duration of one run of an ordinary load or of the group mission. Undefined: each row has its own. */
   readonly seconds: number | undefined
   readonly quick: boolean
   /** Folder with Apache Kafka's jars in `libs/`. "none": run only Ottla. Undefined: download the jars. */
@@ -22,6 +24,8 @@ export interface Options {
    * `load-worker.ts` if that fails.
    */
   readonly generator: string | undefined
+  /** Another built checkout, whose Ottla is measured. */
+  readonly build: string | undefined
   /** The data of the brokers is in a new folder inside this one. */
   readonly data: string | undefined
   /** A remark that the report shows with the figures of this run. */
@@ -34,11 +38,12 @@ export interface Options {
   readonly isPageOnly: boolean
 }
 
-export const usage = `npm run bench [-- names...] [--runs N] [--seconds S] [--quick] [--peer DIR|none] [--generator PATH|typescript] [--data DIR] [--note TEXT] [--no-write] [--page-only] [--profile ROW]
+export const usage = `npm run bench [-- names...] [--runs N] [--seconds S] [--quick] [--peer DIR|none] [--generator PATH|typescript] [--build DIR] [--data DIR] [--note TEXT] [--no-write] [--page-only] [--profile ROW]
 
---seconds    the duration of one run of an ordinary load; the figures are not stored
+--seconds    the duration of one run of an ordinary load or of the group mission; the figures are not stored
 --quick      smaller loads and a shorter warm-up
 --peer       the folder with the jars of Apache Kafka; none: Ottla runs alone
+--build      measures the Ottla of another built checkout; the figures are not stored
 --no-write   does not store the figures in bench/results.json and bench/RESULTS.md
 --page-only  writes bench/RESULTS.md from the stored figures
 --profile    shows where Ottla's time goes`
@@ -46,6 +51,7 @@ export const usage = `npm run bench [-- names...] [--runs N] [--seconds S] [--qu
 const switches = ["--quick", "--no-write", "--page-only", "--profile"]
 const runsDefault = 5
 const runsQuick = 3
+const runsMission = 3
 
 export function parseOptions(
   args: readonly string[],
@@ -56,7 +62,7 @@ export function parseOptions(
   for (let index = 0; index < args.length; index++) {
     const argument = args[index]!
     if (switches.includes(argument)) given.set(argument, "")
-    else if (["--runs", "--seconds", "--peer", "--generator", "--data", "--note"].includes(argument)) {
+    else if (["--runs", "--seconds", "--peer", "--generator", "--build", "--data", "--note"].includes(argument)) {
       const value = args[++index]
       if (value === undefined) throw new UsageError(`${argument} wants a value`)
       given.set(argument, value)
@@ -75,13 +81,15 @@ export function parseOptions(
   return {
     names,
     runs,
+    missionRuns: given.has("--runs") ? runs : Math.min(runs, runsMission),
     seconds,
     quick,
     peer: profiles ? "none" : (given.get("--peer") ?? environment.OTTLA_KAFKA),
     generator: given.get("--generator") ?? environment.OTTLA_RDKAFKA_PERFORMANCE,
+    build: given.get("--build"),
     data: given.get("--data"),
     note: given.get("--note"),
-    writes: !given.has("--no-write") && !profiles && seconds === undefined,
+    writes: !given.has("--no-write") && !given.has("--build") && !profiles && seconds === undefined,
     profiles,
     isPageOnly: given.has("--page-only"),
   }

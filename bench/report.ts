@@ -39,6 +39,14 @@ export class Samples {
   readonly #values = new Map<string, number[]>()
   /** Rows or parts that were not measured, each with the reason. */
   readonly skipped = new Map<string, string>()
+  /** The line about the machine for each row whose brokers have another Node.js than the benchmark. */
+  readonly machines = new Map<string, string>()
+  readonly #notes = new Map<string, string[]>()
+
+  /** Adds a remark that is stored with the figures of one row. */
+  addNote(row: string, note: string): void {
+    this.#notes.set(row, [...(this.#notes.get(row) ?? []), note])
+  }
 
   add(id: string, subject: Subject, value: number | undefined): void {
     if (value === undefined || !Number.isFinite(value)) return
@@ -60,12 +68,13 @@ export class Samples {
 
   results(before: Results, occasion: Occasion, all: readonly Row[] = rows): Results {
     const results: Record<string, Medians> = { ...before }
-    for (const { id, limit, absoluteIf } of all.flatMap((row) => row.figures)) {
+    const figures = all.flatMap(({ row, figures }) => figures.map((figure) => ({ ...figure, row })))
+    for (const { row, id, limit, absoluteIf } of figures) {
       const [own, peer, alone] = [this.of(id, "ottla"), this.of(id, "kafka"), this.of(id, "limit")]
       if (own.length + peer.length + alone.length === 0) continue
       const ratios = own.map((value, run) => value / peer[run]!).filter(Number.isFinite)
       results[id] = {
-        ...occasion,
+        ...this.#occasionOf(row, occasion),
         runs: Math.max(own.length, peer.length, alone.length),
         ...defined("ottla", median(own)),
         ...defined("kafka", median(peer)),
@@ -75,6 +84,11 @@ export class Samples {
       }
     }
     return results
+  }
+
+  #occasionOf(row: string, occasion: Occasion): Occasion {
+    const note = [occasion.note ?? [], this.#notes.get(row) ?? []].flat().join(" ")
+    return { ...occasion, machine: this.machines.get(row) ?? occasion.machine, ...(note !== "" && { note }) }
   }
 
   /** Undefined if this run has not measured everything that the limit needs. */
@@ -200,10 +214,12 @@ export function resultsText(
     .map((row) => ({ ...row, figures: row.figures.filter(({ id }) => results[id]) }))
     .filter((row) => row.figures.length > 0)
   return [
-    "`npm run bench` measures Ottla beside Apache Kafka on one machine, which the load generator shares. `npm run bench -- NAME` measures one row or group, and `main` selects the groups ordinary, cloud and start. The systems run alternately, after loads that let their compilers finish. Figures are medians, and ratios differ by 10 to 20 % between two measurements. Rows with different dates or machines cannot be compared.",
+    "`npm run bench` measures Ottla beside Apache Kafka on one machine, which the load generator shares. `npm run bench -- NAME` measures one row or group, and `main` selects the groups mission, ordinary, cloud and start. The systems run alternately, after loads that let their compilers finish. Figures are medians, and ratios differ by 10 to 20 % between two measurements. Rows with different dates or machines cannot be compared.",
     "Both systems have their default settings: Ottla syncs each record before it acknowledges it, Apache Kafka does not. Within a host, Ottla and the limits use TCP's congestion control Reno, and Apache Kafka uses the system's. If that is BBR, Ottla saves CPU in every row that sends records within the host, also between replicas. It does not save this between machines. CPU is the processor time of the broker; CPU-s/GB is per 10^9 bytes of records.",
     "The limit is what a minimal program reaches on the same machine. A broker can exceed the limit of a single loop by doing several things at once. Another host is a network namespace on this machine, connected by veth.",
     'The targets are the goals of the project; "x" is the ratio to Apache Kafka.',
+    "",
+    "The group mission has three nodes with three replicas, and its limit is a model in Node.js. [Performance](../docs/reference/performance.md#three-replicas) describes the load and the model.",
     "",
     ...ordinaryText,
     "",

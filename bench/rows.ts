@@ -4,6 +4,7 @@
  * A target is a ratio to Apache Kafka, a share of a physical limit, or an absolute value. `groups/` measure the figures
  * and `report.ts` prints them.
  */
+import { missionRows } from "./mission/rows.js"
 import { ordinaryRow, ordinaryRows } from "./ordinary/rows.js"
 import { releaseCommit } from "./regression/release.js"
 import * as limits from "./row-limits.js"
@@ -55,6 +56,7 @@ export const replicas = 3
 export const catchUpBytes = (isQuick: boolean): number => (isQuick ? 2e9 : 10e9)
 
 export const groupNames = [
+  "mission",
   "ordinary",
   "cloud",
   "start",
@@ -168,6 +170,7 @@ const failOver = (fault: string, work: string, [p99, max]: readonly [number, num
 ]
 
 const declaredRows: readonly Row[] = [
+  ...missionRows,
   ...ordinaryRows,
   load("produce-1k", "stream", "produce 1 KB, acks=1; Ottla syncs before every ack, Kafka never", {
     limits: limits.storing(1000),

@@ -172,7 +172,7 @@ async function watchStart(
 
 /** Runs `work`. Resolves with its result and the CPU seconds that the servers used together in this time. */
 export async function withCpuOf<T>(
-  servers: readonly Server[],
+  servers: readonly Pick<Server, "pid">[],
   work: () => Promise<T>,
 ): Promise<{ result: T; cpu: number | undefined }> {
   const used = () => servers.map(({ pid }) => cpuSeconds(pid)).reduce((sum, each) => plus(sum, each), 0)

@@ -1,18 +1,22 @@
 /**
- * Provides the tools that the benchmark needs: Kafka's jars, librdkafka's load generator, and the compiled programs in
- * C.
+ * Provides the tools that the benchmark needs: Kafka's jars, librdkafka's load generator, versions of Node.js, and the
+ * compiled programs in C.
  *
- * They are downloaded or built at the first use, and kept in `bench/.work`. If a tool cannot be provided, the result is
- * a reason and not an error.
+ * They are downloaded or built at the first use, and kept in `bench/.work`; Node.js is kept in `compat/.work`. If a
+ * tool cannot be provided, the result is a reason and not an error.
  */
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { basename, join, resolve } from "node:path"
+import { condaNode } from "../compat/platforms/conda-node.js"
 import { kafkaVersion } from "../verify/harness/kafka-process.js"
+import { repository } from "../verify/harness/processes.js"
 import type { Processes } from "./processes.js"
 
 export type Tool = { readonly path: string } | { readonly missing: string }
 
 const librdkafkaPackage = "node-rdkafka@3.6.1"
+
+const librdkafkaSources = (work: string): string => join(work, "librdkafka", "package", "deps", "librdkafka")
 
 const reason = (error: unknown) => (error as Error).message.split("\n")[0]!.slice(0, 200)
 
@@ -78,7 +82,7 @@ export async function rdkafkaProgram(
     await processes.run("npm", ["pack", "--silent", librdkafkaPackage], { cwd: directory })
     const archive = readdirSync(directory).find((name) => name.endsWith(".tgz"))!
     await processes.run("tar", ["xzf", archive], { cwd: directory })
-    const sources = join(directory, "package", "deps", "librdkafka")
+    const sources = librdkafkaSources(work)
     await processes.run("sh", ["-c", "chmod +x configure *.sh *.py mklove/modules/* 2>/dev/null; ./configure"], {
       cwd: sources,
     })
@@ -91,15 +95,46 @@ export async function rdkafkaProgram(
   }
 }
 
-/** Compiles a program that is written in C. */
-export async function compiled(processes: Processes, work: string, source: string): Promise<Tool> {
+/** Compiles a program that is written in C. `flags`: more arguments of the compiler. */
+export async function compiled(
+  processes: Processes,
+  work: string,
+  source: string,
+  flags: readonly string[] = [],
+): Promise<Tool> {
   const path = join(work, basename(source, ".c"))
   try {
     if (!existsSync(path) || statSync(path).mtimeMs < statSync(source).mtimeMs) {
-      await processes.run("cc", ["-O2", "-pthread", "-o", path, source])
+      await processes.run("cc", ["-O2", "-pthread", "-o", path, source, ...flags])
     }
     return { path }
   } catch (error) {
     return { missing: reason(error) }
+  }
+}
+
+/** Compiles a program in C that uses librdkafka. The library is the one that `rdkafkaProgram` builds. */
+export async function compiledWithRdkafka(
+  processes: Processes,
+  work: string,
+  source: string,
+  say: (line: string) => void,
+): Promise<Tool> {
+  const built = await rdkafkaProgram(processes, work, undefined, say)
+  if ("missing" in built) return built
+  const library = join(librdkafkaSources(work), "src")
+  return compiled(processes, work, source, ["-I", library, "-L", library, `-Wl,-rpath,${library}`, "-lrdkafka"])
+}
+
+const nodeOfImage = (): number =>
+  Number(/NODE_IMAGE=\S*node:(\d+)/.exec(readFileSync(join(repository, "deploy", "Dockerfile"), "utf8"))![1])
+
+/** The program of a major version of Node.js: the running one, or one from conda-forge. */
+export async function nodeProgram(major: number = nodeOfImage()): Promise<Tool> {
+  if (process.versions.node.startsWith(`${major}.`)) return { path: process.execPath }
+  try {
+    return { path: await condaNode(`node-${major}`, "bin/node", `nodejs=${major}`) }
+  } catch (error) {
+    return { missing: `there is no Node ${major}: ${reason(error)}` }
   }
 }

@@ -1,0 +1,82 @@
+/** Starts three nodes, of Ottla or of the model, and names the command of their clients. */
+import { mkdirSync, rmSync } from "node:fs"
+import { join } from "node:path"
+import { fileURLToPath } from "node:url"
+import { freePort } from "../../verify/harness/free-port.js"
+import { until } from "../../verify/harness/until.js"
+import { type ClusterSystem, nodeIds } from "../clusters.js"
+import { type Context, onFreshCluster } from "../context.js"
+import { collect, ProcessError, stop } from "../processes.js"
+import type { Subject } from "../report.js"
+import { host } from "../systems.js"
+import { type Command, unreadRecordsMax } from "./clients.js"
+
+const topic = "orders"
+const partitions = 30
+/** librdkafka's default. The producer of a steady load has none. */
+const highestRateLingerMs = 5
+
+export interface Nodes {
+  readonly subject: Subject
+  readonly title: string
+  readonly servers: readonly { readonly pid: number }[]
+  /** `groups`: the reading groups at the highest rate. 0: the clients for latency, with one consumer. */
+  clients(groups: number): Command
+}
+
+export interface ThreeNodes extends Pick<Nodes, "title"> {
+  /** Starts new nodes for `work`. Afterwards, also after an error, stops them and deletes their data. */
+  open(work: (nodes: Nodes) => Promise<void>): Promise<void>
+}
+
+/** `latencyProgram`: the compiled `latency.c`. */
+export function ottlaNodes(context: Context, system: ClusterSystem, latencyProgram: string): ThreeNodes {
+  const { name: subject, title } = system
+  const open: ThreeNodes["open"] = (work) =>
+    onFreshCluster(context, system, async ({ servers, ports }, client) => {
+      await client.createTopic(topic, partitions)
+      const clients = (groups: number): Command => [
+        latencyProgram,
+        `${host}:${ports[0]}`,
+        topic,
+        ...[partitions, groups, groups === 0 ? 0 : highestRateLingerMs, unreadRecordsMax].map(String),
+      ]
+      await work({ subject, title, servers, clients })
+    })
+  return { title, open }
+}
+
+const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url))
+
+/** `node`: the program of Node.js. */
+export function modelNodes({ processes, directory }: Context, node: string): ThreeNodes {
+  const title = "the model"
+  const open: ThreeNodes["open"] = async (work) => {
+    const folder = join(directory, "model")
+    mkdirSync(folder, { recursive: true })
+    const ports: string[] = []
+    for (const _ of nodeIds) ports.push(String(await freePort()))
+    const children = ports.map((port, index) => {
+      const others = ports.filter((other) => other !== port)
+      return processes.start(node, [pathOf("./model-node.js"), join(folder, `journal-${index}`), port, ...others])
+    })
+    const outputs = children.map(collect)
+    try {
+      await until("the nodes of the model listen", () => {
+        const ended = children.findIndex(({ exitCode }) => exitCode !== null)
+        if (ended >= 0) throw new ProcessError(`a node of the model has ended:\n${outputs[ended]!()}`)
+        return outputs.every((output) => output().includes("ready\n"))
+      })
+      const clients = (groups: number): Command => [
+        node,
+        pathOf("./model-clients.js"),
+        ...[Math.max(groups, 1), unreadRecordsMax, ...ports].map(String),
+      ]
+      await work({ subject: "limit", title, servers: children.map(({ pid }) => ({ pid: pid! })), clients })
+    } finally {
+      await Promise.all(children.map((child) => stop(child, "SIGKILL")))
+      rmSync(folder, { recursive: true, force: true })
+    }
+  }
+  return { title, open }
+}
