@@ -44,12 +44,12 @@ interface WarmUpPlan {
 const warmUpPlans: Readonly<Record<"steady" | "highest", WarmUpPlan>> = {
   steady: {
     step: [
-      [1000, 4],
+      [1000, 3],
       [200, 2],
     ],
-    stepsMax: 12,
+    stepsMax: 13,
   },
-  highest: { step: [["highest", 2]], stepsMax: 8 },
+  highest: { step: [["highest", 2]], stepsMax: 9 },
 }
 
 type Kind = keyof typeof warmUpPlans
@@ -122,7 +122,7 @@ async function warm(context: Context, { step, stepsMax }: WarmUpPlan, driven: Dr
   const result = await warmUp(context.quick ? 1 : stepsMax, async () => {
     let cpuUs = Number.NaN
     for (const [rate, seconds] of step) cpuUs = (await sendWithCpu(driven, rate, seconds)).cpuUs
-    context.say(`${driven.title} needs ${Math.round(cpuUs)} us of CPU per record`)
+    context.say(`${driven.title} needs ${cpuUs.toFixed(1)} us of CPU per record`)
     return cpuUs
   })
   settleDisk([context.directory])

@@ -1,14 +1,17 @@
 /** Warms a system in steps until its CPU per record is flat, and describes the result. */
 
-/** A fall by less than this share is noise. */
-const fallMax = 0.05
-/** One step without a fall is often chance. */
-const flatSteps = 2
+/** A change by less than this share is noise. */
+const changeMax = 0.05
+/** Single steps differ by more than that, so several are added up. */
+const comparedSteps = 3
 
-/** `costs`: the CPU per record of each step. Flat: none of the last steps is clearly below all steps before them. */
+const sum = (values: readonly number[]): number => values.reduce((all, each) => all + each, 0)
+
+/** `costs`: the CPU per record of each step. Flat: the last steps cost about as much as those before them. */
 export function isFlat(costs: readonly number[]): boolean {
-  if (costs.length < 2 * flatSteps) return false
-  return Math.min(...costs.slice(-flatSteps)) >= Math.min(...costs.slice(0, -flatSteps)) * (1 - fallMax)
+  if (costs.length < 2 * comparedSteps) return false
+  const [before, last] = [costs.slice(-2 * comparedSteps, -comparedSteps), costs.slice(-comparedSteps)]
+  return Math.abs(sum(last) / sum(before) - 1) <= changeMax
 }
 
 export interface WarmUp {
