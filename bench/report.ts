@@ -219,7 +219,7 @@ export function resultsText(
     "The limit is what a minimal program reaches on the same machine. A broker can exceed the limit of a single loop by doing several things at once. Another host is a network namespace on this machine, connected by veth.",
     'The targets are the goals of the project; "x" is the ratio to Apache Kafka.',
     "",
-    "The group mission has three nodes with three replicas, and its limit is a model in Node.js. [Performance](../docs/reference/performance.md#three-replicas) describes the load and the model.",
+    "The group mission has three nodes with three replicas, and its limit is a model in Node.js with the system's congestion control. [Performance](../docs/reference/performance.md#three-replicas) describes the load and the model.",
     "",
     ...ordinaryText,
     "",
