@@ -1,5 +1,6 @@
 /**
- * `npm run bench -- regression`: fails if a row needs more CPU per GB than in the first release.
+ * `npm run bench -- regression`: fails if a row needs more CPU per GB than in the first release, or if a request
+ * needs more work than the stored counts say (`counts/`).
  *
  * It compares CPU time and not rates, because other programs on the machine change rates much more. Exit codes: 0 no
  * regression, or a system without /proc; 1 a regression, or the measurement failed; 2 a wrong argument.
@@ -18,17 +19,25 @@ import { ProcessError, Processes } from "../processes.js"
 import { Samples } from "../report.js"
 import { median } from "../../verify/harness/statistics.js"
 import { ottla } from "../systems.js"
+import { checkCounts } from "./counts/check.js"
 import { type Costs, measurePair } from "./pair.js"
 import { buildCommit, findCommit, releaseCommit } from "./release.js"
 import { diskBytesMax, type Row, rows } from "./rows.js"
 import { measureUntilDecided, medianRatio, type Pair, ratioOf, verdictOf } from "./verdict.js"
 
-const usage = `npm run bench -- regression [rows...] [--against COMMIT] [--build DIR] [--strict]
+/** Selected like a row. */
+const countsName = "counts"
 
---against  the commit to compare with; default: the first release, ${releaseCommit.slice(0, 7)}
---build    a built checkout to measure; default: this one
---strict   also compares elapsed time and resident memory, and allows 10 % instead of 15 %; needs a quiet machine
-rows: ${rows.map(({ name }) => name).join(", ")}`
+const usage = `npm run bench -- regression [rows...] [--against COMMIT] [--build DIR] [--strict] [--store-counts]
+
+--against       the commit to compare the CPU time with; default: the first release, ${releaseCommit.slice(0, 7)}
+--build         a built checkout to measure; default: this one
+--strict        also compares elapsed time and resident memory, and allows 10 % instead of 15 %; needs a quiet machine
+--store-counts  replaces the stored counts of this version of Node with the measured ones
+rows: ${[countsName, ...rows.map(({ name }) => name)].join(", ")}`
+
+const root = process.cwd()
+const work = join(root, "bench", ".work")
 
 const say = (line: string): void => void process.stderr.write(`regression: ${line}\n`)
 
@@ -46,6 +55,8 @@ interface Options {
   readonly against: string
   readonly build: string
   readonly rows: readonly Row[]
+  readonly counts: boolean
+  readonly "store-counts": boolean
 }
 
 /** Errors: UsageError. */
@@ -58,13 +69,16 @@ function readOptions(): Options {
         strict: { type: "boolean", default: false },
         against: { type: "string", default: releaseCommit },
         build: { type: "string", default: "." },
+        "store-counts": { type: "boolean", default: false },
       },
     })
-    const unknown = names.find((name) => !rows.some((row) => row.name === name))
+    const unknown = names.find((name) => name !== countsName && !rows.some((row) => row.name === name))
     if (unknown !== undefined) throw new Error(`there is no row ${unknown}`)
     const build = resolve(values.build)
     if (!existsSync(join(build, "dist", "ottla.js"))) throw new Error(`--build: ${build} has no dist/ottla.js`)
-    return { ...values, build, rows: rows.filter(({ name }) => names.length === 0 || names.includes(name)) }
+    const isSelected = (name: string): boolean => names.length === 0 || names.includes(name)
+    const counts = isSelected(countsName) || values["store-counts"]
+    return { ...values, build, counts, rows: rows.filter(({ name }) => isSelected(name)) }
   } catch (error) {
     throw new UsageError((error as Error).message)
   }
@@ -111,24 +125,9 @@ function cells(pairs: readonly Pair[]): string[] {
   ]
 }
 
-/** Returns the exit code. */
-async function main(): Promise<number> {
-  const options = readOptions()
-  if (options.help) {
-    process.stdout.write(`${usage}\n`)
-    return 0
-  }
-  if (cpuSeconds(process.pid) === undefined) {
-    say("cannot measure: this system has no /proc with the CPU time of processes. Nothing was compared.")
-    return 0
-  }
-  const root = process.cwd()
-  const work = join(root, "bench", ".work")
-  const data = join(dataDirectory(work), "regression")
+/** Prints the table of the rows, and returns whether all have passed. */
+async function checkRows(options: Options, processes: Processes, data: string): Promise<boolean> {
   if (freeDiskBytes(work) < diskBytesMax) throw new ProcessError(`${work} needs ${diskBytesMax / 1e9} GB of free disk`)
-  const processes = new Processes()
-  // This runs after the listener of `Processes`, which kills the brokers.
-  process.on("exit", () => rmSync(data, { recursive: true, force: true, maxRetries: 3 }))
   const hash = await findCommit(processes, root, options.against)
   const short = hash.slice(0, 7)
   say(`building ${short}`)
@@ -144,9 +143,32 @@ async function main(): Promise<number> {
       if (verdict === "failed") failed.push(`${row.name} (${rule.costs[index]})`)
     }
   process.stdout.write(`${table(["work", "cost", short, "current", "ratio", "pairs", "verdict"], lines).join("\n")}\n`)
-  if (failed.length === 0) return 0
+  if (failed.length === 0) return true
   say(`over ${Math.round(rule.tolerance * 100)} % more than ${short}: ${failed.join(", ")}`)
-  return 1
+  return false
+}
+
+/** Returns the exit code. */
+async function main(): Promise<number> {
+  const options = readOptions()
+  if (options.help) {
+    process.stdout.write(`${usage}\n`)
+    return 0
+  }
+  if (cpuSeconds(process.pid) === undefined) {
+    say("cannot measure: this system has no /proc with the CPU time of processes. Nothing was compared.")
+    return 0
+  }
+  const data = join(dataDirectory(work), "regression")
+  const processes = new Processes()
+  const removeData = (): void => rmSync(data, { recursive: true, force: true, maxRetries: 3 })
+  removeData()
+  // This runs after the listener of `Processes`, which kills the brokers.
+  process.on("exit", removeData)
+  const { build, "store-counts": store } = options
+  const countsPass = !options.counts || (await checkCounts({ build, directory: join(data, countsName), store, say }))
+  const rowsPass = options.rows.length === 0 || (await checkRows(options, processes, data))
+  return countsPass && rowsPass ? 0 : 1
 }
 
 try {
