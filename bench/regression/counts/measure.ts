@@ -7,7 +7,8 @@
  * each Fetch that it causes, the wait of the Produce, and the follower's write and sync.
  *
  * The next request is sent when all threads of the brokers sleep, so no two steps share a turn of the event loop or a
- * sync. The median of several windows leaves out rare background work.
+ * sync. Background work and other programs only add to a count. So the rounds are counted in short windows, and the
+ * lowest count is used. It leaves out work that is rarer than once in a window, such as a checkpoint.
  *
  * - Bytes: allocated in the JavaScript heap of the main thread. The contents of buffers are outside of it.
  * - Closures: see `closures.ts`.
@@ -18,7 +19,6 @@
  * Closures, promises and timers are counted in a second run, because their counters change the other counts.
  */
 import { join } from "node:path"
-import { median } from "../../../verify/harness/statistics.js"
 import { copyWithClosureCounter } from "./closures.js"
 import { combine, type Counts, type CountTable, minus } from "./columns.js"
 import { IdleWatch } from "./idle.js"
@@ -41,23 +41,30 @@ interface Plan {
   readonly events: readonly string[]
 }
 
-const roundsPerWindow = 100
+const roundsPerWindow = 50
 
 type NodeCounts = readonly [leader: Counts, follower: Counts]
 
 /** Returns the counts of each node for one round. */
 async function countWindow(nodes: readonly ProbedNode[], rounds: Rounds, { events }: Plan): Promise<Counts[]> {
   const watch = new IdleWatch(nodes.map(({ broker }) => broker.pid))
+  const takeCounts = (): Promise<Counts[]> => Promise.all(nodes.map((node) => node.takeCounts()))
+  await takeCounts()
   const stops = await Promise.all(nodes.map(({ broker }) => startPerfStat(broker.pid, events)))
-  await Promise.all(nodes.map((node) => node.takeCounts()))
   for (let round = 0; round < roundsPerWindow; round++) await rounds.next(() => watch.untilIdle())
   watch.close()
-  return Promise.all(
-    nodes.map(async (node, index) => {
-      const counts = { ...(await node.takeCounts()), ...(await stops[index]!()) }
-      return combine([counts], ([count]) => count! / roundsPerWindow)
-    }),
-  )
+  const ofPerf = await Promise.all(stops.map((stop) => stop()))
+  const ofProbes = await takeCounts()
+  return ofProbes.map((counts, node) => combine([{ ...counts, ...ofPerf[node] }], ([sum]) => sum! / roundsPerWindow))
+}
+
+function lowestOf(windows: readonly Counts[][]): NodeCounts {
+  const lowestAt = (node: number): Counts =>
+    combine(
+      windows.map((counts) => counts[node]!),
+      (values) => Math.min(...values),
+    )
+  return [lowestAt(0), lowestAt(1)]
 }
 
 function rowsOf([produced, followed, consumed, sessions]: readonly NodeCounts[]): CountTable {
@@ -84,12 +91,7 @@ async function countRun(run: Run, plan: Plan): Promise<CountTable> {
     const windows = all.map((): Counts[][] => [])
     for (let window = 0; window < plan.windows; window++)
       for (const [index, rounds] of all.entries()) windows[index]!.push(await countWindow(nodes, rounds, plan))
-    const medianAt = (each: Counts[][], node: number): Counts =>
-      combine(
-        each.map((counts) => counts[node]!),
-        (values) => median(values)!,
-      )
-    return rowsOf(windows.map((each) => [medianAt(each, 0), medianAt(each, 1)]))
+    return rowsOf(windows.map(lowestOf))
   } finally {
     for (const rounds of all) rounds.close()
     await Promise.all(nodes.map(({ broker }) => broker.kill()))
@@ -100,13 +102,13 @@ async function countRun(run: Run, plan: Plan): Promise<CountTable> {
 export async function measureCounts(build: string, directory: string): Promise<CountTable> {
   const plain = await countRun(
     { build, directory: join(directory, "bytes"), counts: "bytes" },
-    { warmUpRounds: 8000, windows: 7, events: await countableEvents() },
+    { warmUpRounds: 10_000, windows: 20, events: await countableEvents() },
   )
   const copy = join(directory, "build")
   copyWithClosureCounter(build, copy)
   const objects = await countRun(
     { build: copy, directory: join(directory, "objects"), counts: "objects" },
-    { warmUpRounds: 200, windows: 3, events: [] },
+    { warmUpRounds: 200, windows: 7, events: [] },
   )
   return Object.fromEntries(Object.entries(plain).map(([row, counts]) => [row, { ...counts, ...objects[row] }]))
 }

@@ -23,6 +23,14 @@ export interface ProbedNode {
 
 export const [leaderId, followerId] = [1, 2]
 
+/** Heartbeats and fetches of metadata would be counted too, so they are rare. */
+const quiet: Settings = {
+  "broker.heartbeat.interval.ms": "10000",
+  "broker.session.timeout.ms": "60000",
+  "controller.quorum.fetch.timeout.ms": "60000",
+  "replica.high.watermark.checkpoint.interval.ms": "60000",
+}
+
 async function startNode({ build, directory, counts }: Run, port: number, settings: Settings): Promise<ProbedNode> {
   const folder = join(directory, `node-${settings["node.id"]}`)
   mkdirSync(folder, { recursive: true })
@@ -52,7 +60,7 @@ async function startNode({ build, directory, counts }: Run, port: number, settin
 /** The leader is also the only controller, so the background work of each node is the same in each run. */
 export async function startNodes(run: Run): Promise<readonly [leader: ProbedNode, follower: ProbedNode]> {
   const voter = { nodeId: leaderId, port: await freePort(), controllerPort: await freePort() }
-  const settings = voterSettings(voter, [voter])
+  const settings = { ...voterSettings(voter, [voter]), ...quiet }
   const port = await freePort()
   const listeners = `PLAINTEXT://127.0.0.1:${port}`
   const own = { "process.roles": "broker", "node.id": String(followerId), listeners, "advertised.listeners": listeners }
