@@ -9,11 +9,11 @@ const columnByEvent: Readonly<Record<string, Column>> = {
   instructions: "instructions",
 }
 
-/** Reads the output of `perf stat -x,`. An event without a number is left out. */
+/** Reads `perf stat -x,`. "not counted" is 0: the process has slept. Unsupported events are left out. */
 export function parsePerfStat(output: string): Counts {
   const counts: Partial<Record<Column, number>> = {}
   for (const [event, column] of Object.entries(columnByEvent))
-    for (const [, value] of output.matchAll(new RegExp(`^(\\d+),,[^,]*${event}`, "gm")))
+    for (const [, value = 0] of output.matchAll(new RegExp(`^(?:(\\d+)|<not counted>),,[^,]*${event}`, "gm")))
       counts[column] = (counts[column] ?? 0) + Number(value)
   return counts
 }
@@ -23,7 +23,7 @@ export async function countableEvents(): Promise<string[]> {
   const events: string[] = []
   for (const [event, column] of Object.entries(columnByEvent)) {
     const result = await run("perf", ["stat", "-x,", "-e", event, "true"]).catch(() => undefined)
-    if (result !== undefined && column in parsePerfStat(result.stderr)) events.push(event)
+    if ((parsePerfStat(result?.stderr ?? "")[column] ?? 0) > 0) events.push(event)
   }
   return events
 }
