@@ -16,8 +16,8 @@ const slacks: Readonly<Partial<Record<Column, number>>> = {
   "system calls": 2,
 }
 
-const decimalsOf = (count: number): number => (Math.abs(count) < 1000 ? 1 : 0)
-const format = (count: number): string => count.toFixed(decimalsOf(count))
+/** A difference can be a little below 0. */
+const format = (count: number): string => Math.max(0, count).toFixed(count < 1000 ? 1 : 0)
 
 /** The counts as they are stored. */
 export const baselineOf = (counts: CountTable): CountTable =>

@@ -34,7 +34,8 @@ export async function checkCounts({ build, directory, store, say }: Options): Pr
     say(`stored the counts of ${runtime}`)
     return true
   }
-  if (!(runtime in baselines)) say(`${runtime} has no stored counts, so nothing was compared; --store-counts stores them`)
+  if (!(runtime in baselines))
+    say(`${runtime} has no stored counts, so nothing was compared; --store-counts stores them`)
   const tooHigh = excesses(counts, baseline)
   for (const line of tooHigh) say(`too much work: ${line}`)
   if (tooHigh.length > 0) say("if this work is intended, run the check with --store-counts")

@@ -7,8 +7,8 @@
  * each Fetch that it causes, the wait of the Produce, and the follower's write and sync.
  *
  * The next request is sent when all threads of the brokers sleep, so no two steps share a turn of the event loop or a
- * sync. Background work and other programs only add to a count. So the rounds are counted in short windows, and the
- * lowest count is used. It leaves out work that is rarer than once in a window, such as a checkpoint.
+ * sync. Background work and other programs add to a count. So the rounds are counted in short windows, and a low
+ * percentile is used. It leaves out work that is rarer than once in a window, such as a checkpoint.
  *
  * - Bytes: allocated in the JavaScript heap of the main thread. The contents of buffers are outside of it.
  * - Closures: see `closures.ts`.
@@ -34,64 +34,73 @@ const setups: readonly Setup[] = [
   { topic: "sessions", replicas: [leaderId], consumer: "with a session" },
 ]
 
-interface Plan {
-  /** Of each set-up. */
-  readonly warmUpRounds: number
-  readonly windows: number
-  readonly events: readonly string[]
-}
-
+/** Of each set-up. The optimizing compiler needs several thousand calls of a function. */
+const warmUpRounds = { bytes: 10_000, objects: 200 } as const
 const roundsPerWindow = 50
+/** Of each set-up. Bytes vary most. */
+const windowsOf = { bytes: 30, others: 8 } as const
 
-type NodeCounts = readonly [leader: Counts, follower: Counts]
+/** Resolves when it counts. The result stops it, and returns the counts. */
+type Meter = (node: ProbedNode) => Promise<() => Promise<Counts>>
+
+const probe: Meter = async (node) => {
+  await node.takeCounts()
+  return node.takeCounts
+}
 
 /** Returns the counts of each node for one round. */
-async function countWindow(nodes: readonly ProbedNode[], rounds: Rounds, { events }: Plan): Promise<Counts[]> {
+async function countWindow(nodes: readonly ProbedNode[], rounds: Rounds, meter: Meter): Promise<Counts[]> {
   const watch = new IdleWatch(nodes.map(({ broker }) => broker.pid))
-  const takeCounts = (): Promise<Counts[]> => Promise.all(nodes.map((node) => node.takeCounts()))
-  await takeCounts()
-  const stops = await Promise.all(nodes.map(({ broker }) => startPerfStat(broker.pid, events)))
+  const stops = await Promise.all(nodes.map(meter))
   for (let round = 0; round < roundsPerWindow; round++) await rounds.next(() => watch.untilIdle())
+  const sums = await Promise.all(stops.map((stop) => stop()))
   watch.close()
-  const ofPerf = await Promise.all(stops.map((stop) => stop()))
-  const ofProbes = await takeCounts()
-  return ofProbes.map((counts, node) => combine([{ ...counts, ...ofPerf[node] }], ([sum]) => sum! / roundsPerWindow))
+  return sums.map((counts) => combine([counts], ([sum]) => sum! / roundsPerWindow))
 }
 
-function lowestOf(windows: readonly Counts[][]): NodeCounts {
-  const lowestAt = (node: number): Counts =>
-    combine(
-      windows.map((counts) => counts[node]!),
-      (values) => Math.min(...values),
-    )
-  return [lowestAt(0), lowestAt(1)]
-}
+/** Not the minimum, because a full garbage collection can make the bytes of a window too low. */
+const tenthPercentile = (values: number[]): number =>
+  values.sort((a, b) => a - b)[Math.floor((values.length - 1) / 10)]!
 
-function rowsOf([produced, followed, consumed, sessions]: readonly NodeCounts[]): CountTable {
-  const [produce, idleFollower] = produced!
+/** `all` has the order of `setups`. They take turns, so that a busy time of the machine affects each. */
+async function countRows(
+  nodes: readonly ProbedNode[],
+  all: readonly Rounds[],
+  meter: Meter,
+  windows: number,
+): Promise<CountTable> {
+  const counted = all.map(() => ({ leader: [] as Counts[], follower: [] as Counts[] }))
+  for (let window = 0; window < windows; window++)
+    for (const [index, rounds] of all.entries()) {
+      const [leader, follower] = await countWindow(nodes, rounds, meter)
+      counted[index]!.leader.push(leader!)
+      counted[index]!.follower.push(follower!)
+    }
+  const [produced, followed, consumed, sessions] = counted.map(({ leader }) => combine(leader, tenthPercentile))
+  const [idle, following] = counted.map(({ follower }) => combine(follower, tenthPercentile))
   return {
-    Produce: produce,
-    "follower's Fetch, at the leader": minus(followed![0], produce),
-    "follower's Fetch, at the follower": minus(followed![1], idleFollower),
-    "consumer's Fetch without a session": minus(consumed![0], produce),
-    "consumer's Fetch with a session": minus(sessions![0], produce),
+    Produce: produced!,
+    "follower's Fetch, at the leader": minus(followed!, produced!),
+    "follower's Fetch, at the follower": minus(following!, idle!),
+    "consumer's Fetch without a session": minus(consumed!, produced!),
+    "consumer's Fetch with a session": minus(sessions!, produced!),
   }
 }
 
-async function countRun(run: Run, plan: Plan): Promise<CountTable> {
+/** Starts and warms a cluster, and returns a table for each meter. */
+async function countRun(run: Run, meters: readonly { meter: Meter; windows: number }[]): Promise<CountTable[]> {
   const nodes = await startNodes(run)
   const all: Rounds[] = []
   try {
     for (const setup of setups) all.push(await openRounds({ host: "127.0.0.1", port: nodes[0].broker.port }, setup))
     await Promise.all(
       all.map(async (rounds) => {
-        for (let round = 0; round < plan.warmUpRounds; round++) await rounds.next()
+        for (let round = 0; round < warmUpRounds[run.counts]; round++) await rounds.next()
       }),
     )
-    const windows = all.map((): Counts[][] => [])
-    for (let window = 0; window < plan.windows; window++)
-      for (const [index, rounds] of all.entries()) windows[index]!.push(await countWindow(nodes, rounds, plan))
-    return rowsOf(windows.map(lowestOf))
+    const tables: CountTable[] = []
+    for (const { meter, windows } of meters) tables.push(await countRows(nodes, all, meter, windows))
+    return tables
   } finally {
     for (const rounds of all) rounds.close()
     await Promise.all(nodes.map(({ broker }) => broker.kill()))
@@ -100,15 +109,17 @@ async function countRun(run: Run, plan: Plan): Promise<CountTable> {
 
 /** `directory`: a new folder for the data, which the caller deletes. */
 export async function measureCounts(build: string, directory: string): Promise<CountTable> {
-  const plain = await countRun(
-    { build, directory: join(directory, "bytes"), counts: "bytes" },
-    { warmUpRounds: 10_000, windows: 20, events: await countableEvents() },
-  )
+  const events = await countableEvents()
+  const [ofPerf, bytes] = await countRun({ build, directory: join(directory, "bytes"), counts: "bytes" }, [
+    { meter: ({ broker }) => startPerfStat(broker.pid, events), windows: windowsOf.others },
+    { meter: probe, windows: windowsOf.bytes },
+  ])
   const copy = join(directory, "build")
   copyWithClosureCounter(build, copy)
-  const objects = await countRun(
-    { build: copy, directory: join(directory, "objects"), counts: "objects" },
-    { warmUpRounds: 200, windows: 7, events: [] },
+  const [objects] = await countRun({ build: copy, directory: join(directory, "objects"), counts: "objects" }, [
+    { meter: probe, windows: windowsOf.others },
+  ])
+  return Object.fromEntries(
+    Object.keys(bytes!).map((row) => [row, { ...bytes![row], ...objects![row], ...ofPerf![row] }]),
   )
-  return Object.fromEntries(Object.entries(plain).map(([row, counts]) => [row, { ...counts, ...objects[row] }]))
 }
