@@ -57,26 +57,6 @@ function markBefore({ marks }: HotBuffer, offset: number): number {
   return 0
 }
 
-/** Batches in memory, whose buffers stay until `release`. */
-class MemoryRead {
-  readonly ok = true
-  readonly fromMemory = true
-
-  constructor(
-    readonly payloads: readonly Buffer[],
-    readonly bytes: number,
-    readonly nextOffset: number,
-    private held: readonly HotBuffer[] | undefined,
-  ) {}
-
-  release(): void {
-    const { held } = this
-    invariant(held !== undefined, "the result of a read was released twice")
-    this.held = undefined
-    for (const buffer of held) buffer.letGo()
-  }
-}
-
 export class LogMemory implements HotBufferOwner {
   readonly #cache: HotCache
   /** Ordered by offset. The oldest is at `#head`. */
@@ -169,7 +149,19 @@ export class LogMemory implements HotBufferOwner {
       }
       if (at < buffer.bytes.length) break
     }
-    return new MemoryRead(payloads, bytes, nextOffset, held)
+    let released = false
+    return {
+      ok: true,
+      payloads,
+      bytes,
+      nextOffset,
+      fromMemory: true,
+      release() {
+        invariant(!released, "the result of a read was released twice")
+        released = true
+        for (const buffer of held) buffer.letGo()
+      },
+    }
   }
 
   /** The `count` buffers from `offset` on are in their file now. */

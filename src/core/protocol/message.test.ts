@@ -3,7 +3,7 @@ import { test } from "node:test"
 import { arrayElementsMax, MalformedError, Reader } from "../base/reader.js"
 import { Writer } from "../base/writer.js"
 import type { File, FileRegion } from "../env/env.js"
-import { EncodeError } from "./codec.js"
+import { copiedRecordsBytesMax, EncodeError } from "./codec.js"
 import { apiVersions } from "./messages/api-versions.js"
 import { fetch } from "./messages/fetch.js"
 import { listOffsets } from "./messages/list-offsets.js"
@@ -157,22 +157,22 @@ test("records of a request are a view of its memory", () => {
   assert.equal(records!.buffer, message.buffer)
 })
 
-test("records of a response are passed on by reference, both bytes and regions of files", () => {
+test("records of a response are passed on by reference, both bytes and regions of files, unless they are few bytes", () => {
   for (const version of [4, 12, 18]) {
     const region: FileRegion = { file: {} as File, position: 0, length: 5 }
-    const memory = Buffer.from("memory")
+    const [memory, few] = [Buffer.alloc(copiedRecordsBytesMax + 1, "m"), Buffer.from("few")]
     const writer = new Writer<FileRegion>()
-    fetch.response.encode(writer, fetchResponse([memory, region]), version)
+    fetch.response.encode(writer, fetchResponse([memory, region, few]), version)
     const total = writer.length
     const parts = writer.finish()
-    assert.ok(parts.includes(memory) && parts.includes(region))
+    assert.ok(parts.includes(memory) && parts.includes(region) && !parts.includes(few))
     assert.equal(
       parts.reduce((sum, part) => sum + part.length, 0),
       total,
     )
     const received = Buffer.concat(parts.map((part) => ("file" in part ? Buffer.from("fives") : part)))
     const { responses } = fetch.response.decode(new Reader(received), version)
-    assert.equal(responses[0]!.partitions[0]!.records!.toString(), "memoryfives")
+    assert.equal(responses[0]!.partitions[0]!.records!.toString(), `${memory}fivesfew`)
   }
 })
 

@@ -17,7 +17,7 @@ export const journalLimits = {
   checkpointIntervalMs: 60_000,
   /** The segment of a log gets its backlog at this size or age, or if all backlogs need more than this memory. */
   backlogBytesPerLog: 256 * KiB,
-  backlogMs: 1000,
+  backlogMs: 5000,
   backlogBytes: 32 * MiB,
   /** A log is synced at this size without a checkpoint. Rounds would wait for the bytes of a larger sync. */
   unsyncedBytesPerLog: MiB,

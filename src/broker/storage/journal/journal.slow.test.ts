@@ -56,11 +56,11 @@ test("appends to a hundred logs need one synced write, and survive a power cut",
     for (const log of t.manager.logs()) assert.equal(log.logEndOffset, 1)
   }))
 
-test("a segment gets many appends in one write, about a second later", () =>
+test("a segment gets many appends in one write, some seconds later", () =>
   withJournal(async (t) => {
     for (let count = 0; count < 20; count++) await acknowledged(t)
     const seen = countOperations(t)
-    await t.world.sleep(1100)
+    await t.world.sleep(journalLimits.backlogMs + 100)
     assert.deepEqual(seen, ["write log"])
     assert.deepEqual(t.disk.peek(segment), await t.readAll())
   }, largeSegments))
