@@ -69,7 +69,8 @@ export class RoundBuilder {
     round.writeUInt32LE(this.#bytes, lengthAt)
     round.writeDoubleLE(number, numberAt)
     round.writeUInt32LE(crc32c(round, lengthAt, this.#bytes), checksumAt)
-    round.fill(0, this.#bytes)
+    // The method of Buffer calls the runtime.
+    Uint8Array.prototype.fill.call(round, 0, this.#bytes)
     this.#bytes = roundHeaderBytes
     return round
   }

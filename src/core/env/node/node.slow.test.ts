@@ -97,7 +97,7 @@ test("a timer may be longer than the longest one of the runtime", () => {
 })
 
 test("long timers run in order and not early, unless they are cancelled before or after the runtime has them", async () => {
-  const timers = new NodeTimers()
+  const timers = new NodeTimers(false, 50)
   const ran: string[] = []
   const startMs = performance.now()
   const keepAlive = setInterval(() => {}, 1000)
@@ -112,7 +112,7 @@ test("long timers run in order and not early, unless they are cancelled before o
 })
 
 test("long timers run again after fake timers have discarded their calls", async () => {
-  const timers = new NodeTimers()
+  const timers = new NodeTimers(false, 50)
   mock.timers.enable({ apis: ["setTimeout"] })
   timers.after(1000, () => {}).cancel()
   mock.timers.reset()

@@ -6,8 +6,8 @@
  * waits for the client may have nothing else.
  *
  * Most long timers of a server are time limits of requests, and are cancelled within milliseconds. Such a timer gets a
- * timer of the runtime only if it still exists after up to a quarter of its delay. So timers that are due in the same
- * turn of the event loop can run in any order, also if they have the same delay.
+ * timer of the runtime only if it still exists after `armAfterMs`. So timers that are due in the same turn of the event
+ * loop can run in any order, also if they have the same delay.
  */
 import { Bag, type BagEntry } from "../../base/bag.js"
 import type { Timer, Timers } from "../env.js"
@@ -15,9 +15,8 @@ import type { Timer, Timers } from "../env.js"
 /** The longest delay of the runtime. A longer one would run immediately. */
 const delayMsMax = 2 ** 31 - 1
 
-const longDelayMsMin = 200
-const armAfterShare = 1 / 4
-const armAfterMsMax = 5000
+/** A timer is long if its delay is at least this multiple of `armAfterMs`. */
+const longFactorMin = 4
 
 class NodeTimer implements Timer {
   #timeout: ReturnType<typeof setTimeout> | undefined
@@ -65,18 +64,21 @@ export class NodeTimers implements Timers {
   readonly #unarmed = new Bag<LongTimer>()
   /** When `#arm` is due. A flag would stay set if the fake timers of a test discard the call. */
   #armingAtMs = 0
-  #arming: ReturnType<typeof setTimeout> | undefined
 
-  constructor(private readonly keepAlive = false) {}
+  constructor(
+    private readonly keepAlive = false,
+    /** Arming wakes an idle process, so it must be rare. */
+    private readonly armAfterMs = 500,
+  ) {}
 
   after(delayMs: number, run: () => void): Timer {
-    if (this.keepAlive || !(delayMs >= longDelayMsMin)) return new NodeTimer(Math.max(0, delayMs), run, this.keepAlive)
+    const { armAfterMs } = this
+    if (this.keepAlive || !(delayMs >= longFactorMin * armAfterMs))
+      return new NodeTimer(Math.max(0, delayMs), run, this.keepAlive)
     const nowMs = performance.now()
-    const armAfterMs = Math.min(armAfterMsMax, delayMs * armAfterShare)
-    if (nowMs >= this.#armingAtMs || nowMs + armAfterMs < this.#armingAtMs) {
+    if (nowMs >= this.#armingAtMs) {
       this.#armingAtMs = nowMs + armAfterMs
-      clearTimeout(this.#arming)
-      this.#arming = setTimeout(this.#arm, armAfterMs).unref()
+      setTimeout(this.#arm, armAfterMs).unref()
     }
     return new LongTimer(this.#unarmed, nowMs + delayMs, run)
   }
