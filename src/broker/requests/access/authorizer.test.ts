@@ -106,3 +106,10 @@ test("a sender may write to some topic unless a denied pattern covers each allow
     assert.equal(authorizer.allowsAnyTopicWrite(bob), expected, `${allowed} without ${denied}`)
   }
 })
+
+test("a sender that has written to a topic loses the right with its ACL", () => {
+  const { may, remove } = setUp(["allow write topic orders"])
+  assert.deepEqual([may("write", "orders"), may("write", "orders"), may("read", "orders")], [true, true, false])
+  remove("allow write topic orders")
+  assert.equal(may("write", "orders"), false)
+})

@@ -4,6 +4,7 @@ import { emptyImage, quotaKey } from "../../metadata/image.js"
 import { metadata } from "../../../core/protocol/messages/metadata.js"
 import { partsOf, type QuotaEntity } from "../../../core/protocol/quotas.js"
 import { accountsMax, ClientQuotas } from "./client-quotas.js"
+import { ConnectionAccounts } from "./connection-accounts.js"
 import { RequestMeter } from "./request-meter.js"
 
 const key = "request_percentage"
@@ -62,4 +63,17 @@ test("request time above the percentage mutes the connection, for one second at 
   })
   assert.deepEqual(waits, [0, 200, 1000])
   assert.deepEqual(muted, [200, 1000])
+})
+
+test("a connection's accounts follow changes of the quotas, of its client id and of the stored accounts", () => {
+  const { image, quotas, of } = quotasFor({ clientId: null })
+  const connection = { state: {}, identity: { principal: "User:u", address: "::1" }, onClosed: () => () => {} }
+  const accountOf = (clientId: string) => ConnectionAccounts.of(quotas, connection, clientId).get(key)
+  assert.equal(accountOf("a"), of("u", "a"))
+  assert.equal(accountOf("b"), of("u", "b"))
+  const dropped = accountOf("b")
+  for (let count = 0; count <= accountsMax; count++) of("u", `other ${count}`)
+  assert.ok(accountOf("b") === of("u", "b") && accountOf("b") !== dropped)
+  image.quotas = emptyImage.quotas
+  assert.equal(accountOf("b"), undefined)
 })
