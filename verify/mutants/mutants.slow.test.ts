@@ -32,17 +32,17 @@ test("a fault is found by a seed or by a test, and a harmless or outdated change
     edits: [{ file, find, replace }],
   })
   const inLog = ["broker/storage/flusher.js", "this.#sync(jobs, count).then("] as const
-  const inReader = ["core/base/reader.js", "return high * two32 + (this.int32() >>> 0);"] as const
+  const inReader = ["core/base/reader.js", "high * two32 + (low >>> 0);"] as const
   const test = "src/core/base/reader.test.ts"
   const lines: string[] = []
   const found = await runMutants(
     [
       changing("seed", ...inLog, "new Promise(() => {}).then("),
       changing("harmless", ...inLog, "this.#sync(jobs, count + 0).then("),
-      { ...changing("test", ...inReader, "return this.int32();"), test },
-      { ...changing("harmless", ...inReader, "return (this.int32() >>> 0) + high * two32;"), test },
+      { ...changing("test", ...inReader, "low;"), test },
+      { ...changing("harmless", ...inReader, "(low >>> 0) + high * two32;"), test },
       changing("outdated", ...inLog, "this.renamed(jobs, count).then("),
-      { ...changing("outdated", ...inReader, "return renamed;"), test },
+      { ...changing("outdated", ...inReader, "renamed;"), test },
     ],
     { seconds: 0.001, jobs: 1, say: (line) => lines.push(line) },
   )

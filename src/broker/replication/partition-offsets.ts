@@ -92,16 +92,16 @@ export class PartitionOffsets {
 
   /** The log has written or synced more records, or its start offset has changed. */
   logAdvanced(): void {
+    const { writtenOffset, logStartOffset } = this.replica.log
+    if (logStartOffset !== this.#reportedLogStartOffset) this.#logStartMoved()
     if (this.replica.leadership === undefined) {
       this.replica.followerAdvanced()
       return
     }
-    const { writtenOffset, logStartOffset } = this.replica.log
     if (writtenOffset !== this.#reportedWrittenOffset) {
       this.#reportedWrittenOffset = writtenOffset
       this.readers.written()
     }
-    if (logStartOffset !== this.#reportedLogStartOffset) this.#logStartMoved()
     this.#safeHere?.reached(this.locallySafeOffset)
     this.advanceHighWatermark()
   }

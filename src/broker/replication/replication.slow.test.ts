@@ -514,6 +514,19 @@ test("DeleteRecords is acknowledged when every live replica has deleted the reco
   })
 })
 
+test("consumers of a follower hear when its own retention moves its log start", async () => {
+  await inReplicationWorld(async (t) => {
+    await t.createTopic()
+    await t.produceAll(6)
+    await t.pass(1500)
+    let heardStart = 0
+    const hear = () => (heardStart = t.log(2).logStartOffset)
+    t.replica(2).addAdvanceListener({ advanced: hear, noted: hear }, "consumer")
+    await t.log(2).deleteOldSegments(Number.MAX_SAFE_INTEGER)
+    assert.equal(heardStart, 6)
+  })
+})
+
 test("deleted records stay deleted, whichever replica comes back from a power cut", async () => {
   await inReplicationWorld(async (t) => {
     await t.createTopic()

@@ -90,7 +90,7 @@ export type ReaderKind = "consumer" | "follower"
 const tellAdvanced = (listener: AdvanceListener, bytes: number): void => listener.advanced(bytes)
 const tellNoted = (listener: AdvanceListener): void => listener.noted()
 
-/** All listeners of one partition. */
+/** All listeners of one partition. They must hear of each change that a read would show, or a fetch skips it. */
 export class AdvanceListeners {
   readonly #consumers = new Bag<AdvanceListener>()
   /** Created with the first follower, because a broker does not lead most of its partitions. */

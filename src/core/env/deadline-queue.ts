@@ -10,7 +10,11 @@ export abstract class Expiring {
   /** Monotonic time. Only the queue changes it. */
   dueMs = Number.POSITIVE_INFINITY
   /** Position in the queue. -1: it does not wait. Only the queue changes it. */
-  slot = -1
+  heapIndex = -1
+
+  get hasDeadline(): boolean {
+    return this.heapIndex >= 0
+  }
 
   /** The deadline is reached, and the object has left the queue. */
   abstract expire(): void
@@ -41,16 +45,16 @@ export class DeadlineQueue {
 
   /** Does nothing if the object does not wait. */
   remove(waiting: Expiring): void {
-    const { slot } = waiting
-    if (slot < 0) return
-    waiting.slot = -1
+    const { heapIndex } = waiting
+    if (heapIndex < 0) return
+    waiting.heapIndex = -1
     const last = this.#heap.pop()!
-    if (last !== waiting) this.#place(last, slot)
+    if (last !== waiting) this.#place(last, heapIndex)
   }
 
   clear(): void {
     this.#disarm()
-    for (const waiting of this.#heap.splice(0)) waiting.slot = -1
+    for (const waiting of this.#heap.splice(0)) waiting.heapIndex = -1
   }
 
   /** Puts the object into the heap, whose position `from` is free. */
@@ -64,14 +68,14 @@ export class DeadlineQueue {
       at = this.#move(child, at)
     }
     heap[at] = waiting
-    waiting.slot = at
+    waiting.heapIndex = at
   }
 
   /** Returns `from`, which is free now. */
   #move(from: number, to: number): number {
     const moved = this.#heap[from]!
     this.#heap[to] = moved
-    moved.slot = to
+    moved.heapIndex = to
     return from
   }
 

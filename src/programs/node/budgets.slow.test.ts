@@ -382,7 +382,7 @@ test("the files of partitions that nothing uses are closed after some minutes", 
   inBrokerWorld(async (t) => {
     await t.createTopic("t", 30)
     for (const partition of range(30)) await t.produce("a", { partition })
-    await t.passTime(5000)
+    await t.passTime(10_000)
     assert.ok(t.disk.openFiles >= 30)
     await t.passTime(240_000)
     assert.ok(t.disk.openFiles < 10, `${t.disk.openFiles}`)

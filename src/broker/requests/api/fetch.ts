@@ -29,7 +29,7 @@ import { acceptedForLater, handler, type RequestContext, respondsLater, type Ser
 export const fetchHandler = handler(fetch, (services, request, context) => {
   const { fetchSessions } = services
   const { version, identity } = context
-  const connection = FetchingConnection.of(context.connection)
+  const connection = FetchingConnection.of(services, context.connection)
   const isFollower = followerOf(request) >= 0
   if (request.sessionEpoch === initialSessionEpoch || request.sessionEpoch === finalSessionEpoch) {
     fetchSessions.close(request.sessionId, identity.principal)
@@ -52,7 +52,7 @@ class FetchRound extends Expiring implements Deferred {
   #waiting: BagEntry<Pick<FetchRound, "wake">> | undefined
   #mayWait: boolean
   /** For a follower: the next request of the session, which starts after this one. */
-  #next: FetchRound | undefined
+  #next: Deferred | undefined
 
   constructor(
     private readonly services: Services,
@@ -72,19 +72,27 @@ class FetchRound extends Expiring implements Deferred {
   start(): void {
     const { session } = this
     if (session !== undefined && this.#reading.replicaId >= 0) {
-      const previous = session.lastRound as FetchRound | undefined
+      const previous = session.lastRound
       session.lastRound = this
       if (previous !== undefined) {
-        previous.#next = this
-        previous.wake()
+        previous.makeWayFor(this)
         return
       }
     }
-    this.runDeferred()
+    this.#read()
+  }
+
+  makeWayFor(next: Deferred): void {
+    this.#next = next
+    this.wake()
+  }
+
+  runDeferred(): void {
+    this.#read()
   }
 
   /** Reads the partitions, and then waits or responds. */
-  runDeferred(): void {
+  #read(): void {
     try {
       const reading = this.#reading.readAll()
       if (reading === undefined) this.#waitOrRespond()
@@ -168,7 +176,7 @@ class FetchRound extends Expiring implements Deferred {
     watched.sentOffset = asked.fetchOffset
   }
 
-  /** Gives the list of a request that has named all partitions to a new session, or to the connection. Returns the id. */
+  /** Gives the list of a request that has named all partitions to a new session or the connection. Returns the id. */
   #endFull(): number {
     const { services, request, context, list } = this
     const { checks, replicaId } = this.#reading
@@ -181,7 +189,7 @@ class FetchRound extends Expiring implements Deferred {
         return id
       }
     }
-    // A connection keeps only partitions that are on this broker, which limits its memory.
+    // A request can name any number of partitions that do not exist. They are not kept.
     if (checks.every(isLocated)) this.connection.keep(list, request, context.version)
     else list.end()
     return noSessionId

@@ -54,7 +54,7 @@ export const offsetCommitHandler = handler(offsetCommit, (services, request, con
   const reply = services.groups
     .commitOffsets({ ...request, topics: known }, version)
     .then((response) => (refused.length === 0 ? response : { topics: merged(refused, response.topics, version) }))
-  return { accepted: true, reply }
+  return { accepted: true as const, reply }
 })
 
 const partitionsMissing = ({ partitions }: Topic, found: TopicImage | undefined): Topic["partitions"] =>

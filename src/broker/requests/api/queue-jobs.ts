@@ -30,7 +30,7 @@ export const settleJobsHandler = handler(settleJobs, (services, { groupId, membe
       : { errorCode: Errors.NONE, outcomes: result }
   })
   const reply = Promise.all(results).then((all) => ({ errorCode: Errors.NONE, lockMs, partitions: all }))
-  return { accepted: true, reply }
+  return { accepted: true as const, reply }
 })
 
 export const describeJobsHandler = handler(describeJobs, async (services, { groupId, partitions }, context) => {

@@ -14,5 +14,5 @@ export const syncKeyHandler = handler(syncKey, (services, request, { identity, c
     const partitions = services.image().topics.get(idempotencyKeysTopic)?.partitions ?? []
     return { ...response, leaders: partitions.map(({ leader }) => leader) }
   })
-  return { accepted: true, reply }
+  return { accepted: true as const, reply }
 })

@@ -4,6 +4,7 @@
  * With a session, requests and responses contain only changes. `watch-list.ts` has its partitions. Source: KIP-227,
  * Kafka's FetchSessionCache.
  */
+import type { Deferred } from "../../../core/base/deferred.js"
 import type { BrokerId } from "../../../core/base/ids.js"
 import { Errors, type ErrorCode } from "../../../core/protocol/errors.js"
 import { initialSessionEpoch, nextSessionEpoch } from "../../../core/protocol/session-epochs.js"
@@ -20,8 +21,8 @@ export interface FetchSession {
   lastUsedMs: number
   /** Of the next request. */
   epoch: number
-  /** For a follower: its newest request without a response. The next one starts after it. */
-  lastRound: object | undefined
+  /** For a follower: its newest request without a response. `makeWayFor` ends its wait, and runs `next` after it. */
+  lastRound: { makeWayFor(next: Deferred): void } | undefined
 }
 
 export const noSessionId = 0

@@ -91,7 +91,7 @@ export class ProduceRound extends Expiring implements Deferred {
     }
     this.#lease.release()
     if (checks !== undefined) return this.#closeAfter(checks)
-    if (--this.#open === 0) this.runDeferred()
+    if (--this.#open === 0) this.#respond()
     return undefined
   }
 
@@ -208,7 +208,7 @@ export class ProduceRound extends Expiring implements Deferred {
     this.#open++
     entry.parkedBefore = this.#lastParked
     this.#lastParked = entry
-    if (this.slot < 0) deadlines.add(this, env.clock.monotonicMs() + timeoutMs)
+    if (!this.hasDeadline) deadlines.add(this, env.clock.monotonicMs() + timeoutMs)
     entry.parked = waiters.park(safeOffset, (error) => this.#settle(entry, partition, error))
   }
 
@@ -245,8 +245,11 @@ export class ProduceRound extends Expiring implements Deferred {
     traffic.writeMs += this.services.env.clock.monotonicMs() - this.context.beganMs
   }
 
-  /** Responds. */
   runDeferred(): void {
+    this.#respond()
+  }
+
+  #respond(): void {
     const { services, request, context } = this
     services.deadlines.remove(this)
     try {

@@ -55,7 +55,7 @@ export class NodeConnection implements Connection, Deferred {
   readonly remotePort: number
   readonly localPort: number
   #socket: net.Socket
-  /** For calls that bypass the socket's stream. Invalid once the socket is destroyed. Undefined: they are not possible. */
+  /** For calls that bypass the socket's stream, until the socket is destroyed. Undefined: they are not possible. */
   readonly #fd: number | undefined
   #receiver: GuardedReceiver | undefined
   /** Undefined: the handle reads directly into the memory of the receiver. */
