@@ -103,8 +103,8 @@ export interface MetadataImage {
   readonly acls: PersistentMap<ValueOf<"AccessControlEntryRecord">>
   /** By `quotaKey`. */
   readonly quotas: PersistentMap<ValueOf<"ClientQuotaRecord">>
-  /** By `credentialKey`. */
-  readonly credentials: PersistentMap<ValueOf<"UserScramCredentialRecord">>
+  /** By `credentialKey`. `account` stays the same object when the password changes, and is not stored. */
+  readonly credentials: PersistentMap<ValueOf<"UserScramCredentialRecord"> & { readonly account: object }>
   /** Delegation tokens by id. */
   readonly tokens: PersistentMap<ValueOf<"DelegationTokenRecord">>
   readonly mirrors: MirrorsImage

@@ -149,10 +149,9 @@ function apply(image: MetadataImage, record: MetadataRecord): MetadataImage {
       const { mechanism, name, salt, storedKey, serverKey } = record.value
       // The decoded bytes are views of a request or a response, whose memory is reused.
       const keys = { salt: Buffer.from(salt), storedKey: Buffer.from(storedKey), serverKey: Buffer.from(serverKey) }
-      return {
-        ...image,
-        credentials: image.credentials.set(credentialKey(mechanism, name), { ...record.value, ...keys }),
-      }
+      const key = credentialKey(mechanism, name)
+      const account = image.credentials.get(key)?.account ?? {}
+      return { ...image, credentials: image.credentials.set(key, { ...record.value, ...keys, account }) }
     }
     case "RemoveUserScramCredentialRecord":
       return {

@@ -43,7 +43,7 @@ export function* snapshotRecords(image: MetadataImage): IterableIterator<Metadat
   for (const value of image.controllers.values()) yield { type: "RegisterControllerRecord", value }
   for (const value of image.acls.values()) yield { type: "AccessControlEntryRecord", value }
   for (const value of image.quotas.values()) yield { type: "ClientQuotaRecord", value }
-  for (const value of image.credentials.values()) yield { type: "UserScramCredentialRecord", value }
+  for (const { account: _, ...value } of image.credentials.values()) yield { type: "UserScramCredentialRecord", value }
   for (const value of image.tokens.values()) yield { type: "DelegationTokenRecord", value }
 }
 

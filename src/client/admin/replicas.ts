@@ -26,6 +26,8 @@ export interface LogDirectory {
   /** Size of the disk. Undefined: not known. */
   readonly totalBytes: bigint | undefined
   readonly usableBytes: bigint | undefined
+  /** It gets no new replicas: it is in `cordoned.log.dirs`. */
+  readonly isCordoned?: boolean
   readonly replicas: readonly (TopicPartition & {
     readonly bytes: bigint
     readonly offsetLag: bigint
@@ -59,11 +61,12 @@ export async function describeLogDirs(
     const answer = await routing.node(nodeId, describeLogDirsApi, { topics: null }, call)
     accept(answer.errorCode, `the log directories of broker ${nodeId}`)
     const known = (bytes: number) => (bytes < 0 ? undefined : BigInt(bytes))
-    const directories = answer.results.map(({ logDir, errorCode, totalBytes, usableBytes, topics }) => ({
+    const directories = answer.results.map(({ logDir, errorCode, totalBytes, usableBytes, isCordoned, topics }) => ({
       path: logDir,
       error: errorCode === Errors.NONE ? undefined : new BrokerError(errorCode, `${logDir} of broker ${nodeId}`),
       totalBytes: known(totalBytes),
       usableBytes: known(usableBytes),
+      ...(isCordoned && { isCordoned }),
       replicas: topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex, partitionSize, offsetLag, isFutureKey }) => ({
           topic: name,

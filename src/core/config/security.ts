@@ -38,8 +38,6 @@ export interface SecurityConfig {
   readonly listeners: ReadonlyMap<string, ListenerSecurity>
   readonly links: { readonly broker: LinkSecurity; readonly controller: LinkSecurity }
   readonly policy: AuthorizationPolicy
-  /** The principals with which this node logs in by password. */
-  readonly ownPrincipals: ReadonlySet<string>
   /**
    * Which certificates are nodes without an ACL. `own`: those with the principal of the node's own certificate.
    * `controllers`: also those for the host of a controller, because `super.users` names no nodes.
@@ -138,7 +136,6 @@ export function resolveSecurity(input: Input): SecurityConfig {
     isSecured: identifies || isStandard || named.length > 0,
     listeners: own,
     links,
-    ownPrincipals,
     assumedNodes,
     policy: {
       isEnforced: isStandard || isImplied,

@@ -8,9 +8,9 @@ test("progress shows the amount, the rate and the remaining time", () => {
     "45 %, 450,000 of 1,000,000 records, 56,250/s, 9.8s left",
   )
   assert.equal(progressText("bytes", 3 << 20, 12 << 20, 1_000), "25 %, 3.0 MiB of 12.0 MiB, 3.0 MiB/s, 3.0s left")
-  assert.equal(progressText("partitions", 10, 40, 300_000), "25 %, 10 of 40 partitions, 2/min, 15m left")
+  assert.equal(progressText("records", 10, 40, 300_000), "25 %, 10 of 40 records, 2/min, 15m left")
   assert.equal(progressText("records", 500, undefined, 1_000), "500 records, 500/s")
-  assert.equal(progressText("partitions", 0, 40, 5_000), "0 %, 0 of 40 partitions, 0/s")
+  assert.equal(progressText("records", 0, 40, 5_000), "0 %, 0 of 40 records, 0/s")
 })
 
 function watched(isTTY: boolean) {

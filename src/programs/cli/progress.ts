@@ -17,7 +17,7 @@ export interface Watched {
   write(text: string): unknown
 }
 
-export type Unit = "bytes" | "records" | "partitions"
+export type Unit = "bytes" | "records"
 
 export class Progress {
   readonly #beganMs: number

@@ -113,7 +113,7 @@ export class Authenticator {
     if (rules === undefined || rules.isForControllers || rules.tls?.clientAuth === "required") return false
     connection.identity = { principal: anonymous, address }
     this.#sessions.delete(connection)
-    if (rules.sasl !== undefined) this.#expectLogin(connection, { ...rules.sasl, ownPrincipals: new Set() })
+    if (rules.sasl !== undefined) this.#expectLogin(connection, rules.sasl)
     return true
   }
 

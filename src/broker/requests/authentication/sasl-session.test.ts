@@ -163,15 +163,26 @@ test("a session ends after connections.max.reauth.ms, unless the same user logs 
     { "listener.name.plaintext.plain.connections.max.reauth.ms": "5000" },
   ))
 
-test("the connections of a user are closed within a second after the password is changed or removed", () =>
+test("a new password leaves open connections alone, and new ones need it", () =>
+  inSecuredWorld(async (t) => {
+    await setUser(t.client, "carol", "old")
+    const client = await connectAs(t, scram("carol", "old"))
+    await setUser(t.client, "carol", "new")
+    await t.passTime(5000)
+    assert.ok(await isServed(client))
+    await assert.rejects(connectAs(t, scram("carol", "old")))
+    assert.ok(await isServed(await connectAs(t, scram("carol", "new"))))
+  }))
+
+test("the connections of a deleted user are closed within a second, even if the user is created again at once", () =>
   inSecuredWorld(async (t) => {
     const other = await connectAs(t, scram("alice"))
-    for (const password of ["new", undefined]) {
+    for (const passwords of [[undefined], [undefined, "new"], ["new", undefined, "newer"]]) {
       await setUser(t.client, "carol", "old")
       const client = await connectAs(t, scram("carol", "old"))
-      await setUser(t.client, "carol", password)
+      for (const password of passwords) await setUser(t.client, "carol", password)
       await t.passTime(1000)
-      assert.ok(client.isClosed)
+      assert.ok(client.isClosed, String(passwords))
     }
     assert.ok(await isServed(other))
   }))
@@ -213,19 +224,3 @@ test("repeated logins on one connection are slowed down", () =>
     for (let count = 0; count < 5; count++) assert.equal((await logIn(t, t.client, plain("admin"))).errorCode, 0)
     assert.ok(t.world.nowMs - beganMs >= 4 * loginIntervalMsMin)
   }))
-
-test("a new password of the nodes' user keeps their connections, but not those that the HTTP API has relayed", () =>
-  inSecuredWorld(
-    async (t) => {
-      const [node, relayed] = [await connectAs(t, scram("alice")), await connectAs(t, scram("alice"))]
-      await relayed.send(relayClient, 0, { listenerName: "PLAINTEXT", clientAddress: "192.0.2.7" })
-      await logIn(t, relayed, scram("alice"))
-      await setUser(t.client, "alice", "new")
-      await t.passTime(1000)
-      assert.deepEqual([node.isClosed, relayed.isClosed], [false, true])
-    },
-    {
-      "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-256",
-      "sasl.jaas.config": 'ScramLoginModule required username="alice" password="alice-secret";',
-    },
-  ))

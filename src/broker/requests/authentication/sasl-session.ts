@@ -40,8 +40,6 @@ export interface SaslListener {
   readonly frameBytesMax: number
   /** `connection.failed.authentication.delay.ms` */
   readonly failureDelayMs: number
-  /** Their sessions outlast a change of the password, so that it can be changed one node at a time. */
-  readonly ownPrincipals: ReadonlySet<string>
   readonly failedLogins: FailedLogins
   readonly audit: Audit
   readonly counts: { accepted: number; refused: number }
@@ -108,9 +106,9 @@ export class SaslSession {
       if (hasBegun && !this.#hasEnded) this.#record(`no login within ${loginTimeoutMs} ms`)
       this.connection.destroy()
     } else if (this.#login.isRevoked?.() === true) {
-      // The connection stays open until the next call, so that a request that changes its own password gets a response.
+      // The connection stays open until the next call, so that a request that deletes its own user gets a response.
       if (this.#hasEnded) this.connection.destroy()
-      else this.#end("the credential was changed or removed, or has expired")
+      else this.#end("the credential was removed or has expired")
     }
   }
 
@@ -187,7 +185,7 @@ export class SaslSession {
     const refused = (reason: string): Refused => ({ kind: "refused", user: step.user, reason })
     const [before, principal] = [this.connection.identity.principal, userPrincipal(step.user)]
     if (principal === anonymous) return refused("the name is reserved for clients without a login")
-    if (step.isRevoked?.() === true) return refused("the credential was changed during the login")
+    if (step.isRevoked?.() === true) return refused("the credential was removed during the login")
     if (this.#login === undefined || before === principal) return step
     const message = `Cannot change principals during re-authentication from ${before.replace(":", ".")}: User.${step.user}`
     return { ...refused(message), message }
@@ -195,15 +193,14 @@ export class SaslSession {
 
   /** Returns the lifetime of the session. 0: no limit. */
   #accept(mechanism: string, { user, hasToken = false, expiresMs = Infinity, isRevoked }: Accepted): number {
-    const { env, mechanisms, ownPrincipals, counts } = this.listener
+    const { env, mechanisms, counts } = this.listener
     const { sessionMsMax } = mechanisms.get(mechanism)!
     const principal = userPrincipal(user)
     const lifetimeMs = Math.max(
       1,
       Math.floor(Math.min(sessionMsMax > 0 ? sessionMsMax : Infinity, expiresMs - env.clock.wallMs())),
     )
-    const isOwn = ownPrincipals.has(principal) && !hasToken
-    this.#login = { mechanism, endMs: env.clock.monotonicMs() + lifetimeMs, isRevoked: isOwn ? undefined : isRevoked }
+    this.#login = { mechanism, endMs: env.clock.monotonicMs() + lifetimeMs, isRevoked }
     this.#exchange = undefined
     this.connection.identity = { principal, address: this.connection.identity.address, hasToken }
     this.connection.limitFrames()

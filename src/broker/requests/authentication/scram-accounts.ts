@@ -42,7 +42,13 @@ export class ScramAccounts {
     const stored = () => this.image().credentials.get(credentialKey(this.mechanism.code, user))
     const credential = stored()
     if (credential === undefined) return { credential: madeUp, login: `unknown user for ${this.mechanism.name}` }
-    return { credential, login: { user, isRevoked: () => stored()?.storedKey.equals(credential.storedKey) !== true } }
+    // A user who is deleted and at once created again has another account. So has each user after a snapshot is loaded,
+    // but then with the same key.
+    const isRevoked = () => {
+      const now = stored()
+      return now === undefined || (now.account !== credential.account && !now.storedKey.equals(credential.storedKey))
+    }
+    return { credential, login: { user, isRevoked } }
   }
 
   #token(id: string, madeUp: ScramCredential): ScramAccount {

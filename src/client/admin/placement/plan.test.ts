@@ -1,22 +1,109 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import fc from "fast-check"
-import type { ClusterState } from "../cluster-state.js"
-import { balancePlan, drainPlan, loadsOf, type Move, type Plan, placeTopic, target } from "./plan.js"
+import { SeededRandom } from "../../../core/sim/random.js"
 import { broker, cluster, partition } from "../../../programs/cli/cluster/fixtures/states.js"
+import type { ClusterState, PartitionState } from "../cluster-state.js"
+import { type Goal, type Move, planMoves } from "./plan.js"
+import { nameOf } from "./read-state.js"
+import type { BrokerUsage, Usage } from "./usage.js"
 
-const movesOf = (plan: Plan): readonly Move[] => ("moves" in plan ? plan.moves : assert.fail(plan.impossible))
+const GiB = 2 ** 30
+const balance: Goal = { kind: "balance" }
+const noUsage: Usage = new Map()
+const range = (count: number) => Array.from({ length: count }, (_, index) => index)
+const brokersOf = (...ids: number[]) => ids.map((id) => broker(id))
 
-/** The state after the moves. */
-const after = (state: ClusterState, moves: readonly Move[]): ClusterState => ({
-  ...state,
-  partitions: state.partitions.map((each) => {
-    const move = moves.find(({ topic, partition }) => topic === each.topic && partition === each.partition)
-    return move === undefined ? each : partition(each.partition, move.replicas)
-  }),
+/** Each partition begins at the next broker. */
+const topicOn = (topic: string, count: number, ids: number[], factor = 3) =>
+  range(count).map((index) =>
+    partition(
+      index,
+      range(factor).map((nth) => ids[(index + nth) % ids.length]!),
+      { topic },
+    ),
+  )
+
+function usageOf(
+  state: ClusterState,
+  bytesOf: (each: PartitionState) => number,
+  disks: Record<number, Partial<BrokerUsage>> = {},
+): Usage {
+  const replicas = new Map(state.partitions.map((each) => [nameOf(each), bytesOf(each)]))
+  const disk = { replicas, totalBytes: Infinity, usableBytes: Infinity, isCordoned: false }
+  return new Map(state.brokers.map(({ id }) => [id, { ...disk, ...disks[id] }]))
+}
+
+function planned(state: ClusterState, goal: Goal, usage = noUsage) {
+  const plan = planMoves(state, usage, goal)
+  const moves: readonly Move[] = "moves" in plan ? plan.moves : assert.fail(plan.impossible)
+  const byName = new Map(moves.map((move) => [nameOf(move), move.replicas]))
+  const partitions = state.partitions.map((each) =>
+    partition(each.partition, byName.get(nameOf(each)) ?? each.replicas, { topic: each.topic }),
+  )
+  const copies = moves.flatMap(({ replicas, before }) => replicas.filter((id) => !before.includes(id))).length
+  return { moves, copies, after: { ...state, partitions } }
+}
+
+function refusal(state: ClusterState, goal: Goal, usage = noUsage): string {
+  const plan = planMoves(state, usage, goal)
+  return "impossible" in plan ? plan.impossible : "possible"
+}
+
+/** For each broker. */
+const counts = (state: ClusterState, topic?: string, idsOf = (each: PartitionState) => each.replicas) =>
+  state.brokers.map(
+    ({ id }) =>
+      state.partitions.filter((each) => each.topic === (topic ?? each.topic) && idsOf(each).includes(id)).length,
+  )
+const leaders = (state: ClusterState, topic?: string) => counts(state, topic, ({ replicas }) => [replicas[0]!])
+const spread = (numbers: number[]) => Math.max(...numbers) - Math.min(...numbers)
+
+test("a new broker gets its share of each topic and of its leaders", () => {
+  const partitions = [...topicOn("__consumer_offsets", 50, [1, 2, 3]), ...topicOn("orders", 12, [1, 2, 3])]
+  const { after, copies } = planned(cluster({ brokers: brokersOf(1, 2, 3, 4), partitions }), balance)
+  assert.deepEqual(counts(after, "orders"), [9, 9, 9, 9])
+  assert.deepEqual(leaders(after, "orders"), [3, 3, 3, 3])
+  assert.equal(copies, 9 + 37)
 })
 
-test("the replicas of a drained broker move to brokers that keep the rules for racks and machines", () => {
+test("topics with one partition are evened by their total", () => {
+  const partitions = range(40).flatMap((index) => topicOn(`t${index}`, 1, [1, 2, 3]))
+  const { after } = planned(cluster({ brokers: brokersOf(1, 2, 3, 4), partitions }), balance)
+  assert.ok(spread(counts(after)) <= 2, counts(after).join())
+  assert.deepEqual(leaders(after), [10, 10, 10, 10])
+})
+
+test("large partitions are exchanged for small ones, but small differences move nothing", () => {
+  const state = cluster({ brokers: brokersOf(1, 2), partitions: topicOn("t", 8, [1, 2], 1) })
+  const sizes = (large: number) => usageOf(state, (each) => (each.partition % 2 === 0 ? large : 10) * GiB)
+  assert.deepEqual(planned(state, balance, sizes(11)).moves, [])
+  const { after, copies } = planned(state, balance, sizes(100))
+  assert.deepEqual(
+    counts(after, "t", (each) => (each.partition % 2 === 0 ? each.replicas : [])),
+    [2, 2],
+  )
+  assert.equal(copies, 4)
+})
+
+test("a broker that is fenced, cordoned or nearly full gets no replicas", () => {
+  const brokers = [...brokersOf(1, 2, 3, 4, 5), broker(6, { fenced: true })]
+  const state = cluster({ brokers, partitions: topicOn("t", 12, [1, 2], 1) })
+  const usage = usageOf(state, () => GiB, {
+    4: { isCordoned: true },
+    5: { totalBytes: 100 * GiB, usableBytes: 10 * GiB },
+  })
+  assert.deepEqual(counts(planned(state, balance, usage).after), [4, 4, 4, 0, 0, 0])
+  assert.deepEqual(counts(planned(state, { kind: "drain", broker: 1 }, usage).after), [0, 6, 6, 0, 0, 0])
+})
+
+test("the replicas of a stopped broker stay, unless it is drained", () => {
+  const brokers = [broker(1, { fenced: true }), ...brokersOf(2, 3, 4)]
+  const state = cluster({ brokers, partitions: topicOn("t", 12, [1, 2, 3]) })
+  assert.deepEqual(counts(planned(state, balance).after), [12, 8, 8, 8])
+  assert.deepEqual(counts(planned(state, { kind: "drain", broker: 1 }).after), [0, 12, 12, 12])
+})
+
+test("the replicas of a drained broker keep their positions, and the rules for racks and machines", () => {
   const brokers = [
     broker(1, { rack: "a" }),
     broker(2, { rack: "b" }),
@@ -24,119 +111,124 @@ test("the replicas of a drained broker move to brokers that keep the rules for r
     broker(4, { rack: "a" }),
   ]
   const state = cluster({ brokers, partitions: [partition(0, [1, 2]), partition(1, [2, 1])] })
+  const { moves } = planned(state, { kind: "drain", broker: 1 })
   assert.deepEqual(
-    movesOf(drainPlan(state, new Set([1]))).map(({ replicas }) => replicas),
-    [
-      [4, 2],
-      [2, 4],
-    ],
+    moves.map(({ replicas }) => replicas.join()),
+    ["4,2", "2,4"],
   )
 })
 
-test("a broker cannot be drained when too few remain", () => {
-  const plan = drainPlan(cluster(), new Set([3]))
-  assert.match("impossible" in plan ? plan.impossible : "", /t-0 needs 3 replicas, and only 2 brokers are left/)
-})
-
-test("a broker cannot be drained to a machine that already has a replica, because the controller refuses it", () => {
-  const brokers = [1, 2, 3, 4].map((id) => broker(id, { machine: id < 3 ? "m1" : "m2" }))
-  const state = cluster({ brokers, partitions: [partition(0, [1, 3])] })
-  const plan = drainPlan(state, new Set([1, 2]))
-  assert.match("impossible" in plan ? plan.impossible : "", /t-0 needs 2 replicas, and only 1 machine is left/)
-  const placed = placeTopic(state, "t", [1, 2], 2)
-  assert.match(
-    "impossible" in placed ? placed.impossible : "",
-    /t-0 needs 2 replicas, and the list of brokers has only 1 machine$/,
+test("replicas that share a rack are separated", () => {
+  const brokers = ["a", "a", "b", "b"].map((rack, id) => broker(id, { rack }))
+  const { after, copies } = planned(
+    cluster({ brokers, partitions: [partition(0, [0, 1]), partition(1, [2, 3])] }),
+    balance,
   )
+  for (const { replicas } of after.partitions)
+    assert.deepEqual(replicas.map((id) => brokers[id]!.rack).sort(), ["a", "b"])
+  assert.equal(copies, 2)
 })
 
-test("fenced brokers get no replicas", () => {
-  const brokers = [broker(1), broker(2), broker(3, { fenced: true }), broker(4)]
-  const moves = movesOf(drainPlan(cluster({ brokers, partitions: [partition(0, [1, 2])] }), new Set([1])))
-  assert.deepEqual(moves[0]!.replicas, [4, 2])
+test("a new replication factor copies only the replicas that are missing", () => {
+  const state = cluster({ brokers: brokersOf(1, 2, 3, 4), partitions: topicOn("t", 12, [1, 2, 3, 4], 2) })
+  for (const [factor, expected] of [
+    [3, 12],
+    [1, 0],
+  ] as const) {
+    const { after, copies } = planned(state, { kind: "topic", topic: "t", factor })
+    assert.equal(copies, expected)
+    assert.deepEqual(counts(after), Array(4).fill(3 * factor))
+    assert.deepEqual(leaders(after), [3, 3, 3, 3])
+  }
 })
 
-test("a new broker gets its share, and even distributions stay unchanged", () => {
-  const partitions = Array.from({ length: 12 }, (_, index) => partition(index, [1, 2, 3]))
-  const state = cluster({ brokers: [1, 2, 3, 4].map((id) => broker(id)), partitions })
-  const moves = movesOf(balancePlan(state))
-  const balanced = after(state, moves)
-  assert.deepEqual([...loadsOf(balanced).replicas.values()], [9, 9, 9, 9])
-  assert.deepEqual([...loadsOf(balanced).first.values()], [3, 3, 3, 3])
-  assert.deepEqual(movesOf(balancePlan(balanced)), [])
+test("a lower replication factor keeps the replicas that are in sync", () => {
+  const lagging = cluster({ partitions: [partition(0, [1, 2, 3], { isr: [2], leader: 2 })] })
+  assert.deepEqual(planned(lagging, { kind: "topic", topic: "t", factor: 1 }).after.partitions[0]!.replicas, [2])
 })
 
-test("every plan keeps the number of replicas and never uses a broker or a machine twice", () => {
-  const states = fc
-    .record({
-      machines: fc.integer({ min: 3, max: 6 }),
-      perMachine: fc.integer({ min: 1, max: 2 }),
-      partitions: fc.array(fc.array(fc.nat(1000), { minLength: 1, maxLength: 3 }), { maxLength: 20 }),
-    })
-    .map(({ machines, perMachine, partitions }): ClusterState => {
-      const brokers = Array.from({ length: machines * perMachine }, (_, index) =>
-        broker(index, { machine: `m${index % machines}`, rack: `r${index % 2}` }),
-      )
-      const place = (picks: readonly number[]) => {
-        const chosen: number[] = []
-        for (const pick of picks) {
-          const free = brokers.filter(({ machine }) => !chosen.some((id) => brokers[id]!.machine === machine))
-          chosen.push(free[pick % free.length]!.id)
-        }
-        return chosen
-      }
-      return cluster({ brokers, partitions: partitions.map((picks, index) => partition(index, place(picks))) })
-    })
-  fc.assert(
-    fc.property(states, fc.nat(20), (state, leaving) => {
-      const drained = new Set([leaving % state.brokers.length])
-      for (const plan of [balancePlan(state), drainPlan(state, drained)]) {
-        if ("impossible" in plan) continue
-        for (const each of after(state, plan.moves).partitions) {
-          const before = target(state.partitions[each.partition]!)
-          const machines = each.replicas.map((id) => state.brokers[id]!.machine)
-          assert.equal(each.replicas.length, before.length)
-          assert.equal(new Set(each.replicas).size, each.replicas.length)
-          assert.equal(new Set(machines).size, machines.length)
-        }
-      }
-    }),
-    { seed: 1, numRuns: 200 },
-  )
+test("a move in progress counts as done", () => {
+  const partitions = [partition(0, [1, 2], { adding: [2], removing: [1] }), partition(1, [1])]
+  assert.deepEqual(planned(cluster({ brokers: brokersOf(1, 2), partitions }), balance).moves, [])
 })
 
-test("after balancing, the numbers of replicas differ by one at most", () => {
-  fc.assert(
-    fc.property(fc.integer({ min: 2, max: 6 }), fc.array(fc.nat(1000), { maxLength: 40 }), (count, picks) => {
-      const brokers = Array.from({ length: count }, (_, id) => broker(id))
-      const partitions = picks.map((pick, index) => partition(index, [pick % count, (pick + 1) % count]))
-      const state = cluster({ brokers, partitions })
-      const { replicas } = loadsOf(after(state, movesOf(balancePlan(state))))
-      const loads = brokers.map(({ id }) => replicas.get(id) ?? 0)
-      assert.ok(Math.max(...loads) - Math.min(...loads) <= 1, loads.join())
-    }),
-    { seed: 1, numRuns: 200 },
-  )
-})
-
-test("a topic is placed on the given brokers, or the reason is reported", () => {
-  const state = cluster({ brokers: [1, 2, 3, 4].map((id) => broker(id, { fenced: id === 4 })) })
-  const placed = after(state, movesOf(placeTopic(state, "t", [1, 2], 2)))
-  assert.deepEqual(
-    placed.partitions.map(({ replicas }) => [...replicas].sort()),
-    [
-      [1, 2],
-      [1, 2],
-    ],
-  )
-  assert.notEqual(placed.partitions[0]!.replicas[0], placed.partitions[1]!.replicas[0])
-  const refused: [number[], number | undefined, RegExp][] = [
-    [[1, 9], undefined, /no broker 9; there are 1, 2, 3, 4/],
-    [[1, 4], 2, /broker 4 is fenced/],
-    [[1, 2], 3, /t-0 needs 3 replicas, and the list of brokers has only 2 brokers/],
+test("an impossible goal is refused with the reason", () => {
+  const brokers = [broker(1), broker(2), broker(3), broker(4, { fenced: true }), broker(5, { machine: "broker 1" })]
+  const state = cluster({ brokers })
+  const topic = { kind: "topic", topic: "t" } as const
+  const refused: [Goal, RegExp][] = [
+    [{ kind: "drain", broker: 3 }, /t-0 needs 3 replicas, and only 2 machines are left/],
+    [{ ...topic, topic: "u" }, /no topic u/],
+    [{ ...topic, to: [1, 9] }, /no broker 9; there are 1, 2, 3, 4, 5/],
+    [{ ...topic, to: [1, 4], factor: 2 }, /broker 4 is fenced/],
+    [{ ...topic, to: [1, 2] }, /t-0 needs 3 replicas, and the list of brokers has only 2 brokers$/],
+    [{ ...topic, to: [1, 5], factor: 2 }, /the list of brokers has only 1 machine$/],
+    [{ ...topic, factor: 4 }, /needs 4 replicas, and only 3 machines are available/],
   ]
-  for (const [to, factor, expected] of refused) {
-    const plan = placeTopic(state, "t", to, factor)
-    assert.match("impossible" in plan ? plan.impossible : "", expected)
+  for (const [goal, expected] of refused) assert.match(refusal(state, goal), expected)
+  const four = cluster({ brokers: brokersOf(1, 2, 3, 4) })
+  const cordoned = usageOf(four, () => 0, { 4: { isCordoned: true } })
+  assert.match(
+    refusal(four, { kind: "drain", broker: 3 }, cordoned),
+    /only 2 brokers are left \(broker 4 is cordoned\)/,
+  )
+})
+
+function randomCluster(random: SeededRandom, isPlain: boolean): ClusterState {
+  const [machines, racks] = [4 + random.int(4), isPlain ? 1 : 1 + random.int(3)]
+  const brokers = range(machines + (isPlain ? 0 : random.int(machines))).map((id) =>
+    broker(id, { machine: `m${id % machines}`, rack: `r${(id % machines) % racks}` }),
+  )
+  const place = (factor: number) => {
+    const chosen: number[] = []
+    while (chosen.length < factor) {
+      const id = Math.min(random.int(brokers.length), random.int(brokers.length))
+      if (!chosen.some((other) => other % machines === id % machines)) chosen.push(id)
+    }
+    return chosen
+  }
+  const partitions = range(1 + random.int(6)).flatMap((topic) => {
+    const factor = 1 + random.int(3)
+    return range(1 + random.int(24)).map((index) => partition(index, place(factor), { topic: `t${topic}` }))
+  })
+  return cluster({ brokers, partitions })
+}
+
+test("no plan makes a partition less safe, and a second plan is empty", () => {
+  for (const seed of range(300)) {
+    const random = new SeededRandom(`plan ${seed}`)
+    const state = randomCluster(random, false)
+    const usage = usageOf(state, () => random.int(4) ** 3 * GiB)
+    const factor = 1 + random.int(3)
+    const goals: Goal[] = [balance, { kind: "drain", broker: 0 }, { kind: "topic", topic: "t0", factor }]
+    for (const goal of goals) {
+      const { after, copies } = planned(state, goal, usage)
+      const distinct = (ids: readonly number[], key: "rack" | "machine") =>
+        new Set(ids.map((id) => state.brokers[id]![key])).size
+      for (const [index, { topic, replicas }] of after.partitions.entries()) {
+        const before = state.partitions[index]!.replicas
+        assert.equal(replicas.length, goal.kind === "topic" && topic === "t0" ? factor : before.length)
+        assert.equal(distinct(replicas, "machine"), replicas.length)
+        if (goal.kind === "balance") assert.ok(distinct(replicas, "rack") >= distinct(before, "rack"))
+      }
+      if (goal.kind === "drain") assert.deepEqual([counts(after)[0], copies], [0, counts(state)[0]], `seed ${seed}`)
+      assert.deepEqual(planned(after, goal, usage).moves, [], `seed ${seed}, ${goal.kind}`)
+    }
+  }
+})
+
+test("without racks, the replicas of each topic differ by one at most, and so do its leaders", () => {
+  for (const seed of range(300)) {
+    const random = new SeededRandom(`even ${seed}`)
+    const state = randomCluster(random, true)
+    const { after } = planned(
+      state,
+      balance,
+      usageOf(state, () => random.int(4) ** 3 * GiB),
+    )
+    for (const topic of new Set(state.partitions.map((each) => each.topic))) {
+      assert.ok(spread(counts(after, topic)) <= 1, `seed ${seed}: ${counts(after, topic)}`)
+      assert.ok(spread(leaders(after, topic)) <= 1, `seed ${seed}: ${leaders(after, topic)}`)
+    }
   }
 })

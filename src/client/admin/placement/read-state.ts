@@ -35,7 +35,7 @@ export async function readState(admin: Admin, { acceptHidden = false } = {}): Pr
   if (!acceptHidden) await expectNoHiddenTopic(admin, new Set(names), brokerTimeoutMs)
   const described = await admin.describeCluster({ includeFenced: true })
   const [minIsrs, reassignments, quorum, brokers] = await Promise.all([
-    minIsrsOf(admin, names, check),
+    topicSettings(admin, names, "min.insync.replicas", check),
     admin.listPartitionReassignments().catch((error: unknown) => {
       if (error instanceof ClientError) return error
       throw error
@@ -67,8 +67,8 @@ export async function readState(admin: Admin, { acceptHidden = false } = {}): Pr
             isr,
             complete: [...isr, ...eligibleLeaders],
             // The number of in-sync replicas cannot exceed the number of replicas.
-            minIsr: Math.min(minIsrs.get(topic.name) ?? 1, Math.max(1, replicas.length)),
-            wantedMinIsr: minIsrs.get(topic.name) ?? 1,
+            minIsr: Math.min(Number(minIsrs.get(topic.name) ?? 1), Math.max(1, replicas.length)),
+            wantedMinIsr: Number(minIsrs.get(topic.name) ?? 1),
             adding: reassignment?.adding ?? [],
             removing: reassignment?.removing ?? [],
           }
@@ -82,14 +82,14 @@ export async function readState(admin: Admin, { acceptHidden = false } = {}): Pr
   }
 }
 
-/** `min.insync.replicas` by topic, without topics that were deleted in the meantime. */
-async function minIsrsOf(
+/** The values of a setting by topic, without topics that were deleted in the meantime. */
+export async function topicSettings(
   admin: Admin,
   topics: readonly string[],
-  check: typeof expectPermitted,
-): Promise<Map<string, number>> {
-  const setting = "min.insync.replicas"
-  const found = new Map<string, number>()
+  setting: string,
+  check = expectPermitted,
+): Promise<Map<string, string>> {
+  const found = new Map<string, string>()
   for (let from = 0; from < topics.length; from += describedTopicsMax) {
     const resources = topics
       .slice(from, from + describedTopicsMax)
@@ -97,7 +97,7 @@ async function minIsrsOf(
     for (const { name, error, ...each } of await admin.describeConfigs(resources)) {
       check(error, `DescribeConfigs on topic ${name}`)
       const value = "configs" in each ? each.configs.find((config) => config.name === setting)?.value : undefined
-      if (value != null) found.set(name, Number(value))
+      if (value != null) found.set(name, value)
     }
   }
   return found

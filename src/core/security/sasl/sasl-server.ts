@@ -9,7 +9,7 @@ export interface Accepted {
   readonly hasToken?: boolean
   /** Wall time at which the credential expires. */
   readonly expiresMs?: number
-  /** Whether the credential was removed or replaced since the login. */
+  /** Whether the credential was removed or has expired since the login. A new password does not revoke it. */
   readonly isRevoked?: () => boolean
 }
 

@@ -1,42 +1,27 @@
-/**
- * `ottla cluster balance`, `drain`, `reassign`, `remove-broker`, `add-controller` and `remove-controller`. Each has a
- * --dry-run.
- */
+/** `ottla cluster balance`, `drain` and `reassign`. Each has a --dry-run. */
 import { decodeText } from "../../../core/base/text-encoding.js"
 import type { BrokerId } from "../../../core/base/ids.js"
 import { table } from "../text.js"
-import type { Reassignment } from "../../../client/index.js"
+import type { Reassignment, TopicPartition } from "../../../client/index.js"
 import { CommandError, NotFoundError, UsageError } from "../errors.js"
 import { readLimited } from "../limited-input.js"
 import type { ClusterState } from "../../../client/admin/cluster-state.js"
-import { nameOf, readQuorum, readState } from "../../../client/admin/placement/read-state.js"
-import { lagging, some } from "../../../client/admin/diagnosis/health.js"
+import { nameOf, readState } from "../../../client/admin/placement/read-state.js"
+import { some } from "../../../client/admin/diagnosis/health.js"
 import { reassignAll } from "../../../client/admin/placement/reassign.js"
-import { move } from "./moves.js"
-import {
-  balancePlan,
-  drainPlan,
-  type Move,
-  type Plan,
-  placeTopic,
-  target,
-} from "../../../client/admin/placement/plan.js"
+import { expectBroker } from "./members.js"
+import { carryOut, type MoveFlags } from "./moves.js"
+import { target } from "../../../client/admin/placement/layout.js"
+import { type Goal, type Move, planMoves } from "../../../client/admin/placement/plan.js"
+import { readUsage } from "../../../client/admin/placement/usage.js"
 import type { Session, CommandResult } from "./session.js"
-
-export interface MoveFlags {
-  readonly dryRun: boolean
-  /** Partitions that move at the same time. */
-  readonly concurrency: number
-  /** Seconds without progress after which the command ends. */
-  readonly timeout: number
-}
 
 export async function balance(
   session: Session,
   flags: MoveFlags & { readonly leadersOnly: boolean },
 ): Promise<CommandResult> {
   const state = await readState(session.admin)
-  const moves = flags.leadersOnly ? [] : movesOf(balancePlan(state))
+  const moves = flags.leadersOnly ? [] : await movesFor(session, state, { kind: "balance" })
   if (flags.dryRun) {
     const misled = state.partitions.filter((each) => each.leader !== target(each)[0])
     const text = [
@@ -45,20 +30,20 @@ export async function balance(
     ]
     return { data: { dryRun: true, moves, elections: misled.map(nameOf) }, text }
   }
-  await carryOut(session, moves, flags)
+  const moved = await carryOut(session, state, moves, flags, () => !flags.leadersOnly)
   const elected = (await session.admin.electLeaders()).filter((each) => each.error === undefined && each.elected).length
   return {
-    data: { moved: moves.length, elected },
-    text: [`${some(moves.length, "partition")} moved, ${some(elected, "partition")} returned to the preferred leader`],
+    data: { moved, elected },
+    text: [`${some(moved, "partition")} moved, ${some(elected, "partition")} returned to the preferred leader`],
   }
 }
 
 export async function drain(session: Session, flags: MoveFlags, id: BrokerId): Promise<CommandResult> {
   const state = await readState(session.admin)
   expectBroker(state, id)
-  const moves = movesOf(drainPlan(state, new Set([id])))
+  const moves = await movesFor(session, state, { kind: "drain", broker: id })
   if (flags.dryRun) return { data: { dryRun: true, moves }, text: planText(moves) }
-  await carryOut(session, moves, flags)
+  const moved = await carryOut(session, state, moves, flags, ({ from }) => from.includes(id))
   // New partitions may have been placed on the broker in the meantime.
   const left = (await readState(session.admin)).partitions.filter(({ replicas }) => replicas.includes(id))
   if (left.length > 0)
@@ -66,9 +51,9 @@ export async function drain(session: Session, flags: MoveFlags, id: BrokerId): P
       `broker ${id} has received ${some(left.length, "partition")} in the meantime (${left.slice(0, 3).map(nameOf).join(", ")}): run the command again`,
     )
   return {
-    data: { broker: id, moved: moves.length },
+    data: { broker: id, moved },
     text: [
-      `broker ${id} has no partitions left (${some(moves.length, "partition")} moved)`,
+      `broker ${id} has no partitions left (${some(moved, "partition")} moved)`,
       `stop it, then: ottla cluster remove-broker ${id}`,
     ],
   }
@@ -84,24 +69,37 @@ export interface ReassignFlags extends MoveFlags {
 }
 
 export async function reassign(session: Session, flags: ReassignFlags): Promise<CommandResult> {
-  const ways = [flags.plan !== undefined, flags.to !== undefined, flags.cancel, flags.list].filter(Boolean).length
+  const placesTopic =
+    flags.to !== undefined ||
+    (flags.replicationFactor !== undefined &&
+      flags.topic !== undefined &&
+      flags.plan === undefined &&
+      !flags.cancel &&
+      !flags.list)
+  const ways = [flags.plan !== undefined, placesTopic, flags.cancel, flags.list].filter(Boolean).length
   if (ways !== 1)
     throw new UsageError(
-      "give one of --plan file.json, --topic name --to 1,2,3, --list or --cancel; see ottla cluster reassign --help",
+      "give one of --plan file.json, --topic name with --to 1,2,3 or --replication-factor 3, --list or --cancel; see ottla cluster reassign --help",
     )
   if (flags.list || flags.cancel) return listOrCancel(session, flags)
   const state = await readState(session.admin)
   let moves: readonly Move[]
-  if (flags.plan !== undefined) moves = movesOfFile(state, flags.plan)
-  else {
+  let isNamed = (partition: TopicPartition) => partition.topic === flags.topic
+  if (flags.plan !== undefined) {
+    const wanted = readPlan(flags.plan)
+    const names = new Set(wanted.map(nameOf))
+    isNamed = (partition) => names.has(nameOf(partition))
+    moves = movesOfFile(state, flags.plan, wanted)
+  } else {
     if (flags.topic === undefined) throw new UsageError("--to needs --topic")
     if (!state.partitions.some(({ topic }) => topic === flags.topic))
       throw new NotFoundError(`there is no topic ${flags.topic}`)
-    moves = movesOf(placeTopic(state, flags.topic, flags.to!, flags.replicationFactor))
+    const { topic, to, replicationFactor: factor } = flags
+    moves = await movesFor(session, state, { kind: "topic", topic, to, factor })
   }
   if (flags.dryRun) return { data: { dryRun: true, moves }, text: planText(moves) }
-  await carryOut(session, moves, flags)
-  return { data: { moved: moves.length }, text: [`${some(moves.length, "partition")} moved`] }
+  const moved = await carryOut(session, state, moves, flags, isNamed)
+  return { data: { moved }, text: [`${some(moved, "partition")} moved`] }
 }
 
 async function listOrCancel({ admin, say }: Session, flags: ReassignFlags): Promise<CommandResult> {
@@ -146,12 +144,13 @@ async function listOrCancel({ admin, say }: Session, flags: ReassignFlags): Prom
 }
 
 /** Kafka's format: `{"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2, 3]}]}`. */
-function movesOfFile(state: ClusterState, path: string): Move[] {
+function movesOfFile(state: ClusterState, path: string, wanted: ReturnType<typeof readPlan>): Move[] {
   const moves: Move[] = []
   const problems: string[] = []
-  for (const { topic, partition, replicas } of readPlan(path)) {
-    const known = state.partitions.find((each) => each.topic === topic && each.partition === partition)
+  const partitions = new Map(state.partitions.map((each) => [nameOf(each), each]))
+  for (const { topic, partition, replicas } of wanted) {
     const name = nameOf({ topic, partition })
+    const known = partitions.get(name)
     const strangers = replicas.filter((id) => !state.brokers.some((broker) => broker.id === id))
     if (known === undefined) problems.push(`there is no partition ${name}`)
     else if (strangers.length > 0) problems.push(`${name}: there is no broker ${strangers.join(", ")}`)
@@ -185,12 +184,8 @@ function readPlan(path: string): (Reassignment & { readonly replicas: readonly B
   })
 }
 
-async function carryOut(session: Session, moves: readonly Move[], { concurrency, timeout }: MoveFlags): Promise<void> {
-  if (moves.length > 0) session.say(`moving ${some(moves.length, "partition")}`)
-  await move(session.admin, moves, { concurrency, stuckMs: timeout * 1000 }, session)
-}
-
-function movesOf(plan: Plan): readonly Move[] {
+async function movesFor({ admin }: Session, state: ClusterState, goal: Goal): Promise<readonly Move[]> {
+  const plan = planMoves(state, await readUsage(admin), goal)
   if ("impossible" in plan) throw new CommandError(plan.impossible)
   return plan.moves
 }
@@ -199,89 +194,4 @@ function planText(moves: readonly Move[]): string[] {
   if (moves.length === 0) return ["nothing to move"]
   const rows = moves.map((each) => [nameOf(each), each.before.join(), each.replicas.join()])
   return [...table(["PARTITION", "NOW", "THEN"], rows), `${some(moves.length, "partition")} would move`]
-}
-
-function expectBroker(state: ClusterState, id: BrokerId): void {
-  const ids = state.brokers.map((broker) => broker.id)
-  if (!ids.includes(id)) throw new NotFoundError(`there is no broker ${id}; there are ${ids.join(", ")}`)
-}
-
-/** Removes the registration of a broker that is stopped and has no partitions. */
-export async function removeBroker(
-  { admin }: Session,
-  flags: { readonly dryRun: boolean },
-  id: BrokerId,
-): Promise<CommandResult> {
-  const state = await readState(admin)
-  expectBroker(state, id)
-  const holds = state.partitions.filter(({ replicas }) => replicas.includes(id))
-  if (holds.length > 0)
-    throw new CommandError(
-      `broker ${id} has ${some(holds.length, "partition")} (${holds.slice(0, 3).map(nameOf).join(", ")}): move them first with \`ottla cluster drain ${id}\``,
-    )
-  if (state.brokers.some((broker) => broker.id === id && !broker.fenced))
-    throw new CommandError(`broker ${id} is running: stop it first, otherwise it registers again`)
-  if (!flags.dryRun) await admin.unregisterBroker(id)
-  return {
-    data: { removed: id, dryRun: flags.dryRun },
-    text: [`broker ${id} ${flags.dryRun ? "would be" : "is"} removed`],
-  }
-}
-
-/** Makes a controller that follows the quorum a voter. */
-export async function addController(
-  { admin }: Session,
-  flags: { readonly at: string; readonly dryRun: boolean },
-  id: BrokerId,
-): Promise<CommandResult> {
-  const match = /^(?:([A-Za-z0-9_.-]+):\/\/)?(?:\[([^\]]+)\]|([^:/]+)):(\d{1,5})$/.exec(flags.at)
-  if (match === null)
-    throw new UsageError(
-      `--at ${flags.at}: write the address of its controller listener, such as CONTROLLER://10.0.0.4:9093`,
-    )
-  const quorum = await readQuorum(admin)
-  if (typeof quorum === "string") throw new CommandError(quorum)
-  if (quorum.voters.some((voter) => voter.id === id)) throw new CommandError(`node ${id} is a voter already`)
-  const observer = quorum.observers.find((each) => each.id === id)
-  if (observer === undefined)
-    throw new NotFoundError(
-      `node ${id} does not follow the quorum: start it with controller.quorum.bootstrap.servers first`,
-    )
-  const endpoint = { name: match[1] ?? "CONTROLLER", host: match[2] ?? match[3]!, port: Number(match[4]) }
-  if (!flags.dryRun) await admin.addVoter({ id, directoryId: observer.directoryId, endpoint })
-  return {
-    data: { added: id, directoryId: observer.directoryId, dryRun: flags.dryRun },
-    text: [`node ${id} ${flags.dryRun ? "would be a voter" : "is a voter"}`],
-  }
-}
-
-/** Removes a voter, running or lost. */
-export async function removeController(
-  { admin }: Session,
-  flags: { readonly directory?: string; readonly dryRun: boolean },
-  id: BrokerId,
-): Promise<CommandResult> {
-  const quorum = await readQuorum(admin)
-  if (typeof quorum === "string") throw new CommandError(quorum)
-  const { voters } = quorum
-  const voter = voters.find((each) => each.id === id)
-  if (voter === undefined) {
-    const ids = voters.map((each) => each.id)
-    throw new NotFoundError(`node ${id} is not a voter; the voters are ${ids.join(", ")}`)
-  }
-  if (voters.length === 1) throw new CommandError(`node ${id} is the only voter and cannot be removed`)
-  const late = lagging(quorum)
-  const left = voters.filter((each) => each.id !== id)
-  const ready = left.filter((each) => !late.includes(each.id)).length
-  const majority = Math.floor(left.length / 2) + 1
-  if (ready < majority)
-    throw new CommandError(
-      `without node ${id} the quorum has ${left.length} voters and needs ${majority}, but only ${ready} are ready: start ${late.filter((each) => each !== id).join(", ") || "another voter"} first`,
-    )
-  const directoryId = flags.directory ?? voter.directoryId
-  if (!flags.dryRun) await admin.removeVoter({ id, directoryId })
-  return {
-    data: { removed: id, directoryId, dryRun: flags.dryRun },
-    text: [`node ${id} ${flags.dryRun ? "would not be" : "is not"} a voter any more`],
-  }
 }

@@ -3,10 +3,11 @@ import { buildRouteMap } from "@stricli/core"
 import { defineCommand } from "../define-command.js"
 import type { Io } from "../io.js"
 import type { BackupFlags } from "./backup.js"
-import type { MoveFlags, ReassignFlags } from "./change.js"
+import type { ReassignFlags } from "./change.js"
+import type { MoveFlags } from "./moves.js"
 import { UsageError } from "../errors.js"
 import { connection, dryRun, text, texts } from "../flags.js"
-import { wholeNumber } from "../units.js"
+import { parseByteRate, wholeNumber } from "../units.js"
 import type { ClusterFlags } from "./session.js"
 import { sizeFlags } from "./size-flags.js"
 
@@ -21,6 +22,13 @@ const ids = (text: string): number[] => text.split(",").map((id) => nodeId(id.tr
 function nodeId(text: string): number {
   if (!/^\d{1,9}$/.test(text)) throw new UsageError(`${text} is not a node id; write a whole number such as 3`)
   return Number(text)
+}
+
+/** A plain number is bytes per second, as in Kafka's tool. */
+function throttleRate(text: string): number {
+  const rate = Math.round(/^\d+$/.test(text) ? Number(text) : parseByteRate(text))
+  if (rate < 1024) throw new UsageError(`--throttle ${text} is too slow to move anything; write a rate such as 50MB/s`)
+  return rate
 }
 
 const moving = {
@@ -39,6 +47,13 @@ const moving = {
     brief: "Seconds without progress after which the command ends; moves in progress continue",
     default: "600",
     placeholder: "seconds",
+  },
+  throttle: {
+    kind: "parsed",
+    parse: throttleRate,
+    brief: "Rate at which the moves copy into and out of each broker, such as 50MB/s; default: no limit",
+    optional: true,
+    placeholder: "rate",
   },
 } as const
 
@@ -86,7 +101,7 @@ const balance = defineCommand({
   docs: {
     brief: "Distribute replicas and leaderships evenly",
     fullDescription:
-      "Moves as few replicas as possible, never puts two replicas of a partition on one machine, and returns each partition to its preferred leader. A new broker gets its share in this way.\nExamples:\n  ottla cluster balance --dry-run\n  ottla cluster balance --leaders-only",
+      "Evens the replicas and leaders of each topic, and then the bytes of the brokers. A new broker gets its share in this way. It spreads the replicas of a partition over racks, and returns each partition to its preferred leader. The command can be stopped and run again.\nExamples:\n  ottla cluster balance --dry-run\n  ottla cluster balance --throttle 50MB/s\n  ottla cluster balance --leaders-only",
   },
   parameters: {
     flags: {
@@ -120,7 +135,7 @@ const reassign = defineCommand({
   docs: {
     brief: "Move partitions to other brokers, and list or cancel such moves",
     fullDescription:
-      "Examples:\n  ottla cluster reassign --plan moves.json       (the format of kafka-reassign-partitions.sh)\n  ottla cluster reassign --topic orders --to 1,2,3 --replication-factor 3\n  ottla cluster reassign --list\n  ottla cluster reassign --cancel --topic orders",
+      "Examples:\n  ottla cluster reassign --plan moves.json       (the format of kafka-reassign-partitions.sh)\n  ottla cluster reassign --topic orders --replication-factor 3\n  ottla cluster reassign --topic orders --to 1,2,3\n  ottla cluster reassign --list\n  ottla cluster reassign --cancel --topic orders",
   },
   parameters: {
     flags: {
@@ -130,14 +145,14 @@ const reassign = defineCommand({
       to: {
         kind: "parsed",
         parse: ids,
-        brief: "Brokers for the replicas of the topic",
+        brief: "Brokers for the replicas of the topic; default: all",
         optional: true,
         placeholder: "1,2,3",
       },
       replicationFactor: {
         kind: "parsed",
         parse: wholeNumber("--replication-factor", 1, 1000),
-        brief: "With --to: number of replicas; default: unchanged",
+        brief: "With --topic: number of replicas; default: unchanged",
         optional: true,
         placeholder: "count",
       },
@@ -161,9 +176,9 @@ const removeBroker = defineCommand({
   },
   parameters: { flags: { ...common, dryRun }, aliases, positional: nodeParameter("Id of the broker") },
   loader: async () => {
-    const [{ runCommand }, change] = await Promise.all([import("./session.js"), import("./change.js")])
+    const [{ runCommand }, members] = await Promise.all([import("./session.js"), import("./members.js")])
     return (io: Io, flags: ClusterFlags & { readonly dryRun: boolean }, id: number) =>
-      runCommand(io, flags, (session) => change.removeBroker(session, flags, id))
+      runCommand(io, flags, (session) => members.removeBroker(session, flags, id))
   },
 })
 
@@ -188,9 +203,9 @@ const addController = defineCommand({
     positional: nodeParameter("Id of the node"),
   },
   loader: async () => {
-    const [{ runCommand }, change] = await Promise.all([import("./session.js"), import("./change.js")])
+    const [{ runCommand }, members] = await Promise.all([import("./session.js"), import("./members.js")])
     return (io: Io, flags: ClusterFlags & { readonly at: string; readonly dryRun: boolean }, id: number) =>
-      runCommand(io, flags, (session) => change.addController(session, flags, id))
+      runCommand(io, flags, (session) => members.addController(session, flags, id))
   },
 })
 
@@ -216,9 +231,9 @@ const removeController = defineCommand({
     positional: nodeParameter("Id of the node"),
   },
   loader: async () => {
-    const [{ runCommand }, change] = await Promise.all([import("./session.js"), import("./change.js")])
+    const [{ runCommand }, members] = await Promise.all([import("./session.js"), import("./members.js")])
     return (io: Io, flags: ClusterFlags & { readonly directory?: string; readonly dryRun: boolean }, id: number) =>
-      runCommand(io, flags, (session) => change.removeController(session, flags, id))
+      runCommand(io, flags, (session) => members.removeController(session, flags, id))
   },
 })
 

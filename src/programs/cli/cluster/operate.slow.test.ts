@@ -7,16 +7,10 @@ import { type ClusterWorld, inClusterWorld } from "../../node/fixtures/cluster-w
 import { ClientCore } from "../../../client/core.js"
 import { ClientError } from "../../../client/errors.js"
 import { createTopics } from "../../../core/protocol/messages/create-topics.js"
-import {
-  type ReassignFlags,
-  addController,
-  balance,
-  drain,
-  reassign,
-  removeBroker,
-  removeController,
-} from "./change.js"
+import { type ReassignFlags, balance, drain, reassign } from "./change.js"
+import { addController, removeBroker, removeController } from "./members.js"
 import { readState } from "../../../client/admin/placement/read-state.js"
+import { setThrottles } from "../../../client/admin/placement/throttles.js"
 import { CommandError } from "../errors.js"
 import { brokers, health, quorum } from "./queries.js"
 import { commandFor, restartNodes } from "./restart-command.js"
@@ -115,6 +109,94 @@ test("a drained broker has no partitions, can be removed when it is stopped, and
     assert.equal(state.partitions.filter(({ replicas }) => replicas.includes(4)).length, 6)
     assert.equal((await health(session)).exitCode, 0)
     for (const { leader, replicas } of state.partitions) assert.equal(leader, replicas[0])
+  })
+})
+
+/** Gives each partition 3 MB, and returns a function that lists the throttles that are set. */
+async function filled(t: ClusterWorld, { admin }: Session): Promise<() => Promise<string[]>> {
+  const client = new ClientCore(t.clients.env, { bootstrap: `${t.addressOf(1)}:9092` })
+  const producer = client.producer({ compression: "none" })
+  const value = Buffer.alloc(50_000)
+  for (let count = 0; count < 60; count++)
+    await Promise.all([0, 1, 2, 3, 4, 5, 6, 7].map((partition) => producer.send({ topic: "t", partition, value })))
+  await client.close()
+  return async () => {
+    await t.passTime(1000)
+    const resources = [
+      { type: "topic", name: "t" } as const,
+      ...["1", "2", "3", "4"].map((name) => ({ type: "broker", name }) as const),
+    ]
+    return (await admin.describeConfigs(resources))
+      .flatMap((each) => ("configs" in each ? each.configs : []))
+      .filter(
+        ({ name, value }) =>
+          name.includes("replication.throttled") && !["", "9223372036854775807"].includes(value ?? ""),
+      )
+      .map(({ name }) => name)
+  }
+}
+
+test("a throttled move that outlasts the time limit goes on, reports its bytes, and removes its throttle", async () => {
+  await operating(async (t, session) => {
+    const throttles = await filled(t, session)
+    const beganMs = t.world.nowMs
+    const flags = { ...noWay, topic: "t", replicationFactor: 4, throttle: 100_000, timeout: 25 }
+    assert.deepEqual((await reassign(session, flags)).data, { moved: 8 })
+    // Each broker gets two replicas of 3 MB.
+    assert.ok(t.world.nowMs - beganMs > 40_000, `${t.world.nowMs - beganMs} ms`)
+    assert.match(
+      session.lines.join("\n"),
+      /[1-9]\d %, [\d.]+ MiB of 22.9 MiB, [\d.]+ KiB\/s, .* left; 0 of 8 partitions/,
+    )
+    assert.deepEqual(await throttles(), [])
+    assert.ok((await readState(session.admin)).partitions.every(({ isr }) => isr.length === 4))
+  })
+})
+
+test("an interrupted drain removes its throttle, and a second call completes it", async () => {
+  await operating(async (t, session) => {
+    const throttles = await filled(t, session)
+    const flags = { ...moving, concurrency: 2, throttle: 50_000 }
+    const interrupted = new AbortController()
+    const first = drain({ ...session, interruption: () => interrupted.signal }, flags, 4)
+    await t.passTime(3000)
+    assert.notDeepEqual(await throttles(), [])
+    interrupted.abort()
+    await refusedWith(first, /interrupted after 0 of 6 partitions; in progress: t-\d, t-\d\. .*Run the command again/)
+    assert.deepEqual(await throttles(), [])
+    await drain(session, moving, 4)
+    assert.ok((await readState(session.admin)).partitions.every(({ replicas }) => !replicas.includes(4)))
+  })
+})
+
+test("a second call waits for the moves of a killed one, and removes the throttle that it has left", async () => {
+  await operating(async (t, session) => {
+    const throttles = await filled(t, session)
+    const from = (await readState(session.admin)).partitions[0]!.replicas
+    const move = { topic: "t", partition: 0, from, replicas: [...new Set([...from, 1, 2, 3, 4])] }
+    await setThrottles(session.admin, [move], 50_000)
+    await session.admin.alterPartitionReassignments([move])
+    await t.passTime(1000)
+    await balance(session, { ...moving, leadersOnly: false, throttle: 1_000_000 })
+    assert.match(session.lines[0]!, /of which 1 had begun before/)
+    assert.deepEqual(await session.admin.listPartitionReassignments(), [])
+    assert.deepEqual(await throttles(), [])
+  })
+})
+
+test("a move that copies nothing ends after the time limit", async () => {
+  await operating(async (t, session) => {
+    const [first] = (await readState(session.admin)).partitions
+    const stranger = [1, 2, 3, 4].find((id) => !first!.replicas.includes(id))!
+    t.crash(stranger)
+    await t.passTime(10_000)
+    await session.admin.alterPartitionReassignments([
+      { topic: "t", partition: 0, replicas: [...first!.replicas, stranger] },
+    ])
+    await refusedWith(
+      balance(session, { ...moving, leadersOnly: false, timeout: 10, throttle: 1_000_000 }),
+      /no progress for 10 s after .*in progress: t-0/,
+    )
   })
 })
 

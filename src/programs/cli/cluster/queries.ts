@@ -4,7 +4,7 @@ import { sizeText, table } from "../text.js"
 import type { ClusterState, VoterState } from "../../../client/admin/cluster-state.js"
 import { brokerTimeoutMs, readHealth, readQuorum, readState } from "../../../client/admin/placement/read-state.js"
 import { isUnderReplicated, some } from "../../../client/admin/diagnosis/health.js"
-import { loadsOf } from "../../../client/admin/placement/plan.js"
+import { target } from "../../../client/admin/placement/layout.js"
 import { CommandError } from "../errors.js"
 import type { Session, CommandResult } from "./session.js"
 import { warningsOf } from "./warnings.js"
@@ -45,7 +45,8 @@ const isMoving = ({ adding, removing }: ClusterState["partitions"][number]): boo
 
 export async function brokers({ admin }: Session): Promise<CommandResult> {
   const state = await readState(admin)
-  const { replicas } = loadsOf(state)
+  const replicas = new Map<number, number>()
+  for (const id of state.partitions.flatMap(target)) replicas.set(id, (replicas.get(id) ?? 0) + 1)
   const rows = await Promise.all(
     state.brokers.map(async ({ id, host, port, rack, machine, fenced }) => {
       const dirs = fenced ? undefined : await directoriesOf(admin, id)

@@ -17,7 +17,7 @@ import type { ClusterState } from "../../../client/admin/cluster-state.js"
 import { readHealth, readState } from "../../../client/admin/placement/read-state.js"
 import { healthOf, lossOf } from "../../../client/admin/diagnosis/health.js"
 import { version } from "../version.js"
-import type { Progress } from "./moves.js"
+import type { Session } from "./session.js"
 
 /** Nodes that stop and start together. */
 export interface Step {
@@ -45,7 +45,7 @@ const responseMsMax = 10_000
 export async function rollingRestart(
   admin: Admin,
   options: RestartOptions,
-  progress: Progress,
+  progress: Pick<Session, "env" | "say">,
 ): Promise<readonly BrokerId[]> {
   const { env, say } = progress
   const present = await readState(admin)
@@ -75,7 +75,7 @@ async function restartOne(
   admin: Admin,
   step: Step,
   { restart, timeoutMs }: RestartOptions,
-  progress: Progress,
+  progress: Pick<Session, "env" | "say">,
 ): Promise<void> {
   const connection = admin.connectTo(step.address)
   /** Returns the reason if the node does not respond. */
@@ -134,7 +134,7 @@ const nodes = (ids: readonly BrokerId[]): string => `node${ids.length === 1 ? ""
 async function untilHealthy(
   admin: Admin,
   { timeoutMs }: RestartOptions,
-  { env, say }: Progress,
+  { env, say }: Pick<Session, "env" | "say">,
   when: string,
   before?: ClusterState,
 ): Promise<ClusterState> {
@@ -164,7 +164,7 @@ async function untilHealthy(
 }
 
 async function until(
-  { env }: Progress,
+  { env }: Pick<Session, "env" | "say">,
   timeoutMs: number,
   condition: () => boolean | Promise<boolean>,
   otherwise: string,

@@ -2,6 +2,7 @@
 import type { Env } from "../../../core/env/env.js"
 import type { Admin } from "../../../client/index.js"
 import type { Io } from "../io.js"
+import { whenAskedToStop } from "../run-until-stopped.js"
 import { runSession, type SessionFlags } from "../session.js"
 import { visible } from "../text.js"
 
@@ -14,6 +15,8 @@ export interface Session {
   readonly env: Env
   /** Prints a progress line. */
   say(line: string): void
+  /** Makes Ctrl-C abort the returned signal, so that the command can clean up. A second one ends the process. */
+  interruption?(): AbortSignal
 }
 
 export interface CommandResult {
@@ -30,7 +33,12 @@ export const runCommand = (
   command: (session: Session) => Promise<CommandResult>,
 ): Promise<number> =>
   runSession(io, flags, async (session) => {
-    const { data, text, exitCode } = await command(session)
+    const interruption = (): AbortSignal => {
+      const interrupted = new AbortController()
+      whenAskedToStop(io, () => interrupted.abort())
+      return interrupted.signal
+    }
+    const { data, text, exitCode } = await command({ ...session, interruption })
     io.stdout.write(
       flags.output === "json"
         ? `${JSON.stringify(data, null, 2)}\n`

@@ -77,7 +77,7 @@ export function tooFewReplicas({ partitions, brokers }: ClusterState): string[] 
   if (topics.size === 0) return []
   const names = topicList([...topics.values()])
   return [
-    `fewer replicas than min.insync.replicas: ${names}; acks=all is accepted when all existing replicas have a record, as in Apache Kafka. Add replicas (ottla cluster reassign --topic NAME --to IDS), or lower the minimum (ottla config set topic/NAME min.insync.replicas=N)`,
+    `fewer replicas than min.insync.replicas: ${names}; acks=all is accepted when all existing replicas have a record, as in Apache Kafka. Add replicas (ottla cluster reassign --topic NAME --replication-factor N), or lower the minimum (ottla config set topic/NAME min.insync.replicas=N)`,
   ]
 }
 
@@ -87,7 +87,7 @@ export function noneToSpare({ partitions }: ClusterState): string[] {
   if (hit.length === 0) return []
   const names = topicList([...new Set(hit.map(({ topic }) => topic))])
   return [
-    `no more replicas than min.insync.replicas: ${names}; acks=all is refused while one of their brokers is stopped. Add a replica: ottla cluster reassign --topic NAME --to IDS --replication-factor N`,
+    `no more replicas than min.insync.replicas: ${names}; acks=all is refused while one of their brokers is stopped. Add a replica: ottla cluster reassign --topic NAME --replication-factor N`,
   ]
 }
 
@@ -104,9 +104,8 @@ function fewCopies({ brokers, partitions }: ClusterState, name: string, content:
   // Two replicas on one machine are refused.
   const wanted = Math.min(offsetsReplicas, new Set(brokers.map(({ machine }) => machine)).size)
   if (fewest >= wanted) return []
-  const ids = brokers.map(({ id }) => id).join()
   return [
-    `${name}, ${content}, has ${fewest === 1 ? "1 replica" : `${fewest} replicas`} on ${brokers.length} brokers; groups stop when these brokers stop. Add replicas: ottla cluster reassign --topic ${name} --to ${ids} --replication-factor ${wanted}`,
+    `${name}, ${content}, has ${fewest === 1 ? "1 replica" : `${fewest} replicas`} on ${brokers.length} brokers; groups stop when these brokers stop. Add replicas: ottla cluster reassign --topic ${name} --replication-factor ${wanted}`,
   ]
 }
 

@@ -1,12 +1,9 @@
-/**
- * `kafka-reassign-partitions.sh`: moves replicas to other brokers and log directories.
- *
- * The limits for the copy rate are in `reassignment-throttles.ts`.
- */
+/** `kafka-reassign-partitions.sh`: moves replicas to other brokers and log directories. */
 import type { Admin, OngoingReassignment, TopicPartition } from "../../../client/index.js"
 import { pause } from "../../../core/env/waiting.js"
 import { readState } from "../../../client/admin/placement/read-state.js"
-import { placeTopic } from "../../../client/admin/placement/plan.js"
+import { planMoves } from "../../../client/admin/placement/plan.js"
+import { clearThrottles, setThrottles } from "../../../client/admin/placement/throttles.js"
 import { CommandError, exitCodes } from "../errors.js"
 import type { Io } from "../io.js"
 import { jsonText } from "../output.js"
@@ -14,7 +11,6 @@ import type { Session } from "../session.js"
 import { readText } from "./client-properties.js"
 import { readJson, readPartitions } from "./json-files.js"
 import { numberOf, OptionError, type Options, readOptions, required } from "./options.js"
-import { clearThrottles, setThrottles } from "./reassignment-throttles.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 
 const spec = {
@@ -132,7 +128,8 @@ async function generate({ admin, io }: Session, options: Options): Promise<undef
     ? { ...seen, brokers: seen.brokers.map((broker) => ({ ...broker, rack: null })) }
     : seen
   const proposed = topics.flatMap((topic) => {
-    const plan = placeTopic(state, topic, brokers, undefined)
+    // Kafka's tool does not need the permission to see sizes.
+    const plan = planMoves(state, new Map(), { kind: "topic", topic, to: brokers })
     if ("impossible" in plan) throw new CommandError(plan.impossible)
     return now
       .filter((each) => each.topic === topic)
@@ -254,7 +251,7 @@ async function verify({ admin, io }: Session, options: Options): Promise<number 
   }
   if (isDone && !options.has("preserve-throttles")) {
     print(io, "")
-    for (const line of await clearThrottles(admin, wanted)) print(io, line)
+    await removeThrottles(admin, io, wanted)
   }
   return undefined
 }
@@ -274,8 +271,16 @@ async function cancel({ admin, io }: Session, options: Options): Promise<number 
     }
     print(io, `Successfully cancelled partition reassignment${active.length === 1 ? "" : "s"} for: ${names(active)}`)
   }
-  if (!options.has("preserve-throttles")) for (const line of await clearThrottles(admin, wanted)) print(io, line)
+  if (!options.has("preserve-throttles")) await removeThrottles(admin, io, wanted)
   return undefined
+}
+
+async function removeThrottles(admin: Admin, io: Io, partitions: readonly TopicPartition[]): Promise<void> {
+  const topics = [...new Set(partitions.map(({ topic }) => topic))]
+  const brokers = await clearThrottles(admin, topics)
+  const some = (word: string, all: readonly string[]) => `${word}${all.length === 1 ? "" : "s"} ${all.join(",")}`
+  print(io, `Clearing broker-level throttles on ${some("broker", brokers)}`)
+  print(io, `Clearing topic-level throttles on ${some("topic", topics)}`)
 }
 
 async function list({ admin, io }: Session): Promise<undefined> {

@@ -91,7 +91,7 @@ export class NodeSecurity {
       this.#listeners.set(listener.name, {
         isForControllers,
         tls: hasTls(listener.protocol) ? await this.#tls(listener, isBetweenNodes) : undefined,
-        sasl: hasSasl(listener.protocol) ? await this.#sasl(listener, isForControllers, isBetweenNodes) : undefined,
+        sasl: hasSasl(listener.protocol) ? await this.#sasl(listener, isForControllers) : undefined,
       })
     }
     return NodeLinks.open(this.env, this.config, this.certificates)
@@ -150,9 +150,9 @@ export class NodeSecurity {
     }
   }
 
-  async #sasl(listener: ListenerSecurity, isForControllers: boolean, isBetweenNodes: boolean): Promise<SaslListener> {
+  async #sasl(listener: ListenerSecurity, isForControllers: boolean): Promise<SaslListener> {
     const { name } = listener
-    const { settingsOf, ownPrincipals } = this.config.security
+    const { settingsOf } = this.config.security
     // Controllers must log in to each other before they can commit anything.
     const image = (): MetadataImage => {
       const { committed, head } = this.#metadata
@@ -172,7 +172,6 @@ export class NodeSecurity {
       mechanisms,
       frameBytesMax: loginBytesMax === -1 ? this.config.int("socket.request.max.bytes") : loginBytesMax,
       failureDelayMs: this.config.int("connection.failed.authentication.delay.ms"),
-      ownPrincipals: isBetweenNodes ? ownPrincipals : new Set(),
       failedLogins: this.#failedLogins,
       audit: this.audit,
       counts: this.#counts,

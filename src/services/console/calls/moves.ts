@@ -3,11 +3,13 @@ import * as v from "valibot"
 import type { ClusterState } from "../../../client/admin/cluster-state.js"
 import { describableTopics, quickAdmin } from "../../../client/admin/diagnosis/inquirer.js"
 import { HiddenStateError } from "../../../client/admin/placement/permissions.js"
-import { balancePlan, drainPlan, type Plan, placeTopic, target } from "../../../client/admin/placement/plan.js"
+import { target } from "../../../client/admin/placement/layout.js"
+import { planMoves } from "../../../client/admin/placement/plan.js"
 import { nameOf, readState } from "../../../client/admin/placement/read-state.js"
 import { reassignAll } from "../../../client/admin/placement/reassign.js"
+import { readUsage } from "../../../client/admin/placement/usage.js"
 import type { Handlers, UserClients } from "../handler.js"
-import { type MoveCalls, type MoveGoal, type RunningMove, startedMovesMax } from "../shared/moves.js"
+import { type MoveCalls, type RunningMove, startedMovesMax } from "../shared/moves.js"
 import { clusterAllows } from "./brokers.js"
 import { nameSchema, partitionSchema, refused } from "./requests.js"
 
@@ -34,17 +36,6 @@ const stateOf = ({ admin }: UserClients): Promise<ClusterState> =>
     throw error instanceof HiddenStateError ? refused(403, error.message) : error
   })
 
-function planOf(state: ClusterState, goal: MoveGoal): Plan {
-  if (goal.kind === "balance") return balancePlan(state)
-  if (goal.kind === "drain")
-    return state.brokers.some(({ id }) => id === goal.broker)
-      ? drainPlan(state, new Set([goal.broker]))
-      : { impossible: `there is no broker ${goal.broker}` }
-  return state.partitions.some(({ topic }) => topic === goal.topic)
-    ? placeTopic(state, goal.topic, goal.to, undefined)
-    : { impossible: `there is no topic ${goal.topic}` }
-}
-
 const broker = partitionSchema
 const brokers = v.pipe(v.array(broker), v.nonEmpty(), v.maxLength(brokersMax))
 const move = v.strictObject({ topic: nameSchema, partition: partitionSchema, before: brokers, replicas: brokers })
@@ -66,10 +57,9 @@ export const moveHandlers: Handlers<MoveCalls> = {
       v.strictObject({ kind: v.literal("topic"), topic: nameSchema, to: brokers }),
     ]),
     async run(clients, goal) {
-      const plan = planOf(await stateOf(clients), goal)
+      const plan = planMoves(await stateOf(clients), await readUsage(clients.admin), goal)
       if ("impossible" in plan) throw refused(409, plan.impossible)
-      // The plan of a drain repeats the moves in progress.
-      return plan.moves.filter(({ before, replicas }) => before.join() !== replicas.join())
+      return [...plan.moves]
     },
   },
   "moves.start": {

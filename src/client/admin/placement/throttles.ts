@@ -3,7 +3,10 @@
  *
  * The limit is stored in settings of brokers and topics. Source: KIP-73.
  */
-import type { Admin, ConfigChange, TopicPartition } from "../../../client/index.js"
+import type { Admin } from "../admin.js"
+import type { ConfigChange } from "../configs.js"
+import type { TopicPartition } from "../routing.js"
+import { topicSettings } from "./read-state.js"
 
 const rates = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"] as const
 const lists = {
@@ -25,9 +28,11 @@ export async function setThrottles(
   moves: readonly ThrottledMove[],
   bytesPerSecond: number,
 ): Promise<void> {
-  const brokers = new Set(moves.flatMap(({ from, replicas }) => [...from, ...replicas]))
+  const involved = new Set(moves.flatMap(({ from, replicas }) => [...from, ...replicas]))
+  // A stopped broker cannot be asked to change its settings.
+  const brokers = (await admin.describeCluster()).brokers.map(({ id }) => id).filter((id) => involved.has(id))
   const changes: ConfigChange[] = rates.map((name) => ({ name, value: String(bytesPerSecond) }))
-  const resources = [...brokers].map((id) => ({ type: "broker" as const, name: String(id), changes }))
+  const resources = brokers.map((id) => ({ type: "broker" as const, name: String(id), changes }))
   const topics = new Map<string, { leader: string[]; follower: string[] }>()
   for (const { topic, partition, from, replicas } of moves) {
     const own = topics.get(topic) ?? { leader: [], follower: [] }
@@ -43,23 +48,22 @@ export async function setThrottles(
   await alter(admin, [...listed, ...resources])
 }
 
-/**
- * Removes the limits of all brokers and of the topics of these partitions. Returns lines that describe the changes.
- * Errors: the error that a broker returned.
- */
-export async function clearThrottles(admin: Admin, partitions: readonly TopicPartition[]): Promise<string[]> {
+/** Returns the topics whose throttles name single replicas. `*` is a lasting choice of an operator, and not a move's. */
+export async function throttledTopics(admin: Admin): Promise<string[]> {
+  const topics = (await admin.describeTopics()).map(({ name }) => name)
+  const settings = await topicSettings(admin, topics, lists.leader)
+  return [...settings].filter(([, list]) => list !== "" && list !== "*").map(([topic]) => topic)
+}
+
+/** Removes the limits of these topics and of all running brokers, and returns the brokers. Errors: as `setThrottles`. */
+export async function clearThrottles(admin: Admin, topics: readonly string[]): Promise<string[]> {
   const brokers = (await admin.describeCluster()).brokers.map(({ id }) => String(id))
-  const topics = [...new Set(partitions.map(({ topic }) => topic))]
   const gone = (names: readonly string[]): ConfigChange[] => names.map((name) => ({ name, operation: "delete" }))
   await alter(admin, [
     ...brokers.map((name) => ({ type: "broker" as const, name, changes: gone(rates) })),
     ...topics.map((name) => ({ type: "topic" as const, name, changes: gone(Object.values(lists)) })),
   ])
-  const some = (word: string, all: readonly string[]) => `${word}${all.length === 1 ? "" : "s"} ${all.join(",")}`
-  return [
-    `Clearing broker-level throttles on ${some("broker", brokers)}`,
-    `Clearing topic-level throttles on ${some("topic", topics)}`,
-  ]
+  return brokers
 }
 
 async function alter(admin: Admin, resources: Parameters<Admin["incrementalAlterConfigs"]>[0]): Promise<void> {

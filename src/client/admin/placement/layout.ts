@@ -1,0 +1,144 @@
+/** Holds the placement of replicas while a plan changes it, with the counts and rules that all its steps use. */
+import type { BrokerId } from "../../../core/base/ids.js"
+import type { ClusterState, PartitionState } from "../cluster-state.js"
+import { nameOf } from "./read-state.js"
+import { partitionBytes, type Usage } from "./usage.js"
+
+/** An empty replica also needs memory and files. It counts as this many bytes, so empty ones are distributed too. */
+export const replicaOverheadBytes = 16 * 2 ** 20
+/** A disk has room for a replica if this part of it stays free. */
+export const freeShareMin = 0.1
+/** The conflict of two replicas on one machine. It is larger than any number of conflicts in a rack. */
+export const sameMachine = 10_000
+
+export interface Broker {
+  readonly id: BrokerId
+  readonly rack: string | null
+  readonly machine: string
+  readonly isRunning: boolean
+  /** It may get new replicas. */
+  readonly isOpen: boolean
+  readonly reservedBytes: number
+  usableBytes: number
+  /** The sum of the weights of its replicas. */
+  load: number
+  readonly replicas: Map<Topic, Set<Partition>>
+}
+
+export type Topic = Partition[]
+
+export interface Partition {
+  readonly state: PartitionState
+  readonly topic: Topic
+  readonly bytes: number
+  readonly weight: number
+  /** Its replicas without the plan. */
+  readonly before: readonly Broker[]
+  /** The first one is the preferred leader. */
+  replicas: Broker[]
+}
+
+/** The replicas of a partition after the reassignment in progress. */
+export const target = ({ replicas, removing }: PartitionState): readonly BrokerId[] =>
+  replicas.filter((id) => !removing.includes(id))
+
+export class Layout {
+  /** Those that are registered. */
+  readonly brokers: readonly Broker[]
+  readonly topics = new Map<string, Topic>()
+
+  constructor(state: ClusterState, usage: Usage, mayHold: (id: BrokerId) => boolean) {
+    this.brokers = state.brokers
+      .map(({ id, rack, machine, fenced }): Broker => {
+        const { totalBytes = Infinity, usableBytes = Infinity, isCordoned = false } = usage.get(id) ?? {}
+        const reservedBytes = Number.isFinite(totalBytes) ? totalBytes * freeShareMin : 0
+        const isOpen = !fenced && !isCordoned && mayHold(id)
+        return { ...absent(id), rack, machine, isRunning: !fenced, isOpen, reservedBytes, usableBytes }
+      })
+      .sort((a, b) => a.id - b.id)
+    const byId = new Map(this.brokers.map((broker) => [broker.id, broker]))
+    for (const each of state.partitions) {
+      for (const id of each.replicas) if (!byId.has(id)) byId.set(id, absent(id))
+      const topic = this.topics.get(each.topic) ?? []
+      this.topics.set(each.topic, topic)
+      const bytes = partitionBytes(usage, nameOf(each), each.replicas)
+      const before = target(each).map((id) => byId.get(id)!)
+      const weight = bytes + replicaOverheadBytes
+      const partition: Partition = { state: each, topic, bytes, weight, before, replicas: [...before] }
+      topic.push(partition)
+      for (const broker of before) enter(broker, partition)
+    }
+  }
+}
+
+const absent = (id: BrokerId): Broker => ({
+  id,
+  rack: null,
+  machine: `broker ${id}`,
+  isRunning: false,
+  isOpen: false,
+  reservedBytes: 0,
+  usableBytes: 0,
+  load: 0,
+  replicas: new Map(),
+})
+
+const none: ReadonlySet<Partition> = new Set()
+
+export const replicasOn = (broker: Broker, topic: Topic): ReadonlySet<Partition> => broker.replicas.get(topic) ?? none
+export const countOn = (broker: Broker, topic: Topic): number => replicasOn(broker, topic).size
+
+function enter(broker: Broker, partition: Partition): void {
+  broker.replicas.set(partition.topic, (broker.replicas.get(partition.topic) ?? new Set()).add(partition))
+  broker.load += partition.weight
+}
+
+/** Replaces a replica and keeps its position. Without `from` it adds one, and without `to` it removes one. */
+export function replace(partition: Partition, from: Broker | undefined, to: Broker | undefined): void {
+  const position = from === undefined ? partition.replicas.length : partition.replicas.indexOf(from)
+  partition.replicas.splice(position, 1, ...(to === undefined ? [] : [to]))
+  if (from !== undefined) {
+    from.replicas.get(partition.topic)!.delete(partition)
+    from.load -= partition.weight
+    from.usableBytes += partition.bytes
+  }
+  if (to !== undefined) {
+    enter(to, partition)
+    to.usableBytes -= partition.bytes
+  }
+}
+
+/** Counts the replicas that would fail together with one on `broker`. Brokers without a rack form one rack. */
+export function conflicts(partition: Partition, broker: Broker, except: Broker | undefined): number {
+  let sum = 0
+  for (const other of partition.replicas)
+    if (other !== except) sum += other.machine === broker.machine ? sameMachine : Number(other.rack === broker.rack)
+  return sum
+}
+
+export const hasRoom = (broker: Broker, { bytes }: Partition): boolean =>
+  bytes < replicaOverheadBytes || broker.usableBytes - bytes >= broker.reservedBytes
+
+/** Whether a replica that could stay may move. It never moves to a place where it is less safe. */
+export const mayMove = (partition: Partition, from: Broker, to: Broker): boolean =>
+  to.isOpen &&
+  from.isRunning &&
+  partition.state.leader >= 0 &&
+  !partition.replicas.includes(to) &&
+  hasRoom(to, partition) &&
+  conflicts(partition, to, from) <= Math.min(sameMachine - 1, conflicts(partition, from, from))
+
+/** Whether the move adds a copy to the plan. It does not if it undoes or redirects another move of the plan. */
+export const needsCopy = ({ before }: Partition, from: Broker, to: Broker): boolean =>
+  before.includes(from) && !before.includes(to)
+
+/** Returns the first item with the lowest keys. Later keys break ties. */
+export function best<T>(items: Iterable<T>, keysOf: (item: T) => readonly number[]): T | undefined {
+  let found: { item: T; keys: readonly number[] } | undefined
+  for (const item of items) {
+    const keys = keysOf(item)
+    const differing = found === undefined ? -1 : keys.findIndex((key, index) => key !== found!.keys[index])
+    if (found === undefined || (differing >= 0 && keys[differing]! < found.keys[differing]!)) found = { item, keys }
+  }
+  return found?.item
+}

@@ -1,0 +1,42 @@
+/** Reads what the brokers have on their disks: the sizes of replicas, the free space, and whether they are cordoned. */
+import type { BrokerId } from "../../../core/base/ids.js"
+import type { Admin } from "../admin.js"
+import type { LogDirectory } from "../replicas.js"
+import { brokerTimeoutMs, nameOf } from "./read-state.js"
+
+export interface BrokerUsage {
+  /** Bytes of its replicas, by the name of the partition. */
+  readonly replicas: ReadonlyMap<string, number>
+  /** Of the directories that accept new replicas. Infinity: not known. */
+  readonly totalBytes: number
+  readonly usableBytes: number
+  /** It accepts no new replicas (KIP-1066). */
+  readonly isCordoned: boolean
+}
+
+/** A broker that does not respond is missing. */
+export type Usage = ReadonlyMap<BrokerId, BrokerUsage>
+
+/** Errors: ClientError. */
+export async function readUsage(admin: Admin): Promise<Usage> {
+  const described = await admin.describeLogDirs(undefined, { timeoutMs: brokerTimeoutMs })
+  return new Map(
+    described.flatMap((each) => (each.error === undefined ? [[each.broker, usageOf(each.directories)]] : [])),
+  )
+}
+
+function usageOf(directories: readonly LogDirectory[]): BrokerUsage {
+  const present = directories.flatMap(({ replicas }) => replicas).filter(({ isFuture }) => !isFuture)
+  const open = directories.filter(({ error, isCordoned }) => error === undefined && !isCordoned)
+  const sum = (key: "totalBytes" | "usableBytes") => open.reduce((all, each) => all + Number(each[key] ?? Infinity), 0)
+  return {
+    replicas: new Map(present.map((each) => [nameOf(each), Number(each.bytes)])),
+    totalBytes: sum("totalBytes"),
+    usableBytes: sum("usableBytes"),
+    isCordoned: open.length === 0,
+  }
+}
+
+/** The size of a partition is that of its largest replica on these brokers. */
+export const partitionBytes = (usage: Usage, name: string, brokers: readonly BrokerId[]): number =>
+  Math.max(0, ...brokers.map((id) => usage.get(id)?.replicas.get(name) ?? 0))
