@@ -1,4 +1,4 @@
-/** Evens the preferred leaders of a layout: first in each topic, then in total. A new order of replicas copies nothing. */
+/** Evens the preferred leaders: first in each topic, then in total. A new order of replicas copies nothing. */
 import { evenByChains } from "./chains.js"
 import type { Broker, Partition, Topic } from "./layout.js"
 

@@ -48,14 +48,14 @@ export async function setThrottles(
   await alter(admin, [...listed, ...resources])
 }
 
-/** Returns the topics whose throttles name single replicas. `*` is a lasting choice of an operator, and not a move's. */
+/** Returns the topics whose throttles name single replicas. `*` is an operator's lasting choice, not a move's. */
 export async function throttledTopics(admin: Admin): Promise<string[]> {
   const topics = (await admin.describeTopics()).map(({ name }) => name)
   const settings = await topicSettings(admin, topics, lists.leader)
   return [...settings].filter(([, list]) => list !== "" && list !== "*").map(([topic]) => topic)
 }
 
-/** Removes the limits of these topics and of all running brokers, and returns the brokers. Errors: as `setThrottles`. */
+/** Removes the limits of these topics and of all running brokers, and returns these. Errors: as `setThrottles`. */
 export async function clearThrottles(admin: Admin, topics: readonly string[]): Promise<string[]> {
   const brokers = (await admin.describeCluster()).brokers.map(({ id }) => String(id))
   const gone = (names: readonly string[]): ConfigChange[] => names.map((name) => ({ name, operation: "delete" }))
