@@ -41,7 +41,6 @@ export async function gatewayAccess(
       anonymous: hasSasl && !sharedLogin ? undefined : { bootstrap, securityFor: () => security },
       own: hasOwnLogin ? { bootstrap, security } : undefined,
       isInsecure: insecure,
-      endsRevokedSessions: false,
     },
   }
 }

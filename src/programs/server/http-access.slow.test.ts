@@ -293,12 +293,28 @@ test("ACLs and the audit log have the address of the caller, and changes of ACLs
     assert.equal(await status("192.0.2.1"), 200)
   }))
 
-test("a changed password stops working within a second, also in an open stream", () =>
+test("an old password stops working after ten seconds, even for a caller who keeps using it", () =>
+  inSecuredNode(async ({ t, admin, as }) => {
+    await admin.createAcls([allow("all", "topic")])
+    await admin.setUser({ name: "bob", password: "öld:1" })
+    const old = as(basic("bob", "öld:1"))
+    assert.equal((await old.get("/topics/t")).status, 200)
+    await admin.setUser({ name: "bob", password: "new" })
+    for (let second = 0; second < 11; second++) {
+      await t.passTime(1000)
+      await old.get("/topics/t")
+    }
+    assert.equal((await old.get("/topics/t")).status, 401)
+    assert.equal((await as(basic("bob", "new")).get("/topics/t")).status, 200)
+  }))
+
+test("a user who is deleted and created again is locked out within a second, even in an open stream", () =>
   inSecuredNode(async ({ t, admin, as }) => {
     await admin.createAcls([allow("all", "topic")])
     await admin.setUser({ name: "bob", password: "öld:1" })
     const old = as(basic("bob", "öld:1"))
     const stream = (await old.request("GET", "/topics/t/stream")).text()
+    await admin.deleteUser({ name: "bob" })
     await admin.setUser({ name: "bob", password: "new" })
     await t.passTime(1000)
     assert.equal((await as(basic("bob", "new")).get("/topics/t")).status, 200)

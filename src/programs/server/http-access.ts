@@ -93,7 +93,6 @@ export async function nodeAccess(
     anonymous: open && paths.get(open.name),
     own: links && { bootstrap: addressesOf(config.listeners.interBrokerListenerName), security: links.broker },
     isInsecure,
-    endsRevokedSessions: true,
     close: () => certificates.close(),
   }
 }

@@ -77,7 +77,6 @@ function accessOf(config: ServerConfig, bootstrap: readonly string[]): GatewayAc
     methods: mechanismOrder.filter((name) => enabled.includes(name)).map((mechanism) => ({ mechanism, path })),
     anonymous: undefined,
     isInsecure: false,
-    endsRevokedSessions: true,
   }
 }
 

@@ -36,7 +36,6 @@ function asBob(rights: readonly string[], story: (bob: ConsoleCaller, t: BrokerW
         anonymous: undefined,
         own: { bootstrap, security: connectionSecurity(env, { sasl: plain("admin") }) },
         isInsecure: false,
-        endsRevokedSessions: true,
       }
       const c = consoleOn(env, t.node.address, { access })
       const { headers } = await c.send("session.login", { method: "user", user: "bob", password: "bob-secret" })

@@ -275,7 +275,6 @@ for (const hasOwnLogin of [true, false])
         anonymous: undefined,
         own: hasOwnLogin ? { bootstrap, security: connectionSecurity(env, { sasl: scram("alice") }) } : undefined,
         isInsecure: false,
-        endsRevokedSessions: true,
       }
       const c = consoleOn(env, t.node.address, { access })
       const logIn = async (user: string) => {

@@ -26,8 +26,6 @@ export interface GatewayAccess {
     | undefined
   /** Requests without credentials may come from other machines. */
   readonly isInsecure: boolean
-  /** The brokers close a connection when its password changes. Apache Kafka does not. */
-  readonly endsRevokedSessions: boolean
 }
 
 /** See `GatewayAccess.own`. Without security, no login is needed. */

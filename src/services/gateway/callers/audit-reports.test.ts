@@ -23,7 +23,6 @@ function entrances(t: BrokerWorld, ownUser = "admin") {
     anonymous: undefined,
     own: { bootstrap, security: connectionSecurity(env, { sasl: plain(ownUser) }) },
     isInsecure: false,
-    endsRevokedSessions: true,
   }
   const page = consoleOn(env, t.node.address, { access, console: { isReadOnly: true, password: "a long password" } })
   const as = (user: string, authorization = `Basic ${btoa(`${user}:${user}-secret`)}`): GatewayWorld =>

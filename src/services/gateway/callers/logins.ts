@@ -31,7 +31,7 @@ interface Accepted extends Login {
 
 /** How long a result is used. After half of this time, a request starts the next check and does not wait for it. */
 export const resultMsMax = 800
-/** Time between logins to brokers that do not end revoked sessions. */
+/** Time between logins with the same credentials. Only a new login shows that a password has changed. */
 const repeatedLoginMs = 10_000
 /** Accepted credentials. The one that was checked longest ago is dropped. */
 const acceptedMax = 2000
@@ -123,11 +123,10 @@ export class Logins {
   }
 
   async #logIn(key: string, credentials: Credentials, address: string): Promise<Login | undefined> {
-    const connectionMsMax = this.access.endsRevokedSessions ? Number.POSITIVE_INFINITY : repeatedLoginMs
     for (const { mechanism, path } of this.access.methods)
       for (const options of credentials.loginsFor(mechanism)) {
         const sasl = saslLogin(this.env, options)
-        const check = new LoginCheck(this.#connecting, path, address, sasl, connectionMsMax)
+        const check = new LoginCheck(this.#connecting, path, address, sasl, repeatedLoginMs)
         if (!(await this.#run(check))) continue
         const login = { credentials, path, sasl, check, checkedMs: this.env.clock.monotonicMs(), checking: undefined }
         this.#accepted.set(key, login)
