@@ -147,6 +147,11 @@ test("a lower replication factor keeps the replicas that are in sync", () => {
   assert.deepEqual(planned(lagging, { kind: "topic", topic: "t", factor: 1 }).after.partitions[0]!.replicas, [2])
 })
 
+test("a lower replication factor keeps the replica with all records of a partition that has no leader", () => {
+  const offline = cluster({ partitions: [partition(0, [1, 2, 3], { isr: [], complete: [1], leader: -1 })] })
+  assert.deepEqual(planned(offline, { kind: "topic", topic: "t", factor: 1 }).after.partitions[0]!.replicas, [1])
+})
+
 test("a move in progress counts as done", () => {
   const partitions = [partition(0, [1, 2], { adding: [2], removing: [1] }), partition(1, [1])]
   assert.deepEqual(planned(cluster({ brokers: brokersOf(1, 2), partitions }), balance).moves, [])

@@ -94,6 +94,7 @@ function fit(
   while (replicas.length > count) {
     const surplus = best(replicas, (each) => [
       Number(mayHold(each.id)),
+      Number(state.complete.includes(each.id)),
       Number(state.isr.includes(each.id)),
       -conflicts(partition, each, each),
       -countOn(each, topic),

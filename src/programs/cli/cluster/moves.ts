@@ -60,4 +60,4 @@ function textOf(progress: MoveProgress): string {
 }
 
 const firstOf = (names: readonly string[]): string =>
-  `${names.slice(0, 3).join(", ")}${names.length > 3 ? ", ..." : ""}`
+  `${names.slice(0, 3).join(", ")}${names.length > 3 ? ` and ${names.length - 3} more` : ""}`
