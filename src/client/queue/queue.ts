@@ -230,7 +230,10 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
     this.warnings = await warnOfSkippedRecords(this.cluster, this.#admin, this.options, signal)
   }
 
-  /** Writes the group's settings again, because brokers that have forgotten a member may have lost all their data. */
+  /**
+   * Writes the group's settings again. If a topic has a new id, the brokers may have lost all their data, and the first
+   * fetch would then skip the existing records.
+   */
   async #restoreSettings(): Promise<void> {
     const { group, settings, maxBlockMs } = this.options
     const { signal } = this.#ended
@@ -240,7 +243,7 @@ export class Queue<R = ConsumerRecord> implements AsyncDisposable {
         ensureGroupSettings(this.cluster, this.#admin, group, settings, signal),
       )
     } catch (error) {
-      const line = "the settings of a queue could not be checked after it has joined its group again"
+      const line = "the settings of a queue could not be checked after its topic was created again"
       if (!signal.aborted) this.env.log.log("warn", line, { groupId: group, error: thrownText(error) })
     }
   }

@@ -1,4 +1,5 @@
 /** Gives each assigned partition of a member to the session with its leader, and reports missing topics. */
+import type { Uuid } from "../../core/base/ids.js"
 import { MissingTopics } from "../consumer/missing-topics.js"
 import type { TopicPartition } from "../consumer/record-reader.js"
 import type { SharePartition } from "./share-partition.js"
@@ -12,6 +13,8 @@ export class Routes {
   /** Each partition has a session. */
   isComplete = false
   readonly #missing: MissingTopics
+  /** By name: the last id of each routed topic, and whether it may be read. */
+  readonly #topics = new Map<string, { readonly topicId: Uuid; isReady: boolean }>()
   #views = -1
   #awaitsMetadata = false
   #isClosed = false
@@ -20,6 +23,8 @@ export class Routes {
     private readonly host: SessionHost,
     private readonly options: { readonly topics: readonly string[]; readonly maxBlockMs: number },
     private readonly assigned: ReadonlyMap<string, TopicPartition>,
+    /** A topic that was created again is read only when this has resolved. It does not reject. */
+    private readonly beforeNewTopic: () => Promise<void>,
   ) {
     this.#missing = new MissingTopics(host.env, host.cluster, options.maxBlockMs)
   }
@@ -35,6 +40,7 @@ export class Routes {
       const view = cluster.topic(topic)
       const leaderId = view?.partitions[partition]?.leaderId ?? -1
       if (view === undefined || cluster.addressOf(leaderId) === undefined) continue
+      if (!this.#isReady(topic, view.topicId)) continue
       routed.add(this.#sessionWith(leaderId).partitionOf(topic, view.topicId, partition))
     }
     for (const session of this.all) session.assign(routed)
@@ -48,6 +54,19 @@ export class Routes {
     this.#awaitsMetadata = true
     cluster.onRefreshed(() => this.#refreshed())
     cluster.refresh()
+  }
+
+  #isReady(topic: string, topicId: Uuid): boolean {
+    const known = this.#topics.get(topic)
+    if (known?.topicId === topicId) return known.isReady
+    const entry = { topicId, isReady: known === undefined }
+    this.#topics.set(topic, entry)
+    if (!entry.isReady)
+      void this.beforeNewTopic().then(() => {
+        entry.isReady = true
+        this.host.moved()
+      })
+    return entry.isReady
   }
 
   /**

@@ -21,7 +21,7 @@ import { Ack, type Lock } from "./lock.js"
 import { holdMsMax, type KeeperHost, LockKeeper } from "./lock-keeper.js"
 import { jobOf } from "./retry-topics.js"
 import { Routes } from "./routes.js"
-import { type MembershipEvents, ShareMembership } from "./share-membership.js"
+import { ShareMembership } from "./share-membership.js"
 import type { SharePartition } from "./share-partition.js"
 import type { SessionHost } from "./share-session.js"
 
@@ -94,7 +94,7 @@ export class ShareMember implements SessionHost, KeeperHost {
     readonly env: Env,
     readonly cluster: Cluster,
     options: MemberOptions,
-    rejoined: MembershipEvents["rejoined"],
+    beforeNewTopic: () => Promise<void>,
   ) {
     this.memberId = env.random.uuid()
     this.group = options.group
@@ -102,10 +102,9 @@ export class ShareMember implements SessionHost, KeeperHost {
     this.waits = options.waits
     this.#membership = new ShareMembership(env, cluster, options, this.memberId, this.retryTopics, {
       assigned: this.moved,
-      rejoined,
       failed: (error, isFinal) => (isFinal ? this.refuse(error) : this.failed(error)),
     })
-    this.routes = new Routes(this, options, this.#membership.assigned)
+    this.routes = new Routes(this, options, this.#membership.assigned, beforeNewTopic)
   }
 
   join(): void {

@@ -19,8 +19,6 @@ import { BrokerError, type ClientError, GroupError } from "../errors.js"
 
 export interface MembershipEvents {
   assigned(): void
-  /** The group has taken the member as a new one. Its partitions are read when this has resolved. Does not reject. */
-  rejoined(): Promise<void>
   /** `isFinal`: the membership has ended. */
   failed(error: ClientError, isFinal: boolean): void
 }
@@ -52,8 +50,6 @@ export class ShareMembership {
   ) {
     const { requestTimeoutMs, retryBackoffMs } = cluster.options
     let idleHeartbeats = 0
-    let joins = 0
-    let handledJoins = 1
     const assignedRetryTopics = new Set<string>()
     const topicNamed = (topicId: Uuid): string | undefined => {
       const hasId = (topic: string): boolean => cluster.topic(topic)?.topicId === topicId
@@ -73,7 +69,6 @@ export class ShareMembership {
         const subscribedTopicNames = sendsAll ? [...topics, ...retryTopics] : null
         const request = { groupId, memberId, memberEpoch, subscribedTopicNames }
         return outgoing(shareGroupHeartbeat, request, timeoutMs, (answer, nowMs) => {
-          if (memberEpoch === 0 && answer.errorCode === Errors.NONE) joins++
           // The coordinator assigns a partition only when its state is stored, which is soon after the first heartbeat.
           const hasPartitions = (answer.assignment?.topicPartitions.length ?? this.assigned.size) > 0
           idleHeartbeats = hasPartitions ? 0 : idleHeartbeats + 1
@@ -88,10 +83,6 @@ export class ShareMembership {
         events.assigned()
       },
       assign: async (partitions: readonly TopicPartition[]) => {
-        if (joins > handledJoins) {
-          handledJoins = joins
-          await events.rejoined()
-        }
         for (const { topic, partition } of partitions)
           this.assigned.set(partitionKey(topic, partition), { topic, partition })
         events.assigned()

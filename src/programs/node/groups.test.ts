@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { journalLimits } from "../../broker/storage/journal/contract.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { deleteGroups } from "../../core/protocol/messages/delete-groups.js"
 import { explainGroup } from "../../core/protocol/messages/explain-group.js"
@@ -130,8 +131,11 @@ test("on a full disk commits fail and members stay; with space commits succeed a
       kind === "write" && path.includes("__consumer_offsets") ? { error: "ENOSPC" } : undefined
     // The journal has room until a segment finds that the disk is full.
     await a.commit(5)
-    await t.passTime(1500)
     t.disk.options.capacityBytes = 0
+    for (let waitedMs = 0; waitedMs <= journalLimits.backlogMs; waitedMs += 1000) {
+      await t.passTime(1000)
+      await Promise.all([a.heartbeat(), b.heartbeat()])
+    }
     for (let i = 0; i < 3; i++) {
       assert.notEqual(await a.commit(6), Errors.NONE)
       await t.passTime(1000)

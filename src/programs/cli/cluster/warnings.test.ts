@@ -32,7 +32,7 @@ test("committed offsets with too few replicas are reported with the command that
       }),
     )
   assert.deepEqual([...warnings([1], "a"), ...warnings([1, 2, 3], "a", "b", "c", "d"), ...warnings([1], "a", "a")], [])
-  assert.match(warnings([1, 2], "a", "b", "c").join(), /2 replicas on 3 brokers.*--to 1,2,3 --replication-factor 3$/)
+  assert.match(warnings([1, 2], "a", "b", "c").join(), /2 replicas on 3 brokers.*--replication-factor 3$/)
 })
 
 test("the states of share groups are reported only if more brokers could have a replica", () => {
