@@ -1,5 +1,6 @@
 /** Gives each assigned partition of a member to the session with its leader, and reports missing topics. */
 import type { Uuid } from "../../core/base/ids.js"
+import { inBackground } from "../background.js"
 import { MissingTopics } from "../consumer/missing-topics.js"
 import type { TopicPartition } from "../consumer/record-reader.js"
 import type { SharePartition } from "./share-partition.js"
@@ -23,7 +24,7 @@ export class Routes {
     private readonly host: SessionHost,
     private readonly options: { readonly topics: readonly string[]; readonly maxBlockMs: number },
     private readonly assigned: ReadonlyMap<string, TopicPartition>,
-    /** A topic that was created again is read only when this has resolved. It does not reject. */
+    /** A topic that was created again is read only when this has resolved. */
     private readonly beforeNewTopic: () => Promise<void>,
   ) {
     this.#missing = new MissingTopics(host.env, host.cluster, options.maxBlockMs)
@@ -61,12 +62,13 @@ export class Routes {
     if (known?.topicId === topicId) return known.isReady
     const entry = { topicId, isReady: known === undefined }
     this.#topics.set(topic, entry)
-    if (!entry.isReady)
-      void this.beforeNewTopic().then(() => {
-        entry.isReady = true
-        this.host.moved()
-      })
-    return entry.isReady
+    if (entry.isReady) return true
+    const prepared = this.beforeNewTopic().finally(() => {
+      entry.isReady = true
+      this.host.moved()
+    })
+    inBackground(this.host.env, "preparing a queue for a new topic", prepared)
+    return false
   }
 
   /**
