@@ -69,15 +69,9 @@ export interface ReassignFlags extends MoveFlags {
 }
 
 export async function reassign(session: Session, flags: ReassignFlags): Promise<CommandResult> {
-  const placesTopic =
-    flags.to !== undefined ||
-    (flags.replicationFactor !== undefined &&
-      flags.topic !== undefined &&
-      flags.plan === undefined &&
-      !flags.cancel &&
-      !flags.list)
-  const ways = [flags.plan !== undefined, placesTopic, flags.cancel, flags.list].filter(Boolean).length
-  if (ways !== 1)
+  const ways = [flags.plan !== undefined, flags.to !== undefined, flags.cancel, flags.list].filter(Boolean).length
+  const setsOnlyFactor = ways === 0 && flags.topic !== undefined && flags.replicationFactor !== undefined
+  if (ways !== 1 && !setsOnlyFactor)
     throw new UsageError(
       "give one of --plan file.json, --topic name with --to 1,2,3 or --replication-factor 3, --list or --cancel; see ottla cluster reassign --help",
     )
