@@ -8,6 +8,7 @@
 import { writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
+import { loadBalancer } from "../../src/programs/node/parts/balancer.js"
 import { loadMirrorLinks } from "../../src/services/mirror/exact/links.js"
 import { cpuMs } from "../harness/thread-cpu.js"
 import { type LargeArguments, largeUsage, planOf, runLarge } from "../large-cluster/command.js"
@@ -104,7 +105,7 @@ async function proveMutants(words: string, workload: string | undefined, seconds
 async function runsHere(): Promise<(task: SeedTask) => Promise<JobAnswer>> {
   let running: SeedTask | undefined
   // Load the modules now: the simulated world cannot wait for real files.
-  await loadMirrorLinks()
+  await Promise.all([loadMirrorLinks(), loadBalancer()])
   process.on("uncaughtException", (error) => uncaught(running!, error.stack ?? String(error)))
   return async (task) => {
     running = task

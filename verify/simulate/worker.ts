@@ -1,4 +1,5 @@
 /** A process of `npm run simulate` that runs one seed after another for its parent process, and ends with it. */
+import { loadBalancer } from "../../src/programs/node/parts/balancer.js"
 import { loadMirrorLinks } from "../../src/services/mirror/exact/links.js"
 import type { JobAnswer } from "./jobs.js"
 import { runTask, type SeedTask } from "./seeds.js"
@@ -11,7 +12,7 @@ function answer(message: JobAnswer, then: () => void = () => {}): void {
 }
 
 Error.stackTraceLimit = batchStackFrames
-const ready = loadMirrorLinks()
+const ready = Promise.all([loadMirrorLinks(), loadBalancer()])
 process.on("message", (task: SeedTask) => {
   Object.assign(globalThis, { ottlaMutant: task.mutant })
   void ready.then(() => runTask(task)).then((report) => answer({ report }))

@@ -150,10 +150,10 @@ export class ReplicaManager implements PartitionHome {
       alterPartition: cluster.alterPartition,
       onRefused: (partition) => this.#led.refused(partition),
     })
-    const { throttles } = cluster
     const nowMs = () => this.nowMs()
-    this.#leaderQuota = new ReplicationQuota(nodeId, nowMs, throttles.leaderRate, throttles.leaderReplicas)
-    const quota = new ReplicationQuota(nodeId, nowMs, throttles.followerRate, throttles.followerReplicas)
+    const { leaderRate, leaderReplicas, followerRate, followerReplicas, newReplicaRate } = cluster.throttles
+    this.#leaderQuota = new ReplicationQuota(nodeId, nowMs, leaderRate, leaderReplicas, newReplicaRate)
+    const quota = new ReplicationQuota(nodeId, nowMs, followerRate, followerReplicas, newReplicaRate)
     this.#followerQuota = quota
     this.#fetchers = new ReplicaFetchers({
       env,
@@ -166,9 +166,9 @@ export class ReplicaManager implements PartitionHome {
       isCreatedByMirror: ({ topicId }) => creationOf(this.#image, topicId) !== zeroUuid,
       directoryIdOf: (log) => logs.directoryOf(log).directoryId,
       checkpointLogStart: (partition) => this.checkpointLogStartOffset(partition),
-      isThrottled: ({ topic, partition, state }) =>
-        quota.holdsFor(topic, partition) && !state.isr.includes(nodeId) && quota.isSpent,
-      fetched: ({ topic, partition }, bytes) => quota.spend(topic, partition, bytes),
+      isThrottled: (partition) =>
+        quota.budgetFor(partition, nodeId)?.isSpent === true && !partition.state.isr.includes(nodeId),
+      fetched: (partition, bytes) => quota.budgetFor(partition, nodeId)?.spend(bytes),
       onBroken,
     })
   }
@@ -431,14 +431,14 @@ export class ReplicaManager implements PartitionHome {
    * Whether a follower may not get records of this partition now: it is out of sync, and the replication quota is used
    * up.
    */
-  isThrottled({ topic, partition, leadership }: Partition, replicaId: BrokerId): boolean {
-    const quota = this.#leaderQuota
-    return quota?.holdsFor(topic, partition) === true && leadership?.isInSync(replicaId) === false && quota.isSpent
+  isThrottled(partition: Partition, replicaId: BrokerId): boolean {
+    const budget = this.#leaderQuota?.budgetFor(partition, replicaId)
+    return budget !== undefined && partition.leadership?.isInSync(replicaId) === false && budget.isSpent
   }
 
   /** Counts bytes that were sent to a follower for the replication quota. */
-  replicated({ topic, partition }: Partition, bytes: number): void {
-    this.#leaderQuota?.spend(topic, partition, bytes)
+  replicated(partition: Partition, replicaId: BrokerId, bytes: number): void {
+    this.#leaderQuota?.budgetFor(partition, replicaId)?.spend(bytes)
   }
 
   /** A copy of the log in another directory may have records that are truncated now, so the copy is started again. */

@@ -33,10 +33,13 @@ test("a throttle applies to the replicas in its setting", () => {
     () => 0,
     () => 1,
     (topic) => settings.get(topic)!,
+    () => undefined,
   )
+  const holds = (topic: string, partition: number) =>
+    quota.budgetFor({ topic, partition, state: { addingReplicas: [7] } }, 7) !== undefined
   for (const topic of settings.keys()) quota.refresh(topic)
   assert.deepEqual(
-    [quota.holdsFor("all", 5), quota.holdsFor("some", 0), quota.holdsFor("some", 3), quota.holdsFor("none", 0)],
+    [holds("all", 5), holds("some", 0), holds("some", 3), holds("none", 0)],
     [true, true, false, false],
   )
 })

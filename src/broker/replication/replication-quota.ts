@@ -1,9 +1,10 @@
 /**
  * Limits the rate at which replicas that are out of sync catch up (KIP-73).
  *
- * Applies only to the replicas that the topic settings name as throttled. There is one budget for a broker's leaders
- * and one for its followers. In-sync replicas are never limited, because a throttle must not remove them from the
- * in-sync set.
+ * Kafka's rates apply to the replicas that the topic settings name as throttled. The rate of the balancer applies to
+ * all other replicas that a reassignment adds, so it needs no settings of topics that a crash could leave behind. A
+ * broker has one quota for its leaders and one for its followers. In-sync replicas are never limited, because a
+ * throttle must not remove them from the in-sync set.
  */
 import { ByteBudget } from "../../core/base/byte-budget.js"
 import type { BrokerId } from "../../core/base/ids.js"
@@ -33,11 +34,20 @@ export interface ThrottleSettings {
   /** `leader.replication.throttled.replicas` and `follower.replication.throttled.replicas` of a topic. Empty: none. */
   leaderReplicas(topic: string): string
   followerReplicas(topic: string): string
+  /** Bytes per second for the new replicas of other reassignments. Undefined: they have no limit. */
+  newReplicaRate(): number | undefined
+}
+
+interface Place {
+  readonly topic: string
+  readonly partition: number
+  readonly state: { readonly addingReplicas: readonly BrokerId[] }
 }
 
 /** The quota of one broker, for its leaders or its followers. */
 export class ReplicationQuota {
   readonly #budget: ByteBudget
+  readonly #newReplicaBudget: ByteBudget
   /** Only topics with throttled replicas. */
   readonly #topics = new Map<string, ThrottledReplicas>()
 
@@ -46,8 +56,10 @@ export class ReplicationQuota {
     nowMs: () => number,
     bytesPerSecond: () => number,
     private readonly replicasOf: (topic: string) => string,
+    private readonly newReplicaRate: () => number | undefined,
   ) {
     this.#budget = new ByteBudget(nowMs, bytesPerSecond)
+    this.#newReplicaBudget = new ByteBudget(nowMs, () => newReplicaRate()!)
   }
 
   /** The settings of the topic have changed, or this broker has got or lost its partitions. */
@@ -57,15 +69,10 @@ export class ReplicationQuota {
     else this.#topics.set(topic, new ThrottledReplicas(setting))
   }
 
-  holdsFor(topic: string, partition: number): boolean {
-    return this.#topics.size > 0 && this.#topics.get(topic)?.has(partition, this.nodeId) === true
-  }
-
-  get isSpent(): boolean {
-    return this.#budget.isSpent
-  }
-
-  spend(topic: string, partition: number, bytes: number): void {
-    if (this.holdsFor(topic, partition)) this.#budget.spend(bytes)
+  /** The budget for the records that this follower copies. Undefined: it has no limit. */
+  budgetFor({ topic, partition, state }: Place, followerId: BrokerId): ByteBudget | undefined {
+    if (this.#topics.size > 0 && this.#topics.get(topic)?.has(partition, this.nodeId) === true) return this.#budget
+    const isNew = state.addingReplicas.length > 0 && state.addingReplicas.includes(followerId)
+    return isNew && this.newReplicaRate() !== undefined ? this.#newReplicaBudget : undefined
   }
 }

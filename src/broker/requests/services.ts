@@ -126,6 +126,8 @@ export interface Services extends NodeServices {
   mirrorProgress(topic: string, partition: number): MirrorProgress | undefined
   /** Undefined: this broker does not copy the metadata of the mirror. */
   mirrorTasks(mirror: string): MirrorTasks | undefined
+  /** Continues the words "the balancer". Undefined: it is off, or another broker does its work. */
+  balancerStatus(): string | undefined
   syncMirror(request: RequestOf<typeof syncMirror>): Promise<ResponseInputOf<typeof syncMirror>>
   /** Whether other brokers may lead this broker's partitions already. */
   isCutOff(): boolean

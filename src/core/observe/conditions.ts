@@ -13,6 +13,7 @@ export const conditionKinds = [
   "request-memory",
   "producer-entries",
   "metric-series",
+  "balancer",
   "backup",
   "queue-retention",
 ] as const

@@ -68,6 +68,8 @@ import { objectStoreOf, remoteMetadataTopicSettings, tieredPart } from "./parts/
 import { sharesPart, shareStateTopicSettings } from "./parts/shares.js"
 import { LazySchemaChecks } from "./schema-checks.js"
 import type { ListenerCertificates } from "./security/listener-certificates.js"
+import { balancerSettings } from "./balancer/settings.js"
+import { balancerPart } from "./parts/balancer.js"
 import { backupPart } from "./parts/backup.js"
 import type { Condition } from "../../core/observe/conditions.js"
 
@@ -168,6 +170,7 @@ export class BrokerRole {
           followerRate: () => configs.brokerNumber("follower.replication.throttled.rate"),
           leaderReplicas: (topic) => configs.topicValue(topic, "leader.replication.throttled.replicas"),
           followerReplicas: (topic) => configs.topicValue(topic, "follower.replication.throttled.replicas"),
+          newReplicaRate: () => balancerSettings(configs)?.bytesPerSecond,
         },
         settings: {
           lagTimeMaxMs: config.long("replica.lag.time.max.ms"),
@@ -239,6 +242,7 @@ export class BrokerRole {
     const queues = queuesPart(context)
     const tieredStorage = tieredPart(context, tiered)
     const backups = backupPart(context, tieredStorage.services.tiered?.tiering)
+    const balancer = balancerPart(context, options.brokerSecurity)
     const faultWatch = faultWatchPart(context, {
       faults: this.faults,
       lifecycle: this.#lifecycle,
@@ -248,6 +252,7 @@ export class BrokerRole {
     // Mirrors use groups and tiered storage, and groups use the share states. So they stop before these.
     this.#parts = [
       faultWatch,
+      balancer,
       backups,
       keys,
       this.#mirroring,
@@ -266,6 +271,7 @@ export class BrokerRole {
       replicas: this.replicas,
       ...this.#mirroring.services,
       ...faultWatch.services,
+      ...balancer.services,
       ...keys.services,
       ...groups.services,
       ...transactions.services,

@@ -36,7 +36,11 @@ export const controllerConditionsHandler = controllerHandler(describeConditions,
 export const brokerConditionsHandler = handler(describeConditions, async (services, { nodeId }) => {
   const voters = services.facts.voterAddresses()
   if (nodeId === services.nodeId)
-    return { ...ownConditions(services), voters: voters.map(({ id }) => ({ nodeId: id })) }
+    return {
+      ...ownConditions(services),
+      voters: voters.map(({ id }) => ({ nodeId: id })),
+      balancer: services.balancerStatus()?.slice(0, textLengthMax) ?? "",
+    }
   const voter = voters.find(({ id }) => id === nodeId)
   if (voter === undefined) return unavailable
   const peer = services.facts.connectController(voter)

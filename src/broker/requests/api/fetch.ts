@@ -170,7 +170,7 @@ class FetchRound extends Expiring implements Deferred {
       replica.traffic.bytesOut += recordBytes
       return
     }
-    this.services.replicas.replicated(replica, recordBytes)
+    this.services.replicas.replicated(replica, this.#reading.replicaId, recordBytes)
     if (this.session === undefined || recordBytes === 0) return
     watched.sentIn = this.#number
     watched.sentOffset = asked.fetchOffset

@@ -17,6 +17,8 @@ export interface ClusterHealth<State> {
   readonly problems: readonly (NodeProblem | Problem)[]
   /** Resources that are near their end. */
   readonly warnings: readonly NodeProblem[]
+  /** What the balancer does, and why. Undefined: it is off, or its broker does not respond. */
+  readonly balancer: string | undefined
 }
 
 /**
@@ -42,7 +44,9 @@ export async function diagnoseCluster<State extends ClusterState>(
     const text = `the broker does not respond (${silent.get(id)})`
     problems.push(nodeProblem("silent-broker", id, text, "check its process, its log and the network to it"))
   }
-  return { state, problems: [...healthOf(state), ...problems], warnings }
+  const doing = [...reports.values()].find(({ balancer }) => balancer !== "")?.balancer
+  const balancer = doing === undefined ? undefined : `the balancer ${doing}`
+  return { state, problems: [...healthOf(state), ...problems], warnings, balancer }
 }
 
 const nodeProblem = (kind: string, node: number, text: string, remedy: string): NodeProblem => ({

@@ -18,7 +18,7 @@ import {
 } from "./layout.js"
 
 /** Loads are evened only if one differs from the mean by more than this part, because sizes change all the time. */
-export const loadToleranceStart = 0.1
+const loadToleranceStart = 0.1
 /** The evening then goes on until all are within this part. */
 const loadToleranceEnd = 0.05
 
@@ -67,11 +67,11 @@ export function evenTopic(brokers: readonly Broker[], topic: Topic): boolean {
 }
 
 /** Evens the loads of the brokers, and keeps the numbers of each topic even. */
-export function evenLoads(brokers: readonly Broker[]): boolean {
+export function evenLoads(brokers: readonly Broker[], tolerance = loadToleranceStart): boolean {
   const open = brokers.filter(({ isOpen }) => isOpen)
   const mean = open.reduce((sum, { load }) => sum + load, 0) / open.length
-  const isOutside = ({ load }: Broker, tolerance: number) => Math.abs(load - mean) > mean * tolerance
-  if (!open.some((broker) => isOutside(broker, loadToleranceStart))) return false
+  const isOutside = ({ load }: Broker, part: number) => Math.abs(load - mean) > mean * part
+  if (!open.some((broker) => isOutside(broker, tolerance))) return false
   const differs = (from: Broker, to: Broker) =>
     from.load - to.load > mean * loadToleranceEnd &&
     (isOutside(from, loadToleranceEnd) || isOutside(to, loadToleranceEnd))

@@ -6,10 +6,21 @@ import { partitionBytes, type Usage } from "./usage.js"
 
 /** An empty replica also needs memory and files. It counts as this many bytes, so empty ones are distributed too. */
 export const replicaOverheadBytes = 16 * 2 ** 20
-/** A disk has room for a replica if this part of it stays free. */
-export const freeShareMin = 0.1
+/**
+ * Free parts of a disk. A replica that must move may fill a disk up to `needed`, and one that could stay up to `spare`.
+ * Below `nearlyFull`, replicas leave until `spare` is free. The gap between these two keeps them from moving back.
+ */
+export const freeShares = { needed: 0.1, nearlyFull: 0.15, spare: 0.2 } as const
+/** A replica is small if it is below `replicaOverheadBytes` and below this part of the disk. */
+const smallShare = 0.001
 /** The conflict of two replicas on one machine. It is larger than any number of conflicts in a rack. */
 export const sameMachine = 10_000
+
+/** All log directories of a broker. The brokers of one machine share it. Infinity: not known. */
+export interface Disk {
+  readonly totalBytes: number
+  usableBytes: number
+}
 
 export interface Broker {
   readonly id: BrokerId
@@ -18,8 +29,7 @@ export interface Broker {
   readonly isRunning: boolean
   /** It may get new replicas. */
   readonly isOpen: boolean
-  readonly reservedBytes: number
-  usableBytes: number
+  readonly disk: Disk
   /** The sum of the weights of its replicas. */
   load: number
   readonly replicas: Map<Topic, Set<Partition>>
@@ -48,12 +58,14 @@ export class Layout {
   readonly topics = new Map<string, Topic>()
 
   constructor(state: ClusterState, usage: Usage, mayHold: (id: BrokerId) => boolean) {
+    const disks = new Map<string, Disk>()
     this.brokers = state.brokers
       .map(({ id, rack, machine, fenced }): Broker => {
         const { totalBytes = Infinity, usableBytes = Infinity, isCordoned = false } = usage.get(id) ?? {}
-        const reservedBytes = Number.isFinite(totalBytes) ? totalBytes * freeShareMin : 0
+        const key = `${machine}/${totalBytes}`
+        if (!disks.has(key)) disks.set(key, { totalBytes, usableBytes })
         const isOpen = !fenced && !isCordoned && mayHold(id)
-        return { ...absent(id), rack, machine, isRunning: !fenced, isOpen, reservedBytes, usableBytes }
+        return { ...absent(id), rack, machine, isRunning: !fenced, isOpen, disk: disks.get(key)! }
       })
       .sort((a, b) => a.id - b.id)
     const byId = new Map(this.brokers.map((broker) => [broker.id, broker]))
@@ -77,8 +89,7 @@ const absent = (id: BrokerId): Broker => ({
   machine: `broker ${id}`,
   isRunning: false,
   isOpen: false,
-  reservedBytes: 0,
-  usableBytes: 0,
+  disk: { totalBytes: Infinity, usableBytes: Infinity },
   load: 0,
   replicas: new Map(),
 })
@@ -100,11 +111,11 @@ export function replace(partition: Partition, from: Broker | undefined, to: Brok
   if (from !== undefined) {
     from.replicas.get(partition.topic)!.delete(partition)
     from.load -= partition.weight
-    from.usableBytes += partition.bytes
+    from.disk.usableBytes += partition.bytes
   }
   if (to !== undefined) {
     enter(to, partition)
-    to.usableBytes -= partition.bytes
+    to.disk.usableBytes -= partition.bytes
   }
 }
 
@@ -116,8 +127,20 @@ export function conflicts(partition: Partition, broker: Broker, except: Broker |
   return sum
 }
 
-export const hasRoom = (broker: Broker, { bytes }: Partition): boolean =>
-  bytes < replicaOverheadBytes || broker.usableBytes - bytes >= broker.reservedBytes
+/** Whether this part of the disk is free, after `bytes` more are written. */
+export const keepsFree = ({ totalBytes, usableBytes }: Disk, share: number, bytes = 0): boolean =>
+  totalBytes === Infinity || usableBytes - bytes >= totalBytes * share
+
+export const isSmall = ({ bytes }: Partition, { totalBytes }: Disk): boolean =>
+  bytes < Math.min(replicaOverheadBytes, totalBytes * smallShare)
+
+/** For a replica that must move. */
+export const hasRoom = ({ disk }: Broker, partition: Partition): boolean =>
+  isSmall(partition, disk) || keepsFree(disk, freeShares.needed, partition.bytes)
+
+/** Small replicas also move between two disks without spare room, as in a cluster on one laptop. */
+const hasSpareRoom = (partition: Partition, from: Disk, to: Disk): boolean =>
+  keepsFree(to, freeShares.spare, partition.bytes) || (isSmall(partition, to) && !keepsFree(from, freeShares.spare))
 
 /** Whether a replica that could stay may move. It never moves to a place where it is less safe. */
 export const mayMove = (partition: Partition, from: Broker, to: Broker): boolean =>
@@ -125,7 +148,7 @@ export const mayMove = (partition: Partition, from: Broker, to: Broker): boolean
   from.isRunning &&
   partition.state.leader >= 0 &&
   !partition.replicas.includes(to) &&
-  hasRoom(to, partition) &&
+  hasSpareRoom(partition, from.disk, to.disk) &&
   conflicts(partition, to, from) <= Math.min(sameMachine - 1, conflicts(partition, from, from))
 
 /** Whether the move adds a copy to the plan. It does not if it undoes or redirects another move of the plan. */

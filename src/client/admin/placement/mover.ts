@@ -3,11 +3,13 @@
  *
  * It keeps no state of its own. The cluster completes the moves that have begun, and a later call waits for these too.
  */
+import { bytesText, durationText } from "../../../core/base/format.js"
 import type { BrokerId } from "../../../core/base/ids.js"
 import type { Env } from "../../../core/env/env.js"
 import { pause } from "../../../core/env/waiting.js"
 import type { Admin } from "../admin.js"
 import type { ClusterState } from "../cluster-state.js"
+import { some } from "../diagnosis/health.js"
 import { target } from "./layout.js"
 import type { Move } from "./plan.js"
 import { nameOf } from "./read-state.js"
@@ -156,3 +158,15 @@ function bytesOf(
   }
   return { totalBytes, copiedBytes }
 }
+
+/** 45 %, 1.2 GB of 2.7 GB, 50 MB/s, 30 s left; 3 of 12 partitions; in progress: orders-3, orders-4 */
+export function progressText(progress: MoveProgress): string {
+  const { copiedBytes, totalBytes, bytesPerSecond, movedPartitions, totalPartitions, moving } = progress
+  const percent = totalBytes === 0 ? 100 : Math.floor((copiedBytes * 100) / totalBytes)
+  const left = bytesPerSecond < 1 ? "" : `, ${durationText(((totalBytes - copiedBytes) * 1000) / bytesPerSecond)} left`
+  const bytes = `${bytesText(copiedBytes)} of ${bytesText(totalBytes)}, ${bytesText(bytesPerSecond)}/s`
+  return `${percent} %, ${bytes}${left}; ${movedPartitions} of ${some(totalPartitions, "partition")}; in progress: ${firstOf(moving)}`
+}
+
+export const firstOf = (names: readonly string[]): string =>
+  `${names.slice(0, 3).join(", ")}${names.length > 3 ? ` and ${names.length - 3} more` : ""}`

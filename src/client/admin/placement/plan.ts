@@ -1,9 +1,9 @@
 /**
- * Plans the moves of replicas that balance a cluster, drain a broker, or change the brokers or replicas of a topic.
+ * Plans the moves of replicas that balance a cluster, drain a broker, replace lost ones, or change a topic.
  *
  * It is a pure function; the caller starts the moves. A plan first does what its goal demands, and keeps every replica
- * that may stay. Then it spreads replicas over racks, evens each topic, the loads of the brokers, and the leaders. It
- * repeats these steps until nothing changes, so a second plan for the same goal is empty.
+ * that may stay. Then it relieves full disks, spreads replicas over racks, evens each topic, the loads of the brokers,
+ * and the leaders. It repeats these steps until nothing changes, so a second plan for the same goal is empty.
  */
 import type { BrokerId } from "../../../core/base/ids.js"
 import type { ClusterState } from "../cluster-state.js"
@@ -22,12 +22,16 @@ import {
   sameMachine,
 } from "./layout.js"
 import { nameOf } from "./read-state.js"
+import { relieveDisks } from "./relieve-disks.js"
 import type { Usage } from "./usage.js"
 
 export type Goal =
-  | { readonly kind: "balance" }
+  /** Bytes are evened only if the load of a broker differs from the mean by more than the part `tolerance`. */
+  | { readonly kind: "balance"; readonly tolerance?: number }
   /** Moves the replicas of this broker, and no others. */
   | { readonly kind: "drain"; readonly broker: BrokerId }
+  /** Replaces the replicas of these brokers wherever that is possible, and moves no others. */
+  | { readonly kind: "repair"; readonly lost: readonly BrokerId[] }
   /** Without `to`, the topic can use all brokers. Without `factor`, each partition keeps its number of replicas. */
   | {
       readonly kind: "topic"
@@ -45,8 +49,9 @@ export interface Move extends Reassignment {
 
 /** Moves in progress count as done, and are not part of the plan. */
 export function planMoves(state: ClusterState, usage: Usage, goal: Goal): Plan {
-  const mayHold = (id: BrokerId) =>
-    goal.kind === "drain" ? id !== goal.broker : goal.kind === "balance" || (goal.to?.includes(id) ?? true)
+  const leaving = goal.kind === "drain" ? [goal.broker] : goal.kind === "repair" ? goal.lost : []
+  const mayHold = (id: BrokerId) => (goal.kind === "topic" ? (goal.to?.includes(id) ?? true) : !leaving.includes(id))
+  const movesOthers = goal.kind === "balance" || goal.kind === "topic"
   const layout = new Layout(state, usage, mayHold)
   const refusal = refusalOf(layout, goal)
   if (refusal !== undefined) return { impossible: refusal }
@@ -56,25 +61,26 @@ export function planMoves(state: ClusterState, usage: Usage, goal: Goal): Plan {
 
   for (const partition of partitions) {
     const count = (goal.kind === "topic" ? goal.factor : undefined) ?? partition.replicas.length
-    if (!fit(partition, count, brokers, mayHold)) return { impossible: shortageOf(partition, count, brokers, goal) }
+    if (goal.kind === "repair") replaceLost(partition, brokers, mayHold)
+    else if (!fit(partition, count, brokers, mayHold)) return { impossible: shortageOf(partition, count, brokers, goal) }
   }
   for (let hasChanged = true; hasChanged; ) {
-    hasChanged = false
+    hasChanged = goal.kind === "balance" && relieveDisks(brokers)
     for (const topic of topics) {
-      if (goal.kind !== "drain") hasChanged = separateReplicas(brokers, topic) || hasChanged
+      if (movesOthers) hasChanged = separateReplicas(brokers, topic) || hasChanged
       if (topic.length === 1) continue
       hasChanged = evenTopicWithoutCopies(brokers, topic) || hasChanged
-      if (goal.kind !== "drain") hasChanged = evenTopic(brokers, topic) || hasChanged
+      if (movesOthers) hasChanged = evenTopic(brokers, topic) || hasChanged
     }
-    if (goal.kind === "balance" && !hasChanged) hasChanged = evenLoads(brokers)
+    if (goal.kind === "balance" && !hasChanged) hasChanged = evenLoads(brokers, goal.tolerance)
   }
   const replaced = new Set(partitions.filter(isChanged))
-  evenLeaders(brokers, topics, (partition) => goal.kind !== "drain" || replaced.has(partition))
+  evenLeaders(brokers, topics, (partition) => movesOthers || replaced.has(partition))
   return { moves: partitions.filter(isChanged).map(moveOf) }
 }
 
 function refusalOf({ brokers, topics }: Layout, goal: Goal): string | undefined {
-  if (goal.kind === "balance") return undefined
+  if (goal.kind === "balance" || goal.kind === "repair") return undefined
   if (goal.kind === "topic" && !topics.has(goal.topic)) return `there is no topic ${goal.topic}`
   const named = goal.kind === "drain" ? [goal.broker] : (goal.to ?? [])
   const unknown = named.filter((id) => !brokers.some((broker) => broker.id === id))
@@ -119,6 +125,25 @@ function fit(
     if (positions.length > 0) replicas.splice(positions.shift()!, 0, replicas.pop()!)
   }
   return true
+}
+
+/** A lost replica stays if no broker can take it, or if the partition has no leader to copy from. */
+function replaceLost(partition: Partition, brokers: readonly Broker[], mayHold: (id: BrokerId) => boolean): void {
+  const { topic, replicas, state } = partition
+  if (state.leader < 0) return
+  for (const lost of replicas.filter(({ id }) => !mayHold(id))) {
+    const possible = brokers.filter(
+      (each) => each.isOpen && conflicts(partition, each, lost) < sameMachine && hasRoom(each, partition),
+    )
+    const to = best(possible, (each) => [
+      conflicts(partition, each, lost),
+      // It was to be replaced by the lost one, and still has the records.
+      Number(!state.isr.includes(each.id)),
+      countOn(each, topic),
+      each.load,
+    ])
+    if (to !== undefined) replace(partition, lost, to)
+  }
 }
 
 function shortageOf(partition: Partition, count: number, brokers: readonly Broker[], goal: Goal): string {

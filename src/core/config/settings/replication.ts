@@ -43,6 +43,21 @@ export const replicationSettings = [
     valid: "[1,...]",
     updateMode: "cluster-wide",
   }),
+  live("ottla.balancer.broker.absence.ms", "long", "1800000", {
+    text: "The balancer replaces the replicas of a broker that has been absent for this time.",
+    valid: "[1000,...]",
+  }),
+  live("ottla.balancer.delay.ms", "long", "60000", {
+    text: "The balancer starts moves only if no broker has started or stopped, and nobody has reassigned replicas, for this time.",
+    valid: "[1000,...]",
+  }),
+  live("ottla.balancer.enable", "boolean", "false", {
+    text: "The cluster moves replicas by itself: to a new broker, away from a disk that is nearly full, and in place of a lost broker.",
+  }),
+  live("ottla.balancer.throttle.bytes.per.second", "long", "50000000", {
+    text: "While the balancer is on, each broker sends and receives at most this rate for new replicas. It also limits reassignments of operators that have no throttle.",
+    valid: "[1,...]",
+  }),
   none("replica.alter.log.dirs.io.max.bytes.per.second", "long", "9223372036854775807", {
     text: "Bytes per second for moves between log directories.",
     valid: "[0,...]",

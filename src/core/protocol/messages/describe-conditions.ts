@@ -24,5 +24,7 @@ export const describeConditions = api({
       text: string(),
       remedy: string(),
     }),
+    // what the balancer does, if it runs on this node
+    balancer: string({ taggedVersions: "0+", tag: 0 }),
   },
 })

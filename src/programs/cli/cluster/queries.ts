@@ -13,7 +13,7 @@ import { warningsOf } from "./warnings.js"
 const affectedMax = 10
 
 export async function health({ admin }: Session): Promise<CommandResult> {
-  const { state, problems, warnings: near } = await readHealth(admin)
+  const { state, problems, warnings: near, balancer } = await readHealth(admin)
   const warnings = [...near.map(({ text }) => text), ...(await warningsOf(admin, state))]
   const data = {
     healthy: problems.length === 0,
@@ -24,6 +24,7 @@ export async function health({ admin }: Session): Promise<CommandResult> {
     reassigningPartitions: state.partitions.filter(isMoving).length,
     problems: problems.map(({ kind, text, affected }) => ({ kind, text, affected })),
     warnings,
+    balancer: balancer ?? null,
   }
   const moving = data.reassigningPartitions
   const text = [
@@ -35,6 +36,8 @@ export async function health({ admin }: Session): Promise<CommandResult> {
       return `  ${text}${affected.length === 0 ? "" : `: ${names}${affected.length > affectedMax ? ", ..." : ""}`}`
     }),
     ...warnings.map((text) => `  warning: ${text}`),
+    // A warning of the balancer has the same text.
+    ...(balancer === undefined || near.some(({ kind }) => kind === "balancer") ? [] : [`  ${balancer}`]),
     problems.length === 0 ? "healthy" : "not healthy",
   ]
   return { data, text, exitCode: problems.length === 0 ? 0 : 1 }

@@ -49,6 +49,8 @@ export interface ClusterSummary {
   readonly quorum: Quorum | string
   /** The worst is first. */
   readonly problems: readonly HealthProblem[]
+  /** What the balancer does. Null: it is off, or one of the problems says it. */
+  readonly balancer: string | null
 }
 
 export interface Directory {

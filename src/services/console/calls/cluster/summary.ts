@@ -47,6 +47,10 @@ export async function summaryOf(user: UserClients): Promise<ClusterSummary> {
     partitions: own.reduce((sum, topic) => sum + topic.partitions.length, 0),
     quorum: hasQuorum ? quorumOf(read) : "isSilent" in read ? "The metadata quorum does not respond." : read.reason,
     problems: problems.sort((a, b) => Number(b.isSevere) - Number(a.isSevere)),
+    balancer:
+      health.balancer === undefined || health.warnings.some(({ kind }) => kind === "balancer")
+        ? null
+        : sentence(health.balancer),
   }
 }
 

@@ -40,6 +40,7 @@ export function Health({
       {problems.map((problem) => (
         <Problem key={problem.text} {...problem} />
       ))}
+      {summary.balancer !== null && <Note>{summary.balancer}</Note>}
     </section>
   )
 }

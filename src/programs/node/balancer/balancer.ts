@@ -1,0 +1,207 @@
+/**
+ * Moves replicas without an operator: to a new broker, away from a full disk, and in place of a lost broker.
+ *
+ * The running broker with the lowest id does the work, as a client with the planner and the mover of the commands. It
+ * stores nothing: the cluster completes the moves that have begun, and the next plan starts from the metadata. No
+ * record can be lost by a wrong or late plan, because the controller removes a replica only when all others are in sync.
+ */
+import type { MetadataImage } from "../../../broker/metadata/image.js"
+import type { Admin } from "../../../client/admin/admin.js"
+import type { ClusterState } from "../../../client/admin/cluster-state.js"
+import { some } from "../../../client/admin/diagnosis/health.js"
+import { copiesOf, moveReplicas, progressText } from "../../../client/admin/placement/mover.js"
+import { nameOf } from "../../../client/admin/placement/read-state.js"
+import { readUsage } from "../../../client/admin/placement/usage.js"
+import { ClientCore } from "../../../client/core.js"
+import { ClientError } from "../../../client/errors.js"
+import { durationText } from "../../../core/base/format.js"
+import type { BrokerId } from "../../../core/base/ids.js"
+import type { Env } from "../../../core/env/env.js"
+import { Pauses } from "../../../core/env/waiting.js"
+import type { PeerAddress } from "../../../core/net/peer.js"
+import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
+import { Changes, type OwnMoves } from "./changes.js"
+import { isRunning, stateOf } from "./image-state.js"
+import { obstacleOf, type Status, UnknownDisksError, type Work, workOf } from "./rules.js"
+import type { BalancerSettings } from "./settings.js"
+
+const lookIntervalMs = 1000
+/** While nothing changes, the disks are read and a plan is made once in this many delays. */
+const delaysBetweenPlans = 5
+const movesPerBroker = 4
+/** After this time without a copied byte, the balancer asks for a person. */
+const stuckMs = 600_000
+const callTimeoutMs = 30_000
+/** Fewer failures in a row are usual while the controller changes. */
+const failuresBeforeWarning = 3
+const stuck: Status = {
+  text: `waits for moves that have copied nothing for ${durationText(stuckMs)}`,
+  remedy: "check the brokers that `ottla cluster reassign --list` shows, or run it with --cancel",
+}
+
+export interface BalancerOptions {
+  readonly env: Env
+  readonly nodeId: BrokerId
+  readonly image: () => MetadataImage
+  readonly settings: () => BalancerSettings | undefined
+  /** Of this broker's listener for other brokers. */
+  readonly address: () => PeerAddress
+  readonly security: ConnectionSecurity | undefined
+  /** Whether the metadata of this broker may be outdated. */
+  readonly isCutOff: () => boolean
+  readonly onBroken: (error: unknown) => void
+}
+
+export class Balancer {
+  readonly #changes: Changes
+  readonly #pauses: Pauses
+  /** What has last kept the cluster from being calm, and when. */
+  #disturbance: { readonly text: string; readonly atMs: number }
+  #plannedMs = Number.NEGATIVE_INFINITY
+  #round: AbortController | undefined
+  #own: OwnMoves = new Map()
+  #failures = 0
+  #isStuck = false
+  #status: Status | undefined
+  #seen: { readonly image: MetadataImage; readonly state: ClusterState } | undefined
+
+  constructor(private readonly options: BalancerOptions) {
+    const { env, image, onBroken } = options
+    this.#changes = new Changes(env.clock, image())
+    this.#pauses = new Pauses(env.timers)
+    this.#disturbance = { text: "it has just started", atMs: env.clock.monotonicMs() }
+    this.#run().catch(onBroken)
+  }
+
+  /** Undefined: another broker does the work. */
+  get status(): Pick<Status, "text" | "remedy"> | undefined {
+    if (this.#status === undefined || !this.#isInCharge()) return undefined
+    const { text, figures } = this.#status
+    return { ...this.#status, text: figures === undefined ? text : `${text} (${figures})` }
+  }
+
+  onMetadata(): void {
+    const change = this.#changes.follow(this.options.image(), this.#own)
+    if (change !== undefined) this.#disturb(change)
+  }
+
+  stop(): void {
+    this.#pauses.end()
+    this.#round?.abort()
+  }
+
+  #disturb(text: string): void {
+    this.#disturbance = { text, atMs: this.options.env.clock.monotonicMs() }
+    this.#plannedMs = Number.NEGATIVE_INFINITY
+    this.#round?.abort()
+  }
+
+  #isInCharge(): boolean {
+    const { image, nodeId, isCutOff } = this.options
+    const running = [...image().brokers.values()].filter(isRunning)
+    return Math.min(...running.map(({ brokerId }) => brokerId)) === nodeId && !isCutOff()
+  }
+
+  async #run(): Promise<void> {
+    for (; !this.#pauses.isOver; await this.#pauses.pause(lookIntervalMs)) {
+      const settings = this.options.settings()
+      if (settings !== undefined && this.#isInCharge()) await this.#look(settings)
+      else this.#status = this.#seen = undefined
+    }
+  }
+
+  async #look({ absenceMs, delayMs }: BalancerSettings): Promise<void> {
+    const nowMs = this.options.env.clock.monotonicMs()
+    if (nowMs - this.#plannedMs < delayMs * delaysBetweenPlans) return
+    const obstacle = obstacleOf({ state: this.#state(), unchangedMs: (id) => this.#changes.unchangedMs(id), absenceMs })
+    if (obstacle !== undefined) {
+      if (obstacle.isActivity) this.#disturb("replicas were being copied")
+      return this.#report(obstacle.isActivity && this.#isStuck ? stuck : obstacle)
+    }
+    this.#isStuck = false
+    const leftMs = this.#disturbance.atMs + delayMs - nowMs
+    if (leftMs <= 0) return this.#attempt()
+    // The warning stays while the attempts fail.
+    if (this.#failures >= failuresBeforeWarning) return
+    const figures = `it plans in ${durationText(Math.ceil(leftMs / 1000) * 1000)}`
+    this.#report({ text: `waits for a calm cluster, because ${this.#disturbance.text}`, figures })
+  }
+
+  #state(): ClusterState {
+    const image = this.options.image()
+    if (this.#seen?.image.topics !== image.topics || this.#seen.image.brokers !== image.brokers)
+      this.#seen = { image, state: stateOf(image) }
+    return this.#seen.state
+  }
+
+  /** Makes one plan and carries it out. A disturbance closes the client, so that it sends no further move. */
+  async #attempt(): Promise<void> {
+    const { env, address, security } = this.options
+    const { host, port } = address()
+    const bootstrap = `${host.includes(":") ? `[${host}]` : host}:${port}`
+    const settings = { bootstrap, clientId: "ottla-balancer", allowAutoTopicCreation: false }
+    const client = new ClientCore(env, settings, undefined, security)
+    const round = (this.#round = new AbortController())
+    round.signal.addEventListener("abort", () => void client.close())
+    try {
+      const admin = client.admin({ timeoutMs: callTimeoutMs })
+      const usage = await readUsage(admin)
+      if (round.signal.aborted) return
+      const state = this.#state()
+      const work = workOf(state, usage)
+      if ("moves" in work) await this.#move(admin, state, work, round.signal)
+      else {
+        this.#plannedMs = env.clock.monotonicMs()
+        this.#report(work)
+      }
+      this.#failures = 0
+    } catch (error) {
+      if (!(error instanceof ClientError || error instanceof UnknownDisksError)) throw error
+      if (!round.signal.aborted) this.#fail(error.message)
+    } finally {
+      round.abort()
+      this.#round = undefined
+    }
+  }
+
+  async #move(admin: Admin, state: ClusterState, { moves, reason }: Work, signal: AbortSignal): Promise<void> {
+    const { env } = this.options
+    const text = `moves ${some(moves.length, "partition")}, because ${reason}`
+    this.#report({ text })
+    this.#own = new Map(moves.map((move) => [nameOf(move), move.replicas]))
+    const { end, progress } = await moveReplicas(
+      admin,
+      env,
+      copiesOf(state, moves, () => false),
+      {
+        concurrency: movesPerBroker * state.brokers.length,
+        stuckMs,
+        // The brokers apply the balancer's rate to each new replica.
+        throttle: undefined,
+        signal,
+        report: (now) => this.#report({ text, figures: progressText(now) }),
+      },
+    )
+    this.#isStuck = end === "stuck"
+    if (end !== "done") return
+    await admin.electLeaders(moves)
+    this.#report({ text: `has moved ${some(progress.movedPartitions, "partition")}` })
+  }
+
+  #fail(problem: string): void {
+    this.#disturb(`an attempt has failed: ${problem}`)
+    if (++this.#failures < failuresBeforeWarning) return
+    const remedy = "check that the brokers can reach each other, and that their user may describe and alter the cluster"
+    this.#report({ text: "fails repeatedly", figures: problem, remedy })
+  }
+
+  #report(status: Status): void {
+    const { text, figures, remedy } = status
+    if (text !== this.#status?.text)
+      this.options.env.log.log(remedy === undefined ? "info" : "warn", `the balancer ${text}`, {
+        ...(figures !== undefined && { detail: figures }),
+        ...(remedy !== undefined && { remedy }),
+      })
+    this.#status = status
+  }
+}

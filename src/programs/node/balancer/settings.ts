@@ -1,0 +1,20 @@
+/** Reads the settings of the balancer. */
+import type { ConfigView } from "../../../broker/requests/config-view.js"
+
+export interface BalancerSettings {
+  /** A broker that has been absent for this time counts as lost. */
+  readonly absenceMs: number
+  /** Moves begin only if the cluster has been calm for this time. */
+  readonly delayMs: number
+  readonly bytesPerSecond: number
+}
+
+/** Undefined: the balancer is off. */
+export function balancerSettings(configs: ConfigView): BalancerSettings | undefined {
+  if (configs.brokerText("ottla.balancer.enable")?.trim().toLowerCase() !== "true") return undefined
+  return {
+    absenceMs: configs.brokerNumber("ottla.balancer.broker.absence.ms"),
+    delayMs: configs.brokerNumber("ottla.balancer.delay.ms"),
+    bytesPerSecond: configs.brokerNumber("ottla.balancer.throttle.bytes.per.second"),
+  }
+}
