@@ -29,6 +29,7 @@ const shares: Readonly<Record<string, number>> = {
   restore: 1,
   cluster: 5,
   lasting: 2,
+  balancer: 2,
   mirror: 1,
   "fail-back": 1,
   tiered: 1,

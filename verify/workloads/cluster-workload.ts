@@ -13,6 +13,7 @@ import { SeededRandom } from "../../src/core/sim/random.js"
 import type { World } from "../../src/core/sim/world.js"
 import { ClusterAdministrator } from "./cluster/administrator.js"
 import { ClientProducer } from "./cluster/client-producer.js"
+import { ClusterClient } from "./cluster/cluster-client.js"
 import { ClusterConsumer } from "./cluster/consumer.js"
 import { ClusterEnding } from "./cluster/ending.js"
 import { ClusterFaults, hasDiskFaults } from "./cluster/faults.js"
@@ -20,8 +21,9 @@ import { lastingFaults } from "./cluster/lasting-faults.js"
 import { lastingPhase } from "./cluster/lasting-phase.js"
 import { capacityBytes } from "./cluster/machine-faults.js"
 import { type Address, brokerPort, ClusterModel, controllerPort } from "./cluster/model.js"
+import { movesEnd } from "./cluster/moves-end.js"
 import { ClusterMember } from "./cluster/cluster-member.js"
-import { type ClusterOptionsDrawn, drawClusterOptions, drawLastingOptions, type NodeSpec } from "./cluster/options.js"
+import { type ClusterOptionsDrawn, drawBalancerOptions, drawClusterOptions, drawLastingOptions, type NodeSpec } from "./cluster/options.js"
 import { ClusterProducer } from "./cluster/producer.js"
 import { ClusterWatch } from "./cluster/watch.js"
 import type { Workload } from "./workload.js"
@@ -125,6 +127,7 @@ export class ClusterRun {
       throw new ViolationError(
         `liveness: producers or the administrator still wait for responses after ${finishesWithinMs} ms`,
       )
+    await this.#movesEnd()
     await ending.audit()
     await ending.converges()
     if (options.hasLongEnding) await this.#longEnding(ending)
@@ -143,8 +146,16 @@ export class ClusterRun {
     await world.sleep(random.magnitude(1, 10_000))
     this.#startAll()
     await ending.settles()
+    await this.#movesEnd()
     await ending.audit()
     await ending.converges()
+  }
+
+  async #movesEnd(): Promise<void> {
+    const { model, options } = this
+    if (options.balancer === undefined) return
+    const client = new ClusterClient(model, this.clients[0]!.env, model.nextName("auditor"), this.random, 5_000)
+    await movesEnd(model, this.watch.states, client, options.nodes.find(({ isBroker }) => isBroker)!.id)
   }
 
   /** There are no faults, and all nodes are equally late: another leader would be as late as this one. */
@@ -252,6 +263,12 @@ function configOf(options: ClusterOptionsDrawn, spec: NodeSpec, addressOf: (spec
       ...(options.followsRacks && {
         "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector",
       }),
+      ...(options.balancer && {
+        "ottla.balancer.enable": "true",
+        "ottla.balancer.delay.ms": String(options.balancer.delayMs),
+        "ottla.balancer.broker.absence.ms": String(options.balancer.absenceMs),
+        "ottla.balancer.throttle.bytes.per.second": String(options.balancer.bytesPerSecond),
+      }),
       "log.retention.check.interval.ms": String(options.expiryCheckMs),
       "producer.id.expiration.check.interval.ms": String(options.expiryCheckMs),
       // If a broker forgot a producer after a time, the producer could continue with any sequence number, and nothing
@@ -288,3 +305,4 @@ const workloadOf = (name: string, drawOptions: (random: SeededRandom) => Cluster
 
 export const clusterWorkload: Workload = workloadOf("cluster", drawClusterOptions)
 export const lastingWorkload: Workload = workloadOf("lasting", drawLastingOptions)
+export const balancerWorkload: Workload = workloadOf("balancer", drawBalancerOptions)

@@ -26,6 +26,8 @@ export interface PartitionRules {
 }
 
 export class PartitionStates {
+  /** Counts the records that begin or complete a reassignment. */
+  replicaChanges = 0
   readonly #states = new Map<string, State>()
   readonly #fenced = new Set<number>()
   readonly #topics = new Map<string, string>()
@@ -149,6 +151,7 @@ export class PartitionStates {
       directories: change.directories ?? before.directories,
     }
     this.#states.set(key, state)
+    if (change.replicas !== null) this.replicaChanges += 1
     const mayBeUnclean = this.rules.mayBeUnclean(change.topicId)
     const isNew = state.leader >= 0 && state.leader !== before.leader
     // A replica that the leader has just added to the in-sync replicas may become leader immediately: at the end of a

@@ -61,6 +61,7 @@ export class ClusterMember {
 
   /** Checks the log lines of the node. */
   onLog(level: string, message: string): void {
+    if (/^the balancer moves \d/.test(message)) this.model.counts[/absent$/.test(message) ? "repairs" : "balances"] += 1
     if (level !== "error") return
     if (/^log directory .* failed/.test(message)) {
       this.diskFailed = true

@@ -95,6 +95,8 @@ export class ClusterModel {
     topics: 0,
     deletedTopics: 0,
     reassignments: 0,
+    balances: 0,
+    repairs: 0,
     elections: 0,
     configChanges: 0,
     delayed: 0,

@@ -23,6 +23,12 @@ export interface ClusterTopicOptions {
   readonly configs: Readonly<Record<string, string>>
 }
 
+export interface BalancerOptions {
+  readonly delayMs: number
+  readonly absenceMs: number
+  readonly bytesPerSecond: number
+}
+
 /** All kinds of faults. Each seed uses some of them. */
 export const faultClasses = [
   "kill",
@@ -221,6 +227,7 @@ export function drawClusterOptions(random: SeededRandom) {
     lasting: brokers >= 3 && random.chance(0.2) ? drawLasting(random) : undefined,
     /** False: the run ends without a busy processor and a power cut of all nodes. */
     hasLongEnding: true,
+    balancer: undefined as BalancerOptions | undefined,
   }
 }
 
@@ -242,4 +249,22 @@ export function drawLastingOptions(random: SeededRandom): ClusterOptionsDrawn {
     lasting: drawLasting(random),
     hasLongEnding: false,
   }
+}
+
+/** Runs with the balancer. Its times are so short that it takes a broker for lost during a usual fault. */
+export function drawBalancerOptions(random: SeededRandom): ClusterOptionsDrawn {
+  const options = drawClusterOptions(random)
+  const brokers = options.nodes.filter(({ isBroker }) => isBroker).length
+  // With three brokers, only topics with fewer replicas can move.
+  if (brokers < 3 || (brokers === 3 && random.chance(0.8))) return drawBalancerOptions(random)
+  const balancer = {
+    delayMs: random.pick([1000, 1000, 2000]),
+    absenceMs: random.magnitude(1000, 4000),
+    bytesPerSecond: random.magnitude(100_000, 10_000_000),
+  }
+  // Long faults with pauses between them, because the balancer waits for a calm cluster.
+  const times = { faultMs: random.magnitude(3000, 15_000), faultGapMs: random.magnitude(1000, 8000) }
+  const faults = options.faults.length === 0 ? [] : [...options.faults, "kill" as const, "power cut" as const]
+  const runMs = random.magnitude(15_000, 45_000)
+  return { ...options, ...times, faults, runMs, balancer, lasting: undefined, hasLongEnding: random.chance(0.2) }
 }
