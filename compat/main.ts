@@ -87,6 +87,7 @@ import { registryKarapace } from "./registry/karapace.js"
 import { registryKillLoop } from "./registry/kill-loop.js"
 import { budgetChecks } from "./resources/budgets.js"
 import { securityQuotas } from "./security/quotas.js"
+import { selfRepair } from "./security/self-repair.js"
 import { renewalUnderLoad } from "./security/renewal.js"
 import { tlsScan } from "./security/tls-scan.js"
 import { securityDataDirectory } from "./security/data-directory.js"
@@ -175,6 +176,7 @@ const checks: readonly Check[] = [
   mirrorRate,
   copiedSettings,
   renewalUnderLoad,
+  selfRepair,
   tlsScan,
   securityQuotas,
   alerts,

@@ -41,6 +41,7 @@ export const releaseChecks: readonly string[] = [
   "streams-word-count",
   "mirror-from-kafka",
   "tiered-storage-minio",
+  "balancer",
   // The package and its promises.
   "examples",
   "smoke-node-22",

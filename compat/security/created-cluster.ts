@@ -1,5 +1,7 @@
 /** Creates a cluster with `ottla security init`, and runs its nodes with their files unchanged. */
+import { readFileSync } from "node:fs"
 import { join } from "node:path"
+import { Client } from "../../src/client/index.js"
 import { freePortRange } from "../../verify/harness/free-port.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { repository, runOk, temporaryDirectory } from "../work.js"
@@ -25,10 +27,32 @@ export class CreatedCluster {
   /** In the order of `places`. */
   readonly nodes: BrokerProcess[] = []
 
-  constructor(readonly places: readonly Place[]) {}
+  constructor(readonly places: Place[]) {}
 
   get bootstrap(): string {
     return this.places.map(({ host, port }) => `${host}:${port}`).join(",")
+  }
+
+  /** With these, a command runs as the admin user. */
+  get adminFlags(): string[] {
+    return ["--bootstrap-server", this.bootstrap, "--command-config", join(this.folder, "admin.properties")]
+  }
+
+  /** A client of the admin user. */
+  client(): Client {
+    const read = (name: string): string => readFileSync(join(this.folder, name), "utf8")
+    const password = /password="(\w+)"/.exec(read("admin.properties"))![1]!
+    return new Client({
+      bootstrap: this.bootstrap,
+      tls: { ca: read("ca.pem") },
+      sasl: { mechanism: "scram-sha-512", username: "admin", password },
+    })
+  }
+
+  async addNode(place: Place): Promise<void> {
+    await ottla("security", "add-node", `${place.host}:${place.port}`, "--dir", this.folder)
+    this.places.push(place)
+    await this.start()
   }
 
   async create(): Promise<void> {

@@ -8,17 +8,13 @@ import { once } from "node:events"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { connect, type TLSSocket } from "node:tls"
-import { Client } from "../../src/client/index.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
 import { NamespaceNetwork, namespacesArePossible } from "../cluster/namespaces.js"
 import { kafkaTool } from "../kafka.js"
-import { expect, expectEqual } from "../work.js"
+import { expect } from "../work.js"
 import { CreatedCluster, loopbackPlace, ottla, portOffsets } from "./created-cluster.js"
-
-const topic = "load"
-const partitions = 6
-const waitMsMax = 60_000
+import { expectStored, Load, partitions, topic } from "./load.js"
 
 export const renewalUnderLoad: Check = {
   name: "security-cluster",
@@ -45,20 +41,14 @@ export const renewalUnderLoad: Check = {
 const read = (cluster: CreatedCluster, name: string): string => readFileSync(join(cluster.folder, name), "utf8")
 
 async function exercise(cluster: CreatedCluster): Promise<string> {
-  const { bootstrap, folder } = cluster
-  const admin = ["--bootstrap-server", bootstrap, "--command-config", join(folder, "admin.properties")]
+  const { folder, adminFlags: admin } = cluster
   await ottla("topic", "create", topic, "--partitions", String(partitions), ...admin)
   expect(
     (await kafkaTool("kafka-topics", [...admin, "--describe"])).includes("ReplicationFactor: 3"),
     "Kafka's tool does not see three replicas",
   )
   await ottla("security", "add-client", "probe", "--dir", folder)
-  const password = /password="(\w+)"/.exec(read(cluster, "admin.properties"))![1]!
-  const client = new Client({
-    bootstrap,
-    tls: { ca: read(cluster, "ca.pem") },
-    sasl: { mechanism: "scram-sha-512", username: "admin", password },
-  })
+  const client = cluster.client()
   const load = new Load(client)
   try {
     await load.progress()
@@ -119,59 +109,4 @@ async function renew(cluster: CreatedCluster): Promise<void> {
     existing.every(({ destroyed }) => !destroyed),
     "the renewal has closed a connection",
   )
-}
-
-/** Sends records to all partitions until `stop`. */
-class Load {
-  /** Keys by `partition/offset`. */
-  readonly acknowledged = new Map<string, string>()
-  readonly #running: Promise<void>
-  #failure: unknown
-  #isStopped = false
-
-  constructor(client: Client) {
-    this.#running = this.#run(client).catch((error: unknown) => {
-      this.#failure = error
-    })
-  }
-
-  async #run(client: Client): Promise<void> {
-    const producer = client.producer()
-    const value = Buffer.alloc(1000)
-    for (let next = 0; !this.#isStopped; ) {
-      const records = Array.from({ length: 10 * partitions }, (_, index) => ({
-        topic,
-        partition: index % partitions,
-        key: String(next++),
-        value,
-      }))
-      for (const [index, { partition, offset }] of (await producer.sendAll(records)).entries())
-        this.acknowledged.set(`${partition}/${offset}`, records[index]!.key)
-      expectEqual(this.acknowledged.size, next, "number of different acknowledged offsets")
-    }
-  }
-
-  /** Waits for further acknowledgements. Rejects if a record has failed. */
-  async progress(): Promise<void> {
-    const wanted = this.acknowledged.size + 1000
-    await until("acknowledgements", () => this.#failure !== undefined || this.acknowledged.size >= wanted)
-    expect(this.#failure === undefined, `a record has failed: ${this.#failure}`)
-  }
-
-  stop(): Promise<void> {
-    this.#isStopped = true
-    return this.#running
-  }
-}
-
-async function expectStored(client: Client, acknowledged: ReadonlyMap<string, string>): Promise<void> {
-  const consumer = client.consumer({ topics: [topic], from: "earliest" })
-  const limit = setTimeout(() => void consumer.close(), waitMsMax).unref()
-  let count = 0
-  for await (const { partition, offset, key } of consumer) {
-    expectEqual(String(key), acknowledged.get(`${partition}/${offset}`), `record ${partition}/${offset}`)
-    if (++count === acknowledged.size) break
-  }
-  clearTimeout(limit)
-  expectEqual(count, acknowledged.size, "number of stored records")
 }

@@ -23,7 +23,13 @@ import { capacityBytes } from "./cluster/machine-faults.js"
 import { type Address, brokerPort, ClusterModel, controllerPort } from "./cluster/model.js"
 import { movesEnd } from "./cluster/moves-end.js"
 import { ClusterMember } from "./cluster/cluster-member.js"
-import { type ClusterOptionsDrawn, drawBalancerOptions, drawClusterOptions, drawLastingOptions, type NodeSpec } from "./cluster/options.js"
+import {
+  type ClusterOptionsDrawn,
+  drawBalancerOptions,
+  drawClusterOptions,
+  drawLastingOptions,
+  type NodeSpec,
+} from "./cluster/options.js"
 import { ClusterProducer } from "./cluster/producer.js"
 import { ClusterWatch } from "./cluster/watch.js"
 import type { Workload } from "./workload.js"

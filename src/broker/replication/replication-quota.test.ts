@@ -38,10 +38,7 @@ test("a throttle applies to the replicas in its setting", () => {
   const holds = (topic: string, partition: number) =>
     quota.budgetFor({ topic, partition, state: { addingReplicas: [7] } }, 7) !== undefined
   for (const topic of settings.keys()) quota.refresh(topic)
-  assert.deepEqual(
-    [holds("all", 5), holds("some", 0), holds("some", 3), holds("none", 0)],
-    [true, true, false, false],
-  )
+  assert.deepEqual([holds("all", 5), holds("some", 0), holds("some", 3), holds("none", 0)], [true, true, false, false])
 })
 
 // KIP-73.

@@ -24,7 +24,9 @@ export async function movesEnd(model: ClusterModel, states: PartitionStates, cli
     rest = { changes: states.replicaChanges, sinceMs: world.nowMs }
     if (world.nowMs < untilMs) continue
     model.verify()
-    throw new ViolationError(`liveness: LIV7: the moves have not ended after ${endsWithinMs} ms: the balancer ${status}`)
+    throw new ViolationError(
+      `liveness: LIV7: the moves have not ended after ${endsWithinMs} ms: the balancer ${status}`,
+    )
   }
   client.close()
 }

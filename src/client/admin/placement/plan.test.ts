@@ -96,6 +96,66 @@ test("a broker that is fenced, cordoned or nearly full gets no replicas", () => 
   assert.deepEqual(counts(planned(state, { kind: "drain", broker: 1 }, usage).after), [0, 6, 6, 0, 0, 0])
 })
 
+test("replicas leave a disk that is nearly full until a fifth of it is free, if another disk has spare room", () => {
+  const state = cluster({ brokers: brokersOf(1, 2, 3), partitions: topicOn("t", 12, [1, 2, 3], 1) })
+  const free = (...sizes: number[]) =>
+    usageOf(
+      state,
+      () => 4 * GiB,
+      Object.fromEntries(sizes.map((size, index) => [index + 1, { totalBytes: 100 * GiB, usableBytes: size * GiB }])),
+    )
+  assert.deepEqual(planned(state, balance, free(16, 80, 80)).moves, [])
+  assert.deepEqual(planned(state, balance, free(13, 23, 23)).moves, [])
+  const { after } = planned(state, balance, free(13, 23, 80))
+  assert.deepEqual(counts(after), [2, 4, 6])
+  assert.deepEqual(planned(after, balance, free(21, 23, 72)).moves, [], "the replicas do not move back")
+})
+
+test("the brokers of one machine share the room of its disk", () => {
+  const brokers = [broker(1), broker(2, { machine: "m" }), broker(3, { machine: "m" })]
+  const state = cluster({ brokers, partitions: topicOn("t", 12, [1], 1) })
+  const disk = { totalBytes: 100 * GiB, usableBytes: 24 * GiB }
+  assert.equal(
+    planned(
+      state,
+      balance,
+      usageOf(state, () => GiB, { 2: disk, 3: disk }),
+    ).copies,
+    4,
+  )
+})
+
+test("small replicas are evened if all disks are nearly full", () => {
+  const state = cluster({ brokers: brokersOf(1, 2), partitions: topicOn("t", 12, [1], 1) })
+  const disk = { totalBytes: 100 * GiB, usableBytes: 5 * GiB }
+  assert.deepEqual(
+    counts(
+      planned(
+        state,
+        balance,
+        usageOf(state, () => 1000, { 1: disk, 2: disk }),
+      ).after,
+    ),
+    [6, 6],
+  )
+})
+
+test("a repair replaces the lost replicas that it can, and moves no others", () => {
+  const brokers = [...brokersOf(1, 2, 3), broker(4, { fenced: true })]
+  const partitions = [
+    partition(0, [4, 1, 2], { isr: [1, 2], leader: 1 }),
+    partition(1, [1, 2, 3, 4], { isr: [1, 2, 3] }),
+    partition(2, [4, 1], { isr: [], complete: [4], leader: -1 }),
+    partition(3, [1, 4, 2], { isr: [1, 2], adding: [4], removing: [2] }),
+    ...topicOn("uneven", 6, [1], 1),
+  ]
+  const { moves } = planned(cluster({ brokers, partitions }), { kind: "repair", lost: [4] })
+  assert.deepEqual(
+    moves.map((move) => `${nameOf(move)} ${move.replicas.toSorted()}`),
+    ["t-0 1,2,3", "t-3 1,2"],
+  )
+})
+
 test("the replicas of a stopped broker stay, unless it is drained", () => {
   const brokers = [broker(1, { fenced: true }), ...brokersOf(2, 3, 4)]
   const state = cluster({ brokers, partitions: topicOn("t", 12, [1, 2, 3]) })
@@ -219,6 +279,24 @@ test("no plan makes a partition less safe, and a second plan is empty", () => {
       if (goal.kind === "drain") assert.deepEqual([counts(after)[0], copies], [0, counts(state)[0]], `seed ${seed}`)
       assert.deepEqual(planned(after, goal, usage).moves, [], `seed ${seed}, ${goal.kind}`)
     }
+  }
+})
+
+test("with disks of any size, no plan fills one beyond its spare room, and a second plan is empty", () => {
+  for (const seed of range(300)) {
+    const random = new SeededRandom(`disks ${seed}`)
+    const state = randomCluster(random, true)
+    const sizes = new Map(state.partitions.map((each) => [nameOf(each), random.int(4) ** 3 * GiB]))
+    const bytesOf = (each: PartitionState) => sizes.get(nameOf(each))!
+    const used = ({ partitions }: ClusterState, id: number) =>
+      partitions.reduce((sum, each) => sum + (each.replicas.includes(id) ? bytesOf(each) : 0), 0)
+    const totals = state.brokers.map(({ id }) => used(state, id) + (1 + random.int(5) ** 4) * GiB)
+    const disks = (now: ClusterState) =>
+      totals.map((totalBytes, id) => ({ totalBytes, usableBytes: totalBytes - used(now, id) }))
+    const { after } = planned(state, balance, usageOf(state, bytesOf, disks(state)))
+    for (const [id, total] of totals.entries())
+      assert.ok(used(after, id) <= Math.max(used(state, id), total * 0.8), `seed ${seed}`)
+    assert.deepEqual(planned(after, balance, usageOf(after, bytesOf, disks(after))).moves, [], `seed ${seed}`)
   }
 })
 

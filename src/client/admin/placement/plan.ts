@@ -47,6 +47,9 @@ export interface Move extends Reassignment {
   readonly before: readonly BrokerId[]
 }
 
+/** Far above what a plan needs. A broker runs the planner too, so it must end in any case. */
+const roundsMax = 100
+
 /** Moves in progress count as done, and are not part of the plan. */
 export function planMoves(state: ClusterState, usage: Usage, goal: Goal): Plan {
   const leaving = goal.kind === "drain" ? [goal.broker] : goal.kind === "repair" ? goal.lost : []
@@ -62,9 +65,10 @@ export function planMoves(state: ClusterState, usage: Usage, goal: Goal): Plan {
   for (const partition of partitions) {
     const count = (goal.kind === "topic" ? goal.factor : undefined) ?? partition.replicas.length
     if (goal.kind === "repair") replaceLost(partition, brokers, mayHold)
-    else if (!fit(partition, count, brokers, mayHold)) return { impossible: shortageOf(partition, count, brokers, goal) }
+    else if (!fit(partition, count, brokers, mayHold))
+      return { impossible: shortageOf(partition, count, brokers, goal) }
   }
-  for (let hasChanged = true; hasChanged; ) {
+  for (let round = 0, hasChanged = true; hasChanged && round < roundsMax; round++) {
     hasChanged = goal.kind === "balance" && relieveDisks(brokers)
     for (const topic of topics) {
       if (movesOthers) hasChanged = separateReplicas(brokers, topic) || hasChanged

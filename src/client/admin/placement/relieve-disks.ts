@@ -17,7 +17,9 @@ export function relieveDisks(brokers: readonly Broker[]): boolean {
   let hasChanged = false
   for (const from of brokers.filter(({ disk }) => !keepsFree(disk, freeShares.nearlyFull))) {
     const { disk } = from
-    const left = new Set([...from.replicas.values()].flatMap((each) => [...each]).filter((each) => !isSmall(each, disk)))
+    const left = new Set(
+      [...from.replicas.values()].flatMap((each) => [...each]).filter((each) => !isSmall(each, disk)),
+    )
     while (left.size > 0 && !keepsFree(disk, freeShares.spare)) {
       const missingBytes = disk.totalBytes * freeShares.spare - disk.usableBytes
       const partition = best(left, ({ bytes }) => [Math.abs(bytes - missingBytes)])!

@@ -144,10 +144,7 @@ test("a throttled move that outlasts the time limit goes on, reports its bytes, 
     assert.deepEqual((await reassign(session, flags)).data, { moved: 8 })
     // Each broker gets two replicas of 3 MB.
     assert.ok(t.world.nowMs - beganMs > 40_000, `${t.world.nowMs - beganMs} ms`)
-    assert.match(
-      session.lines.join("\n"),
-      /[1-9]\d %, [\d.]+ MB of 24 MB, [\d.]+ kB\/s, .* left; 0 of 8 partitions/,
-    )
+    assert.match(session.lines.join("\n"), /[1-9]\d %, [\d.]+ MB of 24 MB, [\d.]+ kB\/s, .* left; 0 of 8 partitions/)
     assert.deepEqual(await throttles(), [])
     assert.ok((await readState(session.admin)).partitions.every(({ isr }) => isr.length === 4))
   })

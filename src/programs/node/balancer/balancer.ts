@@ -18,6 +18,7 @@ import { durationText } from "../../../core/base/format.js"
 import type { BrokerId } from "../../../core/base/ids.js"
 import type { Env } from "../../../core/env/env.js"
 import { Pauses } from "../../../core/env/waiting.js"
+import type { InternalErrors } from "../../../core/observe/internal-errors.js"
 import type { PeerAddress } from "../../../core/net/peer.js"
 import type { ConnectionSecurity } from "../../../core/security/connection-security.js"
 import { Changes, type OwnMoves } from "./changes.js"
@@ -49,7 +50,7 @@ export interface BalancerOptions {
   readonly security: ConnectionSecurity | undefined
   /** Whether the metadata of this broker may be outdated. */
   readonly isCutOff: () => boolean
-  readonly onBroken: (error: unknown) => void
+  readonly internalErrors: InternalErrors
 }
 
 export class Balancer {
@@ -66,11 +67,11 @@ export class Balancer {
   #seen: { readonly image: MetadataImage; readonly state: ClusterState } | undefined
 
   constructor(private readonly options: BalancerOptions) {
-    const { env, image, onBroken } = options
+    const { env, image } = options
     this.#changes = new Changes(env.clock, image())
     this.#pauses = new Pauses(env.timers)
     this.#disturbance = { text: "it has just started", atMs: env.clock.monotonicMs() }
-    this.#run().catch(onBroken)
+    void this.#run()
   }
 
   /** Undefined: another broker does the work. */
@@ -105,7 +106,7 @@ export class Balancer {
   async #run(): Promise<void> {
     for (; !this.#pauses.isOver; await this.#pauses.pause(lookIntervalMs)) {
       const settings = this.options.settings()
-      if (settings !== undefined && this.#isInCharge()) await this.#look(settings)
+      if (settings !== undefined && this.#isInCharge()) await this.#look(settings).catch((error) => this.#fail(error))
       else this.#status = this.#seen = undefined
     }
   }
@@ -156,8 +157,7 @@ export class Balancer {
       }
       this.#failures = 0
     } catch (error) {
-      if (!(error instanceof ClientError || error instanceof UnknownDisksError)) throw error
-      if (!round.signal.aborted) this.#fail(error.message)
+      if (!round.signal.aborted || !(error instanceof ClientError)) throw error
     } finally {
       round.abort()
       this.#round = undefined
@@ -188,7 +188,11 @@ export class Balancer {
     this.#report({ text: `has moved ${some(progress.movedPartitions, "partition")}` })
   }
 
-  #fail(problem: string): void {
+  /** Not even a defect stops the broker, because the next broker would take over and stop too. */
+  #fail(error: unknown): void {
+    const isExpected = error instanceof ClientError || error instanceof UnknownDisksError
+    if (!isExpected) this.options.internalErrors.report(error, { part: "balancer" })
+    const problem = error instanceof Error ? error.message : String(error)
     this.#disturb(`an attempt has failed: ${problem}`)
     if (++this.#failures < failuresBeforeWarning) return
     const remedy = "check that the brokers can reach each other, and that their user may describe and alter the cluster"

@@ -68,7 +68,11 @@ export function obstacleOf({ state, unchangedMs, absenceMs }: Facts): Obstacle |
   // A reassignment that needs a lost broker cannot end. The repair gives it another one.
   const moving = led.filter((each) => isMoving(each) && !target(each).some((id) => absent.includes(id)))
   if (moving.length > 0)
-    return { text: "waits for the reassignments in progress", figures: some(moving.length, "partition"), isActivity: true }
+    return {
+      text: "waits for the reassignments in progress",
+      figures: some(moving.length, "partition"),
+      isActivity: true,
+    }
   // A rolling restart goes on when these are in sync. A fault that lasts must not block the balancer for ever.
   const behind = led.flatMap(({ replicas, isr }) => replicas.filter((id) => !isr.includes(id)))
   const starting = sorted(behind).filter((id) => !absent.includes(id) && unchangedMs(id) < absenceMs)

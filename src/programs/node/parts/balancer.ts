@@ -19,9 +19,10 @@ export function balancerPart(
   const settings = () => balancerSettings(node.configs)
   let balancer: Balancer | undefined
   let isServing = false
+  let isStopped = false
   const follow = (): void => {
     // A single broker has nowhere to move a replica to.
-    if (!isServing || image().brokers.size < 2 || settings() === undefined) {
+    if (!isServing || isStopped || image().brokers.size < 2 || settings() === undefined) {
       balancer?.stop()
       balancer = undefined
     } else if (balancer !== undefined) balancer.onMetadata()
@@ -29,15 +30,15 @@ export function balancerPart(
     else {
       const address = () => endpointOf(nodeId)!
       const isCutOff = () => services().isCutOff()
-      balancer = new Loaded({ env: node.env, nodeId, image, settings, address, security, isCutOff, onBroken })
+      const { env, internalErrors } = node
+      balancer = new Loaded({ env, nodeId, image, settings, address, security, isCutOff, internalErrors })
     }
   }
-  let isStopped = false
   return {
     services: { balancerStatus: () => balancer?.status?.text },
     onMetadata: follow,
     onServing() {
-      if (isServing || isStopped) return
+      if (isServing) return
       isServing = true
       follow()
     },
@@ -48,7 +49,6 @@ export function balancerPart(
     collect() {},
     stop() {
       isStopped = true
-      isServing = false
       follow()
     },
   }
